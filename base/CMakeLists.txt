@@ -6,6 +6,7 @@ qvt_library(qvt_base
         buf.c
         check.c
         clock.c
+        deadlines.c
         descriptors.c
         entropy.c
         error.c

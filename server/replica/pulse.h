@@ -17,7 +17,7 @@
 #include "base/list.h"
 #include "quark/version/v1/silo.pb-c.h"
 #include "rules/health.h"
-#include "server/store/deadlines.h"
+#include "base/deadlines.h"
 #include "server/store/incarnations.h"
 
 /* What a silo last said of itself. Nothing is decided by it but whether the silo is unhealthy. */

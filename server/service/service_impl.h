@@ -10,7 +10,7 @@
 #include "server/service/change_log.h"
 #include "server/service/encode.h"
 #include "server/service/service.h"
-#include "server/store/deadlines.h"
+#include "base/deadlines.h"
 #include "server/upgrade/upgrade.h"
 
 /* Something that fails. The log tells of it once, after a while. */

@@ -11,7 +11,6 @@ add_custom_command(OUTPUT "${embedded}"
 qvt_library(qvt_store
     SOURCES
         changes.c
-        deadlines.c
         leases.c
         local.c
         memory.c

@@ -3,7 +3,7 @@
 #define QVT_SERVER_STORE_LEASES_H
 
 #include "base/list.h"
-#include "server/store/deadlines.h"
+#include "base/deadlines.h"
 #include "server/store/incarnations.h"
 
 /* Start from leases_init. Times are a monotonic clock's, in microseconds. */

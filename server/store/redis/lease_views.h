@@ -4,7 +4,7 @@
 #define QVT_SERVER_STORE_REDIS_LEASE_VIEWS_H
 
 #include "server/registry/change.h"
-#include "server/store/deadlines.h"
+#include "base/deadlines.h"
 #include "server/store/incarnations.h"
 #include "server/store/store.h"
 

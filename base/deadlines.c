@@ -1,4 +1,4 @@
-#include "server/store/deadlines.h"
+#include "base/deadlines.h"
 
 #include <stdlib.h>
 

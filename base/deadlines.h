@@ -1,6 +1,6 @@
 /* A heap of moments at which something is due, the earliest first. */
-#ifndef QVT_SERVER_STORE_DEADLINES_H
-#define QVT_SERVER_STORE_DEADLINES_H
+#ifndef QVT_BASE_DEADLINES_H
+#define QVT_BASE_DEADLINES_H
 
 #include <stddef.h>
 #include <stdint.h>
