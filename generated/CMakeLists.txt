@@ -12,6 +12,7 @@ set(contract
     google/rpc/error_details
     google/rpc/status
     quark/version/v1/change
+    quark/version/v1/homes
     quark/version/v1/policy
     quark/version/v1/upgrade
     quark/version/v1/silo
@@ -43,7 +44,7 @@ qvt_library(qvt_messages_plugin GENERATED
 
 # The method tables of every service.
 qvt_library(qvt_tables GENERATED
-    SOURCES qvt/quark/version/v1/version_tracker.methods.c
+    SOURCES qvt/quark/peer/v1/silo_peer.methods.c qvt/quark/version/v1/version_tracker.methods.c
     INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/qvt")
 
 # The handler interfaces, on rpc's server.
@@ -79,6 +80,7 @@ qvt_library(qvt_json_messages GENERATED
         qvt/google/rpc/error_details.json.c
         qvt/google/rpc/status.json.c
         qvt/quark/version/v1/change.json.c
+        qvt/quark/version/v1/homes.json.c
         qvt/quark/version/v1/policy.json.c
         qvt/quark/version/v1/upgrade.json.c
         qvt/quark/version/v1/silo.json.c

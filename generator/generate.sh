@@ -14,7 +14,7 @@ case $plugin in /*) ;; *) plugin=$PWD/$plugin ;; esac
 include=/usr/include
 standard=/usr/share/grpc-proto
 cd "$root/proto"
-contract=$(find quark -name '*.proto' | LC_ALL=C sort)
+contract=$(find quark/version -name '*.proto' | LC_ALL=C sort)
 carried=$(find google/rpc -name '*.proto' | LC_ALL=C sort)
 serving="grpc/health/v1/health.proto"
 reflecting="grpc/reflection/v1/reflection.proto grpc/reflection/v1alpha/reflection.proto"
@@ -45,6 +45,10 @@ protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_ou
 # shellcheck disable=SC2086
 protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" \
     --qvt_opt=emit=methods+descriptor $reflecting
+
+# libqvt reads and writes the messages between silos field by field, so that it does not copy large states.
+protoc -I. --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" --qvt_opt=emit=methods quark/peer/v1/silo_peer.proto
+
 mv "$out/qvt/openapi.json" "$out/qvt/reference.md" "$out"
 # The server embeds the JSON file itself.
 rm "$out/qvt/quark/version/v1/openapi.c" "$out/qvt/quark/version/v1/openapi.h"

@@ -10,6 +10,7 @@ qvt_library(qvt_rules
         error_field.c
         etag.c
         health.c
+        home.c
         incarnation.c
         placement.c
         placement_match.c

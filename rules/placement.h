@@ -57,7 +57,8 @@ enum placement_empty {
     PLACEMENT_ALL_DRAINING,
     PLACEMENT_ALL_STAGED,
     PLACEMENT_ALL_DEAD,
-    PLACEMENT_NONE_ELIGIBLE
+    PLACEMENT_NONE_ELIGIBLE,
+    PLACEMENT_NO_HOME /* only rules/home.h gives it */
 };
 
 /* The one rule that dropped a silo. */

@@ -41,7 +41,7 @@ typedef struct qvt_find_request {
     const char *version;    /* the caller's version; if version and range are NULL, every eligible silo with the type
                              * serves */
     const char *range;      /* the versions that may serve, such as "^2.1"; NULL: as the mode says */
-    const char *actor_id;   /* in a rollout, it decides which version the actor belongs to */
+    const char *actor_id;   /* decides the actor's home, and its version in a rollout */
     bool has_contract_fingerprint;
     uint64_t contract_fingerprint; /* of the caller's contract; the mode STRICT compares it */
     qvt_compatibility mode;
@@ -69,7 +69,8 @@ typedef enum qvt_empty_reason {
     QVT_EMPTY_ALL_DRAINING,
     QVT_EMPTY_ALL_STAGED,
     QVT_EMPTY_ALL_DEAD,
-    QVT_EMPTY_NONE_ELIGIBLE
+    QVT_EMPTY_NONE_ELIGIBLE,
+    QVT_EMPTY_NO_HOME /* no living silo holds the slot of the actor now */
 } qvt_empty_reason;
 
 /* The rule that ruled out a silo. */
@@ -108,12 +109,23 @@ typedef struct qvt_dropped_silo {
     qvt_drop_reason reason;
 } qvt_dropped_silo;
 
+/* The slot of an actor whose type has homes. Made by the library; later versions may append members. */
+typedef struct qvt_home {
+    uint64_t term;
+    uint32_t slot;
+    bool is_moving; /* to another silo; messages wait until the move has ended */
+    bool is_here;   /* the silo of this client holds the slot */
+} qvt_home;
+
 /* The answer to a find. It never changes, and stays valid after its client is freed. Any thread. */
 typedef struct qvt_find_result qvt_find_result;
 
 /* Finds the silos that can serve the request, best match first. *out is freed by the caller. If no silo is found, the
  * function returns OK, and the result says why. If a tracker goes away before it answers, the next one is asked, unless
  * the call has fail_fast. call may be NULL.
+ *
+ * For an actor id of a type with homes, the result has only the silo that runs the actor. While the actor moves, the call
+ * waits for the new silo. At its deadline, with fail_fast, or in a callback, it returns the old silo with is_moving.
  *   INVALID_ARGUMENT, ABORTED with reason HISTORY_LOST (for min_position), UNAVAILABLE, DEADLINE_EXCEEDED. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_client_find(qvt_find_result **out, qvt_client *client,
                                                   const qvt_find_request *request, const qvt_call_options *call);
@@ -148,6 +160,9 @@ QVT_API qvt_empty_reason qvt_find_result_empty_reason(const qvt_find_result *res
 /* True: no silo of the version that the actor belongs to can serve the request, so the result has silos of other
  * versions. */
 QVT_API bool qvt_find_result_is_other_version(const qvt_find_result *result);
+
+/* The home of the actor. NULL if the request has no actor id, or its type has no homes. Borrowed. */
+QVT_API const qvt_home *qvt_find_result_home(const qvt_find_result *result);
 
 /* The position that the result shows, and how old it is. Borrowed. */
 QVT_API const qvt_answer *qvt_find_result_answer(const qvt_find_result *result);

@@ -92,12 +92,13 @@ typedef struct qvt_life_options {
                                                                      * NULL */
     void (*on_end)(void *data, const qvt_silo_report *report);      /* the last callback, called once; may be NULL */
     void *data;
+    const struct qvt_homes_options *homes; /* for actor types with homes (qvt/homes.h); NULL: the defaults */
 } qvt_life_options;
 
 #define QVT_LIFE_OPTIONS_INIT                                                                                          \
     {                                                                                                                  \
         sizeof(qvt_life_options), NULL, NULL, NULL, false, QVT_LEASE_LOST_CONTINUE, 10, 60000, 5000, NULL, NULL, NULL, \
-            NULL, NULL                                                                                                 \
+            NULL, NULL, NULL                                                                                           \
     }
 
 /* Starts the silo and waits until it is ACTIVE, at most start_timeout_ms. If no tracker answers in that time, or another

@@ -325,7 +325,7 @@ class Messages:
         raise AttributeError(name)
 
 
-MODULES = ["silo_pb2", "policy_pb2", "upgrade_pb2", "change_pb2", "version_tracker_pb2"]
+MODULES = ["homes_pb2", "silo_pb2", "policy_pb2", "upgrade_pb2", "change_pb2", "version_tracker_pb2"]
 _folders = []
 
 

@@ -23,7 +23,7 @@ import harness  # noqa: E402
 PROTO = harness.ROOT / "proto"
 GOOGLEAPIS = Path("/usr/share/gocode/src/google.golang.org/genproto/googleapis/api/annotations")
 PATIENCE_S = 60
-OURS = [f"quark/version/v1/{name}.proto" for name in ("change", "policy", "silo", "upgrade", "version_tracker")]
+OURS = [f"quark/version/v1/{name}.proto" for name in ("change", "homes", "policy", "silo", "upgrade", "version_tracker")]
 ANNOTATIONS = ["google/api/annotations.proto", "google/api/http.proto"]
 build = None
 

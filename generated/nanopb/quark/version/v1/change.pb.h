@@ -5,6 +5,7 @@
 #define PB_QUARK_VERSION_V1_QUARK_VERSION_V1_CHANGE_PB_H_INCLUDED
 #include <pb.h>
 #include "google/protobuf/timestamp.pb.h"
+#include "quark/version/v1/homes.pb.h"
 #include "quark/version/v1/policy.pb.h"
 #include "quark/version/v1/silo.pb.h"
 #include "quark/version/v1/upgrade.pb.h"
@@ -26,7 +27,8 @@ typedef enum _quark_version_v1_RecordKind {
     quark_version_v1_RecordKind_RECORD_KIND_VERDICT = 7,
     quark_version_v1_RecordKind_RECORD_KIND_DAMPER = 8,
     quark_version_v1_RecordKind_RECORD_KIND_ACTOR_TYPE = 9,
-    quark_version_v1_RecordKind_RECORD_KIND_AUDIT = 10
+    quark_version_v1_RecordKind_RECORD_KIND_AUDIT = 10,
+    quark_version_v1_RecordKind_RECORD_KIND_HOMES = 11
 } quark_version_v1_RecordKind;
 
 /* What happened. */
@@ -61,7 +63,13 @@ typedef enum _quark_version_v1_ChangeEvent {
     quark_version_v1_ChangeEvent_CHANGE_EVENT_DRAIN_CHANGED = 24,
     quark_version_v1_ChangeEvent_CHANGE_EVENT_STATE_FLOOR_SET = 25,
     /* A readiness check succeeded for a silo for the first time. */
-    quark_version_v1_ChangeEvent_CHANGE_EVENT_SILO_READY = 26
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_SILO_READY = 26,
+    /* Slots got a holder, or moves began or ended. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_HOMES_CHANGED = 27,
+    /* An operator moved a slot, or cancelled its move. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_ORDERED = 28,
+    /* A holder has not released a slot in time. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_OVERDUE = 29
 } quark_version_v1_ChangeEvent;
 
 /* Struct definitions */
@@ -101,6 +109,7 @@ typedef struct _quark_version_v1_Record {
         quark_version_v1_Policy policy;
         quark_version_v1_Setting setting;
         quark_version_v1_ActorTypeState actor_type;
+        quark_version_v1_HomeBlock homes;
     } value;
 } quark_version_v1_Record;
 
@@ -182,12 +191,12 @@ extern "C" {
 
 /* Helper constants for enums */
 #define _quark_version_v1_RecordKind_MIN quark_version_v1_RecordKind_RECORD_KIND_UNSPECIFIED
-#define _quark_version_v1_RecordKind_MAX quark_version_v1_RecordKind_RECORD_KIND_AUDIT
-#define _quark_version_v1_RecordKind_ARRAYSIZE ((quark_version_v1_RecordKind)(quark_version_v1_RecordKind_RECORD_KIND_AUDIT+1))
+#define _quark_version_v1_RecordKind_MAX quark_version_v1_RecordKind_RECORD_KIND_HOMES
+#define _quark_version_v1_RecordKind_ARRAYSIZE ((quark_version_v1_RecordKind)(quark_version_v1_RecordKind_RECORD_KIND_HOMES+1))
 
 #define _quark_version_v1_ChangeEvent_MIN quark_version_v1_ChangeEvent_CHANGE_EVENT_UNSPECIFIED
-#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_SILO_READY
-#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_SILO_READY+1))
+#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_OVERDUE
+#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_OVERDUE+1))
 
 
 
@@ -234,6 +243,7 @@ extern "C" {
 #define quark_version_v1_Record_policy_tag       4
 #define quark_version_v1_Record_setting_tag      5
 #define quark_version_v1_Record_actor_type_tag   8
+#define quark_version_v1_Record_homes_tag        10
 #define quark_version_v1_RecordKey_kind_tag      1
 #define quark_version_v1_RecordKey_key_tag       2
 #define quark_version_v1_AuditedRecord_silo_tag  3
@@ -290,13 +300,15 @@ X(a, CALLBACK, SINGULAR, STRING,   key,               2) \
 X(a, STATIC,   ONEOF,    MSG_W_CB, (value,silo,value.silo),   3) \
 X(a, STATIC,   ONEOF,    MSG_W_CB, (value,policy,value.policy),   4) \
 X(a, STATIC,   ONEOF,    MSG_W_CB, (value,setting,value.setting),   5) \
-X(a, STATIC,   ONEOF,    MSG_W_CB, (value,actor_type,value.actor_type),   8)
+X(a, STATIC,   ONEOF,    MSG_W_CB, (value,actor_type,value.actor_type),   8) \
+X(a, STATIC,   ONEOF,    MSG_W_CB, (value,homes,value.homes),  10)
 #define quark_version_v1_Record_CALLBACK pb_default_field_callback
 #define quark_version_v1_Record_DEFAULT NULL
 #define quark_version_v1_Record_value_silo_MSGTYPE quark_version_v1_SiloInfo
 #define quark_version_v1_Record_value_policy_MSGTYPE quark_version_v1_Policy
 #define quark_version_v1_Record_value_setting_MSGTYPE quark_version_v1_Setting
 #define quark_version_v1_Record_value_actor_type_MSGTYPE quark_version_v1_ActorTypeState
+#define quark_version_v1_Record_value_homes_MSGTYPE quark_version_v1_HomeBlock
 
 #define quark_version_v1_RecordKey_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UENUM,    kind,              1) \

@@ -6,6 +6,7 @@
 #include <pb.h>
 #include "google/protobuf/duration.pb.h"
 #include "google/protobuf/timestamp.pb.h"
+#include "quark/version/v1/homes.pb.h"
 
 #if PB_PROTO_HEADER_VERSION != 40
 #error Regenerate this file with the current version of nanopb generator.
@@ -57,6 +58,8 @@ typedef struct _quark_version_v1_AssemblyVersionInfo {
     /* The version as the silo wrote it, such as `v1.2.3` or `2024.01.05`. Empty: `version` is that text. In a request, the
  tracker ignores it if it is another version than `version`. */
     pb_callback_t typed_version;
+    /* The silo asks for homes for the actors of this type. All living silos of a type must ask, or none. */
+    quark_version_v1_Homed homed;
 } quark_version_v1_AssemblyVersionInfo;
 
 /* How well a silo is, as the silo itself reports it. These numbers change no etag, and watches do not deliver them. */
@@ -131,6 +134,10 @@ typedef struct _quark_version_v1_SiloInfo {
     pb_callback_t displaced_by;
     /* Output only: CheckSiloReady succeeded for this incarnation, so it keeps succeeding. */
     bool was_ready;
+    /* With homed types: the port at `address` where other silos send it actors (quark.peer.v1.SiloPeer). */
+    uint32_t peer_port;
+    /* With homed types: a certificate in PEM that the process made for itself. Other silos recognise the process by it. */
+    pb_callback_t peer_certificate;
     /* Output only: the last heartbeat with its health and activity, the rest of the lease, and the id of another living
  silo with the same address and port. Only GetSilo and ListSilos have these five fields. */
     bool has_last_heartbeat;
@@ -170,6 +177,7 @@ extern "C" {
 #define _quark_version_v1_Scheduling_ARRAYSIZE ((quark_version_v1_Scheduling)(quark_version_v1_Scheduling_SCHEDULING_DRAINING+1))
 
 
+#define quark_version_v1_AssemblyVersionInfo_homed_ENUMTYPE quark_version_v1_Homed
 
 
 
@@ -182,17 +190,17 @@ extern "C" {
 
 /* Initializer values for message structs */
 #define quark_version_v1_StateSchema_init_default {0, 0, 0}
-#define quark_version_v1_AssemblyVersionInfo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_default, {{NULL}, NULL}}
+#define quark_version_v1_AssemblyVersionInfo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_default, {{NULL}, NULL}, _quark_version_v1_Homed_MIN}
 #define quark_version_v1_Health_init_default     {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_default   {0, 0, 0, 0, 0}
-#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}}
+#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
 #define quark_version_v1_StateSchema_init_zero   {0, 0, 0}
-#define quark_version_v1_AssemblyVersionInfo_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_zero, {{NULL}, NULL}}
+#define quark_version_v1_AssemblyVersionInfo_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_zero, {{NULL}, NULL}, _quark_version_v1_Homed_MIN}
 #define quark_version_v1_Health_init_zero        {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_zero      {0, 0, 0, 0, 0}
-#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}}
+#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
 
@@ -206,6 +214,7 @@ extern "C" {
 #define quark_version_v1_AssemblyVersionInfo_contract_fingerprint_tag 4
 #define quark_version_v1_AssemblyVersionInfo_state_schema_tag 5
 #define quark_version_v1_AssemblyVersionInfo_typed_version_tag 6
+#define quark_version_v1_AssemblyVersionInfo_homed_tag 7
 #define quark_version_v1_Health_cpu_percent_tag  1
 #define quark_version_v1_Health_memory_percent_tag 2
 #define quark_version_v1_Health_latency_ms_tag   3
@@ -239,6 +248,8 @@ extern "C" {
 #define quark_version_v1_SiloInfo_scheduling_after_drain_tag 22
 #define quark_version_v1_SiloInfo_displaced_by_tag 23
 #define quark_version_v1_SiloInfo_was_ready_tag  24
+#define quark_version_v1_SiloInfo_peer_port_tag  25
+#define quark_version_v1_SiloInfo_peer_certificate_tag 26
 #define quark_version_v1_SiloInfo_last_heartbeat_tag 30
 #define quark_version_v1_SiloInfo_health_tag     31
 #define quark_version_v1_SiloInfo_activity_tag   32
@@ -263,7 +274,8 @@ X(a, CALLBACK, SINGULAR, STRING,   assembly_name,     2) \
 X(a, CALLBACK, SINGULAR, STRING,   build_id,          3) \
 X(a, STATIC,   OPTIONAL, FIXED64,  contract_fingerprint,   4) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  state_schema,      5) \
-X(a, CALLBACK, SINGULAR, STRING,   typed_version,     6)
+X(a, CALLBACK, SINGULAR, STRING,   typed_version,     6) \
+X(a, STATIC,   SINGULAR, UENUM,    homed,             7)
 #define quark_version_v1_AssemblyVersionInfo_CALLBACK pb_default_field_callback
 #define quark_version_v1_AssemblyVersionInfo_DEFAULT NULL
 #define quark_version_v1_AssemblyVersionInfo_state_schema_MSGTYPE quark_version_v1_StateSchema
@@ -310,6 +322,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  dead_since,       21) \
 X(a, STATIC,   SINGULAR, UENUM,    scheduling_after_drain,  22) \
 X(a, CALLBACK, SINGULAR, STRING,   displaced_by,     23) \
 X(a, STATIC,   SINGULAR, BOOL,     was_ready,        24) \
+X(a, STATIC,   SINGULAR, UINT32,   peer_port,        25) \
+X(a, CALLBACK, SINGULAR, STRING,   peer_certificate,  26) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  last_heartbeat,   30) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  health,           31) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  activity,         32) \

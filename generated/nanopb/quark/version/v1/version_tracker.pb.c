@@ -267,6 +267,12 @@ PB_BIND(quark_version_v1_SetStateFloorRequest, quark_version_v1_SetStateFloorReq
 PB_BIND(quark_version_v1_SetStateFloorResponse, quark_version_v1_SetStateFloorResponse, AUTO)
 
 
+PB_BIND(quark_version_v1_EndMovesRequest, quark_version_v1_EndMovesRequest, AUTO)
+
+
+PB_BIND(quark_version_v1_EndMovesResponse, quark_version_v1_EndMovesResponse, AUTO)
+
+
 PB_BIND(quark_version_v1_ListAuditEntriesRequest, quark_version_v1_ListAuditEntriesRequest, AUTO)
 
 

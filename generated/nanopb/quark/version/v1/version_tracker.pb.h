@@ -8,6 +8,7 @@
 #include "google/protobuf/field_mask.pb.h"
 #include "google/protobuf/timestamp.pb.h"
 #include "quark/version/v1/change.pb.h"
+#include "quark/version/v1/homes.pb.h"
 #include "quark/version/v1/policy.pb.h"
 #include "quark/version/v1/silo.pb.h"
 #include "quark/version/v1/upgrade.pb.h"
@@ -26,7 +27,9 @@ typedef enum _quark_version_v1_EmptyReason {
     quark_version_v1_EmptyReason_EMPTY_REASON_ALL_DRAINING = 3,
     quark_version_v1_EmptyReason_EMPTY_REASON_ALL_STAGED = 4,
     quark_version_v1_EmptyReason_EMPTY_REASON_ALL_DEAD = 5,
-    quark_version_v1_EmptyReason_EMPTY_REASON_NONE_ELIGIBLE = 6
+    quark_version_v1_EmptyReason_EMPTY_REASON_NONE_ELIGIBLE = 6,
+    /* The type has homes, and no living silo holds the slot of the actor now. */
+    quark_version_v1_EmptyReason_EMPTY_REASON_NO_HOME = 7
 } quark_version_v1_EmptyReason;
 
 /* The rule that ruled out a silo. */
@@ -127,6 +130,8 @@ typedef struct _quark_version_v1_HeldIncarnation {
     uint64_t incarnation;
     /* The id of the store that gave the incarnation. */
     pb_callback_t store_id;
+    /* The silo has homed types, and its lease has lapsed. It has given up its slots, and wants a new incarnation. */
+    bool lapsed;
 } quark_version_v1_HeldIncarnation;
 
 typedef struct _quark_version_v1_RegisterSiloRequest {
@@ -139,6 +144,8 @@ typedef struct _quark_version_v1_RegisterSiloRequest {
     pb_callback_t instance_id;
     bool has_held;
     quark_version_v1_HeldIncarnation held;
+    /* If the silo registers again: one for each of its homed types. */
+    pb_callback_t homes;
     pb_callback_t if_match;
     pb_callback_t request_id;
     pb_callback_t who;
@@ -240,6 +247,8 @@ typedef struct _quark_version_v1_UpdateSiloResponse {
 typedef struct _quark_version_v1_UnregisterSiloRequest {
     pb_callback_t cluster;
     pb_callback_t silo_id;
+    /* The silo has ended its homed actors, so its slots need not wait for the end of its lease. Needs `incarnation`. */
+    bool homes_ended;
     /* The silo's incarnation, as the caller knows it. If the record has a newer one, the call gets ABORTED, reason
  SUPERSEDED. Left out: the current one. */
     uint64_t incarnation;
@@ -484,6 +493,9 @@ typedef struct _quark_version_v1_FindCompatibleSilosResponse {
     pb_callback_t dropped;
     /* The version that the actor belongs to has no eligible silo for this caller. The answer has silos of other versions. */
     bool other_version;
+    /* Only for an actor id of a type with homes. `silos` then has the holder of the slot and no other silo. */
+    bool has_home;
+    quark_version_v1_Home home;
 } quark_version_v1_FindCompatibleSilosResponse;
 
 typedef struct _quark_version_v1_SetPolicyRequest {
@@ -1134,6 +1146,24 @@ typedef struct _quark_version_v1_SetStateFloorResponse {
     quark_version_v1_ActorTypeState state;
 } quark_version_v1_SetStateFloorResponse;
 
+typedef struct _quark_version_v1_EndMovesRequest {
+    pb_callback_t cluster;
+    pb_callback_t silo_id;
+    pb_callback_t actor_type;
+    pb_callback_t moves;
+    /* Required: the incarnation that holds the slots. */
+    uint64_t incarnation;
+} quark_version_v1_EndMovesRequest;
+
+typedef struct _quark_version_v1_EndMovesResponse {
+    bool has_position;
+    quark_version_v1_Position position;
+    bool has_cache_ttl;
+    google_protobuf_Duration cache_ttl;
+    bool has_age;
+    google_protobuf_Duration age;
+} quark_version_v1_EndMovesResponse;
+
 typedef struct _quark_version_v1_ListAuditEntriesRequest {
     pb_callback_t cluster;
     /* Only entries after this number. */
@@ -1242,8 +1272,8 @@ extern "C" {
 
 /* Helper constants for enums */
 #define _quark_version_v1_EmptyReason_MIN quark_version_v1_EmptyReason_EMPTY_REASON_UNSPECIFIED
-#define _quark_version_v1_EmptyReason_MAX quark_version_v1_EmptyReason_EMPTY_REASON_NONE_ELIGIBLE
-#define _quark_version_v1_EmptyReason_ARRAYSIZE ((quark_version_v1_EmptyReason)(quark_version_v1_EmptyReason_EMPTY_REASON_NONE_ELIGIBLE+1))
+#define _quark_version_v1_EmptyReason_MAX quark_version_v1_EmptyReason_EMPTY_REASON_NO_HOME
+#define _quark_version_v1_EmptyReason_ARRAYSIZE ((quark_version_v1_EmptyReason)(quark_version_v1_EmptyReason_EMPTY_REASON_NO_HOME+1))
 
 #define _quark_version_v1_DropReason_MIN quark_version_v1_DropReason_DROP_REASON_UNSPECIFIED
 #define _quark_version_v1_DropReason_MAX quark_version_v1_DropReason_DROP_REASON_STATE_SCHEMA
@@ -1374,6 +1404,8 @@ extern "C" {
 
 
 
+
+
 #define quark_version_v1_DemandCount_mode_ENUMTYPE quark_version_v1_CompatibilityMode
 
 #define quark_version_v1_WatchRequest_record_kinds_ENUMTYPE quark_version_v1_RecordKind
@@ -1384,8 +1416,8 @@ extern "C" {
 
 
 /* Initializer values for message structs */
-#define quark_version_v1_HeldIncarnation_init_default {0, {{NULL}, NULL}}
-#define quark_version_v1_RegisterSiloRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_default, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_HeldIncarnation_init_default {0, {{NULL}, NULL}, 0}
+#define quark_version_v1_RegisterSiloRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_default, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_GetSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
@@ -1393,7 +1425,7 @@ extern "C" {
 #define quark_version_v1_ListSilosResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UpdateSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_default, false, google_protobuf_FieldMask_init_default, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UpdateSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
-#define quark_version_v1_UnregisterSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_UnregisterSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0}
@@ -1412,7 +1444,7 @@ extern "C" {
 #define quark_version_v1_FindCompatibleSilosRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, 0, 0, false, 0, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_CompatibleSilo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_DroppedSilo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_DropReason_MIN, {{NULL}, NULL}}
-#define quark_version_v1_FindCompatibleSilosResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, {{NULL}, NULL}, 0}
+#define quark_version_v1_FindCompatibleSilosResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, {{NULL}, NULL}, 0, false, quark_version_v1_Home_init_default}
 #define quark_version_v1_SetPolicyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Policy_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SetPolicyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Policy_init_default}
 #define quark_version_v1_GetPolicyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
@@ -1471,6 +1503,8 @@ extern "C" {
 #define quark_version_v1_GetActorTypeStateResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_ActorTypeState_init_default}
 #define quark_version_v1_SetStateFloorRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SetStateFloorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_ActorTypeState_init_default}
+#define quark_version_v1_EndMovesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_EndMovesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ListAuditEntriesRequest_init_default {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DemandCount_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0}
@@ -1479,8 +1513,8 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
 #define quark_version_v1_WatchEnd_init_default   {0}
 #define quark_version_v1_WatchProgress_init_default {0}
-#define quark_version_v1_HeldIncarnation_init_zero {0, {{NULL}, NULL}}
-#define quark_version_v1_RegisterSiloRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_zero, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_HeldIncarnation_init_zero {0, {{NULL}, NULL}, 0}
+#define quark_version_v1_RegisterSiloRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_zero, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_GetSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
@@ -1488,7 +1522,7 @@ extern "C" {
 #define quark_version_v1_ListSilosResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UpdateSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_zero, false, google_protobuf_FieldMask_init_zero, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UpdateSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
-#define quark_version_v1_UnregisterSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_UnregisterSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0}
@@ -1507,7 +1541,7 @@ extern "C" {
 #define quark_version_v1_FindCompatibleSilosRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, 0, 0, false, 0, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_CompatibleSilo_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_DroppedSilo_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_DropReason_MIN, {{NULL}, NULL}}
-#define quark_version_v1_FindCompatibleSilosResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, {{NULL}, NULL}, 0}
+#define quark_version_v1_FindCompatibleSilosResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, {{NULL}, NULL}, 0, false, quark_version_v1_Home_init_zero}
 #define quark_version_v1_SetPolicyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Policy_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SetPolicyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Policy_init_zero}
 #define quark_version_v1_GetPolicyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
@@ -1566,6 +1600,8 @@ extern "C" {
 #define quark_version_v1_GetActorTypeStateResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_ActorTypeState_init_zero}
 #define quark_version_v1_SetStateFloorRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SetStateFloorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_ActorTypeState_init_zero}
+#define quark_version_v1_EndMovesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_EndMovesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ListAuditEntriesRequest_init_zero {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DemandCount_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0}
@@ -1578,10 +1614,12 @@ extern "C" {
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_HeldIncarnation_incarnation_tag 1
 #define quark_version_v1_HeldIncarnation_store_id_tag 2
+#define quark_version_v1_HeldIncarnation_lapsed_tag 3
 #define quark_version_v1_RegisterSiloRequest_cluster_tag 1
 #define quark_version_v1_RegisterSiloRequest_silo_tag 2
 #define quark_version_v1_RegisterSiloRequest_instance_id_tag 3
 #define quark_version_v1_RegisterSiloRequest_held_tag 4
+#define quark_version_v1_RegisterSiloRequest_homes_tag 5
 #define quark_version_v1_RegisterSiloRequest_if_match_tag 11
 #define quark_version_v1_RegisterSiloRequest_request_id_tag 12
 #define quark_version_v1_RegisterSiloRequest_who_tag 13
@@ -1628,6 +1666,7 @@ extern "C" {
 #define quark_version_v1_UpdateSiloResponse_silo_tag 4
 #define quark_version_v1_UnregisterSiloRequest_cluster_tag 1
 #define quark_version_v1_UnregisterSiloRequest_silo_id_tag 2
+#define quark_version_v1_UnregisterSiloRequest_homes_ended_tag 3
 #define quark_version_v1_UnregisterSiloRequest_incarnation_tag 5
 #define quark_version_v1_UnregisterSiloRequest_if_match_tag 11
 #define quark_version_v1_UnregisterSiloRequest_request_id_tag 12
@@ -1735,6 +1774,7 @@ extern "C" {
 #define quark_version_v1_FindCompatibleSilosResponse_empty_reason_tag 5
 #define quark_version_v1_FindCompatibleSilosResponse_dropped_tag 6
 #define quark_version_v1_FindCompatibleSilosResponse_other_version_tag 7
+#define quark_version_v1_FindCompatibleSilosResponse_home_tag 8
 #define quark_version_v1_SetPolicyRequest_cluster_tag 1
 #define quark_version_v1_SetPolicyRequest_actor_type_tag 2
 #define quark_version_v1_SetPolicyRequest_policy_tag 3
@@ -2007,6 +2047,14 @@ extern "C" {
 #define quark_version_v1_SetStateFloorResponse_cache_ttl_tag 2
 #define quark_version_v1_SetStateFloorResponse_age_tag 3
 #define quark_version_v1_SetStateFloorResponse_state_tag 4
+#define quark_version_v1_EndMovesRequest_cluster_tag 1
+#define quark_version_v1_EndMovesRequest_silo_id_tag 2
+#define quark_version_v1_EndMovesRequest_actor_type_tag 3
+#define quark_version_v1_EndMovesRequest_moves_tag 4
+#define quark_version_v1_EndMovesRequest_incarnation_tag 5
+#define quark_version_v1_EndMovesResponse_position_tag 1
+#define quark_version_v1_EndMovesResponse_cache_ttl_tag 2
+#define quark_version_v1_EndMovesResponse_age_tag 3
 #define quark_version_v1_ListAuditEntriesRequest_cluster_tag 1
 #define quark_version_v1_ListAuditEntriesRequest_after_tag 2
 #define quark_version_v1_ListAuditEntriesRequest_page_size_tag 7
@@ -2047,7 +2095,8 @@ extern "C" {
 /* Struct field encoding specification for nanopb */
 #define quark_version_v1_HeldIncarnation_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT64,   incarnation,       1) \
-X(a, CALLBACK, SINGULAR, STRING,   store_id,          2)
+X(a, CALLBACK, SINGULAR, STRING,   store_id,          2) \
+X(a, STATIC,   SINGULAR, BOOL,     lapsed,            3)
 #define quark_version_v1_HeldIncarnation_CALLBACK pb_default_field_callback
 #define quark_version_v1_HeldIncarnation_DEFAULT NULL
 
@@ -2056,6 +2105,7 @@ X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  silo,              2) \
 X(a, CALLBACK, SINGULAR, BYTES,    instance_id,       3) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  held,              4) \
+X(a, CALLBACK, REPEATED, MESSAGE,  homes,             5) \
 X(a, CALLBACK, SINGULAR, STRING,   if_match,         11) \
 X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
 X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
@@ -2064,6 +2114,7 @@ X(a, CALLBACK, SINGULAR, STRING,   why,              14)
 #define quark_version_v1_RegisterSiloRequest_DEFAULT NULL
 #define quark_version_v1_RegisterSiloRequest_silo_MSGTYPE quark_version_v1_SiloInfo
 #define quark_version_v1_RegisterSiloRequest_held_MSGTYPE quark_version_v1_HeldIncarnation
+#define quark_version_v1_RegisterSiloRequest_homes_MSGTYPE quark_version_v1_HomeClaim
 
 #define quark_version_v1_RegisterSiloResponse_FIELDLIST(X, a) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
@@ -2156,6 +2207,7 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  silo,              4)
 #define quark_version_v1_UnregisterSiloRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           2) \
+X(a, STATIC,   SINGULAR, BOOL,     homes_ended,       3) \
 X(a, STATIC,   SINGULAR, UINT64,   incarnation,       5) \
 X(a, CALLBACK, SINGULAR, STRING,   if_match,         11) \
 X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
@@ -2373,7 +2425,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
 X(a, CALLBACK, REPEATED, MESSAGE,  silos,             4) \
 X(a, STATIC,   SINGULAR, UENUM,    empty_reason,      5) \
 X(a, CALLBACK, REPEATED, MESSAGE,  dropped,           6) \
-X(a, STATIC,   SINGULAR, BOOL,     other_version,     7)
+X(a, STATIC,   SINGULAR, BOOL,     other_version,     7) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  home,              8)
 #define quark_version_v1_FindCompatibleSilosResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_FindCompatibleSilosResponse_DEFAULT NULL
 #define quark_version_v1_FindCompatibleSilosResponse_position_MSGTYPE quark_version_v1_Position
@@ -2381,6 +2434,7 @@ X(a, STATIC,   SINGULAR, BOOL,     other_version,     7)
 #define quark_version_v1_FindCompatibleSilosResponse_age_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_FindCompatibleSilosResponse_silos_MSGTYPE quark_version_v1_CompatibleSilo
 #define quark_version_v1_FindCompatibleSilosResponse_dropped_MSGTYPE quark_version_v1_DroppedSilo
+#define quark_version_v1_FindCompatibleSilosResponse_home_MSGTYPE quark_version_v1_Home
 
 #define quark_version_v1_SetPolicyRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
@@ -3010,6 +3064,26 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  state,             4)
 #define quark_version_v1_SetStateFloorResponse_age_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_SetStateFloorResponse_state_MSGTYPE quark_version_v1_ActorTypeState
 
+#define quark_version_v1_EndMovesRequest_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
+X(a, CALLBACK, SINGULAR, STRING,   silo_id,           2) \
+X(a, CALLBACK, SINGULAR, STRING,   actor_type,        3) \
+X(a, CALLBACK, REPEATED, MESSAGE,  moves,             4) \
+X(a, STATIC,   SINGULAR, UINT64,   incarnation,       5)
+#define quark_version_v1_EndMovesRequest_CALLBACK pb_default_field_callback
+#define quark_version_v1_EndMovesRequest_DEFAULT NULL
+#define quark_version_v1_EndMovesRequest_moves_MSGTYPE quark_version_v1_MoveEnd
+
+#define quark_version_v1_EndMovesResponse_FIELDLIST(X, a) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3)
+#define quark_version_v1_EndMovesResponse_CALLBACK NULL
+#define quark_version_v1_EndMovesResponse_DEFAULT NULL
+#define quark_version_v1_EndMovesResponse_position_MSGTYPE quark_version_v1_Position
+#define quark_version_v1_EndMovesResponse_cache_ttl_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_EndMovesResponse_age_MSGTYPE google_protobuf_Duration
+
 #define quark_version_v1_ListAuditEntriesRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, STATIC,   SINGULAR, UINT64,   after,             2) \
@@ -3183,6 +3257,8 @@ extern const pb_msgdesc_t quark_version_v1_GetActorTypeStateRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_GetActorTypeStateResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_SetStateFloorRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_SetStateFloorResponse_msg;
+extern const pb_msgdesc_t quark_version_v1_EndMovesRequest_msg;
+extern const pb_msgdesc_t quark_version_v1_EndMovesResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_ListAuditEntriesRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_ListAuditEntriesResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_DemandCount_msg;
@@ -3280,6 +3356,8 @@ extern const pb_msgdesc_t quark_version_v1_WatchProgress_msg;
 #define quark_version_v1_GetActorTypeStateResponse_fields &quark_version_v1_GetActorTypeStateResponse_msg
 #define quark_version_v1_SetStateFloorRequest_fields &quark_version_v1_SetStateFloorRequest_msg
 #define quark_version_v1_SetStateFloorResponse_fields &quark_version_v1_SetStateFloorResponse_msg
+#define quark_version_v1_EndMovesRequest_fields &quark_version_v1_EndMovesRequest_msg
+#define quark_version_v1_EndMovesResponse_fields &quark_version_v1_EndMovesResponse_msg
 #define quark_version_v1_ListAuditEntriesRequest_fields &quark_version_v1_ListAuditEntriesRequest_msg
 #define quark_version_v1_ListAuditEntriesResponse_fields &quark_version_v1_ListAuditEntriesResponse_msg
 #define quark_version_v1_DemandCount_fields &quark_version_v1_DemandCount_msg
@@ -3362,6 +3440,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_CancelDrainRequest_size depends on runtime parameters */
 /* quark_version_v1_GetActorTypeStateRequest_size depends on runtime parameters */
 /* quark_version_v1_SetStateFloorRequest_size depends on runtime parameters */
+/* quark_version_v1_EndMovesRequest_size depends on runtime parameters */
 /* quark_version_v1_ListAuditEntriesRequest_size depends on runtime parameters */
 /* quark_version_v1_ListAuditEntriesResponse_size depends on runtime parameters */
 /* quark_version_v1_DemandCount_size depends on runtime parameters */
@@ -3376,6 +3455,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #if defined(quark_version_v1_Position_size)
 #define quark_version_v1_CheckSiloReadyResponse_size (54 + quark_version_v1_Position_size)
 #define quark_version_v1_DeletePolicyResponse_size (54 + quark_version_v1_Position_size)
+#define quark_version_v1_EndMovesResponse_size   (54 + quark_version_v1_Position_size)
 #define quark_version_v1_HeartbeatResponse_size  (97 + quark_version_v1_Position_size)
 #define quark_version_v1_ResumeExpiryResponse_size (54 + quark_version_v1_Position_size)
 #define quark_version_v1_WatchReset_size         (6 + quark_version_v1_Position_size)

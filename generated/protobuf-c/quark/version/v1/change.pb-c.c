@@ -490,7 +490,7 @@ const ProtobufCMessageDescriptor quark__version__v1__setting__descriptor =
   (ProtobufCMessageInit) quark__version__v1__setting__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__record__field_descriptors[9] =
+static const ProtobufCFieldDescriptor quark__version__v1__record__field_descriptors[10] =
 {
   {
     "kind",
@@ -600,11 +600,24 @@ static const ProtobufCFieldDescriptor quark__version__v1__record__field_descript
     0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "homes",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__Record, value_case),
+    offsetof(Quark__Version__V1__Record, homes),
+    &quark__version__v1__home_block__descriptor,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__record__field_indices_by_name[] = {
   7,   /* field[7] = actor_type */
   8,   /* field[8] = audit */
   6,   /* field[6] = drain */
+  9,   /* field[9] = homes */
   1,   /* field[1] = key */
   0,   /* field[0] = kind */
   3,   /* field[3] = policy */
@@ -615,7 +628,7 @@ static const unsigned quark__version__v1__record__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__record__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__record__descriptor =
 {
@@ -625,7 +638,7 @@ const ProtobufCMessageDescriptor quark__version__v1__record__descriptor =
   "Quark__Version__V1__Record",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Record),
-  9,
+  10,
   quark__version__v1__record__field_descriptors,
   quark__version__v1__record__field_indices_by_name,
   1,  quark__version__v1__record__number_ranges,
@@ -1135,7 +1148,7 @@ const ProtobufCMessageDescriptor quark__version__v1__change__descriptor =
   (ProtobufCMessageInit) quark__version__v1__change__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCEnumValue quark__version__v1__record_kind__enum_values_by_number[11] =
+static const ProtobufCEnumValue quark__version__v1__record_kind__enum_values_by_number[12] =
 {
   { "RECORD_KIND_UNSPECIFIED", "QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_UNSPECIFIED", 0 },
   { "RECORD_KIND_SILO", "QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_SILO", 1 },
@@ -1148,17 +1161,19 @@ static const ProtobufCEnumValue quark__version__v1__record_kind__enum_values_by_
   { "RECORD_KIND_DAMPER", "QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_DAMPER", 8 },
   { "RECORD_KIND_ACTOR_TYPE", "QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_ACTOR_TYPE", 9 },
   { "RECORD_KIND_AUDIT", "QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_AUDIT", 10 },
+  { "RECORD_KIND_HOMES", "QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_HOMES", 11 },
 };
 static const ProtobufCIntRange quark__version__v1__record_kind__value_ranges[] = {
-{0, 0},{0, 11}
+{0, 0},{0, 12}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__record_kind__enum_values_by_name[11] =
+static const ProtobufCEnumValueIndex quark__version__v1__record_kind__enum_values_by_name[12] =
 {
   { "RECORD_KIND_ACTOR_TYPE", 9 },
   { "RECORD_KIND_AUDIT", 10 },
   { "RECORD_KIND_DAMPER", 8 },
   { "RECORD_KIND_DRAIN", 5 },
   { "RECORD_KIND_FLOOR", 6 },
+  { "RECORD_KIND_HOMES", 11 },
   { "RECORD_KIND_POLICY", 2 },
   { "RECORD_KIND_ROLLOUT", 4 },
   { "RECORD_KIND_SETTING", 3 },
@@ -1173,15 +1188,15 @@ const ProtobufCEnumDescriptor quark__version__v1__record_kind__descriptor =
   "RecordKind",
   "Quark__Version__V1__RecordKind",
   "quark.version.v1",
-  11,
+  12,
   quark__version__v1__record_kind__enum_values_by_number,
-  11,
+  12,
   quark__version__v1__record_kind__enum_values_by_name,
   1,
   quark__version__v1__record_kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[27] =
+static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[30] =
 {
   { "CHANGE_EVENT_UNSPECIFIED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_UNSPECIFIED", 0 },
   { "CHANGE_EVENT_CLUSTER_CREATED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CLUSTER_CREATED", 1 },
@@ -1210,11 +1225,14 @@ static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by
   { "CHANGE_EVENT_DRAIN_CHANGED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_DRAIN_CHANGED", 24 },
   { "CHANGE_EVENT_STATE_FLOOR_SET", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_STATE_FLOOR_SET", 25 },
   { "CHANGE_EVENT_SILO_READY", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SILO_READY", 26 },
+  { "CHANGE_EVENT_HOMES_CHANGED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_HOMES_CHANGED", 27 },
+  { "CHANGE_EVENT_MOVE_ORDERED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_ORDERED", 28 },
+  { "CHANGE_EVENT_MOVE_OVERDUE", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_OVERDUE", 29 },
 };
 static const ProtobufCIntRange quark__version__v1__change_event__value_ranges[] = {
-{0, 0},{0, 27}
+{0, 0},{0, 30}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[27] =
+static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[30] =
 {
   { "CHANGE_EVENT_CLUSTER_CREATED", 1 },
   { "CHANGE_EVENT_CLUSTER_DELETED", 15 },
@@ -1222,6 +1240,9 @@ static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_valu
   { "CHANGE_EVENT_DRAIN_CHANGED", 24 },
   { "CHANGE_EVENT_EXPIRY_PAUSED", 10 },
   { "CHANGE_EVENT_EXPIRY_RESUMED", 11 },
+  { "CHANGE_EVENT_HOMES_CHANGED", 27 },
+  { "CHANGE_EVENT_MOVE_ORDERED", 28 },
+  { "CHANGE_EVENT_MOVE_OVERDUE", 29 },
   { "CHANGE_EVENT_POLICY_DELETED", 13 },
   { "CHANGE_EVENT_POLICY_SET", 12 },
   { "CHANGE_EVENT_ROLLOUT_COMPLETED", 21 },
@@ -1251,9 +1272,9 @@ const ProtobufCEnumDescriptor quark__version__v1__change_event__descriptor =
   "ChangeEvent",
   "Quark__Version__V1__ChangeEvent",
   "quark.version.v1",
-  27,
+  30,
   quark__version__v1__change_event__enum_values_by_number,
-  27,
+  30,
   quark__version__v1__change_event__enum_values_by_name,
   1,
   quark__version__v1__change_event__value_ranges,

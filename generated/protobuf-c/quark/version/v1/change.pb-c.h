@@ -15,6 +15,7 @@ PROTOBUF_C__BEGIN_DECLS
 #endif
 
 #include "google/protobuf/timestamp.pb-c.h"
+#include "quark/version/v1/homes.pb-c.h"
 #include "quark/version/v1/policy.pb-c.h"
 #include "quark/version/v1/silo.pb-c.h"
 #include "quark/version/v1/upgrade.pb-c.h"
@@ -44,7 +45,8 @@ typedef enum _Quark__Version__V1__RecordKind {
   QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_VERDICT = 7,
   QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_DAMPER = 8,
   QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_ACTOR_TYPE = 9,
-  QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_AUDIT = 10
+  QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_AUDIT = 10,
+  QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_HOMES = 11
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__RECORD_KIND)
 } Quark__Version__V1__RecordKind;
 /*
@@ -89,7 +91,19 @@ typedef enum _Quark__Version__V1__ChangeEvent {
   /*
    * A readiness check succeeded for a silo for the first time.
    */
-  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SILO_READY = 26
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SILO_READY = 26,
+  /*
+   * Slots got a holder, or moves began or ended.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_HOMES_CHANGED = 27,
+  /*
+   * An operator moved a slot, or cancelled its move.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_ORDERED = 28,
+  /*
+   * A holder has not released a slot in time.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_OVERDUE = 29
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__CHANGE_EVENT)
 } Quark__Version__V1__ChangeEvent;
 
@@ -150,7 +164,8 @@ typedef enum {
   QUARK__VERSION__V1__RECORD__VALUE_ROLLOUT = 6,
   QUARK__VERSION__V1__RECORD__VALUE_DRAIN = 7,
   QUARK__VERSION__V1__RECORD__VALUE_ACTOR_TYPE = 8,
-  QUARK__VERSION__V1__RECORD__VALUE_AUDIT = 9
+  QUARK__VERSION__V1__RECORD__VALUE_AUDIT = 9,
+  QUARK__VERSION__V1__RECORD__VALUE_HOMES = 10
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__RECORD__VALUE__CASE)
 } Quark__Version__V1__Record__ValueCase;
 
@@ -173,6 +188,7 @@ struct  Quark__Version__V1__Record
     Quark__Version__V1__Drain *drain;
     Quark__Version__V1__ActorTypeState *actor_type;
     Quark__Version__V1__AuditEntry *audit;
+    Quark__Version__V1__HomeBlock *homes;
   };
 };
 #define QUARK__VERSION__V1__RECORD__INIT \

@@ -308,7 +308,7 @@ const ProtobufCMessageDescriptor quark__version__v1__state_schema__descriptor =
   (ProtobufCMessageInit) quark__version__v1__state_schema__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__assembly_version_info__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__assembly_version_info__field_descriptors[7] =
 {
   {
     "version",
@@ -382,11 +382,24 @@ static const ProtobufCFieldDescriptor quark__version__v1__assembly_version_info_
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "homed",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__AssemblyVersionInfo, homed),
+    &quark__version__v1__homed__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__assembly_version_info__field_indices_by_name[] = {
   1,   /* field[1] = assembly_name */
   2,   /* field[2] = build_id */
   3,   /* field[3] = contract_fingerprint */
+  6,   /* field[6] = homed */
   4,   /* field[4] = state_schema */
   5,   /* field[5] = typed_version */
   0,   /* field[0] = version */
@@ -394,7 +407,7 @@ static const unsigned quark__version__v1__assembly_version_info__field_indices_b
 static const ProtobufCIntRange quark__version__v1__assembly_version_info__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__assembly_version_info__descriptor =
 {
@@ -404,7 +417,7 @@ const ProtobufCMessageDescriptor quark__version__v1__assembly_version_info__desc
   "Quark__Version__V1__AssemblyVersionInfo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__AssemblyVersionInfo),
-  6,
+  7,
   quark__version__v1__assembly_version_info__field_descriptors,
   quark__version__v1__assembly_version_info__field_indices_by_name,
   1,  quark__version__v1__assembly_version_info__number_ranges,
@@ -680,7 +693,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__actor_type_versi
   (ProtobufCMessageInit) quark__version__v1__silo_info__actor_type_versions_entry__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[29] =
+static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[31] =
 {
   {
     "silo_id",
@@ -971,6 +984,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descr
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "peer_port",
+    25,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloInfo, peer_port),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "peer_certificate",
+    26,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloInfo, peer_certificate),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "last_heartbeat",
     30,
     PROTOBUF_C_LABEL_NONE,
@@ -1032,7 +1069,7 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descr
   },
 };
 static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
-  26,   /* field[26] = activity */
+  28,   /* field[28] = activity */
   14,   /* field[14] = actor_type_versions */
   3,   /* field[3] = address */
   15,   /* field[15] = build_id */
@@ -1040,21 +1077,23 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
   16,   /* field[16] = deploy_epoch */
   22,   /* field[22] = displaced_by */
   19,   /* field[19] = etag */
-  25,   /* field[25] = health */
+  27,   /* field[27] = health */
   2,   /* field[2] = incarnation */
   1,   /* field[1] = instance_id */
   13,   /* field[13] = labels */
-  24,   /* field[24] = last_heartbeat */
-  27,   /* field[27] = lease_remaining_ms */
+  26,   /* field[26] = last_heartbeat */
+  29,   /* field[29] = lease_remaining_ms */
   9,   /* field[9] = lease_ttl */
   18,   /* field[18] = mod_revision */
+  25,   /* field[25] = peer_certificate */
+  24,   /* field[24] = peer_port */
   4,   /* field[4] = port */
   10,   /* field[10] = region_id */
   17,   /* field[17] = registered_at */
   6,   /* field[6] = scheduling */
   21,   /* field[21] = scheduling_after_drain */
   12,   /* field[12] = shard_group_id */
-  28,   /* field[28] = shares_address_with */
+  30,   /* field[30] = shares_address_with */
   0,   /* field[0] = silo_id */
   5,   /* field[5] = status */
   7,   /* field[7] = suspect */
@@ -1065,8 +1104,8 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__silo_info__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 30, 24 },
-  { 0, 29 }
+  { 30, 26 },
+  { 0, 31 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
 {
@@ -1076,7 +1115,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
   "Quark__Version__V1__SiloInfo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SiloInfo),
-  29,
+  31,
   quark__version__v1__silo_info__field_descriptors,
   quark__version__v1__silo_info__field_indices_by_name,
   2,  quark__version__v1__silo_info__number_ranges,

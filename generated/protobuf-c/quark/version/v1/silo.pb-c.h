@@ -16,6 +16,7 @@ PROTOBUF_C__BEGIN_DECLS
 
 #include "google/protobuf/duration.pb-c.h"
 #include "google/protobuf/timestamp.pb-c.h"
+#include "quark/version/v1/homes.pb-c.h"
 
 typedef struct Quark__Version__V1__StateSchema Quark__Version__V1__StateSchema;
 typedef struct Quark__Version__V1__AssemblyVersionInfo Quark__Version__V1__AssemblyVersionInfo;
@@ -103,6 +104,10 @@ struct  Quark__Version__V1__AssemblyVersionInfo
    * tracker ignores it if it is another version than `version`.
    */
   char *typed_version;
+  /*
+   * The silo asks for homes for the actors of this type. All living silos of a type must ask, or none.
+   */
+  Quark__Version__V1__Homed homed;
   Quark__Version__V1__AssemblyVersionInfo__ContractFingerprintCase _contract_fingerprint_case;
   union {
     /*
@@ -113,7 +118,7 @@ struct  Quark__Version__V1__AssemblyVersionInfo
 };
 #define QUARK__VERSION__V1__ASSEMBLY_VERSION_INFO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__assembly_version_info__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__ASSEMBLY_VERSION_INFO___CONTRACT_FINGERPRINT__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__HOMED__HOMED_UNSPECIFIED, QUARK__VERSION__V1__ASSEMBLY_VERSION_INFO___CONTRACT_FINGERPRINT__NOT_SET, {0} }
 
 
 /*
@@ -285,6 +290,14 @@ struct  Quark__Version__V1__SiloInfo
    */
   protobuf_c_boolean was_ready;
   /*
+   * With homed types: the port at `address` where other silos send it actors (quark.peer.v1.SiloPeer).
+   */
+  uint32_t peer_port;
+  /*
+   * With homed types: a certificate in PEM that the process made for itself. Other silos recognise the process by it.
+   */
+  char *peer_certificate;
+  /*
    * Output only: the last heartbeat with its health and activity, the rest of the lease, and the id of another living
    * silo with the same address and port. Only GetSilo and ListSilos have these five fields.
    */
@@ -303,7 +316,7 @@ struct  Quark__Version__V1__SiloInfo
 };
 #define QUARK__VERSION__V1__SILO_INFO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__silo_info__descriptor) \
-    , (char *)protobuf_c_empty_string, {0,NULL}, 0, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, NULL, NULL, NULL, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID__NOT_SET, {0}, QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, {0,NULL}, 0, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, NULL, NULL, NULL, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID__NOT_SET, {0}, QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET, {0} }
 
 
 /* Quark__Version__V1__StateSchema methods */

@@ -3844,6 +3844,96 @@ void   quark__version__v1__set_state_floor_response__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__set_state_floor_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__end_moves_request__init
+                     (Quark__Version__V1__EndMovesRequest         *message)
+{
+  static const Quark__Version__V1__EndMovesRequest init_value = QUARK__VERSION__V1__END_MOVES_REQUEST__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__end_moves_request__get_packed_size
+                     (const Quark__Version__V1__EndMovesRequest *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__end_moves_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__end_moves_request__pack
+                     (const Quark__Version__V1__EndMovesRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__end_moves_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__end_moves_request__pack_to_buffer
+                     (const Quark__Version__V1__EndMovesRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__end_moves_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__EndMovesRequest *
+       quark__version__v1__end_moves_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__EndMovesRequest *)
+     protobuf_c_message_unpack (&quark__version__v1__end_moves_request__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__end_moves_request__free_unpacked
+                     (Quark__Version__V1__EndMovesRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__end_moves_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__end_moves_response__init
+                     (Quark__Version__V1__EndMovesResponse         *message)
+{
+  static const Quark__Version__V1__EndMovesResponse init_value = QUARK__VERSION__V1__END_MOVES_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__end_moves_response__get_packed_size
+                     (const Quark__Version__V1__EndMovesResponse *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__end_moves_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__end_moves_response__pack
+                     (const Quark__Version__V1__EndMovesResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__end_moves_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__end_moves_response__pack_to_buffer
+                     (const Quark__Version__V1__EndMovesResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__end_moves_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__EndMovesResponse *
+       quark__version__v1__end_moves_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__EndMovesResponse *)
+     protobuf_c_message_unpack (&quark__version__v1__end_moves_response__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__end_moves_response__free_unpacked
+                     (Quark__Version__V1__EndMovesResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__end_moves_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__list_audit_entries_request__init
                      (Quark__Version__V1__ListAuditEntriesRequest         *message)
 {
@@ -4204,7 +4294,7 @@ void   quark__version__v1__watch_progress__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__watch_progress__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor quark__version__v1__held_incarnation__field_descriptors[2] =
+static const ProtobufCFieldDescriptor quark__version__v1__held_incarnation__field_descriptors[3] =
 {
   {
     "incarnation",
@@ -4230,15 +4320,28 @@ static const ProtobufCFieldDescriptor quark__version__v1__held_incarnation__fiel
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "lapsed",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HeldIncarnation, lapsed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__held_incarnation__field_indices_by_name[] = {
   0,   /* field[0] = incarnation */
+  2,   /* field[2] = lapsed */
   1,   /* field[1] = store_id */
 };
 static const ProtobufCIntRange quark__version__v1__held_incarnation__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 2 }
+  { 0, 3 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__held_incarnation__descriptor =
 {
@@ -4248,14 +4351,14 @@ const ProtobufCMessageDescriptor quark__version__v1__held_incarnation__descripto
   "Quark__Version__V1__HeldIncarnation",
   "quark.version.v1",
   sizeof(Quark__Version__V1__HeldIncarnation),
-  2,
+  3,
   quark__version__v1__held_incarnation__field_descriptors,
   quark__version__v1__held_incarnation__field_indices_by_name,
   1,  quark__version__v1__held_incarnation__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__held_incarnation__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__register_silo_request__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__register_silo_request__field_descriptors[9] =
 {
   {
     "cluster",
@@ -4301,6 +4404,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__register_silo_request_
     0,   /* quantifier_offset */
     offsetof(Quark__Version__V1__RegisterSiloRequest, held),
     &quark__version__v1__held_incarnation__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "homes",
+    5,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__RegisterSiloRequest, n_homes),
+    offsetof(Quark__Version__V1__RegisterSiloRequest, homes),
+    &quark__version__v1__home_claim__descriptor,
     NULL,
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
@@ -4357,18 +4472,19 @@ static const ProtobufCFieldDescriptor quark__version__v1__register_silo_request_
 static const unsigned quark__version__v1__register_silo_request__field_indices_by_name[] = {
   0,   /* field[0] = cluster */
   3,   /* field[3] = held */
-  4,   /* field[4] = if_match */
+  4,   /* field[4] = homes */
+  5,   /* field[5] = if_match */
   2,   /* field[2] = instance_id */
-  5,   /* field[5] = request_id */
+  6,   /* field[6] = request_id */
   1,   /* field[1] = silo */
-  6,   /* field[6] = who */
-  7,   /* field[7] = why */
+  7,   /* field[7] = who */
+  8,   /* field[8] = why */
 };
 static const ProtobufCIntRange quark__version__v1__register_silo_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 11, 4 },
-  { 0, 8 }
+  { 11, 5 },
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__register_silo_request__descriptor =
 {
@@ -4378,7 +4494,7 @@ const ProtobufCMessageDescriptor quark__version__v1__register_silo_request__desc
   "Quark__Version__V1__RegisterSiloRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RegisterSiloRequest),
-  8,
+  9,
   quark__version__v1__register_silo_request__field_descriptors,
   quark__version__v1__register_silo_request__field_indices_by_name,
   2,  quark__version__v1__register_silo_request__number_ranges,
@@ -5083,7 +5199,7 @@ const ProtobufCMessageDescriptor quark__version__v1__update_silo_response__descr
   (ProtobufCMessageInit) quark__version__v1__update_silo_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__unregister_silo_request__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__unregister_silo_request__field_descriptors[8] =
 {
   {
     "cluster",
@@ -5106,6 +5222,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__unregister_silo_reques
     offsetof(Quark__Version__V1__UnregisterSiloRequest, silo_id),
     NULL,
     &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "homes_ended",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__UnregisterSiloRequest, homes_ended),
+    NULL,
+    NULL,
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
@@ -5172,19 +5300,20 @@ static const ProtobufCFieldDescriptor quark__version__v1__unregister_silo_reques
 };
 static const unsigned quark__version__v1__unregister_silo_request__field_indices_by_name[] = {
   0,   /* field[0] = cluster */
-  3,   /* field[3] = if_match */
-  2,   /* field[2] = incarnation */
-  4,   /* field[4] = request_id */
+  2,   /* field[2] = homes_ended */
+  4,   /* field[4] = if_match */
+  3,   /* field[3] = incarnation */
+  5,   /* field[5] = request_id */
   1,   /* field[1] = silo_id */
-  5,   /* field[5] = who */
-  6,   /* field[6] = why */
+  6,   /* field[6] = who */
+  7,   /* field[7] = why */
 };
 static const ProtobufCIntRange quark__version__v1__unregister_silo_request__number_ranges[3 + 1] =
 {
   { 1, 0 },
-  { 5, 2 },
-  { 11, 3 },
-  { 0, 7 }
+  { 5, 3 },
+  { 11, 4 },
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__unregister_silo_request__descriptor =
 {
@@ -5194,7 +5323,7 @@ const ProtobufCMessageDescriptor quark__version__v1__unregister_silo_request__de
   "Quark__Version__V1__UnregisterSiloRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__UnregisterSiloRequest),
-  7,
+  8,
   quark__version__v1__unregister_silo_request__field_descriptors,
   quark__version__v1__unregister_silo_request__field_indices_by_name,
   3,  quark__version__v1__unregister_silo_request__number_ranges,
@@ -6893,7 +7022,7 @@ const ProtobufCMessageDescriptor quark__version__v1__dropped_silo__descriptor =
   (ProtobufCMessageInit) quark__version__v1__dropped_silo__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__find_compatible_silos_response__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__find_compatible_silos_response__field_descriptors[8] =
 {
   {
     "position",
@@ -6979,12 +7108,25 @@ static const ProtobufCFieldDescriptor quark__version__v1__find_compatible_silos_
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "home",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__FindCompatibleSilosResponse, home),
+    &quark__version__v1__home__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__find_compatible_silos_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
   1,   /* field[1] = cache_ttl */
   5,   /* field[5] = dropped */
   4,   /* field[4] = empty_reason */
+  7,   /* field[7] = home */
   6,   /* field[6] = other_version */
   0,   /* field[0] = position */
   3,   /* field[3] = silos */
@@ -6992,7 +7134,7 @@ static const unsigned quark__version__v1__find_compatible_silos_response__field_
 static const ProtobufCIntRange quark__version__v1__find_compatible_silos_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__find_compatible_silos_response__descriptor =
 {
@@ -7002,7 +7144,7 @@ const ProtobufCMessageDescriptor quark__version__v1__find_compatible_silos_respo
   "Quark__Version__V1__FindCompatibleSilosResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__FindCompatibleSilosResponse),
-  7,
+  8,
   quark__version__v1__find_compatible_silos_response__field_descriptors,
   quark__version__v1__find_compatible_silos_response__field_indices_by_name,
   1,  quark__version__v1__find_compatible_silos_response__number_ranges,
@@ -12021,6 +12163,160 @@ const ProtobufCMessageDescriptor quark__version__v1__set_state_floor_response__d
   (ProtobufCMessageInit) quark__version__v1__set_state_floor_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
+static const ProtobufCFieldDescriptor quark__version__v1__end_moves_request__field_descriptors[5] =
+{
+  {
+    "cluster",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndMovesRequest, cluster),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "silo_id",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndMovesRequest, silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "actor_type",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndMovesRequest, actor_type),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "moves",
+    4,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__EndMovesRequest, n_moves),
+    offsetof(Quark__Version__V1__EndMovesRequest, moves),
+    &quark__version__v1__move_end__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "incarnation",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndMovesRequest, incarnation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__end_moves_request__field_indices_by_name[] = {
+  2,   /* field[2] = actor_type */
+  0,   /* field[0] = cluster */
+  4,   /* field[4] = incarnation */
+  3,   /* field[3] = moves */
+  1,   /* field[1] = silo_id */
+};
+static const ProtobufCIntRange quark__version__v1__end_moves_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 5 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__end_moves_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.EndMovesRequest",
+  "EndMovesRequest",
+  "Quark__Version__V1__EndMovesRequest",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__EndMovesRequest),
+  5,
+  quark__version__v1__end_moves_request__field_descriptors,
+  quark__version__v1__end_moves_request__field_indices_by_name,
+  1,  quark__version__v1__end_moves_request__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__end_moves_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__end_moves_response__field_descriptors[3] =
+{
+  {
+    "position",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndMovesResponse, position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cache_ttl",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndMovesResponse, cache_ttl),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "age",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndMovesResponse, age),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__end_moves_response__field_indices_by_name[] = {
+  2,   /* field[2] = age */
+  1,   /* field[1] = cache_ttl */
+  0,   /* field[0] = position */
+};
+static const ProtobufCIntRange quark__version__v1__end_moves_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__end_moves_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.EndMovesResponse",
+  "EndMovesResponse",
+  "Quark__Version__V1__EndMovesResponse",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__EndMovesResponse),
+  3,
+  quark__version__v1__end_moves_response__field_descriptors,
+  quark__version__v1__end_moves_response__field_indices_by_name,
+  1,  quark__version__v1__end_moves_response__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__end_moves_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
 static const ProtobufCFieldDescriptor quark__version__v1__list_audit_entries_request__field_descriptors[6] =
 {
   {
@@ -12677,7 +12973,7 @@ const ProtobufCMessageDescriptor quark__version__v1__watch_progress__descriptor 
   (ProtobufCMessageInit) quark__version__v1__watch_progress__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCEnumValue quark__version__v1__empty_reason__enum_values_by_number[7] =
+static const ProtobufCEnumValue quark__version__v1__empty_reason__enum_values_by_number[8] =
 {
   { "EMPTY_REASON_UNSPECIFIED", "QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED", 0 },
   { "EMPTY_REASON_UNKNOWN_TYPE", "QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNKNOWN_TYPE", 1 },
@@ -12686,17 +12982,19 @@ static const ProtobufCEnumValue quark__version__v1__empty_reason__enum_values_by
   { "EMPTY_REASON_ALL_STAGED", "QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_ALL_STAGED", 4 },
   { "EMPTY_REASON_ALL_DEAD", "QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_ALL_DEAD", 5 },
   { "EMPTY_REASON_NONE_ELIGIBLE", "QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_NONE_ELIGIBLE", 6 },
+  { "EMPTY_REASON_NO_HOME", "QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_NO_HOME", 7 },
 };
 static const ProtobufCIntRange quark__version__v1__empty_reason__value_ranges[] = {
-{0, 0},{0, 7}
+{0, 0},{0, 8}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__empty_reason__enum_values_by_name[7] =
+static const ProtobufCEnumValueIndex quark__version__v1__empty_reason__enum_values_by_name[8] =
 {
   { "EMPTY_REASON_ALL_DEAD", 5 },
   { "EMPTY_REASON_ALL_DRAINING", 3 },
   { "EMPTY_REASON_ALL_STAGED", 4 },
   { "EMPTY_REASON_NONE_ELIGIBLE", 6 },
   { "EMPTY_REASON_NO_COMPATIBLE_VERSION", 2 },
+  { "EMPTY_REASON_NO_HOME", 7 },
   { "EMPTY_REASON_UNKNOWN_TYPE", 1 },
   { "EMPTY_REASON_UNSPECIFIED", 0 },
 };
@@ -12707,9 +13005,9 @@ const ProtobufCEnumDescriptor quark__version__v1__empty_reason__descriptor =
   "EmptyReason",
   "Quark__Version__V1__EmptyReason",
   "quark.version.v1",
-  7,
+  8,
   quark__version__v1__empty_reason__enum_values_by_number,
-  7,
+  8,
   quark__version__v1__empty_reason__enum_values_by_name,
   1,
   quark__version__v1__empty_reason__value_ranges,

@@ -18,6 +18,7 @@ PROTOBUF_C__BEGIN_DECLS
 #include "google/protobuf/field_mask.pb-c.h"
 #include "google/protobuf/timestamp.pb-c.h"
 #include "quark/version/v1/change.pb-c.h"
+#include "quark/version/v1/homes.pb-c.h"
 #include "quark/version/v1/policy.pb-c.h"
 #include "quark/version/v1/silo.pb-c.h"
 #include "quark/version/v1/upgrade.pb-c.h"
@@ -109,6 +110,8 @@ typedef struct Quark__Version__V1__GetActorTypeStateRequest Quark__Version__V1__
 typedef struct Quark__Version__V1__GetActorTypeStateResponse Quark__Version__V1__GetActorTypeStateResponse;
 typedef struct Quark__Version__V1__SetStateFloorRequest Quark__Version__V1__SetStateFloorRequest;
 typedef struct Quark__Version__V1__SetStateFloorResponse Quark__Version__V1__SetStateFloorResponse;
+typedef struct Quark__Version__V1__EndMovesRequest Quark__Version__V1__EndMovesRequest;
+typedef struct Quark__Version__V1__EndMovesResponse Quark__Version__V1__EndMovesResponse;
 typedef struct Quark__Version__V1__ListAuditEntriesRequest Quark__Version__V1__ListAuditEntriesRequest;
 typedef struct Quark__Version__V1__ListAuditEntriesResponse Quark__Version__V1__ListAuditEntriesResponse;
 typedef struct Quark__Version__V1__DemandCount Quark__Version__V1__DemandCount;
@@ -134,7 +137,11 @@ typedef enum _Quark__Version__V1__EmptyReason {
   QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_ALL_DRAINING = 3,
   QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_ALL_STAGED = 4,
   QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_ALL_DEAD = 5,
-  QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_NONE_ELIGIBLE = 6
+  QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_NONE_ELIGIBLE = 6,
+  /*
+   * The type has homes, and no living silo holds the slot of the actor now.
+   */
+  QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_NO_HOME = 7
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__EMPTY_REASON)
 } Quark__Version__V1__EmptyReason;
 /*
@@ -309,10 +316,14 @@ struct  Quark__Version__V1__HeldIncarnation
    * The id of the store that gave the incarnation.
    */
   char *store_id;
+  /*
+   * The silo has homed types, and its lease has lapsed. It has given up its slots, and wants a new incarnation.
+   */
+  protobuf_c_boolean lapsed;
 };
 #define QUARK__VERSION__V1__HELD_INCARNATION__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__held_incarnation__descriptor) \
-    , 0, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, 0 }
 
 
 struct  Quark__Version__V1__RegisterSiloRequest
@@ -329,6 +340,11 @@ struct  Quark__Version__V1__RegisterSiloRequest
    */
   ProtobufCBinaryData instance_id;
   Quark__Version__V1__HeldIncarnation *held;
+  /*
+   * If the silo registers again: one for each of its homed types.
+   */
+  size_t n_homes;
+  Quark__Version__V1__HomeClaim **homes;
   char *if_match;
   char *request_id;
   char *who;
@@ -336,7 +352,7 @@ struct  Quark__Version__V1__RegisterSiloRequest
 };
 #define QUARK__VERSION__V1__REGISTER_SILO_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__register_silo_request__descriptor) \
-    , (char *)protobuf_c_empty_string, NULL, {0,NULL}, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, NULL, {0,NULL}, NULL, 0,NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__RegisterSiloResponse
@@ -485,6 +501,10 @@ struct  Quark__Version__V1__UnregisterSiloRequest
   char *cluster;
   char *silo_id;
   /*
+   * The silo has ended its homed actors, so its slots need not wait for the end of its lease. Needs `incarnation`.
+   */
+  protobuf_c_boolean homes_ended;
+  /*
    * The silo's incarnation, as the caller knows it. If the record has a newer one, the call gets ABORTED, reason
    * SUPERSEDED. Left out: the current one.
    */
@@ -496,7 +516,7 @@ struct  Quark__Version__V1__UnregisterSiloRequest
 };
 #define QUARK__VERSION__V1__UNREGISTER_SILO_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__unregister_silo_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__UnregisterSiloResponse
@@ -909,10 +929,14 @@ struct  Quark__Version__V1__FindCompatibleSilosResponse
    * The version that the actor belongs to has no eligible silo for this caller. The answer has silos of other versions.
    */
   protobuf_c_boolean other_version;
+  /*
+   * Only for an actor id of a type with homes. `silos` then has the holder of the slot and no other silo.
+   */
+  Quark__Version__V1__Home *home;
 };
 #define QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__find_compatible_silos_response__descriptor) \
-    , NULL, NULL, NULL, 0,NULL, QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED, 0,NULL, 0 }
+    , NULL, NULL, NULL, 0,NULL, QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED, 0,NULL, 0, NULL }
 
 
 struct  Quark__Version__V1__SetPolicyRequest
@@ -1991,6 +2015,36 @@ struct  Quark__Version__V1__SetStateFloorResponse
 #define QUARK__VERSION__V1__SET_STATE_FLOOR_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__set_state_floor_response__descriptor) \
     , NULL, NULL, NULL, NULL }
+
+
+struct  Quark__Version__V1__EndMovesRequest
+{
+  ProtobufCMessage base;
+  char *cluster;
+  char *silo_id;
+  char *actor_type;
+  size_t n_moves;
+  Quark__Version__V1__MoveEnd **moves;
+  /*
+   * Required: the incarnation that holds the slots.
+   */
+  uint64_t incarnation;
+};
+#define QUARK__VERSION__V1__END_MOVES_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__end_moves_request__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0 }
+
+
+struct  Quark__Version__V1__EndMovesResponse
+{
+  ProtobufCMessage base;
+  Quark__Version__V1__Position *position;
+  Google__Protobuf__Duration *cache_ttl;
+  Google__Protobuf__Duration *age;
+};
+#define QUARK__VERSION__V1__END_MOVES_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__end_moves_response__descriptor) \
+    , NULL, NULL, NULL }
 
 
 struct  Quark__Version__V1__ListAuditEntriesRequest
@@ -3822,6 +3876,44 @@ Quark__Version__V1__SetStateFloorResponse *
 void   quark__version__v1__set_state_floor_response__free_unpacked
                      (Quark__Version__V1__SetStateFloorResponse *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__EndMovesRequest methods */
+void   quark__version__v1__end_moves_request__init
+                     (Quark__Version__V1__EndMovesRequest         *message);
+size_t quark__version__v1__end_moves_request__get_packed_size
+                     (const Quark__Version__V1__EndMovesRequest   *message);
+size_t quark__version__v1__end_moves_request__pack
+                     (const Quark__Version__V1__EndMovesRequest   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__end_moves_request__pack_to_buffer
+                     (const Quark__Version__V1__EndMovesRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__EndMovesRequest *
+       quark__version__v1__end_moves_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__end_moves_request__free_unpacked
+                     (Quark__Version__V1__EndMovesRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__EndMovesResponse methods */
+void   quark__version__v1__end_moves_response__init
+                     (Quark__Version__V1__EndMovesResponse         *message);
+size_t quark__version__v1__end_moves_response__get_packed_size
+                     (const Quark__Version__V1__EndMovesResponse   *message);
+size_t quark__version__v1__end_moves_response__pack
+                     (const Quark__Version__V1__EndMovesResponse   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__end_moves_response__pack_to_buffer
+                     (const Quark__Version__V1__EndMovesResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__EndMovesResponse *
+       quark__version__v1__end_moves_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__end_moves_response__free_unpacked
+                     (Quark__Version__V1__EndMovesResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__ListAuditEntriesRequest methods */
 void   quark__version__v1__list_audit_entries_request__init
                      (Quark__Version__V1__ListAuditEntriesRequest         *message);
@@ -4237,6 +4329,12 @@ typedef void (*Quark__Version__V1__SetStateFloorRequest_Closure)
 typedef void (*Quark__Version__V1__SetStateFloorResponse_Closure)
                  (const Quark__Version__V1__SetStateFloorResponse *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__EndMovesRequest_Closure)
+                 (const Quark__Version__V1__EndMovesRequest *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__EndMovesResponse_Closure)
+                 (const Quark__Version__V1__EndMovesResponse *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__ListAuditEntriesRequest_Closure)
                  (const Quark__Version__V1__ListAuditEntriesRequest *message,
                   void *closure_data);
@@ -4361,6 +4459,8 @@ extern const ProtobufCMessageDescriptor quark__version__v1__get_actor_type_state
 extern const ProtobufCMessageDescriptor quark__version__v1__get_actor_type_state_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__set_state_floor_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__set_state_floor_response__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__end_moves_request__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__end_moves_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__list_audit_entries_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__list_audit_entries_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__demand_count__descriptor;

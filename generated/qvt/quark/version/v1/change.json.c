@@ -2,6 +2,7 @@
 #include "quark/version/v1/change.json.h"
 
 #include "json/well_known.h"
+#include "quark/version/v1/homes.json.h"
 #include "quark/version/v1/policy.json.h"
 #include "quark/version/v1/silo.json.h"
 #include "quark/version/v1/upgrade.json.h"
@@ -35,6 +36,7 @@ static const struct json_field quark_version_v1_record_fields[] = {
     {"drain", ",\"drain\":", &quark_version_v1_drain_json_type, "value"},
     {"actorType", ",\"actorType\":", &quark_version_v1_actor_type_state_json_type, "value"},
     {"audit", ",\"audit\":", &quark_version_v1_audit_entry_json_type, "value"},
+    {"homes", ",\"homes\":", &quark_version_v1_home_block_json_type, "value"},
 };
 const struct json_message_type quark_version_v1_record_json_type = {
     &quark__version__v1__record__descriptor, quark_version_v1_record_fields, false, NULL, NULL};

@@ -18,6 +18,7 @@ static const struct json_field quark_version_v1_assembly_version_info_fields[] =
     {"contractFingerprint", ",\"contractFingerprint\":", NULL, NULL},
     {"stateSchema", ",\"stateSchema\":", &quark_version_v1_state_schema_json_type, NULL},
     {"typedVersion", ",\"typedVersion\":", NULL, NULL},
+    {"homed", ",\"homed\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_assembly_version_info_json_type = {
     &quark__version__v1__assembly_version_info__descriptor, quark_version_v1_assembly_version_info_fields, false, NULL, NULL};
@@ -66,6 +67,8 @@ static const struct json_field quark_version_v1_silo_info_fields[] = {
     {"schedulingAfterDrain", ",\"schedulingAfterDrain\":", NULL, NULL},
     {"displacedBy", ",\"displacedBy\":", NULL, NULL},
     {"wasReady", ",\"wasReady\":", NULL, NULL},
+    {"peerPort", ",\"peerPort\":", NULL, NULL},
+    {"peerCertificate", ",\"peerCertificate\":", NULL, NULL},
     {"lastHeartbeat", ",\"lastHeartbeat\":", &google_protobuf_timestamp_json_type, NULL},
     {"health", ",\"health\":", &quark_version_v1_health_json_type, NULL},
     {"activity", ",\"activity\":", &quark_version_v1_activity_json_type, NULL},

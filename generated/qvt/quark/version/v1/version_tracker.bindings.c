@@ -4,6 +4,7 @@
 #include "quark/version/v1/version_tracker.methods.h"
 #include "quark/version/v1/version_tracker.server.h"
 #include "json/well_known.h"
+#include "quark/version/v1/homes.json.h"
 #include "quark/version/v1/policy.json.h"
 #include "quark/version/v1/silo.json.h"
 #include "quark/version/v1/upgrade.json.h"
@@ -391,6 +392,17 @@ static void dispatch_version_tracker__set_state_floor(const void *handlers, void
     typed->set_state_floor(self, unary, (const Quark__Version__V1__SetStateFloorRequest *)request);
 }
 
+static void dispatch_version_tracker__end_moves(const void *handlers, void *self, qvt_rpc_unary *unary,
+    const ProtobufCMessage *request)
+{
+    const quark_version_v1_version_tracker_handlers *typed = handlers;
+    if (typed->end_moves == NULL) {
+        refuse(unary, "EndMoves");
+        return;
+    }
+    typed->end_moves(self, unary, (const Quark__Version__V1__EndMovesRequest *)request);
+}
+
 static void dispatch_version_tracker__list_audit_entries(const void *handlers, void *self, qvt_rpc_unary *unary,
     const ProtobufCMessage *request)
 {
@@ -544,10 +556,14 @@ const struct json_binding quark_version_v1_version_tracker_bindings[] = {
      &quark_version_v1_set_state_floor_response_json_type,
      dispatch_version_tracker__set_state_floor},
     {&quark_version_v1_version_tracker_methods[35],
+     &quark_version_v1_end_moves_request_json_type,
+     &quark_version_v1_end_moves_response_json_type,
+     dispatch_version_tracker__end_moves},
+    {&quark_version_v1_version_tracker_methods[36],
      &quark_version_v1_list_audit_entries_request_json_type,
      &quark_version_v1_list_audit_entries_response_json_type,
      dispatch_version_tracker__list_audit_entries},
-    {&quark_version_v1_version_tracker_methods[36],
+    {&quark_version_v1_version_tracker_methods[37],
      &quark_version_v1_watch_request_json_type,
      &quark_version_v1_watch_response_json_type,
      NULL},

@@ -562,11 +562,25 @@ qvt_status quark_version_v1_version_tracker_client_read_set_state_floor(qvt_slic
     return read_one(message, quark_version_v1_SetStateFloorResponse_fields, response, error, "quark.version.v1.SetStateFloorResponse");
 }
 
+qvt_status quark_version_v1_version_tracker_client_end_moves(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
+    const quark_version_v1_EndMovesRequest *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data)
+{
+    return start(out, channel, &quark_version_v1_version_tracker_methods[35], quark_version_v1_EndMovesRequest_fields,
+        request, options, callbacks, data);
+}
+
+qvt_status quark_version_v1_version_tracker_client_read_end_moves(qvt_slice message,
+    quark_version_v1_EndMovesResponse *response, qvt_error *error)
+{
+    return read_one(message, quark_version_v1_EndMovesResponse_fields, response, error, "quark.version.v1.EndMovesResponse");
+}
+
 qvt_status quark_version_v1_version_tracker_client_list_audit_entries(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
     const quark_version_v1_ListAuditEntriesRequest *request, const qvt_rpc_call_options *options,
     const qvt_rpc_client_callbacks *callbacks, void *data)
 {
-    return start(out, channel, &quark_version_v1_version_tracker_methods[35], quark_version_v1_ListAuditEntriesRequest_fields,
+    return start(out, channel, &quark_version_v1_version_tracker_methods[36], quark_version_v1_ListAuditEntriesRequest_fields,
         request, options, callbacks, data);
 }
 
@@ -580,7 +594,7 @@ qvt_status quark_version_v1_version_tracker_client_watch(qvt_rpc_client_call **o
     const qvt_rpc_call_options *options,
     const qvt_rpc_client_callbacks *callbacks, void *data)
 {
-    return qvt_rpc_client_call_start(out, channel, &quark_version_v1_version_tracker_methods[36], options, callbacks, data);
+    return qvt_rpc_client_call_start(out, channel, &quark_version_v1_version_tracker_methods[37], options, callbacks, data);
 }
 
 qvt_status quark_version_v1_version_tracker_client_send_watch(qvt_rpc_client_call *call,

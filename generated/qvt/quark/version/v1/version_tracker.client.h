@@ -4,6 +4,7 @@
 
 #include "qvt/rpc/client.h"
 #include "google/protobuf/timestamp.pb.h"
+#include "quark/version/v1/homes.pb.h"
 #include "quark/version/v1/policy.pb.h"
 #include "google/protobuf/duration.pb.h"
 #include "quark/version/v1/silo.pb.h"
@@ -276,6 +277,14 @@ QVT_MUST_CHECK qvt_status quark_version_v1_version_tracker_client_set_state_floo
     const qvt_rpc_client_callbacks *callbacks, void *data);
 QVT_MUST_CHECK qvt_status quark_version_v1_version_tracker_client_read_set_state_floor(qvt_slice message,
     quark_version_v1_SetStateFloorResponse *response, qvt_error *error);
+
+/* For silos: releases slots that are moving away, or gives their moves up. The tracker ignores moves that are over. The
+ * silo repeats the call until its watch shows the result. */
+QVT_MUST_CHECK qvt_status quark_version_v1_version_tracker_client_end_moves(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
+    const quark_version_v1_EndMovesRequest *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data);
+QVT_MUST_CHECK qvt_status quark_version_v1_version_tracker_client_read_end_moves(qvt_slice message,
+    quark_version_v1_EndMovesResponse *response, qvt_error *error);
 
 /* Lists who made which administrative change, in pages, the oldest first. */
 QVT_MUST_CHECK qvt_status quark_version_v1_version_tracker_client_list_audit_entries(qvt_rpc_client_call **out, qvt_rpc_channel *channel,

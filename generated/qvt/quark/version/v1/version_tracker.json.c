@@ -2,6 +2,7 @@
 #include "quark/version/v1/version_tracker.json.h"
 
 #include "json/well_known.h"
+#include "quark/version/v1/homes.json.h"
 #include "quark/version/v1/policy.json.h"
 #include "quark/version/v1/silo.json.h"
 #include "quark/version/v1/upgrade.json.h"
@@ -10,6 +11,7 @@
 static const struct json_field quark_version_v1_held_incarnation_fields[] = {
     {"incarnation", ",\"incarnation\":", NULL, NULL},
     {"storeId", ",\"storeId\":", NULL, NULL},
+    {"lapsed", ",\"lapsed\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_held_incarnation_json_type = {
     &quark__version__v1__held_incarnation__descriptor, quark_version_v1_held_incarnation_fields, false, NULL, NULL};
@@ -19,6 +21,7 @@ static const struct json_field quark_version_v1_register_silo_request_fields[] =
     {"silo", ",\"silo\":", &quark_version_v1_silo_info_json_type, NULL},
     {"instanceId", ",\"instanceId\":", NULL, NULL},
     {"held", ",\"held\":", &quark_version_v1_held_incarnation_json_type, NULL},
+    {"homes", ",\"homes\":", &quark_version_v1_home_claim_json_type, NULL},
     {"ifMatch", ",\"ifMatch\":", NULL, NULL},
     {"requestId", ",\"requestId\":", NULL, NULL},
     {"who", ",\"who\":", NULL, NULL},
@@ -105,6 +108,7 @@ const struct json_message_type quark_version_v1_update_silo_response_json_type =
 static const struct json_field quark_version_v1_unregister_silo_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"siloId", ",\"siloId\":", NULL, NULL},
+    {"homesEnded", ",\"homesEnded\":", NULL, NULL},
     {"incarnation", ",\"incarnation\":", NULL, NULL},
     {"ifMatch", ",\"ifMatch\":", NULL, NULL},
     {"requestId", ",\"requestId\":", NULL, NULL},
@@ -293,6 +297,7 @@ static const struct json_field quark_version_v1_find_compatible_silos_response_f
     {"emptyReason", ",\"emptyReason\":", NULL, NULL},
     {"dropped", ",\"dropped\":", &quark_version_v1_dropped_silo_json_type, NULL},
     {"otherVersion", ",\"otherVersion\":", NULL, NULL},
+    {"home", ",\"home\":", &quark_version_v1_home_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_find_compatible_silos_response_json_type = {
     &quark__version__v1__find_compatible_silos_response__descriptor, quark_version_v1_find_compatible_silos_response_fields, false, NULL, NULL};
@@ -859,6 +864,24 @@ static const struct json_field quark_version_v1_set_state_floor_response_fields[
 const struct json_message_type quark_version_v1_set_state_floor_response_json_type = {
     &quark__version__v1__set_state_floor_response__descriptor, quark_version_v1_set_state_floor_response_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_end_moves_request_fields[] = {
+    {"cluster", ",\"cluster\":", NULL, NULL},
+    {"siloId", ",\"siloId\":", NULL, NULL},
+    {"actorType", ",\"actorType\":", NULL, NULL},
+    {"moves", ",\"moves\":", &quark_version_v1_move_end_json_type, NULL},
+    {"incarnation", ",\"incarnation\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_end_moves_request_json_type = {
+    &quark__version__v1__end_moves_request__descriptor, quark_version_v1_end_moves_request_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_end_moves_response_fields[] = {
+    {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
+    {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
+    {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_end_moves_response_json_type = {
+    &quark__version__v1__end_moves_response__descriptor, quark_version_v1_end_moves_response_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_list_audit_entries_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"after", ",\"after\":", NULL, NULL},
@@ -1017,6 +1040,8 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_get_actor_type_state_response_json_type,
     &quark_version_v1_set_state_floor_request_json_type,
     &quark_version_v1_set_state_floor_response_json_type,
+    &quark_version_v1_end_moves_request_json_type,
+    &quark_version_v1_end_moves_response_json_type,
     &quark_version_v1_list_audit_entries_request_json_type,
     &quark_version_v1_list_audit_entries_response_json_type,
     &quark_version_v1_demand_count_json_type,

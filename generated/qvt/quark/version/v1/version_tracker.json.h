@@ -4,6 +4,7 @@
 
 #include "json/message.h"
 #include "google/protobuf/timestamp.pb-c.h"
+#include "quark/version/v1/homes.pb-c.h"
 #include "quark/version/v1/policy.pb-c.h"
 #include "google/protobuf/duration.pb-c.h"
 #include "quark/version/v1/silo.pb-c.h"
@@ -101,6 +102,8 @@ extern const struct json_message_type quark_version_v1_get_actor_type_state_requ
 extern const struct json_message_type quark_version_v1_get_actor_type_state_response_json_type;
 extern const struct json_message_type quark_version_v1_set_state_floor_request_json_type;
 extern const struct json_message_type quark_version_v1_set_state_floor_response_json_type;
+extern const struct json_message_type quark_version_v1_end_moves_request_json_type;
+extern const struct json_message_type quark_version_v1_end_moves_response_json_type;
 extern const struct json_message_type quark_version_v1_list_audit_entries_request_json_type;
 extern const struct json_message_type quark_version_v1_list_audit_entries_response_json_type;
 extern const struct json_message_type quark_version_v1_demand_count_json_type;

@@ -29,7 +29,7 @@ extern "C" {
  * Errors are google.rpc.Status. docs/errors.md explains their details and lists every reason. */
 extern const qvt_rpc_service quark_version_v1_version_tracker;
 
-extern const qvt_rpc_method quark_version_v1_version_tracker_methods[37];
+extern const qvt_rpc_method quark_version_v1_version_tracker_methods[38];
 
 /* Where each method is in it. */
 enum {
@@ -68,9 +68,10 @@ enum {
     QUARK_VERSION_V1_VERSION_TRACKER_CANCEL_DRAIN = 32,
     QUARK_VERSION_V1_VERSION_TRACKER_GET_ACTOR_TYPE_STATE = 33,
     QUARK_VERSION_V1_VERSION_TRACKER_SET_STATE_FLOOR = 34,
-    QUARK_VERSION_V1_VERSION_TRACKER_LIST_AUDIT_ENTRIES = 35,
-    QUARK_VERSION_V1_VERSION_TRACKER_WATCH = 36,
-    QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT = 37
+    QUARK_VERSION_V1_VERSION_TRACKER_END_MOVES = 35,
+    QUARK_VERSION_V1_VERSION_TRACKER_LIST_AUDIT_ENTRIES = 36,
+    QUARK_VERSION_V1_VERSION_TRACKER_WATCH = 37,
+    QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT = 38
 };
 
 #ifdef __cplusplus

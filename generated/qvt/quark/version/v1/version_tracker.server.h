@@ -4,6 +4,7 @@
 
 #include "qvt/rpc/server.h"
 #include "google/protobuf/timestamp.pb-c.h"
+#include "quark/version/v1/homes.pb-c.h"
 #include "quark/version/v1/policy.pb-c.h"
 #include "google/protobuf/duration.pb-c.h"
 #include "quark/version/v1/silo.pb-c.h"
@@ -128,6 +129,9 @@ typedef struct quark_version_v1_version_tracker_handlers {
     void (*get_actor_type_state)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__GetActorTypeStateRequest *request);
     /* Sets the lowest state schema that silos of an actor type must be able to read. */
     void (*set_state_floor)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__SetStateFloorRequest *request);
+    /* For silos: releases slots that are moving away, or gives their moves up. The tracker ignores moves that are over. The
+     * silo repeats the call until its watch shows the result. */
+    void (*end_moves)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__EndMovesRequest *request);
     /* Lists who made which administrative change, in pages, the oldest first. */
     void (*list_audit_entries)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ListAuditEntriesRequest *request);
     /* Delivers every change, in order and without a gap. The first request says what to deliver, and from which position

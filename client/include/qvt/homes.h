@@ -1,0 +1,200 @@
+/* Actors with homes: each one runs on one silo, and moves to another with its state, its waiting messages and its timers.
+ * docs/homes.md has the rules and a whole program.
+ *
+ *     QVT_ACTOR_TYPE_HOMED(Counter, QVT_WITHOUT_LEASE_STOP, restore, handle, save, end);
+ *
+ * The library keeps the actors and a mailbox for each. You pass it messages with qvt_silo_post, and lend it threads with
+ * qvt_silo_work. It calls your functions on these threads, one at a time for each actor. They may block. */
+#ifndef QVT_HOMES_H
+#define QVT_HOMES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "qvt/actor_type.h"
+#include "qvt/life.h"
+#include "qvt/slice.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* An actor that runs here. Use it only inside the function that gets it. Made by the library; later versions may append
+ * members. */
+typedef struct qvt_homed_actor {
+    const char *actor_type;
+    const char *actor_id;
+    uint64_t term; /* higher than the term of every earlier owner; storage can use it as a fence */
+    void *data;    /* of qvt_homes_options */
+    void *object;  /* yours: restore sets it, and end frees it */
+} qvt_homed_actor;
+
+/* The state that travels with an actor. Its layout is final. */
+typedef struct qvt_homed_state {
+    qvt_slice bytes;  /* not aligned: copy numbers out with memcpy */
+    const char *etag; /* the version of the state in your storage; NULL travels as "" */
+    uint32_t schema;  /* the format of the bytes */
+} qvt_homed_state;
+
+/* A message, or a timer that fires. Borrowed. Made by the library; later versions may append members. */
+typedef struct qvt_homed_message {
+    qvt_slice bytes;   /* not aligned; a NUL follows them */
+    void *context;     /* of qvt_silo_post; NULL for a timer, and for a message that came from another silo */
+    const char *timer; /* the name of the timer; NULL for a message */
+} qvt_homed_message;
+
+/* What the actors of a type do while the silo has no lease. There is no default. */
+typedef enum qvt_without_lease {
+    QVT_WITHOUT_LEASE_STOP = 1, /* no call begins, so an outage of the tracker stops them after one lease time */
+    QVT_WITHOUT_LEASE_CONTINUE  /* they go on, so your storage must refuse old etags or terms */
+} qvt_without_lease;
+
+/* An actor type with homes. All members are required. Its layout is final. */
+typedef struct qvt_homed_type {
+    const char *actor_type;
+    qvt_without_lease without_lease;
+    /* Starts the actor from the state that came with it, or from storage if state is NULL. If it fails with a state, the
+     * library calls it again with NULL. If it fails with NULL, the waiting messages are returned. */
+    qvt_status (*restore)(qvt_homed_actor *actor, const qvt_homed_state *state);
+    /* Handles one message. Return ABORTED if storage has another etag: the actor then ends without save, and starts from
+     * storage for its next message. Every status but OK counts as a failed call in a rollout. */
+    qvt_status (*handle)(qvt_homed_actor *actor, const qvt_homed_message *message);
+    /* Writes the state to storage under the etag that the actor last read, and then calls qvt_homed_pack. The actor may
+     * go on afterwards. Return ABORTED if storage has another etag: the actor then ends, and nothing of it travels. After
+     * any other error, the silo gives the move up. */
+    qvt_status (*save)(qvt_homed_actor *actor);
+    /* Frees the object, and writes nothing, because the actor may run elsewhere by now. Called once for each restore that
+     * succeeded. */
+    void (*end)(qvt_homed_actor *actor);
+} qvt_homed_type;
+
+/* Declares an actor type with homes, as QVT_ACTOR_TYPE does. Its code must be loaded as long as the silo runs. */
+#define QVT_ACTOR_TYPE_HOMED(identifier, without_lease, restore, handle, save, end)                                    \
+    QVT_ACTOR_TYPE(identifier);                                                                                        \
+    QVT_ACTOR_HOMES(identifier, #identifier, without_lease, restore, handle, save, end)
+
+/* Gives homes to a type that is declared otherwise, for example with QVT_ACTOR_TYPE_SCHEMA. */
+#define QVT_ACTOR_HOMES(identifier, name, without_lease, restore, handle, save, end)                                   \
+    static const qvt_homed_type qvt_homed_type_##identifier = {name, without_lease, restore, handle, save, end};       \
+    __attribute__((constructor)) static void qvt_homed_begin_##identifier(void)                                        \
+    {                                                                                                                  \
+        qvt_module_add_homed(&qvt_homed_type_##identifier);                                                            \
+    }                                                                                                                  \
+    __attribute__((destructor)) static void qvt_homed_end_##identifier(void)                                           \
+    {                                                                                                                  \
+        qvt_module_del_homed(&qvt_homed_type_##identifier);                                                            \
+    }                                                                                                                  \
+    struct qvt_homed_declared_##identifier
+
+/* For the macros only: they add a type when its module is loaded, and remove it when the module is unloaded. */
+QVT_API void qvt_module_add_homed(const qvt_homed_type *type);
+QVT_API void qvt_module_del_homed(const qvt_homed_type *type);
+
+/* A message that this silo will not handle. Borrowed. Made by the library; later versions may append members. */
+typedef struct qvt_returned_message {
+    const char *actor_type;
+    const char *actor_id;
+    qvt_slice bytes;
+    void *context;                /* of qvt_silo_post */
+    const qvt_found_silo *holder; /* the silo that has the actor now; NULL: unknown, so the sender tries again later */
+    bool has_travelled;           /* it went with the actor, and the new silo handles it unless that silo dies first */
+} qvt_returned_message;
+
+/* The steps of a slot's move. */
+typedef enum qvt_move_step {
+    QVT_MOVE_BEGUN,    /* on the holder: the actors are being stopped */
+    QVT_MOVE_PACKED,   /* they are saved, and their packets are being sent */
+    QVT_MOVE_SENT,     /* the target has all packets; the holder asks the tracker for the release */
+    QVT_MOVE_LEFT,     /* the end: another silo holds the slot */
+    QVT_MOVE_STAYED,   /* the end: the move was given up, or its target is gone */
+    QVT_MOVE_RECEIVED, /* on the target: all packets are here */
+    QVT_MOVE_ARRIVED   /* the end: this silo holds the slot, and starts the actors */
+} qvt_move_step;
+
+/* Borrowed. Made by the library; later versions may append members. */
+typedef struct qvt_move {
+    qvt_move_step step;
+    const char *actor_type;
+    uint32_t slot;
+    uint64_t term;   /* of the target; it names the move */
+    uint32_t actors; /* of the slot */
+} qvt_move;
+
+typedef struct qvt_homes_options {
+    uint32_t size;               /* sizeof this struct */
+    const qvt_homed_type *types; /* none: those that the macros declare. The silo must have a version of each */
+    size_t type_count;
+    /* Gets each message of qvt_silo_post that handle does not get here. Tell the sender to repeat it. May be NULL. Runs
+     * inside qvt_silo_post or qvt_silo_work. */
+    void (*on_returned)(void *data, const qvt_returned_message *message);
+    /* Tells of each step of a move, before another process learns of it. May be NULL. Background thread. */
+    void (*on_move)(void *data, const qvt_move *move);
+    void *data;
+    const char *peer_listen;     /* "ADDR:PORT" where packets arrive; NULL: a free port on the silo's address */
+    uint32_t peer_port;          /* the port that other silos connect to; 0: the one that this silo listens on */
+    uint32_t max_waiting;        /* messages of one actor; default 4096 */
+    uint32_t call_timeout_ms;    /* if a call holds up a move for so long, the silo gives the move up; default 10000 */
+    uint64_t max_slot_bytes;     /* of the packets of a slot; states beyond it are read from storage; default 256 MiB */
+    uint64_t max_arriving_bytes; /* of packets that wait here; further slots wait at their holders; default 1 GiB */
+} qvt_homes_options;
+
+#define QVT_HOMES_OPTIONS_INIT                                                                                         \
+    {                                                                                                                  \
+        sizeof(qvt_homes_options), NULL, 0, NULL, NULL, NULL, NULL, 0, 4096, 10000, 256u << 20, 1u << 30               \
+    }
+
+/* Passes a message to an actor, which starts if it must. The bytes are copied. If the function returns OK, exactly one of
+ * handle and on_returned gets the message with its context, possibly before the function returns. Messages of one thread
+ * stay in order. While the actor moves, they wait. Any thread, also inside the functions of an actor.
+ *   NOT_FOUND if the type has no homes in this silo, INVALID_ARGUMENT for the id, RESOURCE_EXHAUSTED if max_waiting
+ *   messages wait, FAILED_PRECONDITION in a process that was forked after the start, NO_MEMORY. */
+QVT_API QVT_MUST_CHECK qvt_status qvt_silo_post(qvt_silo *silo, const char *actor_type, const char *actor_id,
+                                                qvt_slice bytes, void *context);
+
+/* Runs actors on this thread until the silo has ended. Call it from each thread of your pool: without it, no actor runs
+ * or moves. All these calls must have returned before you call qvt_silo_free. */
+QVT_API void qvt_silo_work(qvt_silo *silo);
+
+/* Inside save: sets the state that travels. Copied. Without it, the actor starts from storage. NO_MEMORY. */
+QVT_API QVT_MUST_CHECK qvt_status qvt_homed_pack(qvt_homed_actor *actor, const qvt_homed_state *state);
+
+/* Sets the actor's timer of this name, or replaces it. handle gets it after delay_ms, and then every period_ms unless that
+ * is 0. A timer travels with the time that it has left. It is lost when the actor ends, so restore sets it again if it
+ * starts the actor from storage. INVALID_ARGUMENT if the name is empty or not UTF-8, NO_MEMORY. */
+QVT_API QVT_MUST_CHECK qvt_status qvt_homed_set_timer(qvt_homed_actor *actor, const char *name, uint32_t delay_ms,
+                                                      uint32_t period_ms);
+
+/* Removes the timer, if the actor has one of this name. */
+QVT_API void qvt_homed_cancel_timer(qvt_homed_actor *actor, const char *name);
+
+/* Saves and ends the actor after this call, for example because it was idle. Its next message starts it from storage. */
+QVT_API void qvt_homed_retire(qvt_homed_actor *actor);
+
+/* The homed actors of a silo, now and since its start. */
+typedef struct qvt_homes_report {
+    uint32_t size;           /* sizeof this struct, set by the caller */
+    uint32_t slots;          /* that the silo holds now, of all types */
+    uint32_t moving_slots;   /* that are moving away from it or to it now */
+    uint32_t actors;         /* that run here now */
+    uint64_t actors_left;    /* moved to other silos */
+    uint64_t actors_arrived; /* moved here */
+    uint64_t actors_saved;   /* were saved and ended here, because they retired or the silo ended */
+    uint64_t saves_failed;   /* also because storage had another etag */
+    uint64_t moves_stayed;   /* moves that ended with QVT_MOVE_STAYED */
+} qvt_homes_report;
+
+#define QVT_HOMES_REPORT_INIT                                                                                          \
+    {                                                                                                                  \
+        sizeof(qvt_homes_report), 0, 0, 0, 0, 0, 0, 0, 0                                                               \
+    }
+
+/* Writes the report. After the silo has ended, it is final. Any thread, callbacks too. INVALID_ARGUMENT for a wrong size,
+ * FAILED_PRECONDITION in a process that was forked after the start. */
+QVT_API QVT_MUST_CHECK qvt_status qvt_silo_read_homes(qvt_silo *silo, qvt_homes_report *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

@@ -1,0 +1,117 @@
+#include "rules/home.h"
+
+#include <ctype.h>
+
+#include "base/check.h"
+#include "base/wire.h"
+
+enum { BLOCK_GROUPS = 1 };
+enum { SLOTS = 1, HOLDER, TERM, TARGET, TARGET_TERM, CANCELLED, PINNED, OVERDUE, GROUP_FIELDS };
+
+bool home_slot_equal(const struct home_slot *a, const struct home_slot *b)
+{
+    return a->holder == b->holder && a->term == b->term && a->target == b->target && a->target_term == b->target_term &&
+           a->is_cancelled == b->is_cancelled && a->is_pinned == b->is_pinned && a->is_overdue == b->is_overdue;
+}
+
+qvt_status home_key_write(struct buf *out, qvt_slice actor_type, uint32_t block)
+{
+    QVT_TRY(buf_printf(out, "%02u/", (unsigned)block));
+    return buf_append_slice(out, actor_type);
+}
+
+bool home_key_read(qvt_slice key, qvt_slice *actor_type, uint32_t *block)
+{
+    if (key.len <= 3 || !isdigit(key.data[0]) || !isdigit(key.data[1]) || key.data[2] != '/') {
+        return false;
+    }
+    *block = (uint32_t)((key.data[0] - '0') * 10 + (key.data[1] - '0'));
+    *actor_type = qvt_slice_make(key.data + 3, key.len - 3);
+    return *block < HOME_BLOCKS;
+}
+
+static qvt_status write_group(struct buf *out, uint32_t members, const struct home_slot *slot)
+{
+    const uint64_t values[GROUP_FIELDS] = {
+        [SLOTS] = members,          [HOLDER] = slot->holder,           [TERM] = slot->term,
+        [TARGET] = slot->target,    [TARGET_TERM] = slot->target_term, [CANCELLED] = slot->is_cancelled,
+        [PINNED] = slot->is_pinned, [OVERDUE] = slot->is_overdue,
+    };
+    size_t mark;
+    QVT_TRY(wire_open(out, BLOCK_GROUPS, &mark));
+    for (uint32_t number = SLOTS; number < GROUP_FIELDS; number++) {
+        QVT_TRY(wire_put_uint(out, number, values[number]));
+    }
+    return wire_close(out, mark);
+}
+
+qvt_status home_block_write(struct buf *out, const struct home_slot slots[HOME_BLOCK_SLOTS])
+{
+    uint32_t written = 0;
+    for (uint32_t first = 0; first < HOME_BLOCK_SLOTS; first++) {
+        if ((written >> first & 1u) != 0 || slots[first].term == 0) {
+            continue;
+        }
+        uint32_t members = 0;
+        for (uint32_t i = first; i < HOME_BLOCK_SLOTS; i++) {
+            members |= (uint32_t)home_slot_equal(&slots[first], &slots[i]) << i;
+        }
+        written |= members;
+        QVT_TRY(write_group(out, members, &slots[first]));
+    }
+    return QVT_OK;
+}
+
+static bool read_group(qvt_slice group, struct home_slot slots[HOME_BLOCK_SLOTS])
+{
+    uint64_t values[GROUP_FIELDS] = {0};
+    struct wire_field field;
+    while (wire_next(&group, &field)) {
+        if (field.number < GROUP_FIELDS) {
+            values[field.number] = field.value;
+        }
+    }
+    const struct home_slot slot = {
+        .holder = values[HOLDER],
+        .term = values[TERM],
+        .target = values[TARGET],
+        .target_term = values[TARGET_TERM],
+        .is_cancelled = values[CANCELLED] != 0,
+        .is_pinned = values[PINNED] != 0,
+        .is_overdue = values[OVERDUE] != 0,
+    };
+    for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
+        if ((values[SLOTS] >> i & 1u) != 0) {
+            slots[i] = slot;
+        }
+    }
+    return group.len == 0;
+}
+
+bool home_block_read(qvt_slice block, struct home_slot slots[HOME_BLOCK_SLOTS])
+{
+    struct wire_field field;
+    memset(slots, 0, HOME_BLOCK_SLOTS * sizeof *slots);
+    while (wire_next(&block, &field)) {
+        if (field.number == BLOCK_GROUPS && (field.type != WIRE_BYTES || !read_group(field.bytes, slots))) {
+            return false;
+        }
+    }
+    return block.len == 0;
+}
+
+enum placement_empty home_judge(const struct placement_question *question, const struct placement_candidate *holder)
+{
+    if (holder == NULL || holder->status == PLACEMENT_DEAD) {
+        return PLACEMENT_NO_HOME;
+    }
+    struct placement_candidate serving = *holder;
+    serving.status = PLACEMENT_ACTIVE;
+    serving.scheduling = PLACEMENT_SCHEDULABLE;
+    serving.has_schema = false;
+    uint32_t order, chosen;
+    enum placement_drop drop;
+    enum placement_empty empty;
+    placement_answer(question, &serving, 1, &order, &drop, &chosen, &empty);
+    return chosen == 1 ? PLACEMENT_EMPTY_UNSPECIFIED : PLACEMENT_NO_COMPATIBLE_VERSION;
+}

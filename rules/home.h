@@ -1,0 +1,48 @@
+/* The slots of an actor type with homes (docs/homes.md), and their encoding as the contract's HomeBlock. Pure. */
+#ifndef QVT_RULES_HOME_H
+#define QVT_RULES_HOME_H
+
+#include "base/buf.h"
+#include "rules/placement.h"
+#include "rules/rollout.h"
+
+#define HOME_SLOTS ROLLOUT_SLOTS
+#define HOME_BLOCK_SLOTS 32u
+#define HOME_BLOCKS (HOME_SLOTS / HOME_BLOCK_SLOTS)
+
+/* One slot of the contract's SlotGroup. All zero: the slot never had a holder. */
+struct home_slot {
+    uint64_t holder; /* an incarnation; 0: nobody */
+    uint64_t term;
+    uint64_t target; /* an incarnation; 0: the slot is not moving */
+    uint64_t target_term;
+    bool is_cancelled;
+    bool is_pinned;
+    bool is_overdue;
+};
+
+/* Whether a is a later state of the slot than b. Flags do not count. */
+static inline bool home_slot_is_newer(const struct home_slot *a, const struct home_slot *b)
+{
+    return a->term != b->term ? a->term > b->term : a->target_term > b->target_term;
+}
+
+bool home_slot_equal(const struct home_slot *a, const struct home_slot *b);
+
+/* Appends the key of a block's record. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status home_key_write(struct buf *out, qvt_slice actor_type, uint32_t block);
+
+/* Splits such a key. The actor type is its end. False: the text is not such a key. */
+bool home_key_read(qvt_slice key, qvt_slice *actor_type, uint32_t *block);
+
+/* Appends the groups of a HomeBlock. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status home_block_write(struct buf *out, const struct home_slot slots[HOME_BLOCK_SLOTS]);
+
+/* Reads an encoded HomeBlock. False: it is malformed. */
+bool home_block_read(qvt_slice block, struct home_slot slots[HOME_BLOCK_SLOTS]);
+
+/* Why a find does not get the holder of the actor's slot; UNSPECIFIED if it gets it. A holder serves until it has released
+ * the slot, so its scheduling does not matter. holder is NULL if no silo on record has the slot's incarnation. */
+enum placement_empty home_judge(const struct placement_question *question, const struct placement_candidate *holder);
+
+#endif
