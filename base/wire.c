@@ -89,6 +89,18 @@ bool wire_next_any(qvt_slice *rest, struct wire_field *field)
     return true;
 }
 
+bool wire_read_fields(qvt_slice message, struct wire_field *fields, size_t count)
+{
+    struct wire_field field;
+    memset(fields, 0, count * sizeof *fields);
+    while (wire_next(&message, &field)) {
+        if (field.number < count) {
+            fields[field.number] = field;
+        }
+    }
+    return message.len == 0;
+}
+
 int64_t wire_read_time_us(qvt_slice message)
 {
     struct wire_field field;

@@ -23,6 +23,10 @@ static inline bool wire_next(qvt_slice *rest, struct wire_field *field);
 
 bool wire_next_any(qvt_slice *rest, struct wire_field *field);
 
+/* Sets fields[n] to the last field with the number n, for each n below count. Fields that the message lacks are all zero.
+ * False: the message is malformed. */
+bool wire_read_fields(qvt_slice message, struct wire_field *fields, size_t count);
+
 /* seconds (1) and nanos (2) of an encoded Timestamp or Duration, in microseconds; 0 if they are out of range. */
 int64_t wire_read_time_us(qvt_slice message);
 

@@ -1,4 +1,4 @@
-qvt_require(uv nanopb)
+qvt_require(gnutls nanopb uv zlib)
 
 qvt_library(qvt_client
     SOURCES
@@ -20,6 +20,19 @@ qvt_library(qvt_client
         src/fork_count.c
         src/found.c
         src/holder.c
+        src/homes/actor.c
+        src/homes/chunks.c
+        src/homes/homes.c
+        src/homes/host.c
+        src/homes/identity.c
+        src/homes/move.c
+        src/homes/packet.c
+        src/homes/peers.c
+        src/homes/slot.c
+        src/homes/timer.c
+        src/homes/tracker.c
+        src/homes/turn.c
+        src/homes/types.c
         src/init.c
         src/lease.c
         src/link.c
@@ -27,11 +40,13 @@ qvt_library(qvt_client
         src/life_drain.c
         src/life_follow.c
         src/life_hand.c
+        src/life_homes.c
         src/life_predecessor.c
         src/life_run.c
         src/life_signals.c
         src/local/call.c
         src/local/cluster.c
+        src/local/homes.c
         src/local/read.c
         src/local/silo.c
         src/local/stream.c
@@ -43,10 +58,12 @@ qvt_library(qvt_client
         src/mirror.c
         src/modules.c
         src/options.c
+        src/pursuit.c
         src/query.c
         src/readers.c
         src/record_decode.c
         src/registration.c
+        src/registration_encode.c
         src/result.c
         src/rollout_state.c
         src/silence.c
@@ -64,7 +81,7 @@ qvt_library(qvt_client
         src/watch_stream.c
         src/write_queue.c
     INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/include"
-    LINK qvt_base qvt_rules qvt_messages_nanopb qvt_tables dep::uv dep::nanopb)
+    LINK qvt_base qvt_rules qvt_messages_nanopb qvt_tables dep::gnutls dep::nanopb dep::uv dep::zlib)
 
 # Small, but for what every call of an application runs through.
 target_compile_options(qvt_client PRIVATE "$<$<CONFIG:RelWithDebInfo>:-Os>")
@@ -72,7 +89,7 @@ set_source_files_properties(src/activity.c src/cache_find.c src/call_counts.c sr
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-O2>")
 
 # The runtime inside stays inside, so that a program may link libqvtrpc too.
-set(exports qvt_activity_* qvt_actor_* qvt_call_options_* qvt_capabilities_* qvt_client_* qvt_deactivation_* qvt_declared_* qvt_error_* qvt_find_* qvt_life_* qvt_mailbox_* qvt_module_* qvt_registration_* qvt_silo_* qvt_slice_* qvt_status_* qvt_watch_*)
+set(exports qvt_activity_* qvt_actor_* qvt_call_options_* qvt_capabilities_* qvt_client_* qvt_deactivation_* qvt_declared_* qvt_error_* qvt_find_* qvt_homed_* qvt_homes_* qvt_life_* qvt_mailbox_* qvt_module_* qvt_registration_* qvt_silo_* qvt_slice_* qvt_status_* qvt_watch_*)
 set(parts qvt_client qvt_rules qvt_messages_nanopb qvt_tables qvt_rpc qvt_base)
 qvt_shared(qvt PARTS ${parts} LINK dep::gnutls dep::nghttp2 dep::uv dep::zlib dep::nanopb HEADERS include EXPORTS ${exports})
 qvt_archive(qvt PARTS ${parts} ABSORB dep::nanopb EXPORTS ${exports})

@@ -38,6 +38,7 @@ struct cache {
     qvt_client *client;
     _Atomic(struct snapshot *) snapshot; /* NULL: nothing is known yet */
     _Atomic(uint32_t) telling;           /* finds that the loop thread has not yet noted */
+    _Atomic(uint64_t) incarnation;       /* of the client's silo; 0: it was never registered */
     /* Of the loop thread: */
     struct mirror *mirror; /* that the snapshot shows */
     struct feed *shown;    /* that fills it; NULL: none */

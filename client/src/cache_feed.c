@@ -191,21 +191,12 @@ static void move_on(struct feed *feed, const qvt_position *position)
     }
 }
 
-/* If somebody drains this client's silo, the answer to the next heartbeat says more. */
-static void look_for_drain(struct registration *registration, const qvt_silo_info *silo)
-{
-    if (silo != NULL && silo->scheduling == QVT_SCHEDULING_DRAINING && registration->silo != NULL &&
-        strcmp(silo->silo_id, registration->silo->options.silo_id) == 0) {
-        lease_hurry(&registration->lease);
-    }
-}
-
 static void on_change(void *data, const qvt_change *change)
 {
     struct feed *feed = data;
     for (size_t i = 0; i < change->put_count && !feed->is_broken; i++) {
         check(feed, mirror_put(feed->mirror, &change->puts[i]));
-        look_for_drain(&feed->cache->client->registration, change->puts[i].silo);
+        lease_see(&feed->cache->client->registration.lease, change->puts[i].silo);
     }
     for (size_t i = 0; i < change->delete_count; i++) {
         mirror_remove(feed->mirror, &change->deletes[i]);

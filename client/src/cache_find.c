@@ -57,7 +57,8 @@ bool cache_find_prepared(struct cache *cache, const qvt_find_request *request, q
         return false;
     }
     const struct question_key key = question_key(request);
-    if (question_has_actor(&key) && validate_actor_id(qvt_slice_text(request->actor_id), "actor_id", NULL) != QVT_OK) {
+    const qvt_slice actor_id = qvt_slice_text(request->actor_id);
+    if (question_has_actor(&key) && validate_actor_id(actor_id, "actor_id", NULL) != QVT_OK) {
         return false;
     }
     reader_enter(reader);
@@ -65,6 +66,10 @@ bool cache_find_prepared(struct cache *cache, const qvt_find_request *request, q
     const struct snapshot_question *slot = snapshot == NULL ? NULL : snapshot_question(snapshot, &key);
     if (slot != NULL && slot->found != NULL && reaches(snapshot, request->min_position)) {
         is_answered = hold(reader, snapshot, choose(slot, request), out);
+        if (slot->found->verdicts != NULL && is_answered) {
+            result_locate(*out, qvt_slice_make(request->actor_type, key.facts.type_len), actor_id,
+                          atomic_load(&cache->incarnation));
+        }
         reader_count(reader, slot->question->counter);
         if (!atomic_load_explicit(&slot->question->is_asked, memory_order_relaxed)) {
             atomic_store_explicit(&slot->question->is_asked, true, memory_order_relaxed);
@@ -189,6 +194,10 @@ bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_r
     if (status == QVT_OK) {
         tell_loop(cache, request, true);
         status = result_new(out, found, &answer);
+    }
+    if (status == QVT_OK && found->verdicts != NULL) {
+        result_locate(*out, qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id),
+                      atomic_load(&cache->incarnation));
     }
     if (status == QVT_NO_MEMORY) {
         qvt_error_set(error, status, NULL, "no memory for the result");

@@ -70,7 +70,7 @@ static void drop_mirror(struct cache *cache)
 static void prepare(struct cache *cache, struct question *question, struct type_table *table)
 {
     const struct placement_state *state =
-        question->request.actor_id == NULL ? NULL : rollout_state_placement(table->state);
+        question->request.actor_id == NULL || table->slots != NULL ? NULL : rollout_state_placement(table->state);
     drop_answer(cache, question);
     if (found_answer_for(&question->found, table, &question->request, state == NULL ? NULL : state->current) ==
             QVT_OK &&

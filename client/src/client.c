@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "client/src/local/cluster.h"
 #include "client/src/options.h"
+#include "client/src/pursuit.h"
 #include "client/src/watch.h"
 #include "rules/validate.h"
 
@@ -112,6 +113,7 @@ static qvt_status make(qvt_client **out, const qvt_client_options *given, qvt_er
     client->options = options;
     client->forks = fork_count();
     list_init(&client->watches);
+    list_init(&client->pursuits);
     facts_init(&client->facts);
     registration_init(&client->registration, client);
     cache_init(&client->cache, client, !options.without_cache);
@@ -175,6 +177,7 @@ static void on_leave(struct job *job)
     qvt_client *client = LIST_ENTRY(job, struct qvt_client, leaving);
     client->is_leaving = true;
     watch_close_all(client);
+    pursuit_end_all(client);
     registration_stop(&client->registration);
     if (!client->notice.is_asking) {
         say_farewell(client);

@@ -37,8 +37,10 @@ struct qvt_client {
     struct registration registration;
     struct holder_notice notice;
     struct said said;
-    struct list watches; /* qvt_watch.node */
+    struct list watches;  /* qvt_watch.node */
+    struct list pursuits; /* that pause */
     struct cache cache;
+    struct homes *homes; /* NULL: its silo has no homed types */
     struct job beginning;
     uint32_t forks; /* fork_count when it was made */
     struct silences silences;

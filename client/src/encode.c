@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/src/silo_copy.h"
 #include "nanopb/quark/version/v1/silo.pb.h"
 
 static bool append(pb_ostream_t *stream, const pb_byte_t *bytes, size_t count)
@@ -138,6 +139,10 @@ static bool write_versions(pb_ostream_t *stream, const pb_field_t *field, void *
         entry.key = encode_text(versions->items[i].actor_type);
         entry.has_value = true;
         fill_version(&entry.value, &versions->items[i], room);
+        const qvt_homed_type *homed = homed_type_find(versions->homes, versions->items[i].actor_type);
+        if (homed != NULL) {
+            entry.value.homed = (quark_version_v1_Homed)homed->without_lease;
+        }
         if (!write_message(stream, field, quark_version_v1_SiloInfo_ActorTypeVersionsEntry_fields, &entry)) {
             return false;
         }

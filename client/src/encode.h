@@ -5,6 +5,7 @@
 #include <pb_encode.h>
 
 #include "qvt/answer.h"
+#include "qvt/homes.h"
 #include "qvt/silo.h"
 #include "qvt/slice.h"
 #include "base/buf.h"
@@ -46,6 +47,7 @@ pb_callback_t encode_elements(const struct encode_elements *elements);
 struct encode_versions {
     const qvt_actor_version *items;
     size_t count;
+    const qvt_homes_options *homes; /* says which of them have homes; may be NULL */
 };
 
 /* A map field actor type → AssemblyVersionInfo. */

@@ -10,6 +10,7 @@
 #include "client/src/encode.h"
 #include "client/src/found.h"
 #include "client/src/options.h"
+#include "client/src/pursuit.h"
 #include "client/src/query.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 
@@ -18,6 +19,8 @@ struct finding {
     struct query query;
     struct found *found; /* that the answer fills */
     qvt_answer answer;
+    bool has_home;
+    qvt_home home;
     const qvt_find_request *request; /* while it is being encoded */
     uint32_t limit;                  /* of the request */
     qvt_find_done *on_done;
@@ -77,11 +80,14 @@ static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error
     QVT_TRY(decode_list_flatten(&dropped, &found->arena, sizeof(qvt_dropped_silo), &array));
     found->dropped = array;
     found->dropped_count = dropped.count;
-    int reason = decode_enum((int)response.empty_reason, QVT_EMPTY_NONE_ELIGIBLE);
+    int reason = decode_enum((int)response.empty_reason, QVT_EMPTY_NO_HOME);
     found->empty_reason = silos.count > 0 ? QVT_EMPTY_NOT
                           : reason > 0    ? (qvt_empty_reason)reason
                                           : QVT_EMPTY_NONE_ELIGIBLE;
     found->is_other_version = response.other_version;
+    const bool is_here = silos.count > 0 && found->silos[0].incarnation == query->client->registration.held.incarnation;
+    finding->has_home = response.has_home;
+    finding->home = (qvt_home){response.home.term, response.home.slot, response.home.moving, is_here};
     decode_answer(&response.position, store_id, &response.cache_ttl, response.has_age ? &response.age : NULL,
                   &finding->answer);
     return QVT_OK;
@@ -130,6 +136,10 @@ static void on_answered(struct query *query, const qvt_error *error)
     qvt_error end = *error;
     if (end.status == QVT_OK && result_new(&result, found_ref(finding->found), &finding->answer) != QVT_OK) {
         qvt_error_set(&end, QVT_NO_MEMORY, NULL, "no memory for the result");
+    }
+    if (result != NULL) {
+        result->has_home = finding->has_home;
+        result->home = finding->home;
     }
     if (result != NULL && silence_order(&query->client->silences, finding->limit, &result) != QVT_OK) {
         qvt_error_set(&end, QVT_NO_MEMORY, NULL, "no memory for the result");
@@ -196,49 +206,6 @@ static bool find_cached(qvt_client *client, const qvt_find_request *request, qvt
     return true;
 }
 
-static void on_waited(void *data, qvt_find_result *result, const qvt_error *error)
-{
-    call_end(data, error, result);
-}
-
-/* Resolves both option structs; not OK: finished. */
-static qvt_status read_find(struct call *call, qvt_client *client, const qvt_call_options *options,
-                            qvt_find_request *request, const qvt_find_request *given)
-{
-    QVT_TRY(call_read(call, client, options));
-    if (options_read(request, sizeof *request, given, "qvt_find_request", call->error) != QVT_OK) {
-        return call_finish(call);
-    }
-    return QVT_OK;
-}
-
-static qvt_status find(qvt_find_result **out, qvt_client *client, const qvt_find_request *given,
-                       const qvt_call_options *options)
-{
-    struct call call;
-    qvt_find_request request = QVT_FIND_REQUEST_INIT;
-    QVT_TRY(read_find(&call, client, options, &request, given));
-    if (find_cached(client, &request, out, call.error)) {
-        return call_finish(&call);
-    }
-    QVT_TRY(call_allow(&call, true));
-    call_prepare(&call);
-    QVT_TRY(call_wait(&call, ask(&call, &request, on_waited, &call)));
-    *out = call.result;
-    return QVT_OK;
-}
-
-qvt_status qvt_client_find(qvt_find_result **out, qvt_client *client, const qvt_find_request *request,
-                           const qvt_call_options *call)
-{
-    /* The short way: nothing that has to be resolved first. */
-    if (call == NULL && request != NULL && request->size == sizeof *request && !client_is_foreign(client) &&
-        !silence_is_known(&client->silences) && cache_find_prepared(&client->cache, request, out)) {
-        return QVT_OK;
-    }
-    return find(out, client, request, call);
-}
-
 /* An answer of our own on its way to the loop thread, where callbacks run. */
 struct delivery {
     struct job job;
@@ -261,11 +228,80 @@ static qvt_status deliver(struct call *call, qvt_find_result *result, qvt_find_d
     struct delivery *delivery = malloc(sizeof *delivery);
     if (delivery == NULL) {
         qvt_find_result_free(result);
-        return call_finish_without_memory(call, "no memory for the result");
+        return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the result");
     }
     *delivery = (struct delivery){{.run = on_deliver}, result, on_done, data};
     loop_post(&call->client->loop, &delivery->job);
     return QVT_OK;
+}
+
+/* Lets on_done get the result of the snapshot, which this function takes, or the tracker's if that is NULL. */
+static qvt_status begin(struct call *call, const qvt_find_request *request, qvt_find_result *result,
+                        qvt_find_done *on_done, void *data)
+{
+    struct pursuit *pursuit = NULL;
+    if (!call->fail_fast && (result == NULL ? request->actor_id != NULL : result_is_moving(result))) {
+        data = pursuit = pursuit_new(call, request, on_done, data);
+        on_done = pursuit_on_result;
+        if (pursuit == NULL) {
+            qvt_find_result_free(result);
+            return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the request");
+        }
+    }
+    const qvt_status status = result == NULL ? ask(call, request, on_done, data) : deliver(call, result, on_done, data);
+    if (status != QVT_OK) {
+        pursuit_free(pursuit);
+    }
+    return status;
+}
+
+static void on_waited(void *data, qvt_find_result *result, const qvt_error *error)
+{
+    call_end(data, error, result);
+}
+
+/* Resolves both option structs; not OK: finished. */
+static qvt_status read_find(struct call *call, qvt_client *client, const qvt_call_options *options,
+                            qvt_find_request *request, const qvt_find_request *given)
+{
+    QVT_TRY(call_read(call, client, options));
+    if (options_read(request, sizeof *request, given, "qvt_find_request", call->error) != QVT_OK) {
+        return call_finish(call);
+    }
+    return QVT_OK;
+}
+
+static qvt_status find(qvt_find_result **out, qvt_client *client, const qvt_find_request *given,
+                       const qvt_call_options *options)
+{
+    struct call call;
+    qvt_find_request request = QVT_FIND_REQUEST_INIT;
+    QVT_TRY(read_find(&call, client, options, &request, given));
+    if (find_cached(client, &request, out, call.error) &&
+        (*out == NULL || !result_is_moving(*out) || call.fail_fast || loop_is_current(&client->loop))) {
+        return call_finish(&call);
+    }
+    qvt_find_result *moving = *out;
+    *out = NULL;
+    QVT_TRY(call_allow(&call, true));
+    call_prepare(&call);
+    QVT_TRY(call_wait(&call, begin(&call, &request, moving, on_waited, &call)));
+    *out = call.result;
+    return QVT_OK;
+}
+
+qvt_status qvt_client_find(qvt_find_result **out, qvt_client *client, const qvt_find_request *request,
+                           const qvt_call_options *call)
+{
+    /* The short way: nothing that has to be resolved first. */
+    if (call == NULL && request != NULL && request->size == sizeof *request && !client_is_foreign(client) &&
+        !silence_is_known(&client->silences) && cache_find_prepared(&client->cache, request, out)) {
+        if (!result_is_moving(*out)) {
+            return QVT_OK;
+        }
+        qvt_find_result_free(*out);
+    }
+    return find(out, client, request, call);
 }
 
 qvt_status qvt_client_find_async(qvt_client *client, const qvt_find_request *given, const qvt_call_options *options,
@@ -276,10 +312,8 @@ qvt_status qvt_client_find_async(qvt_client *client, const qvt_find_request *giv
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     QVT_TRY(read_find(&call, client, options, &request, given));
     QVT_TRY(call_allow(&call, false));
-    if (!find_cached(client, &request, &result, call.error)) {
-        (void)!ask(&call, &request, on_done, data);
-    } else if (call.error->status == QVT_OK) {
-        return deliver(&call, result, on_done, data);
+    if (!find_cached(client, &request, &result, call.error) || call.error->status == QVT_OK) {
+        (void)!begin(&call, &request, result, on_done, data);
     }
     return call_finish(&call);
 }

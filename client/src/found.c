@@ -47,20 +47,6 @@ static struct placement_request as_asked(const qvt_find_request *request)
     };
 }
 
-static qvt_found_silo show(const struct type_host *host)
-{
-    const struct silo_image *image = host->image;
-    return (qvt_found_silo){
-        .silo_id = image->silo_id,
-        .address = image->address,
-        .port = image->port,
-        .version = host->version->version,
-        .incarnation = image->incarnation,
-        .suspect = image->suspect,
-        .unhealthy = image->unhealthy,
-    };
-}
-
 /* The table is in order of silo ids, as the tracker's explanation. */
 static void fill_dropped(qvt_dropped_silo *dropped, const struct type_table *table, const struct sorting *sorting)
 {
@@ -88,7 +74,7 @@ static qvt_status build(struct found **out, struct type_table *table, const stru
     qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
     qvt_dropped_silo *dropped_silos = (qvt_dropped_silo *)(void *)(silos + sorting->chosen);
     for (uint32_t i = 0; i < sorting->chosen; i++) {
-        silos[i] = show(&table->hosts[sorting->order[i]]);
+        silos[i] = type_host_show(&table->hosts[sorting->order[i]]);
     }
     if (explain) {
         fill_dropped(dropped_silos, table, sorting);
@@ -108,9 +94,35 @@ static qvt_status build(struct found **out, struct type_table *table, const stru
     return QVT_OK;
 }
 
-static qvt_status place(struct found **out, struct type_table *table, const struct placement_question *question,
-                        bool explain)
+/* One block: the found, all silos of the table, and their verdicts. */
+static qvt_status judge_holders(struct found **out, struct type_table *table, const struct placement_question *question)
 {
+    struct found *found =
+        malloc(sizeof *found + (table->count + (size_t)1) * (sizeof(qvt_found_silo) + sizeof(qvt_empty_reason)));
+    if (found == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
+    qvt_empty_reason *verdicts = (qvt_empty_reason *)(void *)(silos + table->count + 1);
+    for (uint32_t i = 0; i < table->count; i++) {
+        silos[i] = type_host_show(&table->hosts[i]);
+        verdicts[i] = (qvt_empty_reason)home_judge(question, &table->candidates[i]);
+    }
+    silos[table->count] = (qvt_found_silo){.incarnation = 0};
+    verdicts[table->count] = (qvt_empty_reason)home_judge(question, NULL);
+    *found = (struct found){.silos = silos, .verdicts = verdicts, .table = type_table_ref(table)};
+    atomic_init(&found->refs, 1);
+    arena_init(&found->arena, 0);
+    *out = found;
+    return QVT_OK;
+}
+
+static qvt_status place(struct found **out, struct type_table *table, const struct placement_question *question,
+                        const qvt_find_request *request)
+{
+    if (table->slots != NULL && request->actor_id != NULL && request->actor_id[0] != '\0') {
+        return judge_holders(out, table, question);
+    }
     struct sorting sorting = {.chosen = 0};
     sorting.order = malloc((table->count + (size_t)1) * (sizeof *sorting.order + sizeof *sorting.drops));
     if (sorting.order == NULL) {
@@ -120,7 +132,7 @@ static qvt_status place(struct found **out, struct type_table *table, const stru
     placement_answer(question, table->candidates, table->count, sorting.order, sorting.drops, &sorting.chosen,
                      &sorting.empty);
     sorting.is_other_version = placement_is_other_version(question, table->candidates, sorting.order, sorting.chosen);
-    qvt_status status = build(out, table, &sorting, explain);
+    qvt_status status = build(out, table, &sorting, request->explain);
     free(sorting.order);
     return status;
 }
@@ -130,7 +142,7 @@ qvt_status found_answer(struct found **out, struct type_table *table, const qvt_
     const struct placement_request wanted = as_asked(request);
     struct placement_asked asked;
     QVT_TRY(placement_request_read(&asked, &wanted, &table->rules, rollout_state_placement(table->state), error));
-    qvt_status status = place(out, table, &asked.question, request->explain);
+    qvt_status status = place(out, table, &asked.question, request);
     return status == QVT_OK ? QVT_OK : qvt_error_set(error, status, NULL, "no memory for the result");
 }
 
@@ -141,5 +153,5 @@ qvt_status found_answer_for(struct found **out, struct type_table *table, const 
     struct placement_asked asked;
     QVT_TRY(placement_request_read(&asked, &wanted, &table->rules, rollout_state_placement(table->state), NULL));
     asked.question.home = home;
-    return place(out, table, &asked.question, request->explain);
+    return place(out, table, &asked.question, request);
 }

@@ -19,6 +19,9 @@ struct found {
     size_t dropped_count;
     qvt_empty_reason empty_reason;
     bool is_other_version;
+    /* Only for the actors of a type with homes. silos then has every host of the table and an empty one, and verdicts says for
+     * each of them why the caller does not get it as a holder. result_locate picks one. */
+    const qvt_empty_reason *verdicts;
     struct type_table *table; /* texts are borrowed from it; NULL: from the arena */
     struct arena arena;       /* unused with a table */
     struct found *base;       /* from which silos and texts are borrowed; NULL: from none */

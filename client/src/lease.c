@@ -4,6 +4,7 @@
 #include "base/entropy.h"
 #include "base/list.h"
 #include "client/src/client.h"
+#include "client/src/homes/homes.h"
 
 #define RETRY_MIN_MS 100
 #define RETRY_MAX_MS 5000
@@ -40,6 +41,15 @@ void lease_hurry(struct lease *lease)
 {
     if (!lease->is_asking && lease->registration->shown.state == QVT_SILO_REGISTERED) {
         tick_in(lease, 0);
+    }
+}
+
+void lease_see(struct lease *lease, const qvt_silo_info *silo)
+{
+    const struct silo_copy *own = lease->registration->silo;
+    if (silo != NULL && silo->scheduling == QVT_SCHEDULING_DRAINING && own != NULL &&
+        strcmp(silo->silo_id, own->options.silo_id) == 0) {
+        lease_hurry(lease);
     }
 }
 
@@ -114,13 +124,23 @@ static qvt_status send_heartbeat(struct lease *lease)
     const struct registration *registration = lease->registration;
     qvt_client *client = client_of(lease);
     struct buf request = BUF_INIT;
-    struct silo_name name = {client->cluster, registration->silo->options.silo_id, registration->held.incarnation};
+    struct silo_name name = {.cluster = client->cluster,
+                             .silo_id = registration->silo->options.silo_id,
+                             .incarnation = registration->held.incarnation};
     qvt_health health;
     bool has_health = facts_read_health(&client->facts, &health);
-    qvt_activity_totals totals;
+    qvt_activity_totals totals = {.actors = 0};
     bool has_activity = facts_read_activity(&client->facts, &totals);
-    const struct silo_pulse pulse = {has_health ? &health : NULL, has_activity ? &totals : NULL,
-                                     facts_is_empty(&client->facts)};
+    bool is_empty = facts_is_empty(&client->facts);
+    if (client->homes != NULL) {
+        const struct host_counts homed = host_count(client->homes->host);
+        totals.actors += homed.report.actors;
+        totals.queue_depth += homed.waiting;
+        totals.calls_in_flight += homed.busy;
+        has_activity = true;
+        is_empty = is_empty && homed.report.slots == 0 && homed.report.moving_slots == 0;
+    }
+    const struct silo_pulse pulse = {has_health ? &health : NULL, has_activity ? &totals : NULL, is_empty};
     qvt_status status = silo_encode_heartbeat(&request, &name, &pulse);
     if (status == QVT_OK) {
         status = facts_encode_calls(&client->facts, registration->silo->versions, &request);
@@ -205,7 +225,9 @@ static void on_answer(struct stream *stream, qvt_slice wire)
 {
     struct lease *lease = LIST_ENTRY(stream, struct lease, stream);
     struct registration *registration = lease->registration;
+    struct homes *homes = client_of(lease)->homes;
     struct silo_pulse_answer answer;
+    qvt_error error;
     if (!lease->is_asking) {
         return;
     }
@@ -216,6 +238,10 @@ static void on_answer(struct stream *stream, qvt_slice wire)
     }
     lease->is_asking = false;
     facts_calls_answered(&client_of(lease)->facts);
+    if (homes != NULL && homes_renewed(homes, &answer, lease->sent_us, &error) != QVT_OK) {
+        registration_refused(registration, &error);
+        return;
+    }
     registration->shown.renewals++;
     registration->shown.lease_remaining_ms = answer.lease_remaining_ms;
     hold(lease, lease->sent_us, answer.lease_remaining_ms);

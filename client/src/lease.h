@@ -18,6 +18,7 @@
 
 #include "qvt/client.h"
 #include "qvt/error.h"
+#include "qvt/record.h"
 #include "client/src/stream.h"
 
 struct registration;
@@ -46,6 +47,10 @@ void lease_retry(struct lease *lease);
 
 /* The next heartbeat is due now. */
 void lease_hurry(struct lease *lease);
+
+/* A watch delivered this record, which may be NULL. If it says that the client's silo drains, the next heartbeat is due now,
+ * because its answer says more. */
+void lease_see(struct lease *lease, const qvt_silo_info *silo);
 
 /* As lease_retry, and logs the error of what failed. */
 void lease_retry_after(struct lease *lease, const char *event, const qvt_error *error);

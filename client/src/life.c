@@ -6,6 +6,7 @@
 #include "qvt/actor_type.h"
 #include "base/check.h"
 #include "client/src/client.h"
+#include "client/src/homes/homes.h"
 #include "client/src/options.h"
 
 /* --- callbacks --- */
@@ -141,6 +142,7 @@ static qvt_status prepare(qvt_silo *silo, qvt_error *error)
     modules_listen(&silo->modules);
     QVT_TRY(copy_silo(silo, error));
     QVT_TRY(make_client(silo, error));
+    QVT_TRY(homes_start(&silo->homes, silo->client, silo->options.homes, silo->copy, error));
     atomic_store(&silo->is_alone,
                  silo->options.lease_lost == QVT_LEASE_LOST_CONTINUE || qvt_client_is_local(silo->client));
     if (!silo->options.ignores_signals) {
@@ -158,6 +160,7 @@ void life_destroy(struct qvt_silo *silo)
     if (silo->client != NULL) {
         client_free_within(silo->client, silo->report.is_late ? 1 : silo->client->options.default_timeout_ms);
     }
+    homes_free(silo->homes);
     life_forget_actors(silo);
     silo_copy_free(silo->copy);
     pthread_cond_destroy(&silo->changed);
@@ -201,6 +204,9 @@ static void release(qvt_silo *silo)
 {
     life_give_signals(silo);
     modules_forget(&silo->modules);
+    homes_stop(silo->homes);
+    /* If the application's threads have left calls of end or on_returned, these still need the client. */
+    while (silo->homes != NULL && silo->homes->host != NULL && host_work(silo->homes->host, false)) {}
     if (life_is_stuck(silo)) {
         silence_client(silo);
         if (life_leave_to_hand(silo)) {

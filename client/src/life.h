@@ -28,6 +28,7 @@ struct qvt_silo {
     qvt_client_options user;  /* whose callbacks are called behind ours */
     struct silo_copy *copy;
     qvt_client *client;
+    struct homes *homes; /* NULL: it has no homed types */
     struct module_listener modules;
     pthread_t thread;
     sem_t wake; /* posted by whatever below changes; also from signal handlers */
@@ -138,6 +139,17 @@ void life_return(struct qvt_silo *silo);
 
 /* Frees what deactivations refer to. */
 void life_forget_actors(struct qvt_silo *silo);
+
+/* --- life_homes.c; the silo's thread --- */
+
+/* With the local tracker, waits until the silo holds all slots, so that its first message is handled. */
+void life_await_local_slots(struct qvt_silo *silo);
+
+/* Waits while the slots move to other silos, at most until that moment. Then the actors that are left are saved and ended. */
+void life_close_homes(struct qvt_silo *silo, int64_t until_us);
+
+/* Waits until they are. False: the time is over, or a second signal came. */
+bool life_await_homes(struct qvt_silo *silo, int64_t until_us);
 
 /* --- life_predecessor.c --- */
 

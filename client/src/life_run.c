@@ -4,6 +4,7 @@
 #include "qvt/actor_type.h"
 #include "base/check.h"
 #include "client/src/client.h"
+#include "client/src/homes/homes.h"
 #include "client/src/life.h"
 #include "client/src/tracker_error.h"
 
@@ -173,6 +174,7 @@ static bool become_active(qvt_silo *silo)
     qvt_error error;
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
     call.error = &error;
+    life_await_local_slots(silo);
     if (life_await_predecessor(silo)) {
         warm_up(silo);
     }
@@ -265,10 +267,11 @@ static void leave(qvt_silo *silo)
     if (silo->drain == LIFE_WORKING) {
         life_enter(silo, QVT_PHASE_DRAINING);
     }
-    if (!atomic_load(&silo->is_superseded)) {
-        (void)tell_tracker(silo, QVT_PHASE_DRAINING);
-    }
-    bool is_empty = drain(silo, silo->deadline_us - (int64_t)farewell_ms * 1000);
+    const bool is_announced = !atomic_load(&silo->is_superseded) && tell_tracker(silo, QVT_PHASE_DRAINING);
+    /* Half of the time is kept for saving the actors that cannot move. */
+    life_close_homes(silo, is_announced ? (silo->stopped_us + silo->deadline_us) / 2 : 0);
+    const int64_t empty_by_us = silo->deadline_us - (int64_t)farewell_ms * 1000;
+    const bool is_empty = drain(silo, empty_by_us) && life_await_homes(silo, empty_by_us);
     if (atomic_load(&silo->is_hurried)) {
         silo->deadline_us = monotonic_us() + (int64_t)farewell_ms * 1000;
     }
@@ -288,6 +291,7 @@ static void leave(qvt_silo *silo)
 static void end(qvt_silo *silo)
 {
     life_give_signals(silo);
+    homes_stop(silo->homes);
     pthread_mutex_lock(&silo->lock);
     silo->report.phase = QVT_PHASE_ENDED;
     silo->report.is_superseded = atomic_load(&silo->is_superseded);

@@ -37,6 +37,7 @@ static void free_type(struct text_node *node)
     struct mirror_type *type = TYPE_OF(node);
     type_table_unref(type->table);
     rollout_state_unref(type->state);
+    free(type->slots);
     free(type->members);
     free(type);
 }
@@ -241,9 +242,40 @@ static void set_state(struct mirror *mirror, const char *actor_type, struct roll
     mark(mirror, type);
 }
 
+static qvt_status put_homes(struct mirror *mirror, const struct told_state *told)
+{
+    struct mirror_type *type = mirror_type(mirror, told->actor_type);
+    if (type == NULL) {
+        return QVT_OK;
+    }
+    if (type->slots == NULL && (type->slots = calloc(HOME_SLOTS, sizeof *type->slots)) == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    memcpy(&type->slots[(size_t)told->block * HOME_BLOCK_SLOTS], told->slots, HOME_BLOCK_SLOTS * sizeof *told->slots);
+    mark(mirror, type);
+    return QVT_OK;
+}
+
+/* The tracker deletes all blocks of a type together. */
+static void remove_homes(struct mirror *mirror, const char *key)
+{
+    qvt_slice name;
+    uint32_t block;
+    const bool is_key = home_key_read(qvt_slice_text(key), &name, &block);
+    struct mirror_type *type = is_key ? mirror_type(mirror, (const char *)name.data) : NULL;
+    if (type != NULL) {
+        free(type->slots);
+        type->slots = NULL;
+        mark(mirror, type);
+    }
+}
+
 qvt_status mirror_put_state(struct mirror *mirror, const struct told_state *told)
 {
     struct rollout_state *state;
+    if (told->slots != NULL) {
+        return put_homes(mirror, told);
+    }
     QVT_TRY(rollout_state_new(&state, told));
     set_state(mirror, told->actor_type, state);
     return QVT_OK;
@@ -265,6 +297,8 @@ void mirror_remove(struct mirror *mirror, const qvt_record_key *key)
         remove_policy(mirror, key->key);
     } else if (key->kind == QVT_RECORD_ACTOR_TYPE) {
         set_state(mirror, key->key, NULL);
+    } else if (key->kind == QVT_RECORD_HOMES) {
+        remove_homes(mirror, key->key);
     }
 }
 
@@ -280,6 +314,10 @@ qvt_status mirror_refresh(struct mirror *mirror, struct mirror_type *type, struc
     struct placement_rules rules = placement_rules_in_force(rules_of(mirror, type->name), rules_of(mirror, ""));
     *old = NULL;
     QVT_TRY(type_table_new(&table, type->name, type->members, type->count, &rules));
+    if (type->slots != NULL && type_table_add_homes(table, type->slots) != QVT_OK) {
+        type_table_unref(table);
+        return QVT_NO_MEMORY;
+    }
     table->state = rollout_state_ref(type->state);
     *old = type->table;
     type->table = table;

@@ -18,6 +18,7 @@ struct mirror_type {
     struct type_member *members;
     uint32_t count;
     struct rollout_state *state; /* NULL: none */
+    struct home_slot *slots;     /* HOME_SLOTS; NULL: the type has no homes */
     struct type_table *table;    /* NULL: none made yet */
     char name[];
 };

@@ -19,6 +19,7 @@ struct module {
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards what follows */
 static struct module *modules;
+static struct buf homed; /* an array of qvt_homed_type */
 static struct list listeners = {&listeners, &listeners};
 
 struct qvt_declared_types {
@@ -89,6 +90,37 @@ void qvt_module_del(entry_list first)
         tell();
     }
     pthread_mutex_unlock(&lock);
+}
+
+void qvt_module_add_homed(const qvt_homed_type *type)
+{
+    pthread_mutex_lock(&lock);
+    QVT_ASSERT(buf_append(&homed, type, sizeof *type) == QVT_OK);
+    pthread_mutex_unlock(&lock);
+}
+
+void qvt_module_del_homed(const qvt_homed_type *type)
+{
+    pthread_mutex_lock(&lock);
+    qvt_homed_type *types = (void *)homed.data;
+    for (size_t i = homed.len / sizeof *type; i-- > 0;) {
+        if (types[i].actor_type == type->actor_type) {
+            homed.len -= sizeof *type;
+            types[i] = types[homed.len / sizeof *type];
+        }
+    }
+    if (homed.len == 0) {
+        buf_deinit(&homed);
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+qvt_status modules_collect_homed(struct buf *out)
+{
+    pthread_mutex_lock(&lock);
+    const qvt_status status = buf_append_slice(out, buf_slice(&homed));
+    pthread_mutex_unlock(&lock);
+    return status;
 }
 
 void modules_listen(struct module_listener *listener)

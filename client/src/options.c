@@ -22,3 +22,15 @@ qvt_status options_read(void *known, size_t known_size, const void *given, const
     memcpy(known, given, size < known_size ? size : known_size);
     return QVT_OK;
 }
+
+qvt_status options_write(void *out, const void *known, size_t known_size)
+{
+    uint32_t size;
+    memcpy(&size, out, sizeof size);
+    if (size < sizeof size || size > known_size) {
+        return QVT_INVALID_ARGUMENT;
+    }
+    memcpy(out, known, size);
+    memcpy(out, &size, sizeof size);
+    return QVT_OK;
+}

@@ -30,7 +30,13 @@ static bool read_label(pb_istream_t *stream, const pb_field_t *field, void **arg
 void silo_reader_prepare(struct silo_reader *reader, quark_version_v1_SiloInfo *silo, qvt_silo_info *out)
 {
     *reader = (struct silo_reader){{.count = 0}, {.count = 0}};
-    *out = (qvt_silo_info){.silo_id = "", .address = "", .region_id = "", .zone_id = "", .build_id = "", .etag = ""};
+    *out = (qvt_silo_info){.silo_id = "",
+                           .address = "",
+                           .region_id = "",
+                           .zone_id = "",
+                           .build_id = "",
+                           .etag = "",
+                           .peer_certificate = ""};
     silo->silo_id = decode_text(&out->silo_id);
     silo->address = decode_text(&out->address);
     silo->region_id = decode_text(&out->region_id);
@@ -38,6 +44,7 @@ void silo_reader_prepare(struct silo_reader *reader, quark_version_v1_SiloInfo *
     silo->shard_group_id = decode_text(&out->shard_group_id);
     silo->build_id = decode_text(&out->build_id);
     silo->etag = decode_text(&out->etag);
+    silo->peer_certificate = decode_text(&out->peer_certificate);
     silo->labels = decode_each(read_label, &reader->labels);
     silo->actor_type_versions = decode_version_map(&reader->versions);
 }
@@ -48,6 +55,7 @@ qvt_status silo_reader_finish(const struct silo_reader *reader, const quark_vers
     void *labels;
     out->incarnation = silo->incarnation;
     out->port = silo->port;
+    out->peer_port = silo->peer_port;
     out->status = (qvt_silo_status)decode_enum((int)silo->status, QVT_SILO_STATUS_DEAD);
     out->scheduling = (qvt_scheduling)decode_enum((int)silo->scheduling, QVT_SCHEDULING_DRAINING);
     out->suspect = silo->suspect;
@@ -132,6 +140,14 @@ static bool decode_state(pb_istream_t *stream, struct told_state *out)
     return true;
 }
 
+static bool decode_homes(pb_istream_t *stream, struct told_state *out)
+{
+    const qvt_slice block = qvt_slice_make(((const struct decode_source *)stream->state)->next, stream->bytes_left);
+    struct home_slot *slots = decode_alloc(stream, HOME_BLOCK_SLOTS * sizeof *slots);
+    *out = (struct told_state){.slots = slots};
+    return slots != NULL && home_block_read(block, slots) && pb_read(stream, NULL, block.len);
+}
+
 struct record_reader {
     qvt_record *record;
     struct told_state state;
@@ -160,6 +176,10 @@ static bool read_value(pb_istream_t *stream, const pb_field_t *field, void **arg
         record->setting = setting;
         return setting != NULL && decode_setting(stream, setting);
     }
+    if (field->tag == quark_version_v1_Record_homes_tag) {
+        reader->has_state = true;
+        return decode_homes(stream, &reader->state);
+    }
     reader->has_state = field->tag == quark_version_v1_Record_actor_type_tag;
     return !reader->has_state || decode_state(stream, &reader->state);
 }
@@ -174,8 +194,12 @@ bool decode_record(pb_istream_t *stream, qvt_record *out, struct decode_list *st
     if (!pb_decode(stream, quark_version_v1_Record_fields, &record)) {
         return false;
     }
-    out->kind = (qvt_record_kind)decode_enum((int)record.kind, QVT_RECORD_AUDIT);
-    reader.state.actor_type = out->key;
+    out->kind = (qvt_record_kind)decode_enum((int)record.kind, QVT_RECORD_HOMES);
+    qvt_slice actor_type = qvt_slice_text(out->key);
+    if (reader.state.slots != NULL && !home_key_read(actor_type, &actor_type, &reader.state.block)) {
+        return false;
+    }
+    reader.state.actor_type = (const char *)actor_type.data;
     return !reader.has_state || decode_push(stream, states, &reader.state, sizeof reader.state);
 }
 
@@ -187,7 +211,7 @@ bool decode_record_key(pb_istream_t *stream, qvt_record_key *out)
     if (!pb_decode(stream, quark_version_v1_RecordKey_fields, &key)) {
         return false;
     }
-    out->kind = (qvt_record_kind)decode_enum((int)key.kind, QVT_RECORD_AUDIT);
+    out->kind = (qvt_record_kind)decode_enum((int)key.kind, QVT_RECORD_HOMES);
     return true;
 }
 
@@ -234,7 +258,7 @@ bool decode_change(pb_istream_t *stream, qvt_change *out, struct decode_list *st
     }
     decode_position(&change.position, store_id, &out->position);
     out->previous_token = change.previous_token;
-    out->event = (qvt_change_event)decode_enum((int)change.event, QVT_CHANGE_SILO_READY);
+    out->event = (qvt_change_event)decode_enum((int)change.event, QVT_CHANGE_MOVE_OVERDUE);
     out->time_us = microseconds(&change.time);
     out->puts = put_array;
     out->put_count = reader.puts.count;

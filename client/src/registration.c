@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/entropy.h"
 #include "client/src/client.h"
+#include "client/src/homes/homes.h"
 #include "client/src/tracker_error.h"
 
 static void pump(struct registration *registration);
@@ -79,6 +80,7 @@ static void on_registered(struct registration *registration, struct write *write
 {
     registration->held = registration->granted;
     registration->shown.incarnation = registration->held.incarnation;
+    atomic_store(&registration->client->cache.incarnation, registration->held.incarnation);
     registration->shown.lease_ttl_ms = registration->held.lease_ttl_ms;
     registration->shown.lease_remaining_ms = registration->held.lease_ttl_ms;
     registration->shown.registrations++;
@@ -160,31 +162,22 @@ static void on_recovered(struct write *write, const qvt_error *error)
 static qvt_status on_write_answer(struct unary *unary, qvt_slice answer, qvt_error *error)
 {
     struct registration *registration = LIST_ENTRY(unary, struct registration, write_call);
-    return registration->current->kind == WRITE_REGISTER ? silo_decode_register(answer, &registration->granted, error)
-                                                         : QVT_OK;
+    struct homes *homes = registration->client->homes;
+    if (registration->current->kind != WRITE_REGISTER) {
+        return QVT_OK;
+    }
+    QVT_TRY(silo_decode_register(answer, &registration->granted, error));
+    if (homes == NULL) {
+        return QVT_OK;
+    }
+    /* The host acts on this incarnation from now on, even if the call still fails. */
+    registration->held = registration->granted;
+    return homes_registered(homes, &registration->granted, registration->write_sent_us, error);
 }
 
 static void on_write_done(struct unary *unary, const qvt_error *error)
 {
     finish(LIST_ENTRY(unary, struct registration, write_call), error);
-}
-
-static qvt_status encode(struct registration *registration, const struct write *write, struct buf *out,
-                         const qvt_rpc_method **method)
-{
-    const char *cluster = registration->client->cluster;
-    const struct silo_copy *silo = write->silo != NULL ? write->silo : registration->silo;
-    struct silo_name name = {cluster, silo->options.silo_id, registration->held.incarnation};
-    switch (write->kind) {
-    case WRITE_VERSIONS:
-        *method = METHOD(REGISTER_SILO_VERSIONS);
-        return silo_encode_versions(out, &name, write->versions);
-    case WRITE_PHASE: *method = METHOD(UPDATE_SILO); return silo_encode_phase(out, &name, write->phase);
-    case WRITE_UNREGISTER: *method = METHOD(UNREGISTER_SILO); return silo_encode_unregister(out, &name);
-    case WRITE_REGISTER: break;
-    }
-    *method = METHOD(REGISTER_SILO);
-    return silo_encode_register(out, cluster, silo, registration->instance_id, &registration->held);
 }
 
 static bool is_other_silo(const struct silo_copy *known, const struct silo_copy *given)
@@ -224,7 +217,7 @@ static void send_write(struct registration *registration, const struct write *wr
 {
     struct buf request = BUF_INIT;
     const qvt_rpc_method *method;
-    if (encode(registration, write, &request, &method) != QVT_OK) {
+    if (registration_encode(registration, write, &request, &method) != QVT_OK) {
         qvt_error error;
         qvt_error_set(&error, QVT_NO_MEMORY, NULL, "no memory for the request");
         finish(registration, &error);

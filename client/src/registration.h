@@ -51,6 +51,10 @@ void registration_init(struct registration *registration, qvt_client *client);
 /* Queues a write, which is the caller's again when on_done is called, possibly before this returns. */
 void registration_write(struct registration *registration, struct write *write);
 
+/* Appends the request of a write that is about to be sent. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status registration_encode(struct registration *registration, const struct write *write,
+                                              struct buf *out, const qvt_rpc_method **method);
+
 /* An attempt to connect failed: ends the queued writes that do not wait for a connection. */
 void registration_not_connected(struct registration *registration);
 

@@ -20,6 +20,7 @@ qvt_status result_new(qvt_find_result **out, struct found *found, const qvt_answ
     }
     own->answer = *answer;
     own->result.is_hold = false;
+    own->result.has_home = false;
     atomic_init(&own->result.found, found);
     atomic_init(&own->result.answer, &own->answer);
     *out = &own->result;
@@ -31,15 +32,38 @@ static const struct found *found_of(const qvt_find_result *result)
     return atomic_load_explicit(&result->found, memory_order_relaxed);
 }
 
+void result_locate(qvt_find_result *result, qvt_slice actor_type, qvt_slice actor_id, uint64_t own)
+{
+    const struct found *found = found_of(result);
+    const uint32_t index = rollout_slot(actor_type, actor_id);
+    const struct type_slot *slot = &found->table->slots[index];
+    const bool is_here = found->verdicts[slot->host] == QVT_EMPTY_NOT && found->silos[slot->host].incarnation == own;
+    result->has_home = true;
+    result->holder = slot->host;
+    result->home = (qvt_home){slot->term, index, slot->is_moving, is_here};
+}
+
+const qvt_home *qvt_find_result_home(const qvt_find_result *result)
+{
+    return result->has_home ? &result->home : NULL;
+}
+
+static size_t count_of(const qvt_find_result *result)
+{
+    const struct found *found = found_of(result);
+    return found->verdicts == NULL ? found->count : found->verdicts[result->holder] == QVT_EMPTY_NOT;
+}
+
 size_t qvt_find_result_count(const qvt_find_result *result)
 {
-    return found_of(result)->count;
+    return count_of(result);
 }
 
 const qvt_found_silo *qvt_find_result_silo(const qvt_find_result *result, size_t index)
 {
-    QVT_ASSERT(index < found_of(result)->count);
-    return &found_of(result)->silos[index];
+    QVT_ASSERT(index < count_of(result));
+    const struct found *found = found_of(result);
+    return &found->silos[found->verdicts == NULL ? index : result->holder];
 }
 
 size_t qvt_find_result_dropped_count(const qvt_find_result *result)
@@ -55,7 +79,8 @@ const qvt_dropped_silo *qvt_find_result_dropped(const qvt_find_result *result, s
 
 qvt_empty_reason qvt_find_result_empty_reason(const qvt_find_result *result)
 {
-    return found_of(result)->empty_reason;
+    const struct found *found = found_of(result);
+    return found->verdicts == NULL ? found->empty_reason : found->verdicts[result->holder];
 }
 
 bool qvt_find_result_is_other_version(const qvt_find_result *result)

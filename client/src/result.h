@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "qvt/find.h"
+#include "qvt/slice.h"
 
 struct found;
 
@@ -14,6 +15,9 @@ struct qvt_find_result {
     _Atomic(struct found *) found;
     _Atomic(const qvt_answer *) answer;
     bool is_hold; /* of a reader; constant */
+    bool has_home;
+    uint32_t holder; /* if the found has verdicts: which of its silos */
+    qvt_home home;
 };
 
 /* A result with memory of its own: takes over one reference to the found, also when it fails. NO_MEMORY. */
@@ -22,8 +26,18 @@ QVT_MUST_CHECK qvt_status result_new(qvt_find_result **out, struct found *found,
 /* Makes the hold keep both; inside reader_enter. */
 static inline void result_hold(qvt_find_result *hold, struct found *found, const qvt_answer *answer)
 {
+    hold->has_home = false;
     atomic_store_explicit(&hold->answer, answer, memory_order_relaxed);
     atomic_store_explicit(&hold->found, found, memory_order_release);
+}
+
+/* Narrows a result whose found has verdicts to the home of one actor. own: the incarnation of this client's silo, or
+ * 0. */
+void result_locate(qvt_find_result *result, qvt_slice actor_type, qvt_slice actor_id, uint64_t own);
+
+static inline bool result_is_moving(const qvt_find_result *result)
+{
+    return result->has_home && result->home.is_moving;
 }
 
 #endif

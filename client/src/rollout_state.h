@@ -7,12 +7,14 @@
 
 #include "qvt/slice.h"
 #include "qvt/status.h"
-#include "rules/placement.h"
+#include "rules/home.h"
 
-/* The contract's ActorTypeState as a watch tells it. Borrowed; texts are "" if they are not set. */
+/* What a watch tells of an actor type: the contract's HomeBlock or its ActorTypeState. Borrowed. */
 struct told_state {
     const char *actor_type;
-    const char *current_version;
+    const struct home_slot *slots; /* of the HomeBlock; NULL: it is the ActorTypeState */
+    uint32_t block;
+    const char *current_version; /* "": not set, as target_version */
     const char *target_version;
     const qvt_slice *rolled_back;
     size_t rolled_back_count;

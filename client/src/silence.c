@@ -144,7 +144,7 @@ qvt_status silence_order(struct silences *silences, uint32_t limit, qvt_find_res
     qvt_find_result *before = *result;
     struct found *found = atomic_load_explicit(&before->found, memory_order_relaxed);
     const struct silent silent = read_silent(silences);
-    if (has_order(found, &silent, limit)) {
+    if (before->has_home || has_order(found, &silent, limit)) {
         return QVT_OK;
     }
     found = reorder(found, &silent, limit);

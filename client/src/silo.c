@@ -205,11 +205,5 @@ qvt_status qvt_client_read_registration(const qvt_client *client, qvt_registrati
         return QVT_FAILED_PRECONDITION;
     }
     facts_read(facts_of(client), &known);
-    uint32_t size = out->size;
-    if (size < sizeof size || size > sizeof known) {
-        return QVT_INVALID_ARGUMENT;
-    }
-    known.size = size;
-    memcpy(out, &known, size);
-    return QVT_OK;
+    return options_write(out, &known, sizeof known);
 }

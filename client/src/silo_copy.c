@@ -123,6 +123,16 @@ const qvt_actor_version *version_find(const qvt_actor_version *versions, size_t 
     return NULL;
 }
 
+const qvt_homed_type *homed_type_find(const qvt_homes_options *homes, const char *actor_type)
+{
+    for (size_t i = 0; homes != NULL && actor_type != NULL && i < homes->type_count; i++) {
+        if (strcmp(homes->types[i].actor_type, actor_type) == 0) {
+            return &homes->types[i];
+        }
+    }
+    return NULL;
+}
+
 static bool is_same_text(const char *a, const char *b)
 {
     return a == b || (a != NULL && b != NULL && strcmp(a, b) == 0);

@@ -2,6 +2,7 @@
 #ifndef QVT_CLIENT_SILO_COPY_H
 #define QVT_CLIENT_SILO_COPY_H
 
+#include "qvt/homes.h"
 #include "qvt/silo.h"
 #include "base/arena.h"
 
@@ -29,6 +30,9 @@ void silo_copy_free(struct silo_copy *silo); /* NULL is fine */
 
 /* The version of an actor type, the last one when it was given twice; NULL: none. */
 const qvt_actor_version *version_find(const qvt_actor_version *versions, size_t count, const char *actor_type);
+
+/* NULL: the type has no homes, or homes is NULL. */
+const qvt_homed_type *homed_type_find(const qvt_homes_options *homes, const char *actor_type);
 
 bool version_equal(const qvt_actor_version *a, const qvt_actor_version *b);
 

@@ -36,21 +36,24 @@ static void fill_silo(quark_version_v1_SiloInfo *info, const qvt_silo_options *o
     fill_phase(info, options->phase);
 }
 
-qvt_status silo_encode_register(struct buf *out, const char *cluster, const struct silo_copy *silo,
+qvt_status silo_encode_register(struct buf *out, const struct silo_name *name, const struct silo_copy *silo,
                                 const uint8_t instance_id[INSTANCE_ID_BYTES], const struct silo_grant *held)
 {
     quark_version_v1_RegisterSiloRequest request = quark_version_v1_RegisterSiloRequest_init_zero;
-    struct encode_versions versions = {silo->versions->versions, silo->versions->count};
+    struct encode_versions versions = {silo->versions->versions, silo->versions->count, name->homes.options};
     struct encode_labels labels = {silo->options.labels, silo->options.label_count};
     qvt_slice instance = qvt_slice_make(instance_id, INSTANCE_ID_BYTES);
-    request.cluster = encode_text(cluster);
+    request.cluster = encode_text(name->cluster);
     request.has_silo = true;
     fill_silo(&request.silo, &silo->options);
     request.silo.labels = encode_label_map(&labels);
     request.silo.actor_type_versions = encode_version_map(&versions);
+    request.silo.peer_port = name->homes.peer_port;
+    request.silo.peer_certificate = encode_text(name->homes.peer_certificate);
     request.instance_id = encode_bytes(&instance);
     request.has_held = held->incarnation > 0;
     request.held.incarnation = held->incarnation;
+    request.held.lapsed = name->homes.has_lapsed;
     request.held.store_id = encode_text(held->store_id);
     return encode_message(out, quark_version_v1_RegisterSiloRequest_fields, &request);
 }
@@ -58,7 +61,7 @@ qvt_status silo_encode_register(struct buf *out, const char *cluster, const stru
 qvt_status silo_encode_versions(struct buf *out, const struct silo_name *name, const struct version_set *versions)
 {
     quark_version_v1_RegisterSiloVersionsRequest request = quark_version_v1_RegisterSiloVersionsRequest_init_zero;
-    struct encode_versions map = {versions->versions, versions->count};
+    struct encode_versions map = {versions->versions, versions->count, name->homes.options};
     request.cluster = encode_text(name->cluster);
     request.silo_id = encode_text(name->silo_id);
     request.incarnation = name->incarnation;
@@ -112,6 +115,7 @@ qvt_status silo_encode_unregister(struct buf *out, const struct silo_name *name)
     request.cluster = encode_text(name->cluster);
     request.silo_id = encode_text(name->silo_id);
     request.incarnation = name->incarnation;
+    request.homes_ended = name->homes.has_ended;
     return encode_message(out, quark_version_v1_UnregisterSiloRequest_fields, &request);
 }
 
@@ -139,21 +143,32 @@ qvt_status silo_decode_register(qvt_slice answer, struct silo_grant *out, qvt_er
     }
     if (status == QVT_OK) {
         *out = (struct silo_grant){.incarnation = response.silo.incarnation, .lease_ttl_ms = lease_ttl_ms};
+        out->has_homes = response.silo.peer_port != 0;
         snprintf(out->store_id, sizeof out->store_id, "%s", store_id);
     }
     arena_deinit(&arena);
     return status;
 }
 
+/* Into QVT_STORE_ID_MAX + 1 bytes that are zero. */
+static bool read_store_id(pb_istream_t *stream, const pb_field_t *field, void **arg)
+{
+    (void)field;
+    return pb_read(stream, stream->bytes_left <= QVT_STORE_ID_MAX ? *arg : NULL, stream->bytes_left);
+}
+
 qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out, qvt_error *error)
 {
     quark_version_v1_HeartbeatResponse response = quark_version_v1_HeartbeatResponse_init_zero;
+    char store_id[sizeof out->store_id] = "";
+    response.position.store_id = decode_each(read_store_id, store_id);
     QVT_TRY(decode_message(answer, NULL, quark_version_v1_HeartbeatResponse_fields, &response, error));
     *out = (struct silo_pulse_answer){
         .lease_remaining_ms = response.lease_remaining_ms,
         .drain_phase = (qvt_drain_phase)decode_enum((int)response.drain_phase, QVT_DRAIN_CANCELLED),
         .drain_left_ms = decode_duration_ms(&response.drain_left),
     };
+    memcpy(out->store_id, store_id, sizeof store_id);
     return QVT_OK;
 }
 

@@ -17,6 +17,16 @@ struct silo_grant {
     uint64_t incarnation; /* 0: none */
     uint32_t lease_ttl_ms;
     char store_id[QVT_STORE_ID_MAX + 1];
+    bool has_homes; /* the tracker has kept the silo's peer port */
+};
+
+/* What a silo with homed types adds to its requests. All zero: it has none. */
+struct silo_homes {
+    const qvt_homes_options *options;
+    uint32_t peer_port;
+    const char *peer_certificate;
+    bool has_lapsed; /* for a registration */
+    bool has_ended;  /* for unregistering */
 };
 
 /* The silo that a request is about. */
@@ -24,6 +34,7 @@ struct silo_name {
     const char *cluster; /* "": default */
     const char *silo_id;
     uint64_t incarnation;
+    struct silo_homes homes;
 };
 
 /* The process that has a silo id. */
@@ -38,7 +49,8 @@ struct silo_holder {
 void silo_address_write(char out[SILO_ADDRESS_BYTES], const char *host, uint32_t port);
 
 /* All append one encoded request; health and activity may be NULL. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status silo_encode_register(struct buf *out, const char *cluster, const struct silo_copy *silo,
+QVT_MUST_CHECK qvt_status silo_encode_register(struct buf *out, const struct silo_name *name,
+                                               const struct silo_copy *silo,
                                                const uint8_t instance_id[INSTANCE_ID_BYTES],
                                                const struct silo_grant *held);
 QVT_MUST_CHECK qvt_status silo_encode_versions(struct buf *out, const struct silo_name *name,
@@ -63,6 +75,7 @@ struct silo_pulse_answer {
     uint32_t lease_remaining_ms;
     qvt_drain_phase drain_phase;
     uint32_t drain_left_ms;
+    char store_id[QVT_STORE_ID_MAX + 1];
 };
 QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out, qvt_error *error);
 

@@ -15,6 +15,7 @@ static const char *const reasons[] = {
     "ETAG_MISMATCH",
     "FIELD_NOT_ALLOWED",
     "HISTORY_LOST",
+    "HOMES_MIXED",
     "LEASE_EXPIRED",
     "NO_VERSIONS",
     "RANGE_INHERITED",

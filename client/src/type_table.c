@@ -49,6 +49,20 @@ void silo_image_unref(struct silo_image *image)
     }
 }
 
+qvt_found_silo type_host_show(const struct type_host *host)
+{
+    const struct silo_image *image = host->image;
+    return (qvt_found_silo){
+        .silo_id = image->silo_id,
+        .address = image->address,
+        .port = image->port,
+        .version = host->version->version,
+        .incarnation = image->incarnation,
+        .suspect = image->suspect,
+        .unhealthy = image->unhealthy,
+    };
+}
+
 static void add_member(struct type_table *table, const struct type_member *member)
 {
     struct silo_image *image = silo_image_ref(member->image);
@@ -108,6 +122,32 @@ qvt_status type_table_new(struct type_table **out, const char *actor_type, const
     return QVT_OK;
 }
 
+static uint32_t find_incarnation(const struct type_table *table, uint64_t incarnation)
+{
+    uint32_t host = 0;
+    while (host < table->count && table->hosts[host].image->incarnation != incarnation) {
+        host++;
+    }
+    return host;
+}
+
+/* Neighbours mostly have the same holder. */
+qvt_status type_table_add_homes(struct type_table *table, const struct home_slot slots[HOME_SLOTS])
+{
+    uint32_t host = 0;
+    table->slots = malloc(HOME_SLOTS * sizeof *table->slots);
+    if (table->slots == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        if (i == 0 || slots[i].holder != slots[i - 1].holder) {
+            host = find_incarnation(table, slots[i].holder);
+        }
+        table->slots[i] = (struct type_slot){slots[i].term, host, slots[i].target != 0};
+    }
+    return QVT_OK;
+}
+
 struct type_table *type_table_ref(struct type_table *table)
 {
     atomic_fetch_add_explicit(&table->refs, 1, memory_order_relaxed);
@@ -123,5 +163,6 @@ void type_table_unref(struct type_table *table)
         silo_image_unref(table->hosts[i].image);
     }
     rollout_state_unref(table->state);
+    free(table->slots);
     free(table);
 }

@@ -38,6 +38,15 @@ struct type_host {
     const qvt_actor_version *version;
 };
 
+/* Its texts are borrowed from the host. */
+qvt_found_silo type_host_show(const struct type_host *host);
+
+struct type_slot {
+    uint64_t term;
+    uint32_t host; /* the index of the holder; type_table.count: there is no such silo */
+    bool is_moving;
+};
+
 /* Invariants: hosts in byte order of silo ids; candidates[i] describes hosts[i]. */
 struct type_table {
     _Atomic(uint32_t) refs;
@@ -48,6 +57,7 @@ struct type_table {
     uint32_t count;
     struct placement_rules rules;
     struct rollout_state *state; /* NULL: none; with one reference */
+    struct type_slot *slots;     /* HOME_SLOTS; NULL: the type has no homes */
 };
 
 /* A silo of the type, and the place of the type in its versions. */
@@ -60,6 +70,9 @@ struct type_member {
 QVT_MUST_CHECK qvt_status type_table_new(struct type_table **out, const char *actor_type,
                                          const struct type_member *members, uint32_t count,
                                          const struct placement_rules *rules);
+
+/* Gives a new table its slots. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status type_table_add_homes(struct type_table *table, const struct home_slot slots[HOME_SLOTS]);
 
 /* Copies what the rules borrow to this memory, which has room for it, and lets them borrow from there. */
 void rules_copy_texts(struct placement_rules *rules, char *texts);

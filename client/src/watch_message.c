@@ -106,17 +106,19 @@ qvt_status watch_encode_filter(struct buf *out, const char *cluster, const qvt_w
     return encode_message(out, quark_version_v1_WatchRequest_fields, &request);
 }
 
-static bool write_kind(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
+static bool write_kinds(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
 {
     (void)arg;
     return pb_encode_tag_for_field(stream, field) &&
-           pb_encode_varint(stream, quark_version_v1_RecordKind_RECORD_KIND_ACTOR_TYPE);
+           pb_encode_varint(stream, quark_version_v1_RecordKind_RECORD_KIND_ACTOR_TYPE) &&
+           pb_encode_tag_for_field(stream, field) &&
+           pb_encode_varint(stream, quark_version_v1_RecordKind_RECORD_KIND_HOMES);
 }
 
 qvt_status watch_encode_finds(struct buf *out)
 {
     quark_version_v1_WatchRequest request = quark_version_v1_WatchRequest_init_zero;
-    request.record_kinds.funcs.encode = write_kind;
+    request.record_kinds.funcs.encode = write_kinds;
     request.answers_finds = true;
     return encode_message(out, quark_version_v1_WatchRequest_fields, &request);
 }

@@ -34,7 +34,7 @@ QVT_MUST_CHECK qvt_status watch_message_decode(struct watch_message *out, qvt_sl
 
 /* All append a part of a WatchRequest; parts put together are one request. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status watch_encode_filter(struct buf *out, const char *cluster, const qvt_watch_options *options);
-/* The watcher answers finds from what it gets, and therefore needs the states of actor types too. */
+/* The watcher answers finds from what it gets, and therefore needs the states and homes of actor types too. */
 QVT_MUST_CHECK qvt_status watch_encode_finds(struct buf *out);
 QVT_MUST_CHECK qvt_status watch_encode_resume(struct buf *out, const qvt_position *position);
 QVT_MUST_CHECK qvt_status watch_encode_acknowledged(struct buf *out, const qvt_position *position);

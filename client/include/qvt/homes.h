@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "qvt/actor_type.h"
+#include "qvt/find.h"
 #include "qvt/life.h"
 #include "qvt/slice.h"
 

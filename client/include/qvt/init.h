@@ -7,6 +7,7 @@
 #include "qvt/activity.h"
 #include "qvt/client.h"
 #include "qvt/find.h"
+#include "qvt/homes.h"
 #include "qvt/life.h"
 #include "qvt/silo.h"
 #include "qvt/watch.h"
@@ -21,6 +22,8 @@ QVT_API void qvt_activity_options_init(qvt_activity_options *out, size_t size);
 QVT_API void qvt_client_options_init(qvt_client_options *out, size_t size);
 QVT_API void qvt_call_options_init(qvt_call_options *out, size_t size);
 QVT_API void qvt_find_request_init(qvt_find_request *out, size_t size);
+QVT_API void qvt_homes_options_init(qvt_homes_options *out, size_t size);
+QVT_API void qvt_homes_report_init(qvt_homes_report *out, size_t size);
 QVT_API void qvt_life_options_init(qvt_life_options *out, size_t size);
 QVT_API void qvt_silo_options_init(qvt_silo_options *out, size_t size);
 QVT_API void qvt_registration_init(qvt_registration *out, size_t size);

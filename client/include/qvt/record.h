@@ -56,6 +56,8 @@ typedef struct qvt_silo_info {
     int64_t registered_at_us; /* since 1970 */
     uint64_t mod_revision;    /* of the record's last change */
     const char *etag;
+    uint32_t peer_port;           /* where other silos send it actors; 0: it has no types with homes */
+    const char *peer_certificate; /* by which they recognise it */
 } qvt_silo_info;
 
 /* A policy: which versions serve which callers, for one actor type or for the whole cluster. */
@@ -94,7 +96,8 @@ typedef enum qvt_record_kind {
     QVT_RECORD_VERDICT,
     QVT_RECORD_DAMPER,
     QVT_RECORD_ACTOR_TYPE,
-    QVT_RECORD_AUDIT
+    QVT_RECORD_AUDIT,
+    QVT_RECORD_HOMES
 } qvt_record_kind;
 
 /* Names a record: a silo by its id, a policy by its actor type, a setting by its name. */
@@ -140,7 +143,10 @@ typedef enum qvt_change_event {
     QVT_CHANGE_CURRENT_VERSION_CHANGED,
     QVT_CHANGE_DRAIN_CHANGED,
     QVT_CHANGE_STATE_FLOOR_SET,
-    QVT_CHANGE_SILO_READY
+    QVT_CHANGE_SILO_READY,
+    QVT_CHANGE_HOMES_CHANGED,
+    QVT_CHANGE_MOVE_ORDERED,
+    QVT_CHANGE_MOVE_OVERDUE
 } qvt_change_event;
 
 /* One committed step of a cluster. */

@@ -177,6 +177,11 @@ static void commit(struct local_cluster *cluster, const struct local_change *cha
     cluster->change_count++;
     cluster->change_bytes += bytes;
     cluster->head = change->position;
+    local_cluster_tell(cluster);
+}
+
+void local_cluster_tell(struct local_cluster *cluster)
+{
     for (struct list *node = cluster->listeners.next; node != &cluster->listeners; node = node->next) {
         struct local_listener *listener = LIST_ENTRY(node, struct local_listener, node);
         listener->on_change(listener);

@@ -72,6 +72,8 @@ struct local_cluster {
     struct local_change changes[LOCAL_HISTORY_CHANGES];
     size_t first_change, change_count, change_bytes;
     struct list listeners;
+    const qvt_homes_options *homes; /* of the silo with homed types; NULL: there is no such silo */
+    uint64_t holder;                /* its incarnation; 0: it has not registered */
     char name[];
 };
 
@@ -86,6 +88,9 @@ void local_unlock(void);
 
 /* NULL: there is none. */
 struct local_entry *local_cluster_find(const struct local_cluster *cluster, const char *silo_id);
+
+/* Calls the listeners. */
+void local_cluster_tell(struct local_cluster *cluster);
 
 /* The change with that revision; NULL: it is not kept, or not made yet. */
 const struct local_change *local_cluster_change(const struct local_cluster *cluster, uint64_t revision);

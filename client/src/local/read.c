@@ -4,6 +4,7 @@
 #include "client/src/decode.h"
 #include "client/src/found.h"
 #include "client/src/local/call.h"
+#include "client/src/local/homes.h"
 #include "client/src/mirror.h"
 #include "client/src/record_decode.h"
 #include "client/src/silo_copy.h"
@@ -49,7 +50,12 @@ static qvt_status check_min_position(const struct local_cluster *cluster, const 
 /* Puts the silos that have the type, with this one version, because an answer looks at no other. */
 static qvt_status fill_mirror(struct mirror *mirror, const struct local_cluster *cluster, const char *actor_type)
 {
+    struct home_slot slots[HOME_BLOCK_SLOTS];
+    struct told_state homes;
     QVT_TRY(mirror_add_type(mirror, actor_type));
+    for (size_t i = 0; local_homes_record(cluster, i, slots, &homes); i++) {
+        QVT_TRY(mirror_put_state(mirror, &homes));
+    }
     for (size_t i = 0; i < cluster->entry_count; i++) {
         qvt_silo_info info = cluster->entries[i].silo->info;
         info.versions = version_find(info.versions, info.version_count, actor_type);
@@ -104,16 +110,19 @@ static qvt_status encode_dropped(struct buf *answer, const qvt_dropped_silo *sil
                         quark_version_v1_DroppedSilo_fields, &message);
 }
 
-static qvt_status encode_found(struct buf *answer, const struct found *found)
+static qvt_status encode_result(struct buf *answer, const qvt_find_result *result)
 {
     quark_version_v1_FindCompatibleSilosResponse response = quark_version_v1_FindCompatibleSilosResponse_init_zero;
-    for (size_t i = 0; i < found->count; i++) {
-        QVT_TRY(encode_silo(answer, &found->silos[i]));
+    for (size_t i = 0; i < qvt_find_result_count(result); i++) {
+        QVT_TRY(encode_silo(answer, qvt_find_result_silo(result, i)));
     }
-    for (size_t i = 0; i < found->dropped_count; i++) {
-        QVT_TRY(encode_dropped(answer, &found->dropped[i]));
+    for (size_t i = 0; i < qvt_find_result_dropped_count(result); i++) {
+        QVT_TRY(encode_dropped(answer, qvt_find_result_dropped(result, i)));
     }
-    response.empty_reason = (quark_version_v1_EmptyReason)found->empty_reason;
+    response.empty_reason = (quark_version_v1_EmptyReason)qvt_find_result_empty_reason(result);
+    response.has_home = result->has_home;
+    response.home.slot = result->home.slot;
+    response.home.term = result->home.term;
     return encode_message(answer, quark_version_v1_FindCompatibleSilosResponse_fields, &response);
 }
 
@@ -125,7 +134,11 @@ qvt_status local_find(struct local_request *request)
     QVT_TRY(read_find(request, &find, &min_position));
     QVT_TRY(check_min_position(request->cluster, &min_position, request->error));
     QVT_TRY(place(&found, request->cluster, &find, request->error));
-    qvt_status status = encode_found(request->answer, found);
+    qvt_find_result result = {.found = found};
+    if (found->verdicts != NULL) {
+        result_locate(&result, qvt_slice_text(find.actor_type), qvt_slice_text(find.actor_id), 0);
+    }
+    qvt_status status = encode_result(request->answer, &result);
     found_unref(found);
     return status;
 }
@@ -135,7 +148,7 @@ qvt_status local_find(struct local_request *request)
 /* The field has the same tag in both answers. */
 static qvt_status encode_capabilities(struct buf *answer, const qvt_silo_info *info)
 {
-    const struct encode_versions versions = {info->versions, info->version_count};
+    const struct encode_versions versions = {info->versions, info->version_count, NULL};
     quark_version_v1_SiloCapabilities message = quark_version_v1_SiloCapabilities_init_zero;
     message.silo_id = encode_text(info->silo_id);
     message.incarnation = info->incarnation;

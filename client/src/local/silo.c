@@ -7,7 +7,7 @@
 
 void silo_writer_fill(struct silo_writer *writer, quark_version_v1_SiloInfo *out, const qvt_silo_info *info)
 {
-    *writer = (struct silo_writer){{info->versions, info->version_count}, {info->labels, info->label_count}};
+    *writer = (struct silo_writer){{info->versions, info->version_count, NULL}, {info->labels, info->label_count}};
     out->silo_id = encode_text(info->silo_id);
     out->incarnation = info->incarnation;
     out->address = encode_text(info->address);
@@ -36,7 +36,7 @@ void silo_writer_fill(struct silo_writer *writer, quark_version_v1_SiloInfo *out
 static qvt_status copy(struct arena *arena, const qvt_silo_info *from, qvt_silo_info *to)
 {
     const char **const texts[] = {&to->silo_id,        &to->address,  &to->region_id, &to->zone_id,
-                                  &to->shard_group_id, &to->build_id, &to->etag};
+                                  &to->shard_group_id, &to->build_id, &to->etag,      &to->peer_certificate};
     *to = *from;
     QVT_TRY(copy_texts(arena, texts, sizeof texts / sizeof texts[0]));
     QVT_TRY(copy_labels(arena, &to->labels, to->label_count));

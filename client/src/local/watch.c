@@ -3,7 +3,9 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/wire.h"
 #include "client/src/local/call.h"
+#include "client/src/local/homes.h"
 #include "client/src/decode.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "rules/watch_names.h"
@@ -22,6 +24,10 @@ struct local_watch {
     /* The walk: every silo at one moment, in order of its last change. */
     struct local_silo **silos;
     size_t silo_count, silo_at;
+    /* Then the homes. If they get another holder, the watch walks again. */
+    bool wants_homes;
+    size_t homes_at;
+    uint64_t holder;
 };
 
 /* ---- the filter: there are only silos here, no policies and no settings ---- */
@@ -38,6 +44,7 @@ static qvt_status read_request(struct local_watch *watch, qvt_slice wire, qvt_er
     request.resume_after.store_id = decode_text(&store_id);
     QVT_TRY(local_decode(wire, &watch->arena, quark_version_v1_WatchRequest_fields, &request, error));
     decode_position(&request.resume_after, store_id, &watch->seen);
+    watch->wants_homes = request.answers_finds;
     for (unsigned kind = 0; kind < WATCH_NAME_KINDS; kind++) {
         void *entries;
         QVT_TRY(decode_list_flatten(&lists[kind], &watch->arena, sizeof(qvt_slice), &entries));
@@ -130,6 +137,8 @@ static qvt_status begin_walk(struct local_watch *watch)
     qsort(silos, watch->silo_count, sizeof(struct local_silo *), compare_silos);
     watch->silos = silos;
     watch->seen = cluster->head;
+    watch->homes_at = 0;
+    watch->holder = cluster->holder;
     watch->stage = RECORDS;
     return QVT_OK;
 }
@@ -184,6 +193,29 @@ static qvt_status tell_end(struct local_watch *watch, struct buf *out)
     end_walk(watch);
     watch->stage = LIVE;
     return tell_mark(watch, quark_version_v1_WatchResponse_walk_end_tag, out);
+}
+
+static qvt_status write_homes(const struct told_state *told, struct buf *out)
+{
+    size_t record, field;
+    QVT_TRY(wire_open(out, quark_version_v1_WatchResponse_record_tag, &record));
+    QVT_TRY(wire_put_uint(out, quark_version_v1_Record_kind_tag, QVT_RECORD_HOMES));
+    QVT_TRY(wire_open(out, quark_version_v1_Record_key_tag, &field));
+    QVT_TRY(home_key_write(out, qvt_slice_text(told->actor_type), told->block));
+    QVT_TRY(wire_close(out, field));
+    QVT_TRY(wire_open(out, quark_version_v1_Record_homes_tag, &field));
+    QVT_TRY(home_block_write(out, told->slots));
+    QVT_TRY(wire_close(out, field));
+    return wire_close(out, record);
+}
+
+/* Only the library's own watches want homes, and they ignore the types that they do not need. */
+static qvt_status tell_homes_or_end(struct local_watch *watch, struct buf *out)
+{
+    struct home_slot slots[HOME_BLOCK_SLOTS];
+    struct told_state told;
+    const bool has_more = watch->wants_homes && local_homes_record(watch->cluster, watch->homes_at++, slots, &told);
+    return has_more ? write_homes(&told, out) : tell_end(watch, out);
 }
 
 /* Says nothing of a change that does not match. The next message of progress has its position. */
@@ -258,8 +290,9 @@ qvt_status local_watch_next(struct local_watch *watch, struct buf *out)
     switch (watch->stage) {
     case WAITING: return QVT_OK;
     case RESET: return tell_reset(watch, out);
-    case RECORDS: return watch->silo_at < watch->silo_count ? tell_record(watch, out) : tell_end(watch, out);
+    case RECORDS: return watch->silo_at < watch->silo_count ? tell_record(watch, out) : tell_homes_or_end(watch, out);
     case LIVE: break;
     }
-    return tell_live(watch, out);
+    return watch->wants_homes && watch->holder != watch->cluster->holder ? tell_reset(watch, out)
+                                                                         : tell_live(watch, out);
 }

@@ -95,7 +95,7 @@ void answer_find(struct buf *out, const qvt_found_silo *silos, size_t count, int
 
 void answer_capabilities(struct buf *out, const char *silo_id, const qvt_actor_version *versions, size_t count)
 {
-    struct encode_versions map = {versions, count};
+    struct encode_versions map = {versions, count, NULL};
     quark_version_v1_GetSiloCapabilitiesResponse answer = quark_version_v1_GetSiloCapabilitiesResponse_init_zero;
     answer.has_capabilities = true;
     answer.capabilities.silo_id = encode_text(silo_id);
@@ -122,7 +122,7 @@ static bool write_silo(pb_ostream_t *stream, const pb_field_t *field, void *cons
 void answer_capabilities_page(struct buf *out, const char *silo_id, const qvt_actor_version *versions, size_t count,
                               const char *next_page)
 {
-    struct page page = {silo_id, {versions, count}};
+    struct page page = {silo_id, {versions, count, NULL}};
     quark_version_v1_ListSiloCapabilitiesResponse answer = quark_version_v1_ListSiloCapabilitiesResponse_init_zero;
     answer.capabilities.funcs.encode = write_silo;
     answer.capabilities.arg = &page;

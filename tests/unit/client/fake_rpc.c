@@ -9,6 +9,7 @@
 
 #include "qvt/rpc/client.h"
 #include "base/check.h"
+#include "client/src/homes/homes.h"
 #include "base/list.h"
 
 struct qvt_rpc_runtime {
@@ -352,4 +353,35 @@ void qvt_rpc_channel_try_next(qvt_rpc_channel *channel)
 {
     (void)channel;
     left_endpoints++;
+}
+
+/* --- This runtime has no server, so a silo with homed types cannot start on it. --- */
+
+qvt_status qvt_rpc_tls_new_server(qvt_rpc_tls **out, const qvt_rpc_tls_server_options *options, qvt_error *error)
+{
+    (void)out, (void)options;
+    return qvt_error_set(error, QVT_UNIMPLEMENTED, NULL, "the fake runtime has no server");
+}
+
+qvt_status chunks_listen(struct homes *homes, const char *silo_address, qvt_error *error)
+{
+    (void)homes, (void)silo_address, (void)error;
+    abort();
+}
+
+void chunks_send(void *homes, uint64_t target, const struct chunk *chunk)
+{
+    (void)homes, (void)target, (void)chunk;
+    abort();
+}
+
+void qvt_rpc_server_shutdown(qvt_rpc_server *server, uint32_t grace_ms, void (*on_closed)(void *data), void *data)
+{
+    (void)server, (void)grace_ms, (void)on_closed, (void)data;
+    abort();
+}
+
+void qvt_rpc_server_free(qvt_rpc_server *server)
+{
+    QVT_ASSERT(server == NULL);
 }

@@ -14,7 +14,7 @@
 #include "tests/support/suite.h"
 
 static struct local_cluster *cluster;
-static const struct silo_name name = {"", "silo-1", 0};
+static const struct silo_name name = {.cluster = "", .silo_id = "silo-1"};
 static const qvt_actor_version versions[] = {{.actor_type = "Order", .version = "1.0.0"},
                                              {.actor_type = "Cart", .version = "2.0.0", .build_id = "b"}};
 
@@ -34,7 +34,7 @@ static struct buf registration(uint8_t instance)
     silo.labels = &label;
     silo.label_count = 1;
     CU_ASSERT_EQUAL_FATAL(silo_copy_new(&copy, &silo), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(silo_encode_register(&out, "", copy, id, &none), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(silo_encode_register(&out, &name, copy, id, &none), QVT_OK);
     silo_copy_free(copy);
     return out;
 }

@@ -20,7 +20,8 @@ static uint64_t register_at(struct local_cluster *cluster, const char *silo_id, 
     silo.address = address;
     silo.port = 9000;
     CU_ASSERT_EQUAL_FATAL(silo_copy_new(&copy, &silo), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(silo_encode_register(&request, "", copy, instance, &claimed), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(silo_encode_register(&request, &(struct silo_name){.cluster = ""}, copy, instance, &claimed),
+                          QVT_OK);
     CU_ASSERT_EQUAL(local_call(cluster, METHOD(REGISTER_SILO), buf_slice(&request), &answer, &error), QVT_OK);
     CU_ASSERT_EQUAL(silo_decode_register(buf_slice(&answer), &granted, &error), QVT_OK);
     silo_copy_free(copy);
@@ -36,7 +37,7 @@ static uint64_t register_silo(struct local_cluster *cluster, const char *silo_id
 
 static void heartbeat(struct local_cluster *cluster, const char *silo_id)
 {
-    const struct silo_name name = {"", silo_id, 0};
+    const struct silo_name name = {.cluster = "", .silo_id = silo_id};
     struct buf request = BUF_INIT, answer = BUF_INIT;
     qvt_error error;
     CU_ASSERT_EQUAL_FATAL(silo_encode_heartbeat(&request, &name, &(struct silo_pulse){.health = NULL}), QVT_OK);

@@ -68,7 +68,7 @@ static void every_failing_allocation_is_a_status_and_leaks_nothing(void)
         alloc_fail_at(++nth);
         qvt_status status = silo_copy_new(&copy, &silo);
         if (status == QVT_OK) {
-            status = silo_encode_register(&wire, "c", copy, instance_id, &held);
+            status = silo_encode_register(&wire, &(struct silo_name){.cluster = "c"}, copy, instance_id, &held);
         }
         CU_ASSERT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
         buf_deinit(&wire);

@@ -74,7 +74,7 @@ static void fill_silo(quark_version_v1_Record *record, const char *silo_id, cons
 void answer_watch_silo(struct buf *out, const char *silo_id, const char *version)
 {
     qvt_actor_version order = {.actor_type = "Order", .version = version};
-    struct encode_versions versions = {&order, 1};
+    struct encode_versions versions = {&order, 1, NULL};
     watch_response response = nothing;
     fill_silo(&response.event.record, silo_id, &versions);
     finish(out, &response, quark_version_v1_WatchResponse_record_tag);
@@ -169,7 +169,7 @@ static bool write_key(pb_ostream_t *stream, const pb_field_t *field, void *const
 void answer_watch_change(struct buf *out, const char *store_id, uint64_t revision, const char *put, const char *deleted)
 {
     qvt_actor_version order = {.actor_type = "Order", .version = "1.0.0"};
-    struct encode_versions versions = {&order, 1};
+    struct encode_versions versions = {&order, 1, NULL};
     watch_response response = nothing;
     quark_version_v1_Record record = quark_version_v1_Record_init_zero;
     quark_version_v1_RecordKey key = quark_version_v1_RecordKey_init_zero;
@@ -222,7 +222,7 @@ void answer_watch_host(struct buf *out, const char *silo_id, const char *version
 {
     qvt_actor_version types[] = {{.actor_type = "Order", .version = version},
                                  {.actor_type = "Cart", .version = version}};
-    struct encode_versions versions = {types, 2};
+    struct encode_versions versions = {types, 2, NULL};
     watch_response response = nothing;
     fill_host(&response.event.record, silo_id, &versions);
     finish(out, &response, quark_version_v1_WatchResponse_record_tag);
@@ -233,7 +233,7 @@ void answer_watch_host_change(struct buf *out, const char *store_id, uint64_t re
 {
     qvt_actor_version types[] = {{.actor_type = "Order", .version = version},
                                  {.actor_type = "Cart", .version = version}};
-    struct encode_versions versions = {types, 2};
+    struct encode_versions versions = {types, 2, NULL};
     watch_response response = nothing;
     quark_version_v1_Record record = quark_version_v1_Record_init_zero;
     quark_version_v1_Change *change = &response.event.change;
