@@ -11,6 +11,8 @@ qvt_library(qvt_rules
         etag.c
         health.c
         home.c
+        home_plan.c
+        home_scene.c
         incarnation.c
         placement.c
         placement_match.c

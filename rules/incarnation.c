@@ -43,7 +43,7 @@ static qvt_status refuse_superseded(qvt_slice silo_id, uint64_t number, qvt_erro
 static uint64_t next_number(const struct incarnation_claim *claim)
 {
     uint64_t now = (uint64_t)claim->now_us;
-    uint64_t next = claim->last_number + 1;
+    uint64_t next = (claim->ends_held && claim->held > claim->last_number ? claim->held : claim->last_number) + 1;
     return next > now ? next : now;
 }
 
@@ -91,7 +91,9 @@ qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_
         return qvt_error_field(error, "held.incarnation", "%" PRIu64 ": more than an hour ahead of the tracker's clock",
                                claim->held);
     }
-    switch (judge(claim, before)) {
+    enum verdict verdict = judge(claim, before);
+    bool keeps_held = verdict == VERDICT_HELD || (verdict == VERDICT_SAME && before.number == claim->held);
+    switch (keeps_held && claim->ends_held ? VERDICT_NEW : verdict) {
     case VERDICT_NEW: *out = begin_another(claim, before, false); break;
     case VERDICT_HELD: *out = begin_another(claim, before, true); break;
     case VERDICT_SAME: *out = continue_same(claim, before); break;

@@ -27,6 +27,7 @@ struct incarnation_claim {
     uint64_t held;             /* the incarnation that the process says it has; 0: none */
     const char *held_store_id; /* the history that gave it; "": the process did not say */
     bool held_by_another;      /* another silo of the tracker has that incarnation */
+    bool ends_held;            /* the process must not keep it, because the slots of that incarnation are lost */
     const char *store_id;      /* the tracker's history; "": it has no change yet */
     uint64_t last_number;      /* the highest that the tracker ever gave */
     int64_t now_us;            /* its wall clock */

@@ -201,6 +201,15 @@ const struct flag flag_table[] = {
              "the lease time of silos that do not ask for another one"),
     DURATION("min-lease-ttl", service.limits.lease_min_ms, 100, DAY, "the shortest lease time that a silo can get"),
     DURATION("max-lease-ttl", service.limits.lease_max_ms, 100, DAY, "the longest lease time that a silo can get"),
+    DURATION("home-lease", service.limits.home_lease_ms, 100, DAY,
+             "the longest lease time of a silo with homed types; in a new cluster, and after the store lost data, "
+             "slots get no new holder for this time"),
+    COUNT("moves-from-silo", service.limits.moves_from, 1, 1024,
+          "how many slots of an actor type may move away from one silo at a time"),
+    COUNT("moves-to-silo", service.limits.moves_to, 1, 1024,
+          "how many slots of an actor type may move to one silo at a time"),
+    DURATION_US("move-overdue", service.limits.move_overdue_us, 100, DAY,
+                "report the move of a slot that takes longer"),
     COUNT("suspect-after", service.limits.suspect_missed, 1, 2,
           "how many missed heartbeats make a silo suspect, a quarter of an interval later; one is due every third of "
           "the lease"),

@@ -125,6 +125,9 @@ static const struct rule TRACKER[QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT] 
     METHOD(CANCEL_DRAIN) = {.kind = RULE_OPERATE},
     METHOD(SET_STATE_FLOOR) = {.kind = RULE_OPERATE},
     METHOD(DRAIN_SILO) = {.kind = RULE_OWN_SILO},
+    METHOD(END_MOVES) = {.kind = RULE_OWN_SILO},
+    METHOD(GET_HOMES) = {.kind = RULE_READ},
+    METHOD(MOVE_ACTOR) = {.kind = RULE_OPERATE},
 };
 
 static bool serves(const qvt_rpc_service *service, const qvt_rpc_method *method)

@@ -11,10 +11,14 @@ qvt_library(qvt_registry
         contents.c
         draft.c
         draft_drains.c
+        draft_homes.c
         draft_names.c
         drain_view.c
         groups.c
         history.c
+        home_claims.c
+        home_edit.c
+        homes.c
         image.c
         images.c
         maps.c
@@ -25,6 +29,7 @@ qvt_library(qvt_registry
         propose_cluster.c
         propose_current.c
         propose_drain.c
+        propose_homes.c
         propose_marks.c
         propose_policy.c
         propose_register.c
@@ -34,6 +39,7 @@ qvt_library(qvt_registry
         propose_rollout_start.c
         propose_snapshot.c
         propose_state_floor.c
+        propose_versions.c
         restore_type.c
         propose_update.c
         read.c

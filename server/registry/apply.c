@@ -109,6 +109,8 @@ static void commit_put(struct registry *registry, struct pending_put *put)
         note_setting(registry, put->image, image_key(put->image));
     } else if (image_kind(put->image) == RECORD_DRAIN) {
         registry->has_drains = true;
+    } else if (image_kind(put->image) == RECORD_HOMES && put->is_new) {
+        registry->home_blocks++;
     }
     if (put->is_new) {
         records_link(registry, record);
@@ -136,6 +138,8 @@ static void commit_delete(struct registry *registry, struct record *record)
         free(record->type_state);
     } else if (image_kind(record->image) == RECORD_SETTING) {
         note_setting(registry, NULL, image_key(record->image));
+    } else if (image_kind(record->image) == RECORD_HOMES) {
+        registry->home_blocks--;
     }
     records_delete(registry, record);
 }

@@ -29,6 +29,7 @@ qvt_status batch_new(struct batch **out, const struct registry *registry)
     batch->offers_revision = registry->offers_revision;
     batch->last_incarnation = registry->last_incarnation;
     batch->has_drains = registry->has_drains;
+    batch->has_homes = registry->home_blocks > 0;
     batch->living_silos = registry->counts.silos - registry->counts.silos_by_status[PLACEMENT_DEAD];
     *out = batch;
     return QVT_OK;
@@ -63,6 +64,7 @@ void batch_free(struct batch *batch)
     }
     free(batch->changes);
     buf_deinit(&batch->scratch);
+    buf_deinit(&batch->home_key);
     arena_deinit(&batch->memory);
     free(batch);
 }
@@ -139,6 +141,8 @@ static void lay_over(struct batch *batch, struct overlay *overlay)
         batch->sets_policy = true;
     } else if (overlay->name.kind == RECORD_DRAIN) {
         batch->has_drains = true;
+    } else if (overlay->name.kind == RECORD_HOMES) {
+        batch->has_homes = true;
     } else if (overlay->name.kind == RECORD_AUDIT && overlay->image != NULL) {
         uint64_t number = audit_number(overlay->image);
         batch->last_audit = number > batch->last_audit ? number : batch->last_audit;
@@ -227,6 +231,10 @@ static qvt_status dispatch(struct draft *draft, const struct command *command, s
     case COMMAND_CANCEL_DRAIN: return propose_cancel_drain(draft, command->cancel_drain, out);
     case COMMAND_DRAIN_STEPS: return propose_drain_steps(draft, &command->drain_steps, out);
     case COMMAND_SET_STATE_FLOOR: return propose_state_floor(draft, command->set_state_floor, out);
+    case COMMAND_PLAN_HOMES: return propose_plan(draft, &command->planned_homes, out);
+    case COMMAND_END_HOLD: return propose_end_hold(draft, command->is_outdated, out);
+    case COMMAND_END_MOVES: return propose_end_moves(draft, command->end_moves, out);
+    case COMMAND_MOVE_ACTOR: return propose_move_actor(draft, command->move_actor, out);
     }
     QVT_ASSERT(false && "a command of unknown kind");
     return QVT_INTERNAL;

@@ -31,13 +31,16 @@ struct batch {
     uint64_t offers_revision; /* as registry_offers_revision */
     uint32_t living_silos;    /* not DEAD */
     bool has_drains;          /* the registry or the batch has put a record of a drain */
+    bool has_homes;           /* the same for records of homes */
     uint64_t places[64];      /* a Bloom filter of the places that its silos have */
     size_t bytes;
     uint64_t last_audit; /* the highest number of an audit entry that it puts; 0: it puts none */
     bool sets_policy;
-    bool lacks_upgrades; /* as batch_leave_out_upgrades */
-    struct buf scratch;  /* a record's value while it is put together */
-    struct arena memory; /* for the versions that its silos were given */
+    bool lacks_upgrades;         /* as batch_leave_out_upgrades */
+    struct buf scratch;          /* a record's value while it is put together */
+    struct arena memory;         /* for the versions that its silos were given */
+    struct buf home_key;         /* as batch_home_key */
+    struct home_edit *home_edit; /* in memory; NULL until it is needed */
 };
 
 /* ---- batch.c: the registry with the batch laid over it ---- */
@@ -97,7 +100,8 @@ struct draft {
     qvt_error *error;
     struct change change; /* its arrays are owned by the draft, its images too */
     struct overlay *overlays;
-    size_t bytes; /* of the images so far */
+    size_t bytes;          /* of the images so far */
+    uint64_t deleted_term; /* the highest term in the records of homes that it deletes */
     const char *if_match;
     bool repeats; /* this very write was made before */
     int audit;    /* enum audit_scope (audit.h): set it if the change is administrative */
@@ -140,7 +144,7 @@ void draft_take_back(struct draft *draft, size_t index);
 /* Puts a record whose value is the message. Its mod_revision and etag must be set: draft->change.position, draft->etag. */
 QVT_MUST_CHECK qvt_status draft_put_message(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
                                             const ProtobufCMessage *message);
-QVT_MUST_CHECK qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t number);
+QVT_MUST_CHECK qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t number, const char *text);
 
 /* Puts the same record again. It must not be that of a silo. */
 QVT_MUST_CHECK qvt_status draft_put_again(struct draft *draft, const struct image *image);
@@ -165,6 +169,13 @@ void draft_keep(const struct draft *draft, struct image *image, struct proposal 
 
 /* ABORTED ETAG_MISMATCH unless the record's etag ("" without record) meets the write's if_match (rules/etag.h). */
 QVT_MUST_CHECK qvt_status draft_match(struct draft *draft, qvt_slice etag);
+
+/* ---- propose_update.c ---- */
+
+/* Patches the silo and commits the draft, unless nothing changes. arrival: the silo at its new address; NULL: it stays. */
+QVT_MUST_CHECK qvt_status draft_commit_patch(struct draft *draft, const struct registry_silo *silo,
+                                             const struct silo_patch *patch, const struct registry_silo *arrival,
+                                             uint32_t event, struct proposal *out);
 
 /* ---- propose_address.c ---- */
 
@@ -255,6 +266,12 @@ QVT_MUST_CHECK qvt_status propose_note_ready(struct draft *draft,
 QVT_MUST_CHECK qvt_status propose_state_floor(struct draft *draft,
                                               const Quark__Version__V1__SetStateFloorRequest *request,
                                               struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_plan(struct draft *draft, const struct planned_homes *planned, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_end_hold(struct draft *draft, const bool *is_outdated, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_end_moves(struct draft *draft, const Quark__Version__V1__EndMovesRequest *request,
+                                            struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_move_actor(struct draft *draft, const Quark__Version__V1__MoveActorRequest *request,
+                                             struct proposal *out);
 
 /* ---- shared by the rule books of policies and snapshots: propose_policy.c ---- */
 

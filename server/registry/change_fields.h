@@ -27,7 +27,8 @@ enum {
     RECORD_FIELD_ROLLOUT = 6,
     RECORD_FIELD_DRAIN = 7,
     RECORD_FIELD_ACTOR_TYPE = 8,
-    RECORD_FIELD_AUDIT = 9
+    RECORD_FIELD_AUDIT = 9,
+    RECORD_FIELD_HOMES = 10
 };
 
 /* Of Policy, Ramp, ActorTypeState and Setting (proto/quark/version/v1/policy.proto, upgrade.proto, change.proto). */
@@ -54,8 +55,12 @@ enum {
     TYPE_STATE_ETAG = 20,
     SETTING_NAME = 1,
     SETTING_NUMBER = 2,
+    SETTING_TEXT = 3,
     SETTING_MOD_REVISION = 19,
     SETTING_ETAG = 20
 };
+
+/* Of HomeBlock (proto/quark/version/v1/homes.proto). rules/home.h encodes its groups. */
+enum { HOMES_MOD_REVISION = 19, HOMES_ETAG = 20 };
 
 #endif

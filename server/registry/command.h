@@ -7,6 +7,7 @@
 #include "qvt/slice.h"
 #include "quark/version/v1/version_tracker.pb-c.h"
 #include "rules/drain.h"
+#include "rules/home.h"
 #include "server/registry/images.h"
 
 enum command_kind {
@@ -35,7 +36,11 @@ enum command_kind {
     COMMAND_DRAIN_SILO,
     COMMAND_CANCEL_DRAIN,
     COMMAND_DRAIN_STEPS, /* the next phases of drains */
-    COMMAND_SET_STATE_FLOOR
+    COMMAND_SET_STATE_FLOOR,
+    COMMAND_PLAN_HOMES, /* only plans of other actor types come before it in its batch */
+    COMMAND_END_HOLD,   /* as registry_homes_are_on_hold */
+    COMMAND_END_MOVES,
+    COMMAND_MOVE_ACTOR /* the first command of its batch */
 };
 
 /* One silo of a bulk command; skipped when the incarnation is no longer that silo's, or nothing would change. */
@@ -87,6 +92,14 @@ struct drain_steps {
     size_t count; /* each silo once */
 };
 
+/* What rules/home_plan.h made of the slots of an actor type. */
+struct planned_homes {
+    qvt_slice actor_type;
+    const struct home_slot *slots; /* all of them; NULL: no silo on record asks for homes, so the records are deleted */
+    const bool *is_outdated;       /* the registry has changed since, so the command is skipped */
+    bool reports_overdue;
+};
+
 /* Requests are borrowed and never changed; strings in them are valid UTF-8 without NUL (checked before decoding). */
 struct command {
     enum command_kind kind;
@@ -111,6 +124,10 @@ struct command {
         const Quark__Version__V1__CancelDrainRequest *cancel_drain;
         struct drain_steps drain_steps;
         const Quark__Version__V1__SetStateFloorRequest *set_state_floor;
+        struct planned_homes planned_homes;
+        const bool *is_outdated; /* END_HOLD: another hold has begun, so the command is skipped */
+        const Quark__Version__V1__EndMovesRequest *end_moves;
+        const Quark__Version__V1__MoveActorRequest *move_actor;
     };
 };
 

@@ -196,11 +196,12 @@ qvt_status draft_put_message(struct draft *draft, uint32_t kind, uint32_t field,
     return draft_put(draft, kind, field, key);
 }
 
-qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t number)
+qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t number, const char *text)
 {
     struct buf *value = draft_value(draft);
     QVT_TRY(wire_put_text(value, SETTING_NAME, qvt_slice_text(name)));
     QVT_TRY(wire_put_uint(value, SETTING_NUMBER, number));
+    QVT_TRY(wire_put_text(value, SETTING_TEXT, qvt_slice_text(text)));
     QVT_TRY(wire_put_uint(value, SETTING_MOD_REVISION, draft->change.position.revision));
     QVT_TRY(wire_put_text(value, SETTING_ETAG, qvt_slice_text(draft->etag)));
     return draft_put(draft, RECORD_SETTING, RECORD_FIELD_SETTING, qvt_slice_text(name));

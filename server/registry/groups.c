@@ -2,7 +2,7 @@
 #include "server/registry/many.h"
 #include "server/registry/state.h"
 
-static struct placement_candidate make_candidate(const struct registry_silo *silo, const struct version_entry *version)
+struct placement_candidate silo_candidate(const struct registry_silo *silo, const struct version_entry *version)
 {
     return (struct placement_candidate){
         .silo_id = silo->id,
@@ -27,7 +27,7 @@ void registry_candidates(const struct registry *registry, qvt_slice actor_type, 
         const struct version_entry *version = type->sets[i].version;
         for (uint32_t k = 0; k < set->member_count; k++) {
             const struct registry_silo *silo = &set->members[k]->view;
-            *candidates++ = make_candidate(silo, version);
+            *candidates++ = silo_candidate(silo, version);
             *hosts++ = (struct registry_host){silo, &version->shown};
         }
     }
@@ -40,7 +40,7 @@ const struct registry_version *registry_candidate(const struct registry *registr
     if (version == NULL) {
         return NULL;
     }
-    *out = make_candidate(silo, version);
+    *out = silo_candidate(silo, version);
     return &version->shown;
 }
 
@@ -73,7 +73,7 @@ void registry_groups(const struct registry *registry, qvt_slice actor_type, stru
             }
             const struct registry_silo *first = NULL;
             (void)registry_group_silos(&group, 1, &first);
-            *candidates++ = make_candidate(first, version);
+            *candidates++ = silo_candidate(first, version);
             *groups++ = group;
         }
     }

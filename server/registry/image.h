@@ -17,7 +17,8 @@ enum record_kind {
     RECORD_ROLLOUT = 4,    /* key: the rollout's number, 20 digits; value: Rollout */
     RECORD_DRAIN = 5,      /* key: silo id; value: Drain */
     RECORD_ACTOR_TYPE = 9, /* key: actor type; value: ActorTypeState */
-    RECORD_AUDIT = 10      /* key: the entry's number, 20 digits; value: AuditEntry */
+    RECORD_AUDIT = 10,     /* key: the entry's number, 20 digits; value: AuditEntry */
+    RECORD_HOMES = 11      /* key: block and actor type (rules/home.h); value: HomeBlock */
 };
 
 /* Whether trackers and libraries of commit d63d2b7 do not know the kind. */

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "server/registry/audit.h"
+#include "server/registry/homes.h"
 
 /* How much longer a patch may make a record: flags, the etag, the time when the silo died. */
 #define PATCH_GROWTH 64u
@@ -29,8 +30,9 @@ static qvt_status mark_silos(struct draft *draft, const struct silo_marks *marks
     for (size_t i = 0; i < marks->count; i++) {
         const struct silo_mark *mark = &marks->silos[i];
         const struct registry_silo *silo = batch_silo(draft->batch, mark->silo_id);
+        bool ends_homes = field == SILO_PATCH_STATUS && registry_silo_homed(silo) != HOMED_NOT;
         const struct silo_patch patch = {
-            .fields = field,
+            .fields = field | (ends_homes ? SILO_PATCH_LEASE_OVER : 0u),
             .status = PLACEMENT_DEAD,
             .suspect = mark->value,
             .unhealthy = mark->value,
@@ -80,7 +82,7 @@ qvt_status propose_purge(struct draft *draft, struct proposal *out)
     QVT_TRY(purge(draft, &registry->dead, false, dead));
     QVT_TRY(purge(draft, &registry->dead_marked, true, marked));
     if (draft->change.delete_count > 0) {
-        QVT_TRY(draft_put_setting(draft, SETTING_INCARNATION_FLOOR, draft->batch->last_incarnation));
+        QVT_TRY(draft_put_setting(draft, SETTING_INCARNATION_FLOOR, draft->batch->last_incarnation, ""));
     }
     return draft_commit(draft, CHANGE_SILO_PURGED, out);
 }
@@ -95,7 +97,7 @@ qvt_status propose_pause(struct draft *draft, const struct silo_marks *marks, st
     (void)snprintf(why, sizeof why, "%zu silos fell silent at once; until enough are back, for at most %" PRId64 " s",
                    marks->count, draft->batch->registry->limits.preserve_max_us / 1000000);
     draft->change.why = qvt_slice_text(why);
-    QVT_TRY(draft_put_setting(draft, SETTING_EXPIRY_PAUSED, (uint64_t)draft->now_us));
+    QVT_TRY(draft_put_setting(draft, SETTING_EXPIRY_PAUSED, (uint64_t)draft->now_us, ""));
     QVT_TRY(mark_silos(draft, marks, SILO_PATCH_SUSPECT));
     return draft_commit(draft, CHANGE_EXPIRY_PAUSED, out);
 }

@@ -5,6 +5,7 @@
 #include "server/registry/batch_state.h"
 #include "server/registry/contents.h"
 #include "server/registry/change_fields.h"
+#include "server/registry/home_edit.h"
 
 #define INSTANCE_ID_LEN 16u
 
@@ -15,6 +16,8 @@ struct registration {
     qvt_slice silo_id;
     qvt_slice instance_id;
     struct silo_image image;
+    bool is_homed; /* it asks for homes for a type */
+    bool has_news; /* as home_claims_check */
 };
 
 static qvt_status validate_instance(const struct registration *registration, qvt_error *error)
@@ -31,6 +34,20 @@ static bool was_registered(const struct registration *registration)
 {
     const Quark__Version__V1__HeldIncarnation *held = registration->request->held;
     return held != NULL && held->incarnation != 0;
+}
+
+static qvt_status validate_homes(struct registration *registration, struct draft *draft)
+{
+    const struct map *versions = &registration->image.versions;
+    QVT_TRY(validate_homed(versions, &draft->batch->registry->limits, "silo.actor_type_versions",
+                           &registration->is_homed, draft->error));
+    QVT_TRY(validate_peer(registration->image.asked, registration->is_homed, draft->error));
+    if (registration->is_homed && registration->instance_id.len == 0) {
+        return qvt_error_field(
+            draft->error, "instance_id",
+            "missing: a silo with homed types needs one, so that its next process does not inherit its slots");
+    }
+    return home_claims_check(draft, registration->request, versions, &registration->has_news);
 }
 
 static qvt_status validate_asked(struct registration *registration, struct draft *draft)
@@ -50,6 +67,7 @@ static qvt_status validate_asked(struct registration *registration, struct draft
     QVT_TRY(validate_lease(asked->lease_ttl, limits, "silo.lease_ttl", &registration->image.lease_ttl_ms, error));
     QVT_TRY(validate_labels(&registration->image.labels, limits, "silo.labels", error));
     QVT_TRY(validate_versions(&registration->image.versions, limits, "silo.actor_type_versions", error));
+    QVT_TRY(validate_homes(registration, draft));
     return was_registered(registration)
                ? QVT_OK
                : draft_check_types(draft, &registration->image.versions, "silo.actor_type_versions");
@@ -77,6 +95,9 @@ static qvt_status decide(const struct registration *registration, const struct d
     /* Most silos hold the number of their own record, and no other silo has it. */
     bool is_foreign =
         held != NULL && held->incarnation != 0 && (silo == NULL || silo->incarnation != held->incarnation);
+    /* After the hold, the tracker may have given away slots that only this silo knew to be its own. */
+    bool is_too_late =
+        registration->is_homed && (is_foreign || registration->has_news) && !batch_homes_are_on_hold(batch);
     const struct incarnation_claim claim = {
         .silo_id = registration->silo_id,
         .instance_id = registration->instance_id,
@@ -85,6 +106,7 @@ static qvt_status decide(const struct registration *registration, const struct d
         .held = held == NULL ? 0 : held->incarnation,
         .held_store_id = held == NULL ? "" : held->store_id,
         .held_by_another = is_foreign && batch_another_has(batch, held->incarnation, registration->silo_id),
+        .ends_held = held != NULL && (held->lapsed || is_too_late),
         .store_id = batch->head.revision == 0 ? "" : batch->head.store_id,
         .last_number = batch->last_incarnation,
         .now_us = draft->now_us,
@@ -132,13 +154,15 @@ static qvt_status commit(struct draft *draft, const struct registration *registr
     QVT_TRY(draft_put_silo(draft, registration->silo_id, &view));
     char why[CONTENTS_WHY_MAX];
     bool goes_on = silo != NULL && silo->incarnation == image->incarnation.number;
-    if (goes_on && draft_says_nothing(draft, silo->image)) {
+    /* A silo with homed types relies on the lease that it gets here, and only a change grants one for certain. */
+    if (goes_on && !registration->is_homed && draft_says_nothing(draft, silo->image)) {
         draft_keep(draft, silo->image, out);
         return QVT_OK;
     }
     QVT_TRY(check_room(draft, silo));
     QVT_TRY(contents_check(draft, silo, why, sizeof why));
     const struct registry_silo *now = image_silo(draft->change.puts[0]); /* contents_check may have replaced it */
+    QVT_TRY(draft_follow_homes(draft, silo, registration->request));
     if (silo != NULL && !has_versions) {
         QVT_TRY(draft_note_types(draft, silo));
     }
@@ -146,6 +170,17 @@ static qvt_status commit(struct draft *draft, const struct registration *registr
         QVT_TRY(draft_displace(draft, now));
     }
     return draft_commit(draft, CHANGE_SILO_REGISTERED, out);
+}
+
+/* The lease of a holder never gets shorter, because the silo may miss the answer that says so. */
+static uint32_t homed_lease_ms(const struct draft *draft, const struct silo_image *image,
+                               const struct registry_silo *before)
+{
+    uint32_t longest_ms = draft->batch->registry->limits.home_lease_ms;
+    uint32_t lease_ms = image->lease_ttl_ms < longest_ms ? image->lease_ttl_ms : longest_ms;
+    bool may_hold =
+        before != NULL && before->incarnation == image->incarnation.number && registry_silo_homed(before) != HOMED_NOT;
+    return may_hold && before->lease_ttl_ms > lease_ms ? before->lease_ttl_ms : lease_ms;
 }
 
 static qvt_status propose(struct draft *draft, struct registration *registration, struct proposal *out)
@@ -160,6 +195,9 @@ static qvt_status propose(struct draft *draft, struct registration *registration
     const struct registry_silo *silo = batch_silo(draft->batch, registration->silo_id);
     QVT_TRY(was_registered(registration) ? QVT_OK : draft_check_names(draft, request->silo, silo));
     QVT_TRY(decide(registration, draft, silo, &registration->image.incarnation));
+    if (registration->is_homed) {
+        registration->image.lease_ttl_ms = homed_lease_ms(draft, &registration->image, silo);
+    }
     registration->image.was_ready =
         silo != NULL && silo->was_ready && silo->incarnation == registration->image.incarnation.number;
     registration->image.mod_revision = draft->change.position.revision;

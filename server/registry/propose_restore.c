@@ -3,6 +3,7 @@
  * CORDONED or STAGED, which holds when the silo registers again. */
 #include "base/check.h"
 #include "server/registry/batch_state.h"
+#include "server/registry/homes.h"
 
 static qvt_status restore_silo(struct draft *draft, struct image *image)
 {
@@ -33,6 +34,9 @@ static qvt_status restore(struct draft *draft, struct image *image)
 {
     if (image_kind(image) == RECORD_SILO) {
         return restore_silo(draft, image);
+    }
+    if (image_kind(image) == RECORD_HOMES || registry_is_end_of_hold(image)) {
+        return QVT_OK; /* the claims of the silos bring the slots back */
     }
     bool is_newer = batch_has_overlay(draft->batch, image_kind(image), image_key(image));
     bool may_put = !record_is_for_upgrades(image_kind(image)) || draft_may_put_upgrades(draft);

@@ -136,7 +136,7 @@ static qvt_status restore_setting(struct restore *restore, const record_message 
     *out = UNCHANGED;
     if (number > draft->batch->last_incarnation) {
         *out = batch_image(draft->batch, RECORD_SETTING, qvt_slice_text(record->key)) == NULL ? CREATED : REPLACED;
-        return draft_put_setting(draft, record->key, number);
+        return draft_put_setting(draft, record->key, number, "");
     }
     return QVT_OK;
 }

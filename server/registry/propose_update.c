@@ -5,10 +5,10 @@
 #include "rules/address.h"
 #include "server/registry/audit.h"
 #include "server/registry/contents.h"
+#include "server/registry/home_edit.h"
 
 typedef Quark__Version__V1__UpdateSiloRequest update_request;
 typedef Quark__Version__V1__UnregisterSiloRequest unregister_request;
-typedef Quark__Version__V1__RegisterSiloVersionsRequest versions_request;
 
 static const struct {
     const char *path;
@@ -106,9 +106,8 @@ static qvt_status check_bytes(const struct draft *draft, const struct silo_patch
     return qvt_error_field(draft->error, field, "%s: a record of %zu bytes, which may have %u", field, bytes, most);
 }
 
-/* arrival: the silo at its new address; NULL: it stays where it is. */
-static qvt_status commit_patch(struct draft *draft, const struct registry_silo *silo, const struct silo_patch *patch,
-                               const struct registry_silo *arrival, uint32_t event, struct proposal *out)
+qvt_status draft_commit_patch(struct draft *draft, const struct registry_silo *silo, const struct silo_patch *patch,
+                              const struct registry_silo *arrival, uint32_t event, struct proposal *out)
 {
     char why[CONTENTS_WHY_MAX];
     QVT_TRY(draft_patch_silo(draft, silo, patch));
@@ -119,6 +118,7 @@ static qvt_status commit_patch(struct draft *draft, const struct registry_silo *
     QVT_TRY(check_bytes(draft, patch));
     if ((patch->fields & SILO_PATCH_VERSIONS) != 0) {
         QVT_TRY(contents_check(draft, silo, why, sizeof why));
+        QVT_TRY(draft_follow_homes(draft, silo, NULL));
         QVT_TRY(draft_note_types(draft, silo));
     }
     if (arrival != NULL) {
@@ -239,8 +239,8 @@ static qvt_status update(struct draft *draft, const update_request *request, str
     draft->audit = is_decision && !audit_is_by_silo(&meta, request->incarnation) ? AUDIT_FIRST : AUDIT_NOTHING;
     bool is_moved = moves(silo, patch, &arrival);
     silo_end_displacement(silo, patch, is_moved);
-    return commit_patch(draft, silo, patch, is_moved && !leaves ? &arrival : NULL,
-                        leaves ? CHANGE_SILO_LEFT : CHANGE_SILO_UPDATED, out);
+    return draft_commit_patch(draft, silo, patch, is_moved && !leaves ? &arrival : NULL,
+                              leaves ? CHANGE_SILO_LEFT : CHANGE_SILO_UPDATED, out);
 }
 
 qvt_status propose_update(struct draft *draft, const update_request *request, struct proposal *out)
@@ -262,6 +262,9 @@ qvt_status propose_unregister(struct draft *draft, const unregister_request *req
     struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
+    if (request->homes_ended && request->incarnation == 0) {
+        return qvt_error_field(draft->error, "incarnation", "missing: homes_ended is true only for one incarnation");
+    }
     QVT_TRY(draft_begin(draft, &meta, RECORD_SILO, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
@@ -272,43 +275,12 @@ qvt_status propose_unregister(struct draft *draft, const unregister_request *req
         return QVT_OK;
     }
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, false, draft->error));
-    if (silo->status == PLACEMENT_DEAD) {
-        draft_keep(draft, silo->image, out);
-        return QVT_OK;
+    bool ends_homes = request->homes_ended && registry_silo_homed(silo) != HOMED_NOT;
+    struct silo_patch patch = {.fields = ends_homes ? SILO_PATCH_LEASE_OVER : 0u, .status = PLACEMENT_DEAD};
+    if (silo->status != PLACEMENT_DEAD) {
+        QVT_TRY(draft_match(draft, silo->etag));
+        patch.fields |= SILO_PATCH_STATUS;
     }
-    QVT_TRY(draft_match(draft, silo->etag));
-    struct silo_patch patch = {.fields = SILO_PATCH_STATUS, .status = PLACEMENT_DEAD};
     draft->audit = audit_is_by_silo(&meta, request->incarnation) ? AUDIT_NOTHING : AUDIT_FIRST;
-    return commit_patch(draft, silo, &patch, NULL, CHANGE_SILO_LEFT, out);
-}
-
-static qvt_status replace_versions(struct draft *draft, const versions_request *request, const struct map *versions,
-                                   struct proposal *out)
-{
-    struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
-    qvt_slice silo_id = qvt_slice_text(request->silo_id);
-    QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
-    if (versions->count == 0) {
-        return qvt_error_field(draft->error, "actor_type_versions", "missing: at least one actor type");
-    }
-    QVT_TRY(validate_versions(versions, &draft->batch->registry->limits, "actor_type_versions", draft->error));
-    QVT_TRY(draft_check_types(draft, versions, "actor_type_versions"));
-    QVT_TRY(draft_begin(draft, &meta, RECORD_SILO, silo_id, out));
-    if (draft->repeats) {
-        return QVT_OK;
-    }
-    const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
-    QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, true, draft->error));
-    QVT_TRY(draft_match(draft, silo->etag));
-    struct silo_patch patch = {.fields = SILO_PATCH_VERSIONS, .versions = *versions};
-    return commit_patch(draft, silo, &patch, NULL, CHANGE_SILO_VERSIONS_REGISTERED, out);
-}
-
-qvt_status propose_versions(struct draft *draft, const versions_request *request, struct proposal *out)
-{
-    struct map versions = {NULL, 0};
-    QVT_TRY(map_collect_request(&versions, request));
-    qvt_status status = replace_versions(draft, request, &versions, out);
-    map_deinit(&versions);
-    return status;
+    return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_SILO_LEFT, out);
 }

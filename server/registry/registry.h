@@ -93,6 +93,7 @@ struct registry_silo {
     int64_t registered_at_us;
     int64_t dead_since_us; /* wall clock, while DEAD */
     uint32_t port;
+    uint32_t peer_port; /* 0: none, so the silo has no homed types */
     uint32_t lease_ttl_ms;
     enum placement_status status;
     enum placement_scheduling scheduling;
@@ -100,6 +101,7 @@ struct registry_silo {
     bool suspect;
     bool unhealthy;
     bool was_ready;      /* a readiness check succeeded for this incarnation */
+    bool is_lease_over;  /* it is DEAD, and other silos may get its slots at once */
     uint32_t type_count; /* actor types */
 };
 

@@ -40,6 +40,7 @@ static qvt_status put_version(struct buf *out, uint32_t number, const struct map
     }
     at = version->state_schema == NULL ? at : write_schema(at, version->state_schema);
     at = wire_write_text(at, VERSION_TYPED, texts.typed);
+    at = wire_write_uint(at, VERSION_HOMED, (uint64_t)version->homed);
     out->len = (size_t)(wire_end_message(begin, wire_end_message(value, at)) - out->data);
     return QVT_OK;
 }
@@ -135,6 +136,7 @@ static void fill_view(const struct silo_image *silo, const struct silo_ends *end
         .mod_revision = silo->mod_revision,
         .registered_at_us = incarnation->registered_at_us,
         .port = asked->port,
+        .peer_port = asked->peer_port,
         .lease_ttl_ms = silo->lease_ttl_ms,
         .status = incarnation->status,
         .scheduling = incarnation->scheduling,
@@ -158,6 +160,8 @@ qvt_status silo_image_encode(const struct silo_image *silo, struct buf *out, str
     ends.etag = out->len;
     QVT_TRY(put_mark(out, silo->incarnation.scheduling, silo->incarnation.mark));
     QVT_TRY(wire_put_uint(out, SILO_WAS_READY, silo->was_ready));
+    QVT_TRY(wire_put_uint(out, SILO_PEER_PORT, silo->asked->peer_port));
+    QVT_TRY(wire_put_text(out, SILO_PEER_CERTIFICATE, qvt_slice_text(silo->asked->peer_certificate)));
     fill_view(silo, &ends, out->data, view);
     return QVT_OK;
 }
@@ -179,7 +183,8 @@ static qvt_status put_patch(struct buf *out, const struct silo_patch *patch, uin
     }
     QVT_TRY(put_mark(out, patch->scheduling, patch->mark));
     QVT_TRY(wire_put_text(out, SILO_DISPLACED_BY, patch->displaced_by));
-    return wire_put_uint(out, SILO_WAS_READY, patch->was_ready);
+    QVT_TRY(wire_put_uint(out, SILO_WAS_READY, patch->was_ready));
+    return wire_put_uint(out, SILO_LEASE_OVER, true);
 }
 
 static bool has_bit(uint32_t numbers, uint32_t number)

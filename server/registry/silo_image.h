@@ -33,7 +33,8 @@ enum {
     SILO_PATCH_LABELS = 1 << SILO_LABELS,
     SILO_PATCH_VERSIONS = 1 << SILO_VERSIONS,
     SILO_PATCH_DISPLACED_BY = 1 << SILO_DISPLACED_BY,
-    SILO_PATCH_WAS_READY = 1 << SILO_WAS_READY
+    SILO_PATCH_WAS_READY = 1 << SILO_WAS_READY,
+    SILO_PATCH_LEASE_OVER = 1 << SILO_LEASE_OVER /* sets it */
 };
 
 /* Members that `fields` does not name are ignored. */

@@ -29,6 +29,7 @@ static struct silo_view_version in_index(const struct set_type *own)
         .schema = entry->schema,
         .has_fingerprint = entry->has_fingerprint,
         .has_schema = entry->has_schema,
+        .homed = entry->homed,
     };
 }
 
@@ -65,7 +66,7 @@ static qvt_status copy_version(struct silo_view_version *out, const struct map_e
     if (room == NULL) {
         return QVT_NO_MEMORY;
     }
-    *out = (struct silo_view_version){.has_schema = schema != NULL};
+    *out = (struct silo_view_version){.has_schema = schema != NULL, .homed = (uint8_t)asked->homed};
     out->actor_type = copy_text(&room, entry->key);
     out->plain = copy_text(&room, texts.plain);
     out->text = texts.typed.len == 0 ? out->plain : copy_text(&room, texts.typed);

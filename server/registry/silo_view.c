@@ -14,6 +14,8 @@ static void read_varint(struct registry_silo *out, const struct wire_field *fiel
     case SILO_UNHEALTHY: out->unhealthy = field->value != 0; break;
     case SILO_MOD_REVISION: out->mod_revision = field->value; break;
     case SILO_WAS_READY: out->was_ready = field->value != 0; break;
+    case SILO_PEER_PORT: out->peer_port = (uint32_t)field->value; break;
+    case SILO_LEASE_OVER: out->is_lease_over = field->value != 0; break;
     case SILO_AFTER_DRAIN: out->mark = (enum placement_scheduling)field->value; break;
     default: break;
     }
@@ -152,6 +154,7 @@ static void read_version(struct silo_view_version *out, qvt_slice info)
             out->schema = read_schema(field.bytes);
             out->has_schema = true;
             break;
+        case VERSION_HOMED: out->homed = (uint8_t)field.value; break;
         case VERSION_TYPED: out->text = field.bytes; break;
         default: break;
         }

@@ -31,6 +31,9 @@ enum {
     SILO_AFTER_DRAIN = 22,
     SILO_DISPLACED_BY = 23,
     SILO_WAS_READY = 24,
+    SILO_PEER_PORT = 25,
+    SILO_PEER_CERTIFICATE = 26,
+    SILO_LEASE_OVER = 27,
     ENTRY_KEY = 1,
     ENTRY_VALUE = 2,
     VERSION_TEXT = 1,
@@ -39,6 +42,7 @@ enum {
     VERSION_FINGERPRINT = 4,
     VERSION_STATE_SCHEMA = 5,
     VERSION_TYPED = 6,
+    VERSION_HOMED = 7,
     SCHEMA_READS_MIN = 1,
     SCHEMA_READS_MAX = 2,
     SCHEMA_WRITES = 3
@@ -53,6 +57,7 @@ struct silo_view_version {
     struct state_schema schema;
     bool has_fingerprint;
     bool has_schema;
+    uint8_t homed; /* enum homed (homes.h) */
 };
 
 /* What the silo's record says: as image_silo has it, or else read into *room. NULL: it is no SiloInfo. */

@@ -17,6 +17,8 @@
 
 #define SETTING_INCARNATION_FLOOR "incarnation_floor" /* the highest incarnation of a deleted silo or above */
 #define SETTING_EXPIRY_PAUSED "expiry_paused"         /* number: since when, wall clock in microseconds */
+/* text: the id of the store whose hold is over (homes.h); number: the highest term of deleted records of homes */
+#define SETTING_HOMES "homes"
 
 /* What hangs in the list of records by mod_revision: records, positions of walks, deletions that a walk must tell. */
 enum order_kind { ORDER_RECORD, ORDER_WALK, ORDER_TOMBSTONE };
@@ -95,6 +97,7 @@ struct registry {
     uint64_t offers_revision;  /* as registry_offers_revision */
     bool has_drains;           /* a record of a drain was put */
     uint32_t type_states;      /* records of this kind; 0: finds need not look for one */
+    uint32_t home_blocks;      /* the same for records of homes */
 };
 
 /* ---- records.c: look-up and order ---- */
@@ -160,6 +163,10 @@ const struct version_entry *silo_version(const struct registry *registry, const 
 
 /* Takes the silo out of all indexes and frees it. */
 void silo_remove(struct registry *registry, struct silo *silo);
+
+/* ---- groups.c ---- */
+
+struct placement_candidate silo_candidate(const struct registry_silo *silo, const struct version_entry *version);
 
 /* ---- pins.c ---- */
 

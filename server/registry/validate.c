@@ -3,6 +3,13 @@
 #include <inttypes.h>
 
 #include "base/check.h"
+#include "base/utf8.h"
+#include "server/registry/homes.h"
+
+#define PEER_CERTIFICATE_MAX 8192u
+
+/* An empty record of homes, without its key. */
+#define HOME_BLOCK_BYTES 64u
 
 qvt_status validate_status(int value, bool optional, const char *field, qvt_error *error)
 {
@@ -42,6 +49,42 @@ qvt_status validate_versions(const struct map *versions, const struct registry_l
         QVT_TRY(validate_type_version((const char *)entry->key.data, text, field, error));
     }
     return QVT_OK;
+}
+
+qvt_status validate_homed(const struct map *versions, const struct registry_limits *limits, const char *field,
+                          bool *is_homed, qvt_error *error)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < versions->count; i++) {
+        const struct map_entry *entry = &versions->entries[i];
+        int homed = (int)entry->version->homed;
+        if (homed < HOMED_NOT || homed > HOMED_CONTINUE) {
+            return qvt_error_field(error, field, "\"%s\": homed is STOP or CONTINUE, not %d", UTF8_SHORT(entry->key),
+                                   homed);
+        }
+        bytes += homed == HOMED_NOT ? 0 : HOME_BLOCKS * (entry->key.len + HOME_BLOCK_BYTES);
+    }
+    *is_homed = bytes > 0;
+    if (bytes > limits->registration_bytes) {
+        return qvt_error_field(error, field,
+                               "the records of its homed types need %zu bytes, and the limit is %" PRIu32
+                               " (--max-registration-bytes)",
+                               bytes, limits->registration_bytes);
+    }
+    return QVT_OK;
+}
+
+qvt_status validate_peer(const Quark__Version__V1__SiloInfo *silo, bool is_homed, qvt_error *error)
+{
+    if (!is_homed && silo->peer_port == 0 && silo->peer_certificate[0] == '\0') {
+        return QVT_OK;
+    }
+    if (silo->peer_port == 0 || silo->peer_certificate[0] == '\0') {
+        return qvt_error_field(error, silo->peer_port == 0 ? "silo.peer_port" : "silo.peer_certificate",
+                               "missing: other silos need peer_port and peer_certificate to send homed actors here");
+    }
+    QVT_TRY(validate_port(silo->peer_port, "silo.peer_port", error));
+    return validate_text(silo->peer_certificate, PEER_CERTIFICATE_MAX, "silo.peer_certificate", error);
 }
 
 qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct registry_limits *limits,

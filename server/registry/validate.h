@@ -24,6 +24,13 @@ QVT_MUST_CHECK qvt_status validate_labels(const struct map *labels, const struct
 QVT_MUST_CHECK qvt_status validate_versions(const struct map *versions, const struct registry_limits *limits,
                                             const char *field, qvt_error *error);
 
+/* For versions that validate_versions accepts. *is_homed: one of them asks for homes. */
+QVT_MUST_CHECK qvt_status validate_homed(const struct map *versions, const struct registry_limits *limits,
+                                         const char *field, bool *is_homed, qvt_error *error);
+
+/* A silo has both peer_port and peer_certificate, or neither. With homed types it has both. */
+QVT_MUST_CHECK qvt_status validate_peer(const Quark__Version__V1__SiloInfo *silo, bool is_homed, qvt_error *error);
+
 /* The lease in ms that an asked Duration comes to: absent or 0 the default, else clamped; negative is
  * refused. */
 QVT_MUST_CHECK qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct registry_limits *limits,

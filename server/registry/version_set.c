@@ -14,7 +14,8 @@ static bool same_schema(const struct version_entry *entry, const struct silo_vie
 static bool is_version(const struct version_entry *entry, const struct silo_view_version *version)
 {
     return entry->has_fingerprint == version->has_fingerprint && entry->fingerprint == version->fingerprint &&
-           same_schema(entry, version) && qvt_slice_equal(qvt_slice_make(entry->text, entry->text_len), version->text);
+           entry->homed == version->homed && same_schema(entry, version) &&
+           qvt_slice_equal(qvt_slice_make(entry->text, entry->text_len), version->text);
 }
 
 static bool matches_version(const void *item, const void *key)
@@ -53,6 +54,7 @@ static qvt_status new_version(struct version_index *index, const struct silo_vie
     entry->has_fingerprint = version->has_fingerprint;
     entry->schema = version->schema;
     entry->has_schema = version->has_schema;
+    entry->homed = version->homed;
     table_add(&index->versions, hash, entry);
     *out = entry;
     return QVT_OK;

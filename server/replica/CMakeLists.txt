@@ -5,10 +5,13 @@ qvt_library(qvt_replica
         flight.c
         gather.c
         heartbeat.c
+        last_leases.c
         liveness.c
         look.c
         marks.c
+        move_times.c
         own_command.c
+        planner.c
         preserve.c
         pulse.c
         remains.c

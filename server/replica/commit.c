@@ -68,7 +68,7 @@ static bool has_registration(const struct replica *replica)
 }
 
 /* An expiry waits if the batch has a registration, which may be of the same silo: that renews the lease when it is
- * answered. The deletion of the cluster is alone in its batch. */
+ * answered. The deletion of the cluster is alone in its batch. An operator's move is judged by the mirror, so it comes first. */
 static bool needs_next_batch(const struct replica *replica)
 {
     const struct list *flying = &replica->flying;
@@ -76,8 +76,8 @@ static bool needs_next_batch(const struct replica *replica)
     if (list_is_empty(flying)) {
         return false;
     }
-    return next == COMMAND_DELETE_CLUSTER || kind_of(flying->next) == COMMAND_DELETE_CLUSTER ||
-           (next == COMMAND_EXPIRE && has_registration(replica));
+    return next == COMMAND_MOVE_ACTOR || next == COMMAND_DELETE_CLUSTER ||
+           kind_of(flying->next) == COMMAND_DELETE_CLUSTER || (next == COMMAND_EXPIRE && has_registration(replica));
 }
 
 /* ---- the append's outcomes ---- */

@@ -97,6 +97,22 @@ static void obey(struct replica *replica, enum preserve_verdict verdict, struct 
     own_command_free(own);
 }
 
+/* Actors that stop without a lease run nowhere until their silo is DEAD. So such silos expire while the others wait. */
+static void expire_stopped(struct replica *replica, const uint64_t *incarnations, size_t count)
+{
+    size_t most = replica->limits.bulk_silos;
+    struct own_command *own = own_command_new(replica, &replica->expiring, most);
+    for (size_t i = 0; own != NULL && i < count && own->count < most; i++) {
+        const struct pulse *pulse = replica_find_living(replica, incarnations[i]);
+        if (pulse != NULL && registry_silo_homed(replica_find_silo(replica, pulse)) == HOMED_STOP) {
+            own_command_add(own, pulse, true);
+        }
+    }
+    if (own != NULL) {
+        obey(replica, PRESERVE_EXPIRE, own);
+    }
+}
+
 static void judge_lapsed(struct replica *replica, qvt_status status, const uint64_t *incarnations, size_t count)
 {
     bool paused = registry_counts(replica->registry)->expiry_paused;
@@ -120,7 +136,11 @@ static void judge_lapsed(struct replica *replica, qvt_status status, const uint6
         /* These silos are not known here yet, and the store does not tell of their leases again by itself. */
         replica_recheck_at(replica, replica_now_us(replica) + RECHECK_US);
     }
-    obey(replica, replica_judge_lapsed(replica, incarnations, count, dropped), own);
+    enum preserve_verdict verdict = replica_judge_lapsed(replica, incarnations, count, dropped);
+    obey(replica, verdict, own);
+    if ((verdict == PRESERVE_WAIT || verdict == PRESERVE_HOLD) && registry_has_homes(replica->registry)) {
+        expire_stopped(replica, incarnations, count);
+    }
 }
 
 static void on_lapsed(void *data, qvt_status status, const uint64_t *incarnations, size_t count)
@@ -166,6 +186,9 @@ static size_t lapsed_most(const struct replica *replica)
     size_t judged = replica_count_judged(replica);
     if (judged > 0) {
         return judged < limits->bulk_silos ? judged : limits->bulk_silos;
+    }
+    if (registry_counts(replica->registry)->expiry_paused && registry_has_homes(replica->registry)) {
+        return replica->pulses.table.count + limits->bulk_silos; /* expire_stopped needs all */
     }
     size_t telling = replica->pulses.table.count * limits->preserve_percent / 100 + 1;
     telling = telling < limits->preserve_silos ? limits->preserve_silos : telling;

@@ -144,7 +144,11 @@ void replica_submit(struct replica *replica, const struct command *command, repl
         return;
     }
     *flight = (struct flight){.command = *command, .on_outcome = on_outcome, .data = data};
-    list_push_back(&replica->queue, &flight->link);
+    if (command->kind == COMMAND_PLAN_HOMES) {
+        list_push_front(&replica->queue, &flight->link);
+    } else {
+        list_push_back(&replica->queue, &flight->link);
+    }
     gather_came(&replica->gather);
     replica_wake(replica);
 }

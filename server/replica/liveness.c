@@ -90,6 +90,7 @@ void replica_note_silo(void *data, const struct change *change, const struct reg
 {
     struct replica *replica = data;
     int64_t now_us = replica_now_us(replica);
+    planner_note_silo(replica, before, now);
     if (!lives(now)) {
         end_pulse(replica, change, before);
         return;
@@ -124,6 +125,7 @@ void replica_note_after(struct replica *replica, const struct change *change)
     } else if (change->event == CHANGE_EXPIRY_RESUMED) {
         replica_end_pause(replica);
     }
+    planner_note_change(replica, change);
     replica_arm_purge(replica);
 }
 

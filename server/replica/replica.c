@@ -48,6 +48,8 @@ static void free_replica(struct replica *replica)
     pulses_deinit(&replica->pulses);
     preserve_deinit(&replica->preserve);
     images_deinit(&replica->lost);
+    planner_deinit(&replica->planner);
+    buf_deinit(&replica->last_leases.seen);
     registry_free(replica->view);
     registry_free(replica->registry);
     free(replica);
@@ -171,6 +173,7 @@ static qvt_status take_snapshot(struct replica *replica, const struct store_snap
     registry_free(replica->registry);
     replica->registry = registry;
     registry_listen(registry, replica_note_silo, replica);
+    planner_begin(replica);
     return replica_load_pulses(replica);
 }
 

@@ -96,6 +96,12 @@ size_t replica_lease_count(const struct replica *replica);
 /* Whether silos of a deleted cluster are still being freed. */
 bool replica_has_remains(const struct replica *replica);
 
+/* How long an incarnation with homed types that has ended may still believe in its lease. 0: it is gone. */
+int64_t replica_last_lease_left_us(const struct replica *replica, uint64_t incarnation);
+
+/* While registry_homes_are_on_hold: after how long this replica ends the hold. */
+int64_t replica_hold_left_us(const struct replica *replica);
+
 /* ---- writes ---- */
 
 struct replica_outcome {

@@ -8,6 +8,8 @@
 
 #include "base/list.h"
 #include "server/replica/gather.h"
+#include "server/replica/last_leases.h"
+#include "server/replica/planner.h"
 #include "server/replica/preserve.h"
 #include "server/replica/pulse.h"
 #include "server/replica/replica.h"
@@ -98,6 +100,8 @@ struct replica {
     bool purging;
 
     struct remains remains;
+    struct planner planner;
+    struct last_leases last_leases;
 
     uint32_t depth; /* of our own functions on the stack: the replica is not freed under them */
     uint32_t asked; /* questions to the store without answer, and heartbeats: it is not freed before they end either */

@@ -1,4 +1,4 @@
-/* What time asks for: marks, expiry, purge. */
+/* What time asks for: marks, expiry, purge, homes. */
 #include "server/replica/own_command.h"
 
 #define PURGE_EVERY_US INT64_C(60000000)
@@ -45,6 +45,7 @@ void replica_tick(struct replica *replica)
         replica_check_marks(replica);
         replica_check_expiry(replica);
         check_purge(replica);
+        planner_turn(replica);
     }
 }
 
@@ -54,6 +55,7 @@ int64_t replica_next_tick_us(const struct replica *replica)
         return INT64_MAX;
     }
     int64_t next_us = earlier_us(replica_next_marks_us(replica), replica_next_expiry_us(replica));
+    next_us = earlier_us(next_us, planner_next_us(replica));
     next_us = replica->behind.revision > 0 ? earlier_us(replica->behind_us, next_us) : next_us;
     return replica->purging ? next_us : earlier_us(replica->purge_us, next_us);
 }

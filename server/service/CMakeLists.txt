@@ -12,12 +12,14 @@ qvt_library(qvt_service
         encode.c
         find.c
         find_encode.c
+        find_home.c
         find_many.c
         finds.c
         handle_audit.c
         handle_capabilities.c
         handle_clusters.c
         handle_drains.c
+        handle_homes.c
         handle_policies.c
         handle_rollouts.c
         handle_silos.c

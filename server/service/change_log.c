@@ -41,6 +41,10 @@ static const struct {
     [CHANGE_ROLLOUT_ROLLED_BACK] = {"rollout rolled back", LOG_WARN, false},
     [CHANGE_CURRENT_VERSION_CHANGED] = {"current version changed", LOG_WARN, false},
     [CHANGE_SILO_READY] = {"silo ready", LOG_DEBUG, true},
+    [CHANGE_HOMES_CHANGED] = {"homes changed", LOG_DEBUG, false},
+    [CHANGE_MOVE_ORDERED] = {"move ordered", LOG_INFO, false},
+    [CHANGE_MOVE_OVERDUE] = {"move overdue", LOG_WARN, false},
+    [CHANGE_HOLD_ENDED] = {"hold of homes ended", LOG_INFO, false},
 };
 
 static const char *const STATUSES[] = {"", "JOINING", "ACTIVE", "SHUTTING_DOWN", "DEAD"};
@@ -51,7 +55,7 @@ static const char *const SCHEDULINGS[] = {"", "SCHEDULABLE", "STAGED", "CORDONED
 /* One that a newer version made has no name here. */
 static uint32_t event_of(const struct change *change)
 {
-    return change->event < sizeof(EVENTS) / sizeof(EVENTS[0]) ? change->event : 0;
+    return change->event < sizeof(EVENTS) / sizeof(EVENTS[0]) && EVENTS[change->event].name != NULL ? change->event : 0;
 }
 
 /* Somebody may register a silo that is cordoned, or operators cordoned its id before. */

@@ -11,6 +11,7 @@
 #include "rules/placement_request.h"
 #include "server/identity/guard.h"
 #include "server/service/find_encode.h"
+#include "server/service/find_home.h"
 #include "server/service/find_many.h"
 #include "server/service/finds.h"
 #include "server/service/slow_read.h"
@@ -164,7 +165,10 @@ static qvt_status find(struct read *read, const void *message, qvt_error *error)
     struct placement_asked asked;
     struct choice choice = {.count = registry_candidate_count(read->registry, actor_type)};
     QVT_TRY(read_question(read, request, &asked, error));
-    if (choice.count > read->service->silos_a_turn) {
+    qvt_status status = find_home(read, request, &asked.question);
+    if (status != QVT_NOT_FOUND) {
+        QVT_TRY(status == QVT_OK ? QVT_OK : registry_homes_error(status, request->actor_type, error));
+    } else if (choice.count > read->service->silos_a_turn) {
         QVT_TRY(find_many(read, &asked.question, actor_type, request->explain, error));
     } else {
         QVT_TRY(place(read, &asked.question, actor_type, &choice, error));

@@ -6,7 +6,7 @@
 #include "server/service/encode.h"
 
 /* Fields of FindCompatibleSilosResponse. */
-enum { FIND_SILOS = 4, FIND_EMPTY_REASON = 5, FIND_DROPPED = 6, FIND_OTHER_VERSION = 7 };
+enum { FIND_SILOS = 4, FIND_EMPTY_REASON = 5, FIND_DROPPED = 6, FIND_OTHER_VERSION = 7, FIND_HOME = 8 };
 
 void find_encode_chosen(struct encoder *encoder, const struct registry_silo *silo,
                         const struct registry_version *version);

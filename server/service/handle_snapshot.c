@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/wire.h"
 #include "server/registry/change_fields.h"
+#include "server/registry/homes.h"
 #include "server/registry/many.h"
 #include "server/registry/silo_view.h"
 #include "server/service/read.h"
@@ -96,7 +97,7 @@ static void encode_others(struct encoder *encoder, const struct registry *regist
     const struct image *image = registry_record_after(registry, RECORD_SILO, qvt_slice_text("\xff"));
     for (; image != NULL; image = registry_record_after(registry, image_kind(image), image_key(image))) {
         bool is_of_operators = !record_is_for_upgrades(image_kind(image)) || image_kind(image) == RECORD_ACTOR_TYPE;
-        if (!registry_is_pause(image) && is_of_operators) {
+        if (!registry_is_pause(image) && !registry_is_end_of_hold(image) && is_of_operators) {
             encode_item(encoder, registry, image);
         }
     }

@@ -51,6 +51,9 @@ SERVICE_HANDLER(handle_drain_silo, DrainSilo);
 SERVICE_HANDLER(handle_get_drain, GetDrain);
 SERVICE_HANDLER(handle_list_drains, ListDrains);
 SERVICE_HANDLER(handle_cancel_drain, CancelDrain);
+SERVICE_HANDLER(handle_end_moves, EndMoves);
+SERVICE_HANDLER(handle_get_homes, GetHomes);
+SERVICE_HANDLER(handle_move_actor, MoveActor);
 
 /* FindCompatibleSilos over gRPC: answers an encoded request. data is the service. */
 void find_on_request(qvt_rpc_server_call *call, qvt_slice wire, void *data);

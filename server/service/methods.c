@@ -42,6 +42,9 @@ const quark_version_v1_version_tracker_handlers *service_handlers(void)
         .get_drain = handle_get_drain,
         .list_drains = handle_list_drains,
         .cancel_drain = handle_cancel_drain,
+        .end_moves = handle_end_moves,
+        .get_homes = handle_get_homes,
+        .move_actor = handle_move_actor,
     };
     return &HANDLERS;
 }

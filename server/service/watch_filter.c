@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "rules/home.h"
 #include "server/registry/silo_versions.h"
 
 static uint32_t read_kinds(const struct watch_query *query)
@@ -122,7 +123,7 @@ static bool has_wanted_type(const struct watch_filter *filter, const struct imag
     return false;
 }
 
-/* A filter by type also delivers those types' policies and floors, and what concerns the whole cluster. */
+/* A filter by type also delivers those types' policies, floors and homes, and what concerns the whole cluster. */
 static bool takes_other(const struct watch_filter *filter, uint32_t kind, qvt_slice key)
 {
     if (kind == RECORD_DRAIN && watch_names_silo(filter->names, key)) {
@@ -130,6 +131,10 @@ static bool takes_other(const struct watch_filter *filter, uint32_t kind, qvt_sl
     }
     if (!is_by_type(filter)) {
         return false;
+    }
+    if (kind == RECORD_HOMES) {
+        uint32_t block;
+        return home_key_read(key, &key, &block) && watch_names_type(filter->names, key);
     }
     bool of_a_type = (kind == RECORD_POLICY || kind == RECORD_ACTOR_TYPE) && key.len > 0;
     return !of_a_type || watch_names_type(filter->names, key);

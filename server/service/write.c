@@ -6,6 +6,7 @@
 
 #include "server/registry/propose.h"
 #include "server/service/answer.h"
+#include "server/service/find_home.h"
 #include "server/service/rollout_words.h"
 
 enum { ANSWER_WARNINGS = 5 }; /* of StartRolloutResponse */
@@ -37,7 +38,11 @@ static void reply(const struct write *write, const struct replica_outcome *outco
 {
     struct replica *replica = write->cluster->replica;
     struct encoder encoder = answer_begin(write->cluster->service, &outcome->position, replica_mirror_age_ms(replica));
-    encode_record(&encoder, write->cluster, outcome->image);
+    if (write->command.kind == COMMAND_MOVE_ACTOR) {
+        find_home_encode_moved(&encoder, replica_registry(replica), write->command.move_actor, outcome->image);
+    } else if (write->command.kind != COMMAND_END_MOVES) {
+        encode_record(&encoder, write->cluster, outcome->image);
+    }
     if (write->command.kind == COMMAND_DRAIN_SILO) {
         encode_note(&encoder, buf_append_slice(encoder.out, write->command.drain_silo.checked));
     }

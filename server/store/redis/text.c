@@ -15,7 +15,7 @@ enum { RECORD_REVISION = 14, RECORD_TIME_US = 15 };
 #define HEAD_MAX 80u
 
 static const char *const KIND_NAMES[] = {NULL,    "silo",    "policy", "setting",    "rollout", "drain",
-                                         "floor", "verdict", "damper", "actor-type", "audit"};
+                                         "floor", "verdict", "damper", "actor-type", "audit",   "homes"};
 
 void redis_command_name(struct redis_command *command, const struct redis_log *log, const char *what)
 {

@@ -14,6 +14,9 @@ ORDER = {"Order": {"version": "1.0.0"}}
 NEWER = {"Order": {"version": "2.0.0"}}
 SILO = {"siloId": "s1", "address": "10.0.0.5", "port": 1, "actorTypeVersions": ORDER}
 RESTORED = {"snapshot": "that of GetSnapshot"}
+HOMED = {**SILO, "siloId": "homed", "port": 5, "instanceId": "A" * 22 + "==", "peerPort": 6, "peerCertificate": "pem",
+         "actorTypeVersions": {"Cart": {"version": "1.0.0", "homed": "HOMED_STOP"}}}
+ENDED = {"actorType": "Cart", "incarnation": "that of RegisterSilo"}
 
 # In this order: later requests need what earlier ones made.
 REQUESTS = [
@@ -51,6 +54,10 @@ REQUESTS = [
     ("CancelDrain", "DELETE", "/v1/silos/s1/drain", None),
     ("SetStateFloor", "PUT", "/v1/actor-types/Order/state-floor", {"stateFloor": 1}),
     ("GetActorTypeState", "GET", "/v1/actor-types/Order/state", None),
+    ("RegisterSilo", "POST", "/v1/silos", {"silo": HOMED}),
+    ("EndMoves", "POST", "/v1/silos/homed/ended-moves", ENDED),
+    ("GetHomes", "GET", "/v1/actor-types/Cart/homes", None),
+    ("MoveActor", "POST", "/v1/actor-types/Cart/moves", {"actorId": "alice", "cancel": True}),
     ("GetSnapshot", "GET", "/v1/snapshot", None),
     ("RestoreSnapshot", "PUT", "/v1/snapshot", RESTORED),
     ("ListAuditEntries", "GET", "/v1/audit", None),
@@ -80,13 +87,17 @@ def missing(kind: Any, value: Any, place: str = "") -> Iterator[str]:
 class WholeAnswers(harness.TestCase):
     def setUp(self) -> None:
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve(harness.LONG_LEASES, "--home-lease=3s")
 
     def test_every_list_of_every_answer_is_there(self) -> None:
         methods = who_gets_in.service().methods_by_name
         answers: dict[str, Any] = {}
         for name, verb, path, body in REQUESTS:
             sent = {"snapshot": answers["GetSnapshot"]["snapshot"]} if body is RESTORED else body
+            if body is ENDED:
+                sent = {**ENDED, "incarnation": answers["RegisterSilo"]["silo"]["incarnation"]}
+            if name == "MoveActor":
+                harness.until(lambda: "hold of homes ended" in self.server.log())
             answer = self.server.curl(verb, path, sent)
             self.assertEqual(200, answer.status, f"{name}: {answer}")
             answers[name] = answer.json

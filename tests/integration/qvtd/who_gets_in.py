@@ -55,6 +55,9 @@ ControlRollout          MMMM    UUUU  RRRC    RRRC  ...C
 CancelDrain             MMMM    UUUU  RRRC    RRRC  ...C
 SetStateFloor           MMMM    UUUU  RRRC    RRRC  ...C
 DrainSilo               MMMM    UUUU  RRRC    .S.C  ...C
+EndMoves                MMMM    UUUU  RRRC    .S.C  ...C
+GetHomes                MMMM    UUUU  ...C    ...C  ...C
+MoveActor               MMMM    UUUU  RRRC    RRRC  ...C
 ListClusters            MMMM    UUUU  ....    ....  ....
 """
 REFUSALS = {

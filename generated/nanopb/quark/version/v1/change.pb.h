@@ -69,7 +69,9 @@ typedef enum _quark_version_v1_ChangeEvent {
     /* An operator moved a slot, or cancelled its move. */
     quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_ORDERED = 28,
     /* A holder has not released a slot in time. */
-    quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_OVERDUE = 29
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_OVERDUE = 29,
+    /* The cluster is new or its store lost data, and silos had the time to claim their slots. Slots may change from now on. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_HOLD_ENDED = 30
 } quark_version_v1_ChangeEvent;
 
 /* Struct definitions */
@@ -129,6 +131,7 @@ typedef struct _quark_version_v1_AuditedRecord {
         quark_version_v1_Rollout rollout;
         quark_version_v1_Drain drain;
         quark_version_v1_ActorTypeState actor_type;
+        quark_version_v1_HomeBlock homes;
     } value;
 } quark_version_v1_AuditedRecord;
 
@@ -195,8 +198,8 @@ extern "C" {
 #define _quark_version_v1_RecordKind_ARRAYSIZE ((quark_version_v1_RecordKind)(quark_version_v1_RecordKind_RECORD_KIND_HOMES+1))
 
 #define _quark_version_v1_ChangeEvent_MIN quark_version_v1_ChangeEvent_CHANGE_EVENT_UNSPECIFIED
-#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_OVERDUE
-#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_OVERDUE+1))
+#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_HOLD_ENDED
+#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_HOLD_ENDED+1))
 
 
 
@@ -252,6 +255,7 @@ extern "C" {
 #define quark_version_v1_AuditedRecord_rollout_tag 6
 #define quark_version_v1_AuditedRecord_drain_tag 7
 #define quark_version_v1_AuditedRecord_actor_type_tag 8
+#define quark_version_v1_AuditedRecord_homes_tag 10
 #define quark_version_v1_AuditEntry_number_tag   1
 #define quark_version_v1_AuditEntry_time_tag     2
 #define quark_version_v1_AuditEntry_who_tag      3
@@ -322,7 +326,8 @@ X(a, STATIC,   ONEOF,    MESSAGE,  (value,policy,value.policy),   4) \
 X(a, STATIC,   ONEOF,    MESSAGE,  (value,setting,value.setting),   5) \
 X(a, STATIC,   ONEOF,    MESSAGE,  (value,rollout,value.rollout),   6) \
 X(a, STATIC,   ONEOF,    MESSAGE,  (value,drain,value.drain),   7) \
-X(a, STATIC,   ONEOF,    MESSAGE,  (value,actor_type,value.actor_type),   8)
+X(a, STATIC,   ONEOF,    MESSAGE,  (value,actor_type,value.actor_type),   8) \
+X(a, STATIC,   ONEOF,    MESSAGE,  (value,homes,value.homes),  10)
 #define quark_version_v1_AuditedRecord_CALLBACK NULL
 #define quark_version_v1_AuditedRecord_DEFAULT NULL
 #define quark_version_v1_AuditedRecord_value_silo_MSGTYPE quark_version_v1_SiloInfo
@@ -331,6 +336,7 @@ X(a, STATIC,   ONEOF,    MESSAGE,  (value,actor_type,value.actor_type),   8)
 #define quark_version_v1_AuditedRecord_value_rollout_MSGTYPE quark_version_v1_Rollout
 #define quark_version_v1_AuditedRecord_value_drain_MSGTYPE quark_version_v1_Drain
 #define quark_version_v1_AuditedRecord_value_actor_type_MSGTYPE quark_version_v1_ActorTypeState
+#define quark_version_v1_AuditedRecord_value_homes_MSGTYPE quark_version_v1_HomeBlock
 
 #define quark_version_v1_AuditEntry_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT64,   number,            1) \

@@ -138,6 +138,8 @@ typedef struct _quark_version_v1_SiloInfo {
     uint32_t peer_port;
     /* With homed types: a certificate in PEM that the process made for itself. Other silos recognise the process by it. */
     pb_callback_t peer_certificate;
+    /* Output only, for a DEAD silo with homed types: its lease expired, or it has ended its actors. Its slots need not wait. */
+    bool lease_over;
     /* Output only: the last heartbeat with its health and activity, the rest of the lease, and the id of another living
  silo with the same address and port. Only GetSilo and ListSilos have these five fields. */
     bool has_last_heartbeat;
@@ -193,14 +195,14 @@ extern "C" {
 #define quark_version_v1_AssemblyVersionInfo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_default, {{NULL}, NULL}, _quark_version_v1_Homed_MIN}
 #define quark_version_v1_Health_init_default     {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_default   {0, 0, 0, 0, 0}
-#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}}
+#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
 #define quark_version_v1_StateSchema_init_zero   {0, 0, 0}
 #define quark_version_v1_AssemblyVersionInfo_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_zero, {{NULL}, NULL}, _quark_version_v1_Homed_MIN}
 #define quark_version_v1_Health_init_zero        {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_zero      {0, 0, 0, 0, 0}
-#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}}
+#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
 
@@ -250,6 +252,7 @@ extern "C" {
 #define quark_version_v1_SiloInfo_was_ready_tag  24
 #define quark_version_v1_SiloInfo_peer_port_tag  25
 #define quark_version_v1_SiloInfo_peer_certificate_tag 26
+#define quark_version_v1_SiloInfo_lease_over_tag 27
 #define quark_version_v1_SiloInfo_last_heartbeat_tag 30
 #define quark_version_v1_SiloInfo_health_tag     31
 #define quark_version_v1_SiloInfo_activity_tag   32
@@ -324,6 +327,7 @@ X(a, CALLBACK, SINGULAR, STRING,   displaced_by,     23) \
 X(a, STATIC,   SINGULAR, BOOL,     was_ready,        24) \
 X(a, STATIC,   SINGULAR, UINT32,   peer_port,        25) \
 X(a, CALLBACK, SINGULAR, STRING,   peer_certificate,  26) \
+X(a, STATIC,   SINGULAR, BOOL,     lease_over,       27) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  last_heartbeat,   30) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  health,           31) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  activity,         32) \

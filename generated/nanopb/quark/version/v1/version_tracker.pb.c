@@ -273,6 +273,24 @@ PB_BIND(quark_version_v1_EndMovesRequest, quark_version_v1_EndMovesRequest, AUTO
 PB_BIND(quark_version_v1_EndMovesResponse, quark_version_v1_EndMovesResponse, AUTO)
 
 
+PB_BIND(quark_version_v1_GetHomesRequest, quark_version_v1_GetHomesRequest, AUTO)
+
+
+PB_BIND(quark_version_v1_SiloSlots, quark_version_v1_SiloSlots, AUTO)
+
+
+PB_BIND(quark_version_v1_SlotMove, quark_version_v1_SlotMove, AUTO)
+
+
+PB_BIND(quark_version_v1_GetHomesResponse, quark_version_v1_GetHomesResponse, AUTO)
+
+
+PB_BIND(quark_version_v1_MoveActorRequest, quark_version_v1_MoveActorRequest, AUTO)
+
+
+PB_BIND(quark_version_v1_MoveActorResponse, quark_version_v1_MoveActorResponse, AUTO)
+
+
 PB_BIND(quark_version_v1_ListAuditEntriesRequest, quark_version_v1_ListAuditEntriesRequest, AUTO)
 
 

@@ -1164,6 +1164,92 @@ typedef struct _quark_version_v1_EndMovesResponse {
     google_protobuf_Duration age;
 } quark_version_v1_EndMovesResponse;
 
+typedef struct _quark_version_v1_GetHomesRequest {
+    pb_callback_t cluster;
+    pb_callback_t actor_type;
+    bool has_min_position;
+    quark_version_v1_Position min_position;
+    bool linearizable;
+} quark_version_v1_GetHomesRequest;
+
+/* The slots of one actor type on one incarnation of a silo. */
+typedef struct _quark_version_v1_SiloSlots {
+    /* Empty if the incarnation is no longer on record. */
+    pb_callback_t silo_id;
+    uint64_t incarnation;
+    pb_callback_t version;
+    /* How many slots it holds, including those that are leaving. */
+    uint32_t slots;
+    uint32_t leaving;
+    uint32_t arriving;
+    uint32_t pinned;
+    /* The incarnation is DEAD or superseded. Other silos get its slots after `lease_left`. */
+    bool ended;
+    bool has_lease_left;
+    google_protobuf_Duration lease_left;
+} quark_version_v1_SiloSlots;
+
+/* A slot that is moving. An id is empty if the incarnation is no longer on record. */
+typedef struct _quark_version_v1_SlotMove {
+    uint32_t slot;
+    pb_callback_t from_silo_id;
+    pb_callback_t to_silo_id;
+    uint64_t target_term;
+    /* The move takes longer than the tracker's --move-overdue. */
+    bool overdue;
+    /* An operator asked the holder to give the move up. */
+    bool cancelled;
+} quark_version_v1_SlotMove;
+
+typedef struct _quark_version_v1_GetHomesResponse {
+    bool has_position;
+    quark_version_v1_Position position;
+    bool has_cache_ttl;
+    google_protobuf_Duration cache_ttl;
+    bool has_age;
+    google_protobuf_Duration age;
+    /* The silos that hold slots or are getting some, the oldest first. */
+    pb_callback_t silos;
+    /* In the order of their slots. */
+    pb_callback_t moves;
+    /* How many of the 1,024 slots have no living holder. */
+    uint32_t unheld_slots;
+    /* Only in a new cluster and after the store lost data: the tracker changes no slot for so long. */
+    bool has_hold_left;
+    google_protobuf_Duration hold_left;
+    /* For people: what slots without a holder, or slots that should move, wait for. Empty: nothing. */
+    pb_callback_t waits_for;
+} quark_version_v1_GetHomesResponse;
+
+typedef struct _quark_version_v1_MoveActorRequest {
+    pb_callback_t cluster;
+    pb_callback_t actor_type;
+    pb_callback_t actor_id;
+    /* Give either this or `cancel`. */
+    pb_callback_t to_silo_id;
+    /* Removes the pin of the slot. If the slot is moving, asks its holder to give the move up. */
+    bool cancel;
+    pb_callback_t request_id;
+    pb_callback_t who;
+    pb_callback_t why;
+} quark_version_v1_MoveActorRequest;
+
+typedef struct _quark_version_v1_MoveActorResponse {
+    bool has_position;
+    quark_version_v1_Position position;
+    bool has_cache_ttl;
+    google_protobuf_Duration cache_ttl;
+    bool has_age;
+    google_protobuf_Duration age;
+    bool has_home;
+    quark_version_v1_Home home;
+    /* The holder of the slot. */
+    pb_callback_t silo_id;
+    bool pinned;
+    /* The holder is asked to give the move up. */
+    bool cancelled;
+} quark_version_v1_MoveActorResponse;
+
 typedef struct _quark_version_v1_ListAuditEntriesRequest {
     pb_callback_t cluster;
     /* Only entries after this number. */
@@ -1406,6 +1492,12 @@ extern "C" {
 
 
 
+
+
+
+
+
+
 #define quark_version_v1_DemandCount_mode_ENUMTYPE quark_version_v1_CompatibilityMode
 
 #define quark_version_v1_WatchRequest_record_kinds_ENUMTYPE quark_version_v1_RecordKind
@@ -1505,6 +1597,12 @@ extern "C" {
 #define quark_version_v1_SetStateFloorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_ActorTypeState_init_default}
 #define quark_version_v1_EndMovesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_EndMovesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
+#define quark_version_v1_GetHomesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
+#define quark_version_v1_SiloSlots_init_default  {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_default}
+#define quark_version_v1_SlotMove_init_default   {0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
+#define quark_version_v1_GetHomesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
+#define quark_version_v1_MoveActorRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_MoveActorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Home_init_default, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_default {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DemandCount_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0}
@@ -1602,6 +1700,12 @@ extern "C" {
 #define quark_version_v1_SetStateFloorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_ActorTypeState_init_zero}
 #define quark_version_v1_EndMovesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_EndMovesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
+#define quark_version_v1_GetHomesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
+#define quark_version_v1_SiloSlots_init_zero     {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_zero}
+#define quark_version_v1_SlotMove_init_zero      {0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
+#define quark_version_v1_GetHomesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
+#define quark_version_v1_MoveActorRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_MoveActorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Home_init_zero, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_zero {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DemandCount_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0}
@@ -2055,6 +2159,48 @@ extern "C" {
 #define quark_version_v1_EndMovesResponse_position_tag 1
 #define quark_version_v1_EndMovesResponse_cache_ttl_tag 2
 #define quark_version_v1_EndMovesResponse_age_tag 3
+#define quark_version_v1_GetHomesRequest_cluster_tag 1
+#define quark_version_v1_GetHomesRequest_actor_type_tag 2
+#define quark_version_v1_GetHomesRequest_min_position_tag 15
+#define quark_version_v1_GetHomesRequest_linearizable_tag 16
+#define quark_version_v1_SiloSlots_silo_id_tag   1
+#define quark_version_v1_SiloSlots_incarnation_tag 2
+#define quark_version_v1_SiloSlots_version_tag   3
+#define quark_version_v1_SiloSlots_slots_tag     4
+#define quark_version_v1_SiloSlots_leaving_tag   5
+#define quark_version_v1_SiloSlots_arriving_tag  6
+#define quark_version_v1_SiloSlots_pinned_tag    7
+#define quark_version_v1_SiloSlots_ended_tag     8
+#define quark_version_v1_SiloSlots_lease_left_tag 9
+#define quark_version_v1_SlotMove_slot_tag       1
+#define quark_version_v1_SlotMove_from_silo_id_tag 2
+#define quark_version_v1_SlotMove_to_silo_id_tag 3
+#define quark_version_v1_SlotMove_target_term_tag 4
+#define quark_version_v1_SlotMove_overdue_tag    5
+#define quark_version_v1_SlotMove_cancelled_tag  6
+#define quark_version_v1_GetHomesResponse_position_tag 1
+#define quark_version_v1_GetHomesResponse_cache_ttl_tag 2
+#define quark_version_v1_GetHomesResponse_age_tag 3
+#define quark_version_v1_GetHomesResponse_silos_tag 4
+#define quark_version_v1_GetHomesResponse_moves_tag 5
+#define quark_version_v1_GetHomesResponse_unheld_slots_tag 6
+#define quark_version_v1_GetHomesResponse_hold_left_tag 7
+#define quark_version_v1_GetHomesResponse_waits_for_tag 8
+#define quark_version_v1_MoveActorRequest_cluster_tag 1
+#define quark_version_v1_MoveActorRequest_actor_type_tag 2
+#define quark_version_v1_MoveActorRequest_actor_id_tag 3
+#define quark_version_v1_MoveActorRequest_to_silo_id_tag 4
+#define quark_version_v1_MoveActorRequest_cancel_tag 5
+#define quark_version_v1_MoveActorRequest_request_id_tag 12
+#define quark_version_v1_MoveActorRequest_who_tag 13
+#define quark_version_v1_MoveActorRequest_why_tag 14
+#define quark_version_v1_MoveActorResponse_position_tag 1
+#define quark_version_v1_MoveActorResponse_cache_ttl_tag 2
+#define quark_version_v1_MoveActorResponse_age_tag 3
+#define quark_version_v1_MoveActorResponse_home_tag 4
+#define quark_version_v1_MoveActorResponse_silo_id_tag 5
+#define quark_version_v1_MoveActorResponse_pinned_tag 6
+#define quark_version_v1_MoveActorResponse_cancelled_tag 7
 #define quark_version_v1_ListAuditEntriesRequest_cluster_tag 1
 #define quark_version_v1_ListAuditEntriesRequest_after_tag 2
 #define quark_version_v1_ListAuditEntriesRequest_page_size_tag 7
@@ -3084,6 +3230,84 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3)
 #define quark_version_v1_EndMovesResponse_cache_ttl_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_EndMovesResponse_age_MSGTYPE google_protobuf_Duration
 
+#define quark_version_v1_GetHomesRequest_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
+X(a, CALLBACK, SINGULAR, STRING,   actor_type,        2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  min_position,     15) \
+X(a, STATIC,   SINGULAR, BOOL,     linearizable,     16)
+#define quark_version_v1_GetHomesRequest_CALLBACK pb_default_field_callback
+#define quark_version_v1_GetHomesRequest_DEFAULT NULL
+#define quark_version_v1_GetHomesRequest_min_position_MSGTYPE quark_version_v1_Position
+
+#define quark_version_v1_SiloSlots_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   silo_id,           1) \
+X(a, STATIC,   SINGULAR, UINT64,   incarnation,       2) \
+X(a, CALLBACK, SINGULAR, STRING,   version,           3) \
+X(a, STATIC,   SINGULAR, UINT32,   slots,             4) \
+X(a, STATIC,   SINGULAR, UINT32,   leaving,           5) \
+X(a, STATIC,   SINGULAR, UINT32,   arriving,          6) \
+X(a, STATIC,   SINGULAR, UINT32,   pinned,            7) \
+X(a, STATIC,   SINGULAR, BOOL,     ended,             8) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  lease_left,        9)
+#define quark_version_v1_SiloSlots_CALLBACK pb_default_field_callback
+#define quark_version_v1_SiloSlots_DEFAULT NULL
+#define quark_version_v1_SiloSlots_lease_left_MSGTYPE google_protobuf_Duration
+
+#define quark_version_v1_SlotMove_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, UINT32,   slot,              1) \
+X(a, CALLBACK, SINGULAR, STRING,   from_silo_id,      2) \
+X(a, CALLBACK, SINGULAR, STRING,   to_silo_id,        3) \
+X(a, STATIC,   SINGULAR, UINT64,   target_term,       4) \
+X(a, STATIC,   SINGULAR, BOOL,     overdue,           5) \
+X(a, STATIC,   SINGULAR, BOOL,     cancelled,         6)
+#define quark_version_v1_SlotMove_CALLBACK pb_default_field_callback
+#define quark_version_v1_SlotMove_DEFAULT NULL
+
+#define quark_version_v1_GetHomesResponse_FIELDLIST(X, a) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
+X(a, CALLBACK, REPEATED, MESSAGE,  silos,             4) \
+X(a, CALLBACK, REPEATED, MESSAGE,  moves,             5) \
+X(a, STATIC,   SINGULAR, UINT32,   unheld_slots,      6) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  hold_left,         7) \
+X(a, CALLBACK, SINGULAR, STRING,   waits_for,         8)
+#define quark_version_v1_GetHomesResponse_CALLBACK pb_default_field_callback
+#define quark_version_v1_GetHomesResponse_DEFAULT NULL
+#define quark_version_v1_GetHomesResponse_position_MSGTYPE quark_version_v1_Position
+#define quark_version_v1_GetHomesResponse_cache_ttl_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_GetHomesResponse_age_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_GetHomesResponse_silos_MSGTYPE quark_version_v1_SiloSlots
+#define quark_version_v1_GetHomesResponse_moves_MSGTYPE quark_version_v1_SlotMove
+#define quark_version_v1_GetHomesResponse_hold_left_MSGTYPE google_protobuf_Duration
+
+#define quark_version_v1_MoveActorRequest_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
+X(a, CALLBACK, SINGULAR, STRING,   actor_type,        2) \
+X(a, CALLBACK, SINGULAR, STRING,   actor_id,          3) \
+X(a, CALLBACK, SINGULAR, STRING,   to_silo_id,        4) \
+X(a, STATIC,   SINGULAR, BOOL,     cancel,            5) \
+X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
+X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
+X(a, CALLBACK, SINGULAR, STRING,   why,              14)
+#define quark_version_v1_MoveActorRequest_CALLBACK pb_default_field_callback
+#define quark_version_v1_MoveActorRequest_DEFAULT NULL
+
+#define quark_version_v1_MoveActorResponse_FIELDLIST(X, a) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  home,              4) \
+X(a, CALLBACK, SINGULAR, STRING,   silo_id,           5) \
+X(a, STATIC,   SINGULAR, BOOL,     pinned,            6) \
+X(a, STATIC,   SINGULAR, BOOL,     cancelled,         7)
+#define quark_version_v1_MoveActorResponse_CALLBACK pb_default_field_callback
+#define quark_version_v1_MoveActorResponse_DEFAULT NULL
+#define quark_version_v1_MoveActorResponse_position_MSGTYPE quark_version_v1_Position
+#define quark_version_v1_MoveActorResponse_cache_ttl_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_MoveActorResponse_age_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_MoveActorResponse_home_MSGTYPE quark_version_v1_Home
+
 #define quark_version_v1_ListAuditEntriesRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, STATIC,   SINGULAR, UINT64,   after,             2) \
@@ -3259,6 +3483,12 @@ extern const pb_msgdesc_t quark_version_v1_SetStateFloorRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_SetStateFloorResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_EndMovesRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_EndMovesResponse_msg;
+extern const pb_msgdesc_t quark_version_v1_GetHomesRequest_msg;
+extern const pb_msgdesc_t quark_version_v1_SiloSlots_msg;
+extern const pb_msgdesc_t quark_version_v1_SlotMove_msg;
+extern const pb_msgdesc_t quark_version_v1_GetHomesResponse_msg;
+extern const pb_msgdesc_t quark_version_v1_MoveActorRequest_msg;
+extern const pb_msgdesc_t quark_version_v1_MoveActorResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_ListAuditEntriesRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_ListAuditEntriesResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_DemandCount_msg;
@@ -3358,6 +3588,12 @@ extern const pb_msgdesc_t quark_version_v1_WatchProgress_msg;
 #define quark_version_v1_SetStateFloorResponse_fields &quark_version_v1_SetStateFloorResponse_msg
 #define quark_version_v1_EndMovesRequest_fields &quark_version_v1_EndMovesRequest_msg
 #define quark_version_v1_EndMovesResponse_fields &quark_version_v1_EndMovesResponse_msg
+#define quark_version_v1_GetHomesRequest_fields &quark_version_v1_GetHomesRequest_msg
+#define quark_version_v1_SiloSlots_fields &quark_version_v1_SiloSlots_msg
+#define quark_version_v1_SlotMove_fields &quark_version_v1_SlotMove_msg
+#define quark_version_v1_GetHomesResponse_fields &quark_version_v1_GetHomesResponse_msg
+#define quark_version_v1_MoveActorRequest_fields &quark_version_v1_MoveActorRequest_msg
+#define quark_version_v1_MoveActorResponse_fields &quark_version_v1_MoveActorResponse_msg
 #define quark_version_v1_ListAuditEntriesRequest_fields &quark_version_v1_ListAuditEntriesRequest_msg
 #define quark_version_v1_ListAuditEntriesResponse_fields &quark_version_v1_ListAuditEntriesResponse_msg
 #define quark_version_v1_DemandCount_fields &quark_version_v1_DemandCount_msg
@@ -3441,6 +3677,12 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_GetActorTypeStateRequest_size depends on runtime parameters */
 /* quark_version_v1_SetStateFloorRequest_size depends on runtime parameters */
 /* quark_version_v1_EndMovesRequest_size depends on runtime parameters */
+/* quark_version_v1_GetHomesRequest_size depends on runtime parameters */
+/* quark_version_v1_SiloSlots_size depends on runtime parameters */
+/* quark_version_v1_SlotMove_size depends on runtime parameters */
+/* quark_version_v1_GetHomesResponse_size depends on runtime parameters */
+/* quark_version_v1_MoveActorRequest_size depends on runtime parameters */
+/* quark_version_v1_MoveActorResponse_size depends on runtime parameters */
 /* quark_version_v1_ListAuditEntriesRequest_size depends on runtime parameters */
 /* quark_version_v1_ListAuditEntriesResponse_size depends on runtime parameters */
 /* quark_version_v1_DemandCount_size depends on runtime parameters */

@@ -696,7 +696,7 @@ const ProtobufCMessageDescriptor quark__version__v1__record_key__descriptor =
   (ProtobufCMessageInit) quark__version__v1__record_key__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__audited_record__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__audited_record__field_descriptors[7] =
 {
   {
     "silo",
@@ -770,19 +770,33 @@ static const ProtobufCFieldDescriptor quark__version__v1__audited_record__field_
     0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "homes",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__AuditedRecord, value_case),
+    offsetof(Quark__Version__V1__AuditedRecord, homes),
+    &quark__version__v1__home_block__descriptor,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__audited_record__field_indices_by_name[] = {
   5,   /* field[5] = actor_type */
   4,   /* field[4] = drain */
+  6,   /* field[6] = homes */
   1,   /* field[1] = policy */
   3,   /* field[3] = rollout */
   2,   /* field[2] = setting */
   0,   /* field[0] = silo */
 };
-static const ProtobufCIntRange quark__version__v1__audited_record__number_ranges[1 + 1] =
+static const ProtobufCIntRange quark__version__v1__audited_record__number_ranges[2 + 1] =
 {
   { 3, 0 },
-  { 0, 6 }
+  { 10, 6 },
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__audited_record__descriptor =
 {
@@ -792,10 +806,10 @@ const ProtobufCMessageDescriptor quark__version__v1__audited_record__descriptor 
   "Quark__Version__V1__AuditedRecord",
   "quark.version.v1",
   sizeof(Quark__Version__V1__AuditedRecord),
-  6,
+  7,
   quark__version__v1__audited_record__field_descriptors,
   quark__version__v1__audited_record__field_indices_by_name,
-  1,  quark__version__v1__audited_record__number_ranges,
+  2,  quark__version__v1__audited_record__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__audited_record__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -1196,7 +1210,7 @@ const ProtobufCEnumDescriptor quark__version__v1__record_kind__descriptor =
   quark__version__v1__record_kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[30] =
+static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[31] =
 {
   { "CHANGE_EVENT_UNSPECIFIED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_UNSPECIFIED", 0 },
   { "CHANGE_EVENT_CLUSTER_CREATED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CLUSTER_CREATED", 1 },
@@ -1228,11 +1242,12 @@ static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by
   { "CHANGE_EVENT_HOMES_CHANGED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_HOMES_CHANGED", 27 },
   { "CHANGE_EVENT_MOVE_ORDERED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_ORDERED", 28 },
   { "CHANGE_EVENT_MOVE_OVERDUE", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_OVERDUE", 29 },
+  { "CHANGE_EVENT_HOLD_ENDED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_HOLD_ENDED", 30 },
 };
 static const ProtobufCIntRange quark__version__v1__change_event__value_ranges[] = {
-{0, 0},{0, 30}
+{0, 0},{0, 31}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[30] =
+static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[31] =
 {
   { "CHANGE_EVENT_CLUSTER_CREATED", 1 },
   { "CHANGE_EVENT_CLUSTER_DELETED", 15 },
@@ -1240,6 +1255,7 @@ static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_valu
   { "CHANGE_EVENT_DRAIN_CHANGED", 24 },
   { "CHANGE_EVENT_EXPIRY_PAUSED", 10 },
   { "CHANGE_EVENT_EXPIRY_RESUMED", 11 },
+  { "CHANGE_EVENT_HOLD_ENDED", 30 },
   { "CHANGE_EVENT_HOMES_CHANGED", 27 },
   { "CHANGE_EVENT_MOVE_ORDERED", 28 },
   { "CHANGE_EVENT_MOVE_OVERDUE", 29 },
@@ -1272,9 +1288,9 @@ const ProtobufCEnumDescriptor quark__version__v1__change_event__descriptor =
   "ChangeEvent",
   "Quark__Version__V1__ChangeEvent",
   "quark.version.v1",
-  30,
+  31,
   quark__version__v1__change_event__enum_values_by_number,
-  30,
+  31,
   quark__version__v1__change_event__enum_values_by_name,
   1,
   quark__version__v1__change_event__value_ranges,

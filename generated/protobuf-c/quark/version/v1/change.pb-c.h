@@ -103,7 +103,11 @@ typedef enum _Quark__Version__V1__ChangeEvent {
   /*
    * A holder has not released a slot in time.
    */
-  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_OVERDUE = 29
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_OVERDUE = 29,
+  /*
+   * The cluster is new or its store lost data, and silos had the time to claim their slots. Slots may change from now on.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_HOLD_ENDED = 30
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__CHANGE_EVENT)
 } Quark__Version__V1__ChangeEvent;
 
@@ -217,7 +221,8 @@ typedef enum {
   QUARK__VERSION__V1__AUDITED_RECORD__VALUE_SETTING = 5,
   QUARK__VERSION__V1__AUDITED_RECORD__VALUE_ROLLOUT = 6,
   QUARK__VERSION__V1__AUDITED_RECORD__VALUE_DRAIN = 7,
-  QUARK__VERSION__V1__AUDITED_RECORD__VALUE_ACTOR_TYPE = 8
+  QUARK__VERSION__V1__AUDITED_RECORD__VALUE_ACTOR_TYPE = 8,
+  QUARK__VERSION__V1__AUDITED_RECORD__VALUE_HOMES = 10
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__AUDITED_RECORD__VALUE__CASE)
 } Quark__Version__V1__AuditedRecord__ValueCase;
 
@@ -235,6 +240,7 @@ struct  Quark__Version__V1__AuditedRecord
     Quark__Version__V1__Rollout *rollout;
     Quark__Version__V1__Drain *drain;
     Quark__Version__V1__ActorTypeState *actor_type;
+    Quark__Version__V1__HomeBlock *homes;
   };
 };
 #define QUARK__VERSION__V1__AUDITED_RECORD__INIT \

@@ -298,6 +298,10 @@ struct  Quark__Version__V1__SiloInfo
    */
   char *peer_certificate;
   /*
+   * Output only, for a DEAD silo with homed types: its lease expired, or it has ended its actors. Its slots need not wait.
+   */
+  protobuf_c_boolean lease_over;
+  /*
    * Output only: the last heartbeat with its health and activity, the rest of the lease, and the id of another living
    * silo with the same address and port. Only GetSilo and ListSilos have these five fields.
    */
@@ -316,7 +320,7 @@ struct  Quark__Version__V1__SiloInfo
 };
 #define QUARK__VERSION__V1__SILO_INFO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__silo_info__descriptor) \
-    , (char *)protobuf_c_empty_string, {0,NULL}, 0, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, NULL, NULL, NULL, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID__NOT_SET, {0}, QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, {0,NULL}, 0, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, NULL, NULL, NULL, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID__NOT_SET, {0}, QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET, {0} }
 
 
 /* Quark__Version__V1__StateSchema methods */

@@ -3934,6 +3934,276 @@ void   quark__version__v1__end_moves_response__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__end_moves_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__get_homes_request__init
+                     (Quark__Version__V1__GetHomesRequest         *message)
+{
+  static const Quark__Version__V1__GetHomesRequest init_value = QUARK__VERSION__V1__GET_HOMES_REQUEST__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__get_homes_request__get_packed_size
+                     (const Quark__Version__V1__GetHomesRequest *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_homes_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__get_homes_request__pack
+                     (const Quark__Version__V1__GetHomesRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_homes_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__get_homes_request__pack_to_buffer
+                     (const Quark__Version__V1__GetHomesRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_homes_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__GetHomesRequest *
+       quark__version__v1__get_homes_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__GetHomesRequest *)
+     protobuf_c_message_unpack (&quark__version__v1__get_homes_request__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__get_homes_request__free_unpacked
+                     (Quark__Version__V1__GetHomesRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__get_homes_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__silo_slots__init
+                     (Quark__Version__V1__SiloSlots         *message)
+{
+  static const Quark__Version__V1__SiloSlots init_value = QUARK__VERSION__V1__SILO_SLOTS__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__silo_slots__get_packed_size
+                     (const Quark__Version__V1__SiloSlots *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__silo_slots__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__silo_slots__pack
+                     (const Quark__Version__V1__SiloSlots *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__silo_slots__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__silo_slots__pack_to_buffer
+                     (const Quark__Version__V1__SiloSlots *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__silo_slots__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__SiloSlots *
+       quark__version__v1__silo_slots__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__SiloSlots *)
+     protobuf_c_message_unpack (&quark__version__v1__silo_slots__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__silo_slots__free_unpacked
+                     (Quark__Version__V1__SiloSlots *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__silo_slots__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__slot_move__init
+                     (Quark__Version__V1__SlotMove         *message)
+{
+  static const Quark__Version__V1__SlotMove init_value = QUARK__VERSION__V1__SLOT_MOVE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__slot_move__get_packed_size
+                     (const Quark__Version__V1__SlotMove *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__slot_move__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__slot_move__pack
+                     (const Quark__Version__V1__SlotMove *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__slot_move__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__slot_move__pack_to_buffer
+                     (const Quark__Version__V1__SlotMove *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__slot_move__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__SlotMove *
+       quark__version__v1__slot_move__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__SlotMove *)
+     protobuf_c_message_unpack (&quark__version__v1__slot_move__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__slot_move__free_unpacked
+                     (Quark__Version__V1__SlotMove *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__slot_move__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__get_homes_response__init
+                     (Quark__Version__V1__GetHomesResponse         *message)
+{
+  static const Quark__Version__V1__GetHomesResponse init_value = QUARK__VERSION__V1__GET_HOMES_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__get_homes_response__get_packed_size
+                     (const Quark__Version__V1__GetHomesResponse *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_homes_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__get_homes_response__pack
+                     (const Quark__Version__V1__GetHomesResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_homes_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__get_homes_response__pack_to_buffer
+                     (const Quark__Version__V1__GetHomesResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_homes_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__GetHomesResponse *
+       quark__version__v1__get_homes_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__GetHomesResponse *)
+     protobuf_c_message_unpack (&quark__version__v1__get_homes_response__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__get_homes_response__free_unpacked
+                     (Quark__Version__V1__GetHomesResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__get_homes_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__move_actor_request__init
+                     (Quark__Version__V1__MoveActorRequest         *message)
+{
+  static const Quark__Version__V1__MoveActorRequest init_value = QUARK__VERSION__V1__MOVE_ACTOR_REQUEST__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__move_actor_request__get_packed_size
+                     (const Quark__Version__V1__MoveActorRequest *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__move_actor_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__move_actor_request__pack
+                     (const Quark__Version__V1__MoveActorRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__move_actor_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__move_actor_request__pack_to_buffer
+                     (const Quark__Version__V1__MoveActorRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__move_actor_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__MoveActorRequest *
+       quark__version__v1__move_actor_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__MoveActorRequest *)
+     protobuf_c_message_unpack (&quark__version__v1__move_actor_request__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__move_actor_request__free_unpacked
+                     (Quark__Version__V1__MoveActorRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__move_actor_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__move_actor_response__init
+                     (Quark__Version__V1__MoveActorResponse         *message)
+{
+  static const Quark__Version__V1__MoveActorResponse init_value = QUARK__VERSION__V1__MOVE_ACTOR_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__move_actor_response__get_packed_size
+                     (const Quark__Version__V1__MoveActorResponse *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__move_actor_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__move_actor_response__pack
+                     (const Quark__Version__V1__MoveActorResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__move_actor_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__move_actor_response__pack_to_buffer
+                     (const Quark__Version__V1__MoveActorResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__move_actor_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__MoveActorResponse *
+       quark__version__v1__move_actor_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__MoveActorResponse *)
+     protobuf_c_message_unpack (&quark__version__v1__move_actor_response__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__move_actor_response__free_unpacked
+                     (Quark__Version__V1__MoveActorResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__move_actor_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__list_audit_entries_request__init
                      (Quark__Version__V1__ListAuditEntriesRequest         *message)
 {
@@ -12315,6 +12585,704 @@ const ProtobufCMessageDescriptor quark__version__v1__end_moves_response__descrip
   quark__version__v1__end_moves_response__field_indices_by_name,
   1,  quark__version__v1__end_moves_response__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__end_moves_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__get_homes_request__field_descriptors[4] =
+{
+  {
+    "cluster",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetHomesRequest, cluster),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "actor_type",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetHomesRequest, actor_type),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "min_position",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetHomesRequest, min_position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "linearizable",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetHomesRequest, linearizable),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__get_homes_request__field_indices_by_name[] = {
+  1,   /* field[1] = actor_type */
+  0,   /* field[0] = cluster */
+  3,   /* field[3] = linearizable */
+  2,   /* field[2] = min_position */
+};
+static const ProtobufCIntRange quark__version__v1__get_homes_request__number_ranges[2 + 1] =
+{
+  { 1, 0 },
+  { 15, 2 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__get_homes_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.GetHomesRequest",
+  "GetHomesRequest",
+  "Quark__Version__V1__GetHomesRequest",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__GetHomesRequest),
+  4,
+  quark__version__v1__get_homes_request__field_descriptors,
+  quark__version__v1__get_homes_request__field_indices_by_name,
+  2,  quark__version__v1__get_homes_request__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__get_homes_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__silo_slots__field_descriptors[9] =
+{
+  {
+    "silo_id",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "incarnation",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, incarnation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "version",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, version),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "slots",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, slots),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "leaving",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, leaving),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "arriving",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, arriving),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "pinned",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, pinned),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "ended",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, ended),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "lease_left",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, lease_left),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__silo_slots__field_indices_by_name[] = {
+  5,   /* field[5] = arriving */
+  7,   /* field[7] = ended */
+  1,   /* field[1] = incarnation */
+  8,   /* field[8] = lease_left */
+  4,   /* field[4] = leaving */
+  6,   /* field[6] = pinned */
+  0,   /* field[0] = silo_id */
+  3,   /* field[3] = slots */
+  2,   /* field[2] = version */
+};
+static const ProtobufCIntRange quark__version__v1__silo_slots__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 9 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__silo_slots__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.SiloSlots",
+  "SiloSlots",
+  "Quark__Version__V1__SiloSlots",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__SiloSlots),
+  9,
+  quark__version__v1__silo_slots__field_descriptors,
+  quark__version__v1__silo_slots__field_indices_by_name,
+  1,  quark__version__v1__silo_slots__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__silo_slots__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__slot_move__field_descriptors[6] =
+{
+  {
+    "slot",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotMove, slot),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "from_silo_id",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotMove, from_silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "to_silo_id",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotMove, to_silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "target_term",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotMove, target_term),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "overdue",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotMove, overdue),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cancelled",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotMove, cancelled),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__slot_move__field_indices_by_name[] = {
+  5,   /* field[5] = cancelled */
+  1,   /* field[1] = from_silo_id */
+  4,   /* field[4] = overdue */
+  0,   /* field[0] = slot */
+  3,   /* field[3] = target_term */
+  2,   /* field[2] = to_silo_id */
+};
+static const ProtobufCIntRange quark__version__v1__slot_move__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 6 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__slot_move__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.SlotMove",
+  "SlotMove",
+  "Quark__Version__V1__SlotMove",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__SlotMove),
+  6,
+  quark__version__v1__slot_move__field_descriptors,
+  quark__version__v1__slot_move__field_indices_by_name,
+  1,  quark__version__v1__slot_move__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__slot_move__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__get_homes_response__field_descriptors[8] =
+{
+  {
+    "position",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetHomesResponse, position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cache_ttl",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetHomesResponse, cache_ttl),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "age",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetHomesResponse, age),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "silos",
+    4,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__GetHomesResponse, n_silos),
+    offsetof(Quark__Version__V1__GetHomesResponse, silos),
+    &quark__version__v1__silo_slots__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "moves",
+    5,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__GetHomesResponse, n_moves),
+    offsetof(Quark__Version__V1__GetHomesResponse, moves),
+    &quark__version__v1__slot_move__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unheld_slots",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetHomesResponse, unheld_slots),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "hold_left",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetHomesResponse, hold_left),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "waits_for",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetHomesResponse, waits_for),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__get_homes_response__field_indices_by_name[] = {
+  2,   /* field[2] = age */
+  1,   /* field[1] = cache_ttl */
+  6,   /* field[6] = hold_left */
+  4,   /* field[4] = moves */
+  0,   /* field[0] = position */
+  3,   /* field[3] = silos */
+  5,   /* field[5] = unheld_slots */
+  7,   /* field[7] = waits_for */
+};
+static const ProtobufCIntRange quark__version__v1__get_homes_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 8 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__get_homes_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.GetHomesResponse",
+  "GetHomesResponse",
+  "Quark__Version__V1__GetHomesResponse",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__GetHomesResponse),
+  8,
+  quark__version__v1__get_homes_response__field_descriptors,
+  quark__version__v1__get_homes_response__field_indices_by_name,
+  1,  quark__version__v1__get_homes_response__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__get_homes_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__move_actor_request__field_descriptors[8] =
+{
+  {
+    "cluster",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorRequest, cluster),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "actor_type",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorRequest, actor_type),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "actor_id",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorRequest, actor_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "to_silo_id",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorRequest, to_silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cancel",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorRequest, cancel),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "request_id",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorRequest, request_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "who",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorRequest, who),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "why",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorRequest, why),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__move_actor_request__field_indices_by_name[] = {
+  2,   /* field[2] = actor_id */
+  1,   /* field[1] = actor_type */
+  4,   /* field[4] = cancel */
+  0,   /* field[0] = cluster */
+  5,   /* field[5] = request_id */
+  3,   /* field[3] = to_silo_id */
+  6,   /* field[6] = who */
+  7,   /* field[7] = why */
+};
+static const ProtobufCIntRange quark__version__v1__move_actor_request__number_ranges[2 + 1] =
+{
+  { 1, 0 },
+  { 12, 5 },
+  { 0, 8 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__move_actor_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.MoveActorRequest",
+  "MoveActorRequest",
+  "Quark__Version__V1__MoveActorRequest",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__MoveActorRequest),
+  8,
+  quark__version__v1__move_actor_request__field_descriptors,
+  quark__version__v1__move_actor_request__field_indices_by_name,
+  2,  quark__version__v1__move_actor_request__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__move_actor_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__move_actor_response__field_descriptors[7] =
+{
+  {
+    "position",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorResponse, position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cache_ttl",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorResponse, cache_ttl),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "age",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorResponse, age),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "home",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorResponse, home),
+    &quark__version__v1__home__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "silo_id",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorResponse, silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "pinned",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorResponse, pinned),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cancelled",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorResponse, cancelled),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__move_actor_response__field_indices_by_name[] = {
+  2,   /* field[2] = age */
+  1,   /* field[1] = cache_ttl */
+  6,   /* field[6] = cancelled */
+  3,   /* field[3] = home */
+  5,   /* field[5] = pinned */
+  0,   /* field[0] = position */
+  4,   /* field[4] = silo_id */
+};
+static const ProtobufCIntRange quark__version__v1__move_actor_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 7 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__move_actor_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.MoveActorResponse",
+  "MoveActorResponse",
+  "Quark__Version__V1__MoveActorResponse",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__MoveActorResponse),
+  7,
+  quark__version__v1__move_actor_response__field_descriptors,
+  quark__version__v1__move_actor_response__field_indices_by_name,
+  1,  quark__version__v1__move_actor_response__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__move_actor_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor quark__version__v1__list_audit_entries_request__field_descriptors[6] =

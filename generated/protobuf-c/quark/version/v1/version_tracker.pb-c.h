@@ -112,6 +112,12 @@ typedef struct Quark__Version__V1__SetStateFloorRequest Quark__Version__V1__SetS
 typedef struct Quark__Version__V1__SetStateFloorResponse Quark__Version__V1__SetStateFloorResponse;
 typedef struct Quark__Version__V1__EndMovesRequest Quark__Version__V1__EndMovesRequest;
 typedef struct Quark__Version__V1__EndMovesResponse Quark__Version__V1__EndMovesResponse;
+typedef struct Quark__Version__V1__GetHomesRequest Quark__Version__V1__GetHomesRequest;
+typedef struct Quark__Version__V1__SiloSlots Quark__Version__V1__SiloSlots;
+typedef struct Quark__Version__V1__SlotMove Quark__Version__V1__SlotMove;
+typedef struct Quark__Version__V1__GetHomesResponse Quark__Version__V1__GetHomesResponse;
+typedef struct Quark__Version__V1__MoveActorRequest Quark__Version__V1__MoveActorRequest;
+typedef struct Quark__Version__V1__MoveActorResponse Quark__Version__V1__MoveActorResponse;
 typedef struct Quark__Version__V1__ListAuditEntriesRequest Quark__Version__V1__ListAuditEntriesRequest;
 typedef struct Quark__Version__V1__ListAuditEntriesResponse Quark__Version__V1__ListAuditEntriesResponse;
 typedef struct Quark__Version__V1__DemandCount Quark__Version__V1__DemandCount;
@@ -2047,6 +2053,152 @@ struct  Quark__Version__V1__EndMovesResponse
     , NULL, NULL, NULL }
 
 
+struct  Quark__Version__V1__GetHomesRequest
+{
+  ProtobufCMessage base;
+  char *cluster;
+  char *actor_type;
+  Quark__Version__V1__Position *min_position;
+  protobuf_c_boolean linearizable;
+};
+#define QUARK__VERSION__V1__GET_HOMES_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_homes_request__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, 0 }
+
+
+/*
+ * The slots of one actor type on one incarnation of a silo.
+ */
+struct  Quark__Version__V1__SiloSlots
+{
+  ProtobufCMessage base;
+  /*
+   * Empty if the incarnation is no longer on record.
+   */
+  char *silo_id;
+  uint64_t incarnation;
+  char *version;
+  /*
+   * How many slots it holds, including those that are leaving.
+   */
+  uint32_t slots;
+  uint32_t leaving;
+  uint32_t arriving;
+  uint32_t pinned;
+  /*
+   * The incarnation is DEAD or superseded. Other silos get its slots after `lease_left`.
+   */
+  protobuf_c_boolean ended;
+  Google__Protobuf__Duration *lease_left;
+};
+#define QUARK__VERSION__V1__SILO_SLOTS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__silo_slots__descriptor) \
+    , (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, NULL }
+
+
+/*
+ * A slot that is moving. An id is empty if the incarnation is no longer on record.
+ */
+struct  Quark__Version__V1__SlotMove
+{
+  ProtobufCMessage base;
+  uint32_t slot;
+  char *from_silo_id;
+  char *to_silo_id;
+  uint64_t target_term;
+  /*
+   * The move takes longer than the tracker's --move-overdue.
+   */
+  protobuf_c_boolean overdue;
+  /*
+   * An operator asked the holder to give the move up.
+   */
+  protobuf_c_boolean cancelled;
+};
+#define QUARK__VERSION__V1__SLOT_MOVE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__slot_move__descriptor) \
+    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0 }
+
+
+struct  Quark__Version__V1__GetHomesResponse
+{
+  ProtobufCMessage base;
+  Quark__Version__V1__Position *position;
+  Google__Protobuf__Duration *cache_ttl;
+  Google__Protobuf__Duration *age;
+  /*
+   * The silos that hold slots or are getting some, the oldest first.
+   */
+  size_t n_silos;
+  Quark__Version__V1__SiloSlots **silos;
+  /*
+   * In the order of their slots.
+   */
+  size_t n_moves;
+  Quark__Version__V1__SlotMove **moves;
+  /*
+   * How many of the 1,024 slots have no living holder.
+   */
+  uint32_t unheld_slots;
+  /*
+   * Only in a new cluster and after the store lost data: the tracker changes no slot for so long.
+   */
+  Google__Protobuf__Duration *hold_left;
+  /*
+   * For people: what slots without a holder, or slots that should move, wait for. Empty: nothing.
+   */
+  char *waits_for;
+};
+#define QUARK__VERSION__V1__GET_HOMES_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_homes_response__descriptor) \
+    , NULL, NULL, NULL, 0,NULL, 0,NULL, 0, NULL, (char *)protobuf_c_empty_string }
+
+
+struct  Quark__Version__V1__MoveActorRequest
+{
+  ProtobufCMessage base;
+  char *cluster;
+  char *actor_type;
+  char *actor_id;
+  /*
+   * Give either this or `cancel`.
+   */
+  char *to_silo_id;
+  /*
+   * Removes the pin of the slot. If the slot is moving, asks its holder to give the move up.
+   */
+  protobuf_c_boolean cancel;
+  char *request_id;
+  char *who;
+  char *why;
+};
+#define QUARK__VERSION__V1__MOVE_ACTOR_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__move_actor_request__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+
+
+struct  Quark__Version__V1__MoveActorResponse
+{
+  ProtobufCMessage base;
+  Quark__Version__V1__Position *position;
+  Google__Protobuf__Duration *cache_ttl;
+  Google__Protobuf__Duration *age;
+  Quark__Version__V1__Home *home;
+  /*
+   * The holder of the slot.
+   */
+  char *silo_id;
+  protobuf_c_boolean pinned;
+  /*
+   * The holder is asked to give the move up.
+   */
+  protobuf_c_boolean cancelled;
+};
+#define QUARK__VERSION__V1__MOVE_ACTOR_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__move_actor_response__descriptor) \
+    , NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, 0, 0 }
+
+
 struct  Quark__Version__V1__ListAuditEntriesRequest
 {
   ProtobufCMessage base;
@@ -3914,6 +4066,120 @@ Quark__Version__V1__EndMovesResponse *
 void   quark__version__v1__end_moves_response__free_unpacked
                      (Quark__Version__V1__EndMovesResponse *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__GetHomesRequest methods */
+void   quark__version__v1__get_homes_request__init
+                     (Quark__Version__V1__GetHomesRequest         *message);
+size_t quark__version__v1__get_homes_request__get_packed_size
+                     (const Quark__Version__V1__GetHomesRequest   *message);
+size_t quark__version__v1__get_homes_request__pack
+                     (const Quark__Version__V1__GetHomesRequest   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__get_homes_request__pack_to_buffer
+                     (const Quark__Version__V1__GetHomesRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__GetHomesRequest *
+       quark__version__v1__get_homes_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__get_homes_request__free_unpacked
+                     (Quark__Version__V1__GetHomesRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__SiloSlots methods */
+void   quark__version__v1__silo_slots__init
+                     (Quark__Version__V1__SiloSlots         *message);
+size_t quark__version__v1__silo_slots__get_packed_size
+                     (const Quark__Version__V1__SiloSlots   *message);
+size_t quark__version__v1__silo_slots__pack
+                     (const Quark__Version__V1__SiloSlots   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__silo_slots__pack_to_buffer
+                     (const Quark__Version__V1__SiloSlots   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__SiloSlots *
+       quark__version__v1__silo_slots__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__silo_slots__free_unpacked
+                     (Quark__Version__V1__SiloSlots *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__SlotMove methods */
+void   quark__version__v1__slot_move__init
+                     (Quark__Version__V1__SlotMove         *message);
+size_t quark__version__v1__slot_move__get_packed_size
+                     (const Quark__Version__V1__SlotMove   *message);
+size_t quark__version__v1__slot_move__pack
+                     (const Quark__Version__V1__SlotMove   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__slot_move__pack_to_buffer
+                     (const Quark__Version__V1__SlotMove   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__SlotMove *
+       quark__version__v1__slot_move__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__slot_move__free_unpacked
+                     (Quark__Version__V1__SlotMove *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__GetHomesResponse methods */
+void   quark__version__v1__get_homes_response__init
+                     (Quark__Version__V1__GetHomesResponse         *message);
+size_t quark__version__v1__get_homes_response__get_packed_size
+                     (const Quark__Version__V1__GetHomesResponse   *message);
+size_t quark__version__v1__get_homes_response__pack
+                     (const Quark__Version__V1__GetHomesResponse   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__get_homes_response__pack_to_buffer
+                     (const Quark__Version__V1__GetHomesResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__GetHomesResponse *
+       quark__version__v1__get_homes_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__get_homes_response__free_unpacked
+                     (Quark__Version__V1__GetHomesResponse *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__MoveActorRequest methods */
+void   quark__version__v1__move_actor_request__init
+                     (Quark__Version__V1__MoveActorRequest         *message);
+size_t quark__version__v1__move_actor_request__get_packed_size
+                     (const Quark__Version__V1__MoveActorRequest   *message);
+size_t quark__version__v1__move_actor_request__pack
+                     (const Quark__Version__V1__MoveActorRequest   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__move_actor_request__pack_to_buffer
+                     (const Quark__Version__V1__MoveActorRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__MoveActorRequest *
+       quark__version__v1__move_actor_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__move_actor_request__free_unpacked
+                     (Quark__Version__V1__MoveActorRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__MoveActorResponse methods */
+void   quark__version__v1__move_actor_response__init
+                     (Quark__Version__V1__MoveActorResponse         *message);
+size_t quark__version__v1__move_actor_response__get_packed_size
+                     (const Quark__Version__V1__MoveActorResponse   *message);
+size_t quark__version__v1__move_actor_response__pack
+                     (const Quark__Version__V1__MoveActorResponse   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__move_actor_response__pack_to_buffer
+                     (const Quark__Version__V1__MoveActorResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__MoveActorResponse *
+       quark__version__v1__move_actor_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__move_actor_response__free_unpacked
+                     (Quark__Version__V1__MoveActorResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__ListAuditEntriesRequest methods */
 void   quark__version__v1__list_audit_entries_request__init
                      (Quark__Version__V1__ListAuditEntriesRequest         *message);
@@ -4335,6 +4601,24 @@ typedef void (*Quark__Version__V1__EndMovesRequest_Closure)
 typedef void (*Quark__Version__V1__EndMovesResponse_Closure)
                  (const Quark__Version__V1__EndMovesResponse *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__GetHomesRequest_Closure)
+                 (const Quark__Version__V1__GetHomesRequest *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__SiloSlots_Closure)
+                 (const Quark__Version__V1__SiloSlots *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__SlotMove_Closure)
+                 (const Quark__Version__V1__SlotMove *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__GetHomesResponse_Closure)
+                 (const Quark__Version__V1__GetHomesResponse *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__MoveActorRequest_Closure)
+                 (const Quark__Version__V1__MoveActorRequest *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__MoveActorResponse_Closure)
+                 (const Quark__Version__V1__MoveActorResponse *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__ListAuditEntriesRequest_Closure)
                  (const Quark__Version__V1__ListAuditEntriesRequest *message,
                   void *closure_data);
@@ -4461,6 +4745,12 @@ extern const ProtobufCMessageDescriptor quark__version__v1__set_state_floor_requ
 extern const ProtobufCMessageDescriptor quark__version__v1__set_state_floor_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__end_moves_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__end_moves_response__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__get_homes_request__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__silo_slots__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__slot_move__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__get_homes_response__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__move_actor_request__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__move_actor_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__list_audit_entries_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__list_audit_entries_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__demand_count__descriptor;

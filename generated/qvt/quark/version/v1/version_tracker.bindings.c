@@ -403,6 +403,28 @@ static void dispatch_version_tracker__end_moves(const void *handlers, void *self
     typed->end_moves(self, unary, (const Quark__Version__V1__EndMovesRequest *)request);
 }
 
+static void dispatch_version_tracker__get_homes(const void *handlers, void *self, qvt_rpc_unary *unary,
+    const ProtobufCMessage *request)
+{
+    const quark_version_v1_version_tracker_handlers *typed = handlers;
+    if (typed->get_homes == NULL) {
+        refuse(unary, "GetHomes");
+        return;
+    }
+    typed->get_homes(self, unary, (const Quark__Version__V1__GetHomesRequest *)request);
+}
+
+static void dispatch_version_tracker__move_actor(const void *handlers, void *self, qvt_rpc_unary *unary,
+    const ProtobufCMessage *request)
+{
+    const quark_version_v1_version_tracker_handlers *typed = handlers;
+    if (typed->move_actor == NULL) {
+        refuse(unary, "MoveActor");
+        return;
+    }
+    typed->move_actor(self, unary, (const Quark__Version__V1__MoveActorRequest *)request);
+}
+
 static void dispatch_version_tracker__list_audit_entries(const void *handlers, void *self, qvt_rpc_unary *unary,
     const ProtobufCMessage *request)
 {
@@ -560,10 +582,18 @@ const struct json_binding quark_version_v1_version_tracker_bindings[] = {
      &quark_version_v1_end_moves_response_json_type,
      dispatch_version_tracker__end_moves},
     {&quark_version_v1_version_tracker_methods[36],
+     &quark_version_v1_get_homes_request_json_type,
+     &quark_version_v1_get_homes_response_json_type,
+     dispatch_version_tracker__get_homes},
+    {&quark_version_v1_version_tracker_methods[37],
+     &quark_version_v1_move_actor_request_json_type,
+     &quark_version_v1_move_actor_response_json_type,
+     dispatch_version_tracker__move_actor},
+    {&quark_version_v1_version_tracker_methods[38],
      &quark_version_v1_list_audit_entries_request_json_type,
      &quark_version_v1_list_audit_entries_response_json_type,
      dispatch_version_tracker__list_audit_entries},
-    {&quark_version_v1_version_tracker_methods[37],
+    {&quark_version_v1_version_tracker_methods[39],
      &quark_version_v1_watch_request_json_type,
      &quark_version_v1_watch_response_json_type,
      NULL},

@@ -576,11 +576,39 @@ qvt_status quark_version_v1_version_tracker_client_read_end_moves(qvt_slice mess
     return read_one(message, quark_version_v1_EndMovesResponse_fields, response, error, "quark.version.v1.EndMovesResponse");
 }
 
+qvt_status quark_version_v1_version_tracker_client_get_homes(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
+    const quark_version_v1_GetHomesRequest *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data)
+{
+    return start(out, channel, &quark_version_v1_version_tracker_methods[36], quark_version_v1_GetHomesRequest_fields,
+        request, options, callbacks, data);
+}
+
+qvt_status quark_version_v1_version_tracker_client_read_get_homes(qvt_slice message,
+    quark_version_v1_GetHomesResponse *response, qvt_error *error)
+{
+    return read_one(message, quark_version_v1_GetHomesResponse_fields, response, error, "quark.version.v1.GetHomesResponse");
+}
+
+qvt_status quark_version_v1_version_tracker_client_move_actor(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
+    const quark_version_v1_MoveActorRequest *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data)
+{
+    return start(out, channel, &quark_version_v1_version_tracker_methods[37], quark_version_v1_MoveActorRequest_fields,
+        request, options, callbacks, data);
+}
+
+qvt_status quark_version_v1_version_tracker_client_read_move_actor(qvt_slice message,
+    quark_version_v1_MoveActorResponse *response, qvt_error *error)
+{
+    return read_one(message, quark_version_v1_MoveActorResponse_fields, response, error, "quark.version.v1.MoveActorResponse");
+}
+
 qvt_status quark_version_v1_version_tracker_client_list_audit_entries(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
     const quark_version_v1_ListAuditEntriesRequest *request, const qvt_rpc_call_options *options,
     const qvt_rpc_client_callbacks *callbacks, void *data)
 {
-    return start(out, channel, &quark_version_v1_version_tracker_methods[36], quark_version_v1_ListAuditEntriesRequest_fields,
+    return start(out, channel, &quark_version_v1_version_tracker_methods[38], quark_version_v1_ListAuditEntriesRequest_fields,
         request, options, callbacks, data);
 }
 
@@ -594,7 +622,7 @@ qvt_status quark_version_v1_version_tracker_client_watch(qvt_rpc_client_call **o
     const qvt_rpc_call_options *options,
     const qvt_rpc_client_callbacks *callbacks, void *data)
 {
-    return qvt_rpc_client_call_start(out, channel, &quark_version_v1_version_tracker_methods[37], options, callbacks, data);
+    return qvt_rpc_client_call_start(out, channel, &quark_version_v1_version_tracker_methods[39], options, callbacks, data);
 }
 
 qvt_status quark_version_v1_version_tracker_client_send_watch(qvt_rpc_client_call *call,

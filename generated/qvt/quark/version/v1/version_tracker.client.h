@@ -286,6 +286,22 @@ QVT_MUST_CHECK qvt_status quark_version_v1_version_tracker_client_end_moves(qvt_
 QVT_MUST_CHECK qvt_status quark_version_v1_version_tracker_client_read_end_moves(qvt_slice message,
     quark_version_v1_EndMovesResponse *response, qvt_error *error);
 
+/* Says which silos hold the slots of an actor type, and which slots are moving. NOT_FOUND, reason NO_HOMES: the type has
+ * no homes. */
+QVT_MUST_CHECK qvt_status quark_version_v1_version_tracker_client_get_homes(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
+    const quark_version_v1_GetHomesRequest *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data);
+QVT_MUST_CHECK qvt_status quark_version_v1_version_tracker_client_read_get_homes(qvt_slice message,
+    quark_version_v1_GetHomesResponse *response, qvt_error *error);
+
+/* Moves the slot of an actor to a silo and pins it there, or cancels that. All other actors of the slot move too. The
+ * answer comes when the move has begun. FAILED_PRECONDITION, reason CANNOT_MOVE: the message says why. */
+QVT_MUST_CHECK qvt_status quark_version_v1_version_tracker_client_move_actor(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
+    const quark_version_v1_MoveActorRequest *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data);
+QVT_MUST_CHECK qvt_status quark_version_v1_version_tracker_client_read_move_actor(qvt_slice message,
+    quark_version_v1_MoveActorResponse *response, qvt_error *error);
+
 /* Lists who made which administrative change, in pages, the oldest first. */
 QVT_MUST_CHECK qvt_status quark_version_v1_version_tracker_client_list_audit_entries(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
     const quark_version_v1_ListAuditEntriesRequest *request, const qvt_rpc_call_options *options,

@@ -882,6 +882,78 @@ static const struct json_field quark_version_v1_end_moves_response_fields[] = {
 const struct json_message_type quark_version_v1_end_moves_response_json_type = {
     &quark__version__v1__end_moves_response__descriptor, quark_version_v1_end_moves_response_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_get_homes_request_fields[] = {
+    {"cluster", ",\"cluster\":", NULL, NULL},
+    {"actorType", ",\"actorType\":", NULL, NULL},
+    {"minPosition", ",\"minPosition\":", &quark_version_v1_position_json_type, NULL},
+    {"linearizable", ",\"linearizable\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_get_homes_request_json_type = {
+    &quark__version__v1__get_homes_request__descriptor, quark_version_v1_get_homes_request_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_silo_slots_fields[] = {
+    {"siloId", ",\"siloId\":", NULL, NULL},
+    {"incarnation", ",\"incarnation\":", NULL, NULL},
+    {"version", ",\"version\":", NULL, NULL},
+    {"slots", ",\"slots\":", NULL, NULL},
+    {"leaving", ",\"leaving\":", NULL, NULL},
+    {"arriving", ",\"arriving\":", NULL, NULL},
+    {"pinned", ",\"pinned\":", NULL, NULL},
+    {"ended", ",\"ended\":", NULL, NULL},
+    {"leaseLeft", ",\"leaseLeft\":", &google_protobuf_duration_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_silo_slots_json_type = {
+    &quark__version__v1__silo_slots__descriptor, quark_version_v1_silo_slots_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_slot_move_fields[] = {
+    {"slot", ",\"slot\":", NULL, NULL},
+    {"fromSiloId", ",\"fromSiloId\":", NULL, NULL},
+    {"toSiloId", ",\"toSiloId\":", NULL, NULL},
+    {"targetTerm", ",\"targetTerm\":", NULL, NULL},
+    {"overdue", ",\"overdue\":", NULL, NULL},
+    {"cancelled", ",\"cancelled\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_slot_move_json_type = {
+    &quark__version__v1__slot_move__descriptor, quark_version_v1_slot_move_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_get_homes_response_fields[] = {
+    {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
+    {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
+    {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
+    {"silos", ",\"silos\":", &quark_version_v1_silo_slots_json_type, NULL},
+    {"moves", ",\"moves\":", &quark_version_v1_slot_move_json_type, NULL},
+    {"unheldSlots", ",\"unheldSlots\":", NULL, NULL},
+    {"holdLeft", ",\"holdLeft\":", &google_protobuf_duration_json_type, NULL},
+    {"waitsFor", ",\"waitsFor\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_get_homes_response_json_type = {
+    &quark__version__v1__get_homes_response__descriptor, quark_version_v1_get_homes_response_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_move_actor_request_fields[] = {
+    {"cluster", ",\"cluster\":", NULL, NULL},
+    {"actorType", ",\"actorType\":", NULL, NULL},
+    {"actorId", ",\"actorId\":", NULL, NULL},
+    {"toSiloId", ",\"toSiloId\":", NULL, NULL},
+    {"cancel", ",\"cancel\":", NULL, NULL},
+    {"requestId", ",\"requestId\":", NULL, NULL},
+    {"who", ",\"who\":", NULL, NULL},
+    {"why", ",\"why\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_move_actor_request_json_type = {
+    &quark__version__v1__move_actor_request__descriptor, quark_version_v1_move_actor_request_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_move_actor_response_fields[] = {
+    {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
+    {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
+    {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
+    {"home", ",\"home\":", &quark_version_v1_home_json_type, NULL},
+    {"siloId", ",\"siloId\":", NULL, NULL},
+    {"pinned", ",\"pinned\":", NULL, NULL},
+    {"cancelled", ",\"cancelled\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_move_actor_response_json_type = {
+    &quark__version__v1__move_actor_response__descriptor, quark_version_v1_move_actor_response_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_list_audit_entries_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"after", ",\"after\":", NULL, NULL},
@@ -1042,6 +1114,12 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_set_state_floor_response_json_type,
     &quark_version_v1_end_moves_request_json_type,
     &quark_version_v1_end_moves_response_json_type,
+    &quark_version_v1_get_homes_request_json_type,
+    &quark_version_v1_silo_slots_json_type,
+    &quark_version_v1_slot_move_json_type,
+    &quark_version_v1_get_homes_response_json_type,
+    &quark_version_v1_move_actor_request_json_type,
+    &quark_version_v1_move_actor_response_json_type,
     &quark_version_v1_list_audit_entries_request_json_type,
     &quark_version_v1_list_audit_entries_response_json_type,
     &quark_version_v1_demand_count_json_type,

@@ -29,7 +29,7 @@ extern "C" {
  * Errors are google.rpc.Status. docs/errors.md explains their details and lists every reason. */
 extern const qvt_rpc_service quark_version_v1_version_tracker;
 
-extern const qvt_rpc_method quark_version_v1_version_tracker_methods[38];
+extern const qvt_rpc_method quark_version_v1_version_tracker_methods[40];
 
 /* Where each method is in it. */
 enum {
@@ -69,9 +69,11 @@ enum {
     QUARK_VERSION_V1_VERSION_TRACKER_GET_ACTOR_TYPE_STATE = 33,
     QUARK_VERSION_V1_VERSION_TRACKER_SET_STATE_FLOOR = 34,
     QUARK_VERSION_V1_VERSION_TRACKER_END_MOVES = 35,
-    QUARK_VERSION_V1_VERSION_TRACKER_LIST_AUDIT_ENTRIES = 36,
-    QUARK_VERSION_V1_VERSION_TRACKER_WATCH = 37,
-    QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT = 38
+    QUARK_VERSION_V1_VERSION_TRACKER_GET_HOMES = 36,
+    QUARK_VERSION_V1_VERSION_TRACKER_MOVE_ACTOR = 37,
+    QUARK_VERSION_V1_VERSION_TRACKER_LIST_AUDIT_ENTRIES = 38,
+    QUARK_VERSION_V1_VERSION_TRACKER_WATCH = 39,
+    QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT = 40
 };
 
 #ifdef __cplusplus

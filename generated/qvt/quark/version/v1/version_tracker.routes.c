@@ -340,40 +340,38 @@ static const struct json_segment quark_version_v1_version_tracker_segments_53[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_54[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"audit", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"homes", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_55[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"watch", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"moves", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_56[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"expiry", NULL},
-    {"resume", NULL},
+    {"audit", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_57[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
+    {"watch", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_58[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
+    {"expiry", NULL},
+    {"resume", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_59[] = {
@@ -386,10 +384,10 @@ static const struct json_segment quark_version_v1_version_tracker_segments_59[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_60[] = {
     {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_61[] = {
@@ -398,16 +396,14 @@ static const struct json_segment quark_version_v1_version_tracker_segments_61[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_62[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_63[] = {
@@ -416,25 +412,25 @@ static const struct json_segment quark_version_v1_version_tracker_segments_63[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_64[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"compatible-silos", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_65[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"policy", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_66[] = {
@@ -443,7 +439,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_66[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"policy", NULL},
+    {"compatible-silos", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_67[] = {
@@ -461,7 +457,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_68[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_69[] = {
@@ -470,25 +466,25 @@ static const struct json_segment quark_version_v1_version_tracker_segments_69[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_70[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"ready", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_71[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_72[] = {
@@ -497,7 +493,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_72[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"drain", NULL},
+    {"ready", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_73[] = {
@@ -513,12 +509,30 @@ static const struct json_segment quark_version_v1_version_tracker_segments_74[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_75[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_76[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"state", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_75[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_77[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -527,7 +541,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_75[] 
     {"state-floor", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_76[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_78[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -536,7 +550,25 @@ static const struct json_segment quark_version_v1_version_tracker_segments_76[] 
     {"ended-moves", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_77[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_79[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"homes", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_80[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"moves", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_81[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -580,9 +612,9 @@ static const struct json_route quark_version_v1_version_tracker_route_list[] = {
     {JSON_VERB_GET, "/v1/drains",
      quark_version_v1_version_tracker_segments_15, 2, 31, NULL},
     {JSON_VERB_GET, "/v1/audit",
-     quark_version_v1_version_tracker_segments_16, 2, 36, NULL},
+     quark_version_v1_version_tracker_segments_16, 2, 38, NULL},
     {JSON_VERB_GET, "/v1/watch",
-     quark_version_v1_version_tracker_segments_17, 2, 37, NULL},
+     quark_version_v1_version_tracker_segments_17, 2, 39, NULL},
     {JSON_VERB_POST, "/v1/expiry/resume",
      quark_version_v1_version_tracker_segments_18, 3, 21, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}",
@@ -655,55 +687,63 @@ static const struct json_route quark_version_v1_version_tracker_route_list[] = {
      quark_version_v1_version_tracker_segments_52, 4, 34, "*"},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/ended-moves",
      quark_version_v1_version_tracker_segments_53, 4, 35, "*"},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/audit",
+    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/homes",
      quark_version_v1_version_tracker_segments_54, 4, 36, NULL},
+    {JSON_VERB_POST, "/v1/actor-types/{actor_type}/moves",
+     quark_version_v1_version_tracker_segments_55, 4, 37, "*"},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/audit",
+     quark_version_v1_version_tracker_segments_56, 4, 38, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/watch",
-     quark_version_v1_version_tracker_segments_55, 4, 37, NULL},
+     quark_version_v1_version_tracker_segments_57, 4, 39, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/expiry/resume",
-     quark_version_v1_version_tracker_segments_56, 5, 21, "*"},
+     quark_version_v1_version_tracker_segments_58, 5, 21, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_57, 5, 1, NULL},
+     quark_version_v1_version_tracker_segments_59, 5, 1, NULL},
     {JSON_VERB_PATCH, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_58, 5, 3, "*"},
+     quark_version_v1_version_tracker_segments_60, 5, 3, "*"},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_59, 5, 4, NULL},
+     quark_version_v1_version_tracker_segments_61, 5, 4, NULL},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_60, 5, 10, NULL},
+     quark_version_v1_version_tracker_segments_62, 5, 10, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/heartbeat",
-     quark_version_v1_version_tracker_segments_61, 6, 5, "*"},
+     quark_version_v1_version_tracker_segments_63, 6, 5, "*"},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_62, 6, 7, "*"},
+     quark_version_v1_version_tracker_segments_64, 6, 7, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_63, 6, 8, NULL},
+     quark_version_v1_version_tracker_segments_65, 6, 8, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/compatible-silos",
-     quark_version_v1_version_tracker_segments_64, 6, 11, NULL},
+     quark_version_v1_version_tracker_segments_66, 6, 11, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_65, 6, 12, "*"},
+     quark_version_v1_version_tracker_segments_67, 6, 12, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_66, 6, 13, NULL},
+     quark_version_v1_version_tracker_segments_68, 6, 13, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_67, 6, 15, NULL},
+     quark_version_v1_version_tracker_segments_69, 6, 15, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_68, 6, 23, NULL},
+     quark_version_v1_version_tracker_segments_70, 6, 23, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_69, 6, 25, "*"},
+     quark_version_v1_version_tracker_segments_71, 6, 25, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/ready",
-     quark_version_v1_version_tracker_segments_70, 6, 26, NULL},
+     quark_version_v1_version_tracker_segments_72, 6, 26, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_71, 6, 29, "*"},
+     quark_version_v1_version_tracker_segments_73, 6, 29, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_72, 6, 30, NULL},
+     quark_version_v1_version_tracker_segments_74, 6, 30, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_73, 6, 32, NULL},
+     quark_version_v1_version_tracker_segments_75, 6, 32, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/state",
-     quark_version_v1_version_tracker_segments_74, 6, 33, NULL},
+     quark_version_v1_version_tracker_segments_76, 6, 33, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/state-floor",
-     quark_version_v1_version_tracker_segments_75, 6, 34, "*"},
+     quark_version_v1_version_tracker_segments_77, 6, 34, "*"},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/ended-moves",
-     quark_version_v1_version_tracker_segments_76, 6, 35, "*"},
+     quark_version_v1_version_tracker_segments_78, 6, 35, "*"},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/homes",
+     quark_version_v1_version_tracker_segments_79, 6, 36, NULL},
+    {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/moves",
+     quark_version_v1_version_tracker_segments_80, 6, 37, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_77, 7, 10, NULL},
+     quark_version_v1_version_tracker_segments_81, 7, 10, NULL},
 };
 
-const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 78};
+const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 82};
 

@@ -441,11 +441,31 @@ static void version_tracker__end_moves(qvt_rpc_server_call *call, qvt_slice wire
     }
 }
 
+static void version_tracker__get_homes(qvt_rpc_server_call *call, qvt_slice wire, void *data)
+{
+    const quark_version_v1_version_tracker_service *service = data;
+    qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 36, &quark__version__v1__get_homes_request__descriptor, wire);
+    if (request != NULL) {
+        service->handlers->get_homes(service->self, unary, (const Quark__Version__V1__GetHomesRequest *)request);
+    }
+}
+
+static void version_tracker__move_actor(qvt_rpc_server_call *call, qvt_slice wire, void *data)
+{
+    const quark_version_v1_version_tracker_service *service = data;
+    qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 37, &quark__version__v1__move_actor_request__descriptor, wire);
+    if (request != NULL) {
+        service->handlers->move_actor(service->self, unary, (const Quark__Version__V1__MoveActorRequest *)request);
+    }
+}
+
 static void version_tracker__list_audit_entries(qvt_rpc_server_call *call, qvt_slice wire, void *data)
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 36, &quark__version__v1__list_audit_entries_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 38, &quark__version__v1__list_audit_entries_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->list_audit_entries(service->self, unary, (const Quark__Version__V1__ListAuditEntriesRequest *)request);
     }
@@ -469,7 +489,7 @@ static void version_tracker__watch__on_message(qvt_rpc_server_call *call, qvt_sl
     qvt_error error;
     qvt_status status = qvt_rpc_message_decode(&request, &quark__version__v1__watch_request__descriptor, wire, &memory, &error);
     if (status == QVT_OK) {
-        status = admit_version_tracker(service, qvt_rpc_server_call_unary(call), 37, request, &error);
+        status = admit_version_tracker(service, qvt_rpc_server_call_unary(call), 39, request, &error);
     }
     if (status == QVT_OK) {
         handler->on_message(service->self, call, (const Quark__Version__V1__WatchRequest *)request);
@@ -728,11 +748,23 @@ qvt_status quark_version_v1_version_tracker_serve(qvt_rpc_server *server, const 
         };
         status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[35], &handler, (void *)service);
     }
+    if (status == QVT_OK && service->handlers->get_homes != NULL) {
+        static const qvt_rpc_handler handler = {
+            .on_request = version_tracker__get_homes,
+        };
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[36], &handler, (void *)service);
+    }
+    if (status == QVT_OK && service->handlers->move_actor != NULL) {
+        static const qvt_rpc_handler handler = {
+            .on_request = version_tracker__move_actor,
+        };
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[37], &handler, (void *)service);
+    }
     if (status == QVT_OK && service->handlers->list_audit_entries != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__list_audit_entries,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[36], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[38], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->watch.on_message != NULL) {
         static const qvt_rpc_handler handler = {
@@ -742,7 +774,7 @@ qvt_status quark_version_v1_version_tracker_serve(qvt_rpc_server *server, const 
             .on_cancel = version_tracker__watch__on_cancel,
             .on_drain = version_tracker__watch__on_drain,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[37], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[39], &handler, (void *)service);
     }
     return status;
 }

@@ -132,6 +132,12 @@ typedef struct quark_version_v1_version_tracker_handlers {
     /* For silos: releases slots that are moving away, or gives their moves up. The tracker ignores moves that are over. The
      * silo repeats the call until its watch shows the result. */
     void (*end_moves)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__EndMovesRequest *request);
+    /* Says which silos hold the slots of an actor type, and which slots are moving. NOT_FOUND, reason NO_HOMES: the type has
+     * no homes. */
+    void (*get_homes)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__GetHomesRequest *request);
+    /* Moves the slot of an actor to a silo and pins it there, or cancels that. All other actors of the slot move too. The
+     * answer comes when the move has begun. FAILED_PRECONDITION, reason CANNOT_MOVE: the message says why. */
+    void (*move_actor)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__MoveActorRequest *request);
     /* Lists who made which administrative change, in pages, the oldest first. */
     void (*list_audit_entries)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ListAuditEntriesRequest *request);
     /* Delivers every change, in order and without a gap. The first request says what to deliver, and from which position

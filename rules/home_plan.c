@@ -1,0 +1,333 @@
+/* The plan first decides where each slot should be in the end, as if any number of slots could move at once. Then it begins
+ * as many of these moves as the limits allow. A moving slot counts for its target, so the next plan has the same aim. */
+#include "rules/home_plan.h"
+
+#include <stdlib.h>
+
+#define NOBODY UINT32_MAX
+
+/* The slots of one silo. */
+struct tally {
+    uint32_t load;    /* that it will hold in the end */
+    uint32_t spare;   /* that it may give away for the sake of balance */
+    uint32_t resting; /* that it would have given away, but for a move that it gave up */
+    uint32_t leaving;
+    uint32_t arriving;
+};
+
+/* Silos are named by their index in the scene. */
+struct plan {
+    const struct home_scene *scene;
+    struct home_slot *slots;
+    uint32_t holders[HOME_SLOTS];
+    uint32_t goals[HOME_SLOTS];
+    bool wants_target[HOME_SLOTS];
+    bool is_settled[HOME_SLOTS];
+    uint64_t gifts[HOME_SLOTS]; /* giver << 32 | taker */
+    uint32_t takers[(HOME_RANKS + 2) * HOME_SLOTS];
+    uint32_t taker_count;
+    struct tally tallies[];
+};
+
+/* Lower is better. */
+static int cost_of(const struct home_silo *silo, bool wants_target)
+{
+    return wants_target && silo->rank == HOME_TARGET ? -1 : (int)silo->rank;
+}
+
+/* The schema of the wanted version does not count, because the rollout checked it when it started. holder may be NULL. */
+static bool can_take(const struct home_silo *taker, const struct home_silo *holder, bool wants_target)
+{
+    if (holder == NULL || !holder->has_schema || !taker->has_schema || holder->schema.writes == 0) {
+        return true;
+    }
+    bool is_wanted = taker->rank != holder->rank && taker->rank == (wants_target ? HOME_TARGET : HOME_CURRENT);
+    return is_wanted || state_schema_reads(&taker->schema, holder->schema.writes);
+}
+
+static bool is_taken_by_rollout(const struct home_scene *scene, uint32_t slot)
+{
+    return scene->basis_points > 0 && rollout_takes(scene->rollout, scene->basis_points, slot);
+}
+
+bool home_plan_allows(const struct home_scene *scene, uint32_t slot, const struct home_silo *holder,
+                      const struct home_silo *taker)
+{
+    bool wants_target = is_taken_by_rollout(scene, slot);
+    for (uint32_t i = 0; i < scene->silo_count; i++) {
+        const struct home_silo *other = &scene->silos[i];
+        if (other->role == HOME_TAKES && cost_of(other, wants_target) < cost_of(taker, wants_target) &&
+            can_take(other, taker, wants_target)) {
+            return false;
+        }
+    }
+    return taker->role == HOME_TAKES && can_take(taker, holder, wants_target);
+}
+
+/* ---- how things stand ---- */
+
+static uint32_t index_of(const struct plan *plan, uint64_t incarnation)
+{
+    const struct home_silo *silo = incarnation == 0 ? NULL : home_scene_find(plan->scene, incarnation);
+    return silo == NULL ? NOBODY : (uint32_t)(silo - plan->scene->silos);
+}
+
+static enum home_role role_of(const struct plan *plan, uint32_t silo)
+{
+    return silo == NOBODY ? HOME_GONE : plan->scene->silos[silo].role;
+}
+
+static void end_broken_move(const struct plan *plan, struct home_slot *slot)
+{
+    enum home_role holder = role_of(plan, index_of(plan, slot->holder));
+    enum home_role target = role_of(plan, index_of(plan, slot->target));
+    if (holder == HOME_GONE && target < HOME_ENDED) {
+        home_slot_hand_over(slot);
+    } else if (target == HOME_GONE && holder != HOME_ENDED) {
+        home_slot_stay(slot);
+    }
+}
+
+static void count_slot(struct plan *plan, uint32_t index)
+{
+    struct home_slot *slot = &plan->slots[index];
+    bool was_moving = slot->target != 0;
+    if (was_moving) {
+        end_broken_move(plan, slot);
+    }
+    uint32_t holder = plan->holders[index] = index_of(plan, slot->holder);
+    uint32_t goal = plan->goals[index] = slot->target != 0 ? index_of(plan, slot->target) : holder;
+    plan->wants_target[index] = is_taken_by_rollout(plan->scene, index);
+    plan->is_settled[index] = slot->target != 0;
+    if (goal != NOBODY) {
+        plan->tallies[goal].load++;
+        plan->tallies[goal].arriving += slot->target != 0;
+    }
+    if (holder != NOBODY) {
+        plan->tallies[holder].leaving += slot->target != 0;
+    }
+}
+
+/* Of the silos without slots, the plan needs no more than there are slots. */
+static void list_takers(struct plan *plan)
+{
+    uint32_t idle[HOME_RANKS] = {0};
+    for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
+        const struct home_silo *silo = &plan->scene->silos[i];
+        if (silo->role == HOME_TAKES && (plan->tallies[i].load > 0 || idle[silo->rank]++ < HOME_SLOTS)) {
+            plan->takers[plan->taker_count++] = i;
+        }
+    }
+}
+
+/* ---- slots that cannot stay ---- */
+
+/* The silo with the best version for the slot, and of those the one with the fewest slots; or NOBODY. */
+static uint32_t best_taker(const struct plan *plan, uint32_t slot)
+{
+    const struct home_silo *silos = plan->scene->silos;
+    const struct home_silo *holder = plan->holders[slot] == NOBODY ? NULL : &silos[plan->holders[slot]];
+    uint32_t best = NOBODY;
+    int best_score = 0;
+    for (uint32_t i = 0; i < plan->taker_count; i++) {
+        uint32_t taker = plan->takers[i];
+        int score =
+            cost_of(&silos[taker], plan->wants_target[slot]) * 2 * (int)HOME_SLOTS + (int)plan->tallies[taker].load;
+        if ((best == NOBODY || score < best_score) && can_take(&silos[taker], holder, plan->wants_target[slot])) {
+            best = taker;
+            best_score = score;
+        }
+    }
+    return best;
+}
+
+static bool must_move(const struct plan *plan, uint32_t slot)
+{
+    enum home_role role = role_of(plan, plan->holders[slot]);
+    uint32_t best = role == HOME_KEEPS || role == HOME_ENDED ? NOBODY : best_taker(plan, slot);
+    if (best == NOBODY || role != HOME_TAKES) {
+        return best != NOBODY;
+    }
+    const struct home_silo *silos = plan->scene->silos;
+    return cost_of(&silos[best], plan->wants_target[slot]) <
+           cost_of(&silos[plan->holders[slot]], plan->wants_target[slot]);
+}
+
+static bool are_alike(const struct plan *plan, uint32_t a, uint32_t b)
+{
+    return plan->holders[a] == plan->holders[b] && plan->wants_target[a] == plan->wants_target[b];
+}
+
+/* Leaves only the slots unsettled that must move and can. They no longer count for their holders. */
+static void find_displaced(struct plan *plan)
+{
+    uint32_t judged = NOBODY;
+    bool moves = false;
+    for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
+        if (plan->is_settled[slot]) {
+            continue;
+        }
+        if (judged == NOBODY || !are_alike(plan, judged, slot)) {
+            judged = slot;
+            moves = must_move(plan, slot);
+        }
+        plan->is_settled[slot] = !moves;
+        if (moves && plan->holders[slot] != NOBODY) {
+            plan->tallies[plan->holders[slot]].load--;
+        }
+    }
+}
+
+static int compare_gifts(const void *a, const void *b)
+{
+    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+    return (left > right) - (left < right);
+}
+
+/* Finds goals for this slot and all that are like it. Each taker gets neighbouring slots, which keeps the records small. */
+static void spread_alike(struct plan *plan, uint32_t first)
+{
+    uint32_t members[HOME_SLOTS];
+    uint32_t count = 0;
+    for (uint32_t slot = first; slot < HOME_SLOTS; slot++) {
+        if (!plan->is_settled[slot] && are_alike(plan, first, slot)) {
+            uint32_t taker = best_taker(plan, slot);
+            plan->tallies[taker].load++;
+            plan->is_settled[slot] = true;
+            plan->gifts[count] = taker;
+            members[count++] = slot;
+        }
+    }
+    qsort(plan->gifts, count, sizeof plan->gifts[0], compare_gifts);
+    for (uint32_t i = 0; i < count; i++) {
+        plan->goals[members[i]] = (uint32_t)plan->gifts[i];
+    }
+}
+
+/* ---- balance ---- */
+
+static bool is_spare(const struct plan *plan, uint32_t slot)
+{
+    return plan->goals[slot] == plan->holders[slot] && plan->goals[slot] != NOBODY && !plan->slots[slot].is_pinned;
+}
+
+static uint32_t fullest_giver(const struct plan *plan)
+{
+    uint32_t best = NOBODY;
+    for (uint32_t i = 0; i < plan->taker_count; i++) {
+        const struct tally *tally = &plan->tallies[plan->takers[i]];
+        if (tally->spare > 0 && tally->load > (best == NOBODY ? 1 : plan->tallies[best].load)) {
+            best = plan->takers[i];
+        }
+    }
+    return best;
+}
+
+/* The emptiest silo of the giver's rank, if it has at least two slots fewer; else NOBODY. */
+static uint32_t emptiest_peer(const struct plan *plan, uint32_t giver)
+{
+    const struct home_silo *silos = plan->scene->silos;
+    uint32_t best = NOBODY;
+    uint32_t below = plan->tallies[giver].load - 1;
+    for (uint32_t i = 0; i < plan->taker_count; i++) {
+        uint32_t taker = plan->takers[i];
+        if (plan->tallies[taker].load < below && silos[taker].rank == silos[giver].rank &&
+            can_take(&silos[taker], &silos[giver], false)) {
+            best = taker;
+            below = plan->tallies[taker].load;
+        }
+    }
+    return best;
+}
+
+/* Returns how many gifts even out the loads. No other slot moves in the place of one that rests, because that move would
+ * probably fail for the same reason. */
+static uint32_t list_gifts(struct plan *plan)
+{
+    uint32_t count = 0;
+    for (uint32_t giver = fullest_giver(plan); giver != NOBODY; giver = fullest_giver(plan)) {
+        struct tally *tally = &plan->tallies[giver];
+        uint32_t taker = emptiest_peer(plan, giver);
+        if (taker == NOBODY) {
+            tally->spare = 0;
+            continue;
+        }
+        tally->spare--;
+        tally->load--;
+        plan->tallies[taker].load++;
+        if (tally->resting > 0) {
+            tally->resting--;
+        } else {
+            plan->gifts[count++] = (uint64_t)giver << 32 | taker;
+        }
+    }
+    return count;
+}
+
+static void balance(struct plan *plan)
+{
+    for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
+        if (is_spare(plan, slot)) {
+            plan->tallies[plan->holders[slot]].spare++;
+            plan->tallies[plan->holders[slot]].resting += plan->scene->rests[slot];
+        }
+    }
+    uint32_t count = list_gifts(plan);
+    qsort(plan->gifts, count, sizeof plan->gifts[0], compare_gifts);
+    for (uint32_t i = 0, slot = 0; i < count; slot = (slot + 1) % HOME_SLOTS) {
+        if (plan->holders[slot] == plan->gifts[i] >> 32 && is_spare(plan, slot) && !plan->scene->rests[slot]) {
+            plan->goals[slot] = (uint32_t)plan->gifts[i++];
+        }
+    }
+}
+
+/* ---- the step towards the goals ---- */
+
+/* was_moving: a move of the slot runs, or this plan has ended it. Silos see that end before the next move begins. */
+static void step_slot(struct plan *plan, uint32_t index, bool was_moving)
+{
+    const struct home_scene *scene = plan->scene;
+    struct home_slot *slot = &plan->slots[index];
+    uint32_t holder = plan->holders[index], goal = plan->goals[index];
+    if (slot->target == 0 && role_of(plan, holder) == HOME_GONE) {
+        uint64_t heir = goal == holder ? 0 : scene->silos[goal].incarnation;
+        if (heir != slot->holder) {
+            *slot = (struct home_slot){.holder = heir, .term = HOME_TERM_NEW};
+        }
+    } else if (!was_moving && goal != holder && !scene->rests[index] &&
+               plan->tallies[holder].leaving < scene->moves_from && plan->tallies[goal].arriving < scene->moves_to) {
+        plan->tallies[holder].leaving++;
+        plan->tallies[goal].arriving++;
+        slot->target = scene->silos[goal].incarnation;
+        slot->target_term = HOME_TERM_NEW;
+        slot->is_pinned = false;
+    }
+}
+
+qvt_status home_plan(const struct home_scene *scene, struct home_slot slots[HOME_SLOTS])
+{
+    bool was_moving[HOME_SLOTS];
+    struct plan *plan = calloc(1, sizeof *plan + scene->silo_count * sizeof plan->tallies[0]);
+    if (plan == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    plan->scene = scene;
+    plan->slots = slots;
+    for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
+        was_moving[slot] = slots[slot].target != 0;
+        count_slot(plan, slot);
+    }
+    list_takers(plan);
+    find_displaced(plan);
+    for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
+        if (!plan->is_settled[slot]) {
+            spread_alike(plan, slot);
+        }
+    }
+    balance(plan);
+    for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
+        step_slot(plan, slot, was_moving[slot]);
+    }
+    free(plan);
+    return QVT_OK;
+}

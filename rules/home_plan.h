@@ -1,0 +1,59 @@
+/* Which silo should hold which slot of an actor type: the tracker's rules of docs/homes.md as a pure function. */
+#ifndef QVT_RULES_HOME_PLAN_H
+#define QVT_RULES_HOME_PLAN_H
+
+#include "rules/home.h"
+
+/* Stands for a new term. The change that stores the slot replaces it with a number. */
+#define HOME_TERM_NEW UINT64_MAX
+
+enum home_role {
+    HOME_TAKES,  /* the silo gets its share of the slots */
+    HOME_KEEPS,  /* it keeps its slots and gets no others */
+    HOME_LEAVES, /* all its slots move away */
+    HOME_ENDED,  /* its incarnation has ended, but its lease may still hold */
+    HOME_GONE    /* its lease is over too */
+};
+
+/* How much slots want a version, best first. The slots that a rollout has taken want its target most. */
+enum home_rank { HOME_CURRENT, HOME_OTHER, HOME_TARGET, HOME_ROLLED_BACK, HOME_RANKS };
+
+struct home_silo {
+    uint64_t incarnation;
+    enum home_role role;
+    enum home_rank rank;
+    struct state_schema schema;
+    bool has_schema;
+};
+
+struct home_scene {
+    struct home_silo *silos; /* in ascending order of incarnations; all that the slots name are among them */
+    uint32_t silo_count;
+    uint64_t rollout;       /* the number of the open rollout */
+    uint32_t basis_points;  /* its share; 0 if none is open */
+    uint32_t moves_from;    /* how many slots may move away from one silo at a time */
+    uint32_t moves_to;      /* the same for moves to one silo */
+    bool rests[HOME_SLOTS]; /* the holder gave a move of the slot up a short time ago, so no move of it begins */
+};
+
+/* Describes a silo for the plan. A DEAD one is HOME_ENDED. state is NULL if the type had no rollout. */
+struct home_silo home_silo_make(uint64_t incarnation, const struct placement_candidate *candidate,
+                                const struct placement_state *state);
+
+/* The silo with this incarnation, or NULL. */
+const struct home_silo *home_scene_find(const struct home_scene *scene, uint64_t incarnation);
+
+/* Whether the slot may move from its holder to the taker, and the plan would leave it there if it is pinned. */
+bool home_plan_allows(const struct home_scene *scene, uint32_t slot, const struct home_silo *holder,
+                      const struct home_silo *taker);
+
+/* Gives away the slots of silos that are gone, and begins moves. NO_MEMORY leaves the slots as they were. */
+QVT_MUST_CHECK qvt_status home_plan(const struct home_scene *scene, struct home_slot slots[HOME_SLOTS]);
+
+/* Ends a move: the target becomes the holder. */
+void home_slot_hand_over(struct home_slot *slot);
+
+/* Ends a move: the holder keeps the slot under a new term. */
+void home_slot_stay(struct home_slot *slot);
+
+#endif

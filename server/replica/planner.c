@@ -1,0 +1,312 @@
+/* A plan is made from the mirror, so it must not follow changes that the mirror lacks. Therefore the planner waits until no
+ * append is in flight, and puts its commands in front of the queue. A change of another replica makes them outdated. */
+#include "server/replica/planner.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "server/registry/silo_versions.h"
+#include "server/replica/move_times.h"
+#include "server/replica/replica_state.h"
+
+/* Other requests are served after so many plans. */
+#define PLANS_A_TURN 16u
+
+struct planned_type {
+    struct replica *replica;
+    struct registry_homes *planned; /* while its command waits or flies; else NULL */
+    struct move_times times;
+    int64_t due_us;
+    bool is_outdated; /* the mirror has changed since the last plan */
+    size_t name_len;
+    char name[];
+};
+
+/* ---- which types need a plan ---- */
+
+static qvt_slice name_of(const struct planned_type *type)
+{
+    return qvt_slice_make(type->name, type->name_len);
+}
+
+static bool has_name(const void *item, const void *name)
+{
+    return qvt_slice_equal(name_of(item), *(const qvt_slice *)name);
+}
+
+static void free_type(struct planned_type *type)
+{
+    move_times_deinit(&type->times);
+    free(type);
+}
+
+void planner_deinit(struct planner *planner)
+{
+    size_t cursor = 0;
+    struct planned_type *type;
+    while ((type = table_next(&planner->types, &cursor)) != NULL) {
+        free_type(type);
+    }
+    table_deinit(&planner->types);
+}
+
+static void plan_at(struct planned_type *type, int64_t due_us)
+{
+    type->due_us = due_us;
+    type->replica->planner.due_us = earlier_us(type->replica->planner.due_us, due_us);
+}
+
+/* False: the planner does not know the type. */
+static bool outdate(struct replica *replica, qvt_slice name)
+{
+    struct planned_type *type = table_find(&replica->planner.types, table_hash(name, 0), has_name, &name);
+    if (type != NULL) {
+        type->is_outdated = true;
+        plan_at(type, 0);
+    }
+    return type != NULL;
+}
+
+static qvt_status add_type(struct replica *replica, qvt_slice name)
+{
+    QVT_TRY(table_reserve(&replica->planner.types, 1));
+    struct planned_type *type = calloc(1, sizeof *type + name.len);
+    if (type == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    type->replica = replica;
+    type->name_len = name.len;
+    memcpy(type->name, name.data, name.len);
+    table_add(&replica->planner.types, table_hash(name, 0), type);
+    return QVT_OK;
+}
+
+static qvt_status list_types(struct replica *replica)
+{
+    const struct image *cursor = NULL;
+    qvt_slice name;
+    while (registry_next_homed_type(replica->registry, &cursor, &name)) {
+        if (table_find(&replica->planner.types, table_hash(name, 0), has_name, &name) == NULL) {
+            QVT_TRY(add_type(replica, name));
+        }
+    }
+    replica->planner.must_list = false;
+    return QVT_OK;
+}
+
+void planner_begin(struct replica *replica)
+{
+    struct planner *planner = &replica->planner;
+    size_t cursor = 0;
+    const struct planned_type *type;
+    while ((type = table_next(&planner->types, &cursor)) != NULL) {
+        (void)outdate(replica, name_of(type));
+    }
+    last_leases_begin(replica);
+    planner->must_list = registry_has_homes(replica->registry);
+    planner->is_hold_new = true;
+    planner->due_us = 0;
+}
+
+/* Returns whether the planner knows any of the types. */
+static bool outdate_types(struct replica *replica, const struct registry_silo *silo)
+{
+    bool knows = false;
+    struct silo_versions versions = silo_versions_of(silo);
+    struct silo_view_version version;
+    while (silo_versions_next(&versions, &version)) {
+        knows |= outdate(replica, version.actor_type);
+    }
+    return knows;
+}
+
+void planner_note_silo(struct replica *replica, const struct registry_silo *before, const struct registry_silo *now)
+{
+    if (!registry_has_homes(replica->registry)) {
+        return;
+    }
+    /* An older tracker registers a holder again without its wish for homes, so the names of its types count too. */
+    if (before != NULL && (outdate_types(replica, before) || registry_silo_homed(before) != HOMED_NOT)) {
+        last_leases_note(replica, before, now);
+    }
+    if (now != NULL) {
+        (void)outdate_types(replica, now);
+    }
+}
+
+static void note_record(struct replica *replica, uint32_t kind, qvt_slice key)
+{
+    qvt_slice name;
+    uint32_t block;
+    if (kind == RECORD_ACTOR_TYPE) {
+        (void)outdate(replica, key);
+    } else if (kind == RECORD_HOMES && home_key_read(key, &name, &block) && !outdate(replica, name)) {
+        replica->planner.must_list = true;
+        replica->planner.due_us = 0;
+    }
+}
+
+void planner_note_change(struct replica *replica, const struct change *change)
+{
+    if (change->position.revision == 1 || change->event == CHANGE_CLUSTER_DELETED) {
+        planner_begin(replica);
+        return;
+    }
+    if (change->event == CHANGE_HOLD_ENDED) {
+        replica->planner.due_us = 0;
+    }
+    for (size_t i = 0; i < change->put_count; i++) {
+        note_record(replica, image_kind(change->puts[i]), image_key(change->puts[i]));
+    }
+    for (size_t i = 0; i < change->delete_count; i++) {
+        note_record(replica, change->deletes[i].kind, change->deletes[i].key);
+    }
+}
+
+/* ---- the plan of one type ---- */
+
+static int64_t again_us(const struct replica *replica, qvt_status status)
+{
+    return status == QVT_OK ? 0 : replica_now_us(replica) + RECHECK_US;
+}
+
+static void on_planned(void *data, const struct replica_outcome *outcome)
+{
+    struct planned_type *type = data;
+    registry_homes_free(type->planned);
+    type->planned = NULL;
+    plan_at(type, again_us(type->replica, outcome->status));
+    replica_wake(type->replica);
+}
+
+static void find_gone(struct planned_type *type, struct home_scene *scene)
+{
+    for (uint32_t i = 0; i < scene->silo_count; i++) {
+        struct home_silo *silo = &scene->silos[i];
+        if (silo->role != HOME_ENDED) {
+            continue;
+        }
+        int64_t left_us = replica_last_lease_left_us(type->replica, silo->incarnation);
+        if (left_us == 0) {
+            silo->role = HOME_GONE;
+        } else {
+            type->due_us = earlier_us(type->due_us, replica_now_us(type->replica) + left_us);
+        }
+    }
+}
+
+/* Takes the homes if the plan changes them. */
+static qvt_status submit_plan(struct planned_type *type, struct registry_homes **homes)
+{
+    struct replica *replica = type->replica;
+    struct home_slot *slots = (*homes)->slots;
+    struct home_slot before[HOME_SLOTS];
+    memcpy(before, slots, sizeof before);
+    find_gone(type, &(*homes)->scene);
+    QVT_TRY(move_times_follow(&type->times, *homes, replica->limits.move_overdue_us, replica_now_us(replica),
+                              &type->due_us));
+    QVT_TRY(home_plan(&(*homes)->scene, slots));
+    bool is_unused = (*homes)->scene.silo_count == 0;
+    bool changes = is_unused;
+    struct planned_homes planned = {name_of(type), is_unused ? NULL : slots, &type->is_outdated, false};
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        changes |= !home_slot_equal(&before[i], &slots[i]);
+        planned.reports_overdue |= slots[i].is_overdue && !before[i].is_overdue;
+    }
+    if (changes) {
+        type->planned = *homes;
+        *homes = NULL;
+        replica_submit(replica, &(struct command){.kind = COMMAND_PLAN_HOMES, .planned_homes = planned}, on_planned,
+                       type);
+    }
+    return QVT_OK;
+}
+
+/* Frees the type if it has no homes any more. */
+static void plan_type(struct planned_type *type)
+{
+    struct replica *replica = type->replica;
+    struct registry_homes *homes = NULL;
+    qvt_status status = registry_homes_new(&homes, replica->registry, name_of(type));
+    if (status == QVT_NOT_FOUND) {
+        table_remove(&replica->planner.types, table_hash(name_of(type), 0), type);
+        free_type(type);
+        return;
+    }
+    type->is_outdated = false;
+    type->due_us = INT64_MAX;
+    status = status == QVT_OK ? submit_plan(type, &homes) : status;
+    if (status != QVT_OK) {
+        type->due_us = again_us(replica, status);
+    }
+    registry_homes_free(homes);
+}
+
+/* ---- turns ---- */
+
+/* Goes on where the last turn stopped, so that busy types do not keep the others waiting. */
+static void plan_due_types(struct planner *planner, int64_t now_us)
+{
+    struct planned_type *due[PLANS_A_TURN], *type;
+    size_t count = 0, cursor = 0;
+    for (size_t seen = 0; seen < planner->types.count && count < PLANS_A_TURN; seen += type != NULL) {
+        type = table_next(&planner->types, &planner->cursor);
+        if (type == NULL) {
+            planner->cursor = 0;
+        } else if (type->planned == NULL && type->due_us <= now_us) {
+            due[count++] = type;
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        plan_type(due[i]);
+    }
+    planner->due_us = INT64_MAX;
+    while ((type = table_next(&planner->types, &cursor)) != NULL) {
+        planner->due_us = earlier_us(planner->due_us, type->planned == NULL ? type->due_us : INT64_MAX);
+    }
+}
+
+static void on_hold_ended(void *data, const struct replica_outcome *outcome)
+{
+    struct replica *replica = data;
+    replica->planner.ends_hold = false;
+    replica->planner.due_us = again_us(replica, outcome->status);
+    replica_wake(replica);
+}
+
+static void end_hold_in_time(struct replica *replica)
+{
+    struct planner *planner = &replica->planner;
+    int64_t left_us = replica_hold_left_us(replica);
+    planner->due_us = replica_now_us(replica) + left_us;
+    if (left_us == 0) {
+        const struct command command = {.kind = COMMAND_END_HOLD, .is_outdated = &planner->is_hold_new};
+        planner->ends_hold = true;
+        planner->is_hold_new = false;
+        replica_submit(replica, &command, on_hold_ended, replica);
+    }
+}
+
+int64_t planner_next_us(const struct replica *replica)
+{
+    const struct planner *planner = &replica->planner;
+    bool has_types = planner->types.count > 0 || planner->must_list;
+    return !has_types || planner->ends_hold || replica->batch != NULL || replica->checking ? INT64_MAX
+                                                                                           : planner->due_us;
+}
+
+void planner_turn(struct replica *replica)
+{
+    struct planner *planner = &replica->planner;
+    int64_t due_us = planner_next_us(replica);
+    if (due_us == INT64_MAX || due_us > replica_now_us(replica)) {
+        return;
+    }
+    if (planner->must_list && list_types(replica) != QVT_OK) {
+        planner->due_us = again_us(replica, QVT_NO_MEMORY);
+    } else if (registry_has_homes(replica->registry) && registry_homes_are_on_hold(replica->registry)) {
+        end_hold_in_time(replica);
+    } else {
+        plan_due_types(planner, replica_now_us(replica));
+    }
+}

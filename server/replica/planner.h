@@ -1,0 +1,39 @@
+/* Runs the plan of homes (rules/home_plan.h) for an actor type when a change or the time concerns it. Every replica does so,
+ * and the log takes the first result. Private to this folder. */
+#ifndef QVT_SERVER_REPLICA_PLANNER_H
+#define QVT_SERVER_REPLICA_PLANNER_H
+
+#include "server/registry/homes.h"
+#include "server/registry/table.h"
+
+struct replica;
+
+/* Start from {0}. */
+struct planner {
+    struct table types; /* struct planned_type, by name */
+    int64_t due_us;     /* no type needs a plan before; monotonic */
+    size_t cursor;      /* in types: where the last turn stopped */
+    bool must_list;     /* the mirror may have types with homes that are not in the table */
+    bool ends_hold;     /* COMMAND_END_HOLD waits or flies */
+    bool is_hold_new;   /* another hold has begun since that command was submitted */
+};
+
+/* No command of the planner waits or flies. */
+void planner_deinit(struct planner *planner);
+
+/* The mirror was loaded, or a history begins. */
+void planner_begin(struct replica *replica);
+
+/* As registry_on_silo. */
+void planner_note_silo(struct replica *replica, const struct registry_silo *before, const struct registry_silo *now);
+
+/* The mirror shows the change now. */
+void planner_note_change(struct replica *replica, const struct change *change);
+
+/* Submits the plans that are due. */
+void planner_turn(struct replica *replica);
+
+/* When planner_turn must be called next; INT64_MAX: not before a change or an answer of the store. */
+int64_t planner_next_us(const struct replica *replica);
+
+#endif

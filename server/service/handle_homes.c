@@ -1,0 +1,142 @@
+/* The methods about homes. */
+#include "server/service/handlers.h"
+
+#include "base/check.h"
+#include "server/registry/many.h"
+#include "server/service/find_home.h"
+
+/* Fields of GetHomesResponse, SiloSlots and SlotMove. */
+enum { HOMES_SILOS = 4, HOMES_MOVES, HOMES_UNHELD_SLOTS, HOMES_HOLD_LEFT, HOMES_WAITS_FOR };
+enum {
+    SLOTS_SILO_ID = 1,
+    SLOTS_INCARNATION,
+    SLOTS_VERSION,
+    SLOTS_HELD,
+    SLOTS_LEAVING,
+    SLOTS_ARRIVING,
+    SLOTS_PINNED,
+    SLOTS_ENDED,
+    SLOTS_LEASE_LEFT
+};
+enum { MOVE_SLOT = 1, MOVE_FROM_SILO_ID, MOVE_TO_SILO_ID, MOVE_TARGET_TERM, MOVE_OVERDUE, MOVE_CANCELLED };
+
+struct share {
+    uint32_t held, leaving, arriving, pinned;
+};
+
+static struct share share_of(const struct registry_homes *homes, uint64_t incarnation)
+{
+    struct share share = {.held = 0};
+    for (const struct home_slot *slot = homes->slots; slot < homes->slots + HOME_SLOTS; slot++) {
+        bool holds = slot->holder == incarnation;
+        share.held += holds;
+        share.leaving += holds && slot->target != 0;
+        share.arriving += slot->target == incarnation;
+        share.pinned += holds && slot->target == 0 && slot->is_pinned;
+    }
+    return share;
+}
+
+static void encode_silo(struct read *read, qvt_slice actor_type, const struct home_silo *planned,
+                        const struct share *share)
+{
+    const struct registry_silo *silo = registry_silo_with(read->registry, planned->incarnation);
+    struct encoder *encoder = &read->encoder;
+    struct placement_candidate candidate;
+    size_t mark = encode_begin(encoder);
+    find_home_encode_silo_id(encoder, SLOTS_SILO_ID, read->registry, planned->incarnation);
+    encode_uint(encoder, SLOTS_INCARNATION, planned->incarnation);
+    const struct registry_version *version =
+        silo == NULL ? NULL : registry_candidate(read->registry, silo, actor_type, &candidate);
+    if (version != NULL) {
+        encode_bytes(encoder, SLOTS_VERSION, version->text);
+    }
+    encode_uint(encoder, SLOTS_HELD, share->held);
+    encode_uint(encoder, SLOTS_LEAVING, share->leaving);
+    encode_uint(encoder, SLOTS_ARRIVING, share->arriving);
+    encode_uint(encoder, SLOTS_PINNED, share->pinned);
+    if (planned->role == HOME_ENDED) {
+        encode_uint(encoder, SLOTS_ENDED, true);
+        encode_time_us(encoder, SLOTS_LEASE_LEFT,
+                       replica_last_lease_left_us(read->cluster->replica, planned->incarnation));
+    }
+    encode_end(encoder, HOMES_SILOS, mark);
+}
+
+static void encode_move(struct read *read, uint32_t index, const struct home_slot *slot)
+{
+    struct encoder *encoder = &read->encoder;
+    size_t mark = encode_begin(encoder);
+    encode_uint(encoder, MOVE_SLOT, index);
+    find_home_encode_silo_id(encoder, MOVE_FROM_SILO_ID, read->registry, slot->holder);
+    find_home_encode_silo_id(encoder, MOVE_TO_SILO_ID, read->registry, slot->target);
+    encode_uint(encoder, MOVE_TARGET_TERM, slot->target_term);
+    encode_uint(encoder, MOVE_OVERDUE, slot->is_overdue);
+    encode_uint(encoder, MOVE_CANCELLED, slot->is_cancelled);
+    encode_end(encoder, HOMES_MOVES, mark);
+}
+
+static void encode_homes(struct read *read, qvt_slice actor_type, const struct registry_homes *homes)
+{
+    static const char *const NO_TAKER = "a silo that can take the slots: it must be ACTIVE, SCHEDULABLE, not suspect, "
+                                        "and able to read the saved states";
+    uint32_t unheld = share_of(homes, 0).held;
+    const char *waits_for = unheld > 0 ? NO_TAKER : "";
+    for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
+        const struct home_silo *silo = &homes->scene.silos[i];
+        const struct share share = share_of(homes, silo->incarnation);
+        if (share.held + share.arriving == 0) {
+            continue;
+        }
+        encode_silo(read, actor_type, silo, &share);
+        if (silo->role == HOME_ENDED) {
+            unheld += share.held;
+            waits_for = "the end of the lease of a silo that has ended, because it may still run actors";
+        } else if (silo->role == HOME_LEAVES && share.leaving + share.arriving == 0 && waits_for[0] == '\0') {
+            waits_for = NO_TAKER;
+        }
+    }
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        if (homes->slots[i].target != 0) {
+            encode_move(read, i, &homes->slots[i]);
+        }
+    }
+    encode_uint(&read->encoder, HOMES_UNHELD_SLOTS, unheld);
+    if (registry_homes_are_on_hold(replica_registry(read->cluster->replica))) {
+        encode_time_us(&read->encoder, HOMES_HOLD_LEFT, replica_hold_left_us(read->cluster->replica));
+        waits_for = "the end of the hold: the cluster is new or its store lost data, so unknown silos may hold slots";
+    }
+    encode_bytes(&read->encoder, HOMES_WAITS_FOR, qvt_slice_text(waits_for));
+}
+
+static qvt_status get_homes(struct read *read, const void *message, qvt_error *error)
+{
+    const Quark__Version__V1__GetHomesRequest *request = message;
+    qvt_slice actor_type = qvt_slice_text(request->actor_type);
+    struct registry_homes *homes;
+    QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
+    qvt_status status = registry_homes_new(&homes, read->registry, actor_type);
+    if (status != QVT_OK) {
+        return registry_homes_error(status, request->actor_type, error);
+    }
+    encode_homes(read, actor_type, homes);
+    registry_homes_free(homes);
+    return QVT_OK;
+}
+
+SERVICE_HANDLER(handle_get_homes, GetHomes)
+{
+    read_serve(self, unary, &READ_PLAN(request, get_homes));
+}
+
+SERVICE_HANDLER(handle_end_moves, EndMoves)
+{
+    const struct command command = {.kind = COMMAND_END_MOVES, .end_moves = request};
+    write_serve(self, unary, request->cluster, "", &command);
+}
+
+SERVICE_HANDLER(handle_move_actor, MoveActor)
+{
+    const struct command command = {.kind = COMMAND_MOVE_ACTOR, .move_actor = request};
+    write_serve(self, unary, request->cluster, request->request_id, &command);
+}

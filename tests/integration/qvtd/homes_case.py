@@ -1,0 +1,202 @@
+"""Silos with a homed type, played over gRPC, and the rules of homes that hold on every store."""
+
+import collections
+import contextlib
+import os
+import threading
+import time
+
+import grpc
+
+import harness
+from harness import PATIENCE_S, until
+
+pb = harness.messages()
+TYPE = "Cart"
+LEASE_S = 2
+Slot = collections.namedtuple("Slot", "holder term target target_term")
+
+
+def versions(version="1.0.0", homed=pb.HOMED_STOP, name=TYPE):
+    return {name: pb.AssemblyVersionInfo(version=version, homed=homed)}
+
+
+def records(server, **request):
+    """What a new watch delivers."""
+    call = server.stub().Watch(iter([pb.WatchRequest(**request)]), timeout=PATIENCE_S)
+    found = {}
+    for message in call:
+        if message.WhichOneof("event") == "walk_end":
+            break
+        if message.WhichOneof("event") == "record":
+            found[message.record.kind, message.record.key] = message.record
+    call.cancel()
+    return [found[key] for key in sorted(found)]
+
+
+def claim(server):
+    found = records(server, actor_types=[TYPE], record_kinds=[pb.RECORD_KIND_HOMES])
+    return pb.HomeClaim(actor_type=TYPE, blocks=[r.homes for r in found if r.kind == pb.RECORD_KIND_HOMES])
+
+
+def slots(server):
+    return {
+        32 * number + bit: Slot(group.holder, group.term, group.target, group.target_term)
+        for number, block in enumerate(claim(server).blocks)
+        for group in block.groups
+        for bit in range(32)
+        if group.slots >> bit & 1
+    }
+
+
+def homes(server):
+    return server.stub().GetHomes(pb.GetHomesRequest(actor_type=TYPE, linearizable=True))
+
+
+def shares(server):
+    return {silo.silo_id: silo.slots for silo in homes(server).silos}
+
+
+def find(server, actor_id="alice", **request):
+    request = pb.FindCompatibleSilosRequest(actor_type=TYPE, actor_id=actor_id, **request)
+    return server.stub().FindCompatibleSilos(request)
+
+
+class Silo:
+    """Sends heartbeats until it is silenced. lease_end is the end of its lease by its own clock."""
+
+    def __init__(self, server, silo_id, **kind):
+        self.server, self.id = server, silo_id
+        self.info = pb.SiloInfo(
+            silo_id=silo_id, instance_id=os.urandom(16), address=f"{silo_id}.test", port=1, peer_port=2,
+            peer_certificate="pem", actor_type_versions=versions(**kind))
+        self.info.lease_ttl.seconds = LEASE_S if kind.get("homed") == 0 else 60
+        self.register()
+        self.silent = threading.Event()
+        self.thread = threading.Thread(target=self._beat)
+        self.thread.start()
+
+    def register(self, **request):
+        sent = time.monotonic()
+        answer = self.server.stub().RegisterSilo(pb.RegisterSiloRequest(silo=self.info, **request))
+        self.record, self.incarnation, self.store_id = answer.silo, answer.silo.incarnation, answer.position.store_id
+        self.lease_end = sent + answer.silo.lease_ttl.seconds
+        return self.incarnation
+
+    def held(self, **more):
+        return pb.HeldIncarnation(incarnation=self.incarnation, store_id=self.store_id, **more)
+
+    def _beat(self):
+        while not self.silent.wait(0.1):
+            sent = time.monotonic()
+            with contextlib.suppress(grpc.RpcError), grpc.insecure_channel(self.server.grpc) as channel:
+                request = pb.HeartbeatRequest(silo_id=self.id, incarnation=self.incarnation)
+                answer = pb.grpc_stub(channel).Heartbeat(request, timeout=PATIENCE_S)
+                self.lease_end = sent + answer.lease_remaining_ms / 1000
+
+    def silence(self):
+        self.silent.set()
+        self.thread.join()
+
+    def schedule(self, scheduling):
+        self.server.stub().UpdateSilo(pb.UpdateSiloRequest(silo_id=self.id, silo=pb.SiloInfo(scheduling=scheduling)))
+
+    def unregister(self, **request):
+        request = pb.UnregisterSiloRequest(silo_id=self.id, incarnation=self.incarnation, **request)
+        return self.server.stub().UnregisterSilo(request)
+
+    def end_moves(self, moves, given_up=False):
+        ends = [pb.MoveEnd(slot=move.slot, target_term=move.target_term, given_up=given_up) for move in moves]
+        request = pb.EndMovesRequest(silo_id=self.id, incarnation=self.incarnation, actor_type=TYPE, moves=ends)
+        self.server.stub().EndMoves(request)
+
+
+class HomesCase(harness.TestCase):
+    def store(self):
+        return "memory"
+
+    def tracker(self, *args, store=None):
+        return self.serve(f"--home-lease={LEASE_S}s", *args, store=store or self.store())
+
+    def silo(self, server, silo_id, **kind):
+        silo = Silo(server, silo_id, **kind)
+        self.addCleanup(silo.silence)
+        return silo
+
+    def settle(self, silos, **expected):
+        """Releases every slot that moves, until the silos have the expected numbers of slots."""
+        def is_settled():
+            moves = homes(silos[0].server).moves
+            for silo in silos:
+                silo.end_moves(moves)
+            return not moves and shares(silos[0].server) == expected
+
+        until(is_settled, what=str(expected))
+
+    def pair(self, *args):
+        server = self.tracker(*args)
+        a, b = self.silo(server, "a"), self.silo(server, "b")
+        self.settle([a, b], a=512, b=512)
+        return server, a, b
+
+    def refused(self, reason, call, *args, **more):
+        """reason: of the error, or its code."""
+        with self.assertRaises(grpc.RpcError) as caught:
+            call(*args, **more)
+        info = harness.error_info(caught.exception)
+        self.assertIn(reason, info[:2], info)
+        return info[2]
+
+    def until_gone(self, server, silo):
+        """The silo's slots get another holder, but only after its lease."""
+        until(lambda: silo.incarnation not in [holder.incarnation for holder in homes(server).silos])
+        self.assertGreater(time.monotonic(), silo.lease_end)
+
+
+class OnEveryStore:
+    def test_slots_follow_silos_that_come_drain_leave_and_die(self):
+        server = self.tracker()
+        a = self.silo(server, "a")
+        first_lease_end = a.lease_end
+        self.assertEqual((LEASE_S, 2, "pem"), (a.record.lease_ttl.seconds, a.record.peer_port, a.record.peer_certificate))
+        self.assertEqual(32, len(claim(server).blocks))
+        self.settle([a], a=1024)
+        self.assertGreater(time.monotonic(), first_lease_end)
+
+        b = self.silo(server, "b")
+        moves = until(lambda: homes(server).moves)
+        self.assertEqual(128, len(moves))
+        b.end_moves(moves)
+        a.end_moves([pb.SlotMove(slot=move.slot, target_term=move.target_term - 1) for move in moves])
+        self.assertEqual(moves, homes(server).moves)
+        self.settle([a, b], a=512, b=512)
+        self.assertEqual(Slot(b.incarnation, moves[0].target_term, 0, 0), slots(server)[moves[0].slot])
+
+        a.schedule(pb.SCHEDULING_CORDONED)
+        c = self.silo(server, "c")
+        self.settle([a, b, c], a=512, b=256, c=256)
+        a.schedule(pb.SCHEDULING_DRAINING)
+        self.settle([a, b, c], b=512, c=512)
+        b.unregister()
+        self.until_gone(server, b)
+        self.assertEqual({"c": 1024}, shares(server))
+
+        before = slots(server)
+        c.unregister(homes_ended=True)
+        self.assertFalse(any(silo.lease_left.ToNanoseconds() for silo in homes(server).silos))
+        until(lambda: not shares(server))
+        self.assertTrue(all(slot.term > before[number].term for number, slot in slots(server).items()))
+        self.assertEqual(pb.EMPTY_REASON_NO_HOME, find(server).empty_reason)
+        self.assertIn("a silo that can take", homes(server).waits_for)
+
+
+class OnDurableStores:
+    def test_a_restart_keeps_the_slots_and_the_last_lease_of_a_superseded_silo(self):
+        server, a, b = self.pair()
+        kept = {number: slot for number, slot in slots(server).items() if slot.holder == a.incarnation}
+        a.schedule(pb.SCHEDULING_CORDONED)
+        self.silo(server, "b")
+        server.restart(crash=True)
+        self.assertFalse(homes(server).HasField("hold_left"))
+        self.until_gone(server, b)
+        self.assertLessEqual(kept.items(), slots(server).items())
