@@ -1,15 +1,10 @@
-set(openapi "${PROJECT_SOURCE_DIR}/generated/openapi.json")
-set(embedded "${CMAKE_CURRENT_BINARY_DIR}/openapi.c")
-add_custom_command(OUTPUT "${embedded}"
-    COMMAND "${CMAKE_COMMAND}" "-DINPUT=${openapi}" "-DOUTPUT=${embedded}" -DHEADER=server/gateway/pages.h
-            -DNAME=openapi_json -P "${PROJECT_SOURCE_DIR}/cmake/embed.cmake"
-    DEPENDS "${openapi}" "${PROJECT_SOURCE_DIR}/cmake/embed.cmake"
-    VERBATIM)
+include(embed_pages.cmake)
 
 qvt_library(qvt_gateway
     SOURCES
         browser.c
         caller.c
+        console.c
         dispatch.c
         event_stream.c
         farewell.c
@@ -31,7 +26,8 @@ qvt_library(qvt_gateway
         request.c
         tls_front.c
         turn.c
-        "${embedded}"
+        whoami.c
+        ${embedded}
     LINK qvt_identity qvt_service qvt_json_messages dep::microhttpd dep::uv)
 
 target_compile_definitions(qvt_gateway PUBLIC "QVT_VERSION=\"${PROJECT_VERSION}\"")

@@ -34,7 +34,7 @@ void caller_identify(struct request *request)
         .names = request_peer_names(request),
         .peer = peer,
     };
-    if (pages_are_open(request->target) || browser_is_preflight(request)) {
+    if (pages_are_open(request) || browser_is_preflight(request)) {
         request->unary.caller = guard_recognize(guard, &shown);
     } else if (guard_identify(guard, NULL, &shown, &request->unary.caller, &error) != QVT_OK) {
         request_keep_refusal(request, &error);

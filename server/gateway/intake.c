@@ -104,7 +104,7 @@ static enum MHD_Result look_at_headers(struct request *request, struct MHD_Conne
 static bool is_body_wanted(const struct request *request)
 {
     return request->body_len <= request->gateway->options.body_bytes_max && request->refusal == NULL &&
-           !pages_are_open(request->target);
+           !pages_are_open(request);
 }
 
 static void drop_body(struct request *request)

@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "server/gateway/caller.h"
+#include "server/gateway/console.h"
 #include "server/gateway/metrics_page.h"
 #include "server/gateway/readiness.h"
+#include "server/gateway/whoami.h"
 
 static void serve_health(struct request *request)
 {
@@ -25,37 +27,46 @@ static void serve_metrics(struct request *request)
 
 /* Probes and browsers have no credential, so some pages are open. These say nothing about clusters to callers without
  * one. */
+enum access {
+    ACCESS_GUARDED,
+    ACCESS_OPEN,
+    ACCESS_OPEN_WITHOUT_TOKEN /* a wrong token is refused and counted */
+};
+
 static const struct page {
     const char *path;
-    bool open;
+    enum access access;
     void (*serve)(struct request *request);
-} PAGES[] = {{"/healthz", true, serve_health},
-             {"/readyz", true, readiness_serve},
-             {"/readyz/writes", true, readiness_serve_writes},
-             {"/metrics", false, serve_metrics},
-             {"/openapi.json", true, serve_openapi}};
+} PAGES[] = {{"/healthz", ACCESS_OPEN, serve_health},
+             {"/readyz", ACCESS_OPEN, readiness_serve},
+             {"/readyz/writes", ACCESS_OPEN, readiness_serve_writes},
+             {"/metrics", ACCESS_GUARDED, serve_metrics},
+             {"/openapi.json", ACCESS_OPEN, serve_openapi},
+             {"/whoami", ACCESS_OPEN_WITHOUT_TOKEN, whoami_serve}};
 
-/* The page at this path, which may be followed by a query. */
-static const struct page *find_page(const char *target)
+static const struct page *find_page(const struct request *request)
 {
-    size_t len = strcspn(target, "?");
+    static const struct page CONSOLE = {NULL, ACCESS_OPEN, console_serve};
     for (size_t i = 0; i < sizeof(PAGES) / sizeof(PAGES[0]); i++) {
-        if (strlen(PAGES[i].path) == len && memcmp(PAGES[i].path, target, len) == 0) {
+        if (request_path_is(request, PAGES[i].path)) {
             return &PAGES[i];
         }
     }
-    return NULL;
+    return console_find(request) != NULL ? &CONSOLE : NULL;
 }
 
-bool pages_are_open(const char *target)
+bool pages_are_open(const struct request *request)
 {
-    const struct page *page = find_page(target);
-    return page != NULL && page->open;
+    const struct page *page = find_page(request);
+    if (page == NULL || page->access == ACCESS_GUARDED) {
+        return false;
+    }
+    return page->access == ACCESS_OPEN || request_header(request, MHD_HTTP_HEADER_AUTHORIZATION) == NULL;
 }
 
-bool pages_serve(struct request *request, const char *path)
+bool pages_serve(struct request *request)
 {
-    const struct page *page = find_page(path);
+    const struct page *page = find_page(request);
     if (page == NULL) {
         return false;
     }

@@ -8,11 +8,11 @@
 extern const uint8_t openapi_json[];
 extern const size_t openapi_json_len;
 
-/* Whether the target, which may have a query, is a page for callers without a credential too. */
-bool pages_are_open(const char *target);
+/* Whether the request asks for a page that is for callers without a credential too. */
+bool pages_are_open(const struct request *request);
 
 /* /healthz (the process lives), /readyz (it has its records), /readyz/writes (the store takes writes), /metrics,
- * /openapi.json. false: the path is none of them. */
-bool pages_serve(struct request *request, const char *path);
+ * /openapi.json, /whoami and the console. false: the path is none of them. */
+bool pages_serve(struct request *request);
 
 #endif

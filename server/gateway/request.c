@@ -20,6 +20,12 @@ const char *request_header(const struct request *request, const char *name)
     return MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, name);
 }
 
+bool request_path_is(const struct request *request, const char *path)
+{
+    size_t len = strlen(path);
+    return strncmp(request->target, path, len) == 0 && (request->target[len] == '\0' || request->target[len] == '?');
+}
+
 const qvt_rpc_peer_names *request_peer_names(const struct request *request)
 {
     const union MHD_ConnectionInfo *info =
@@ -131,9 +137,14 @@ void request_answer(struct request *request, qvt_status written, unsigned http_s
     request_answer_with(request, http_status, response);
 }
 
+struct MHD_Response *request_static_response(struct request *request, const char *content_type, qvt_slice body)
+{
+    return make_response(request, body, MHD_RESPMEM_PERSISTENT, content_type);
+}
+
 void request_answer_static(struct request *request, const char *content_type, qvt_slice body)
 {
-    struct MHD_Response *response = make_response(request, body, MHD_RESPMEM_PERSISTENT, content_type);
+    struct MHD_Response *response = request_static_response(request, content_type, body);
     request_report(request, QVT_OK, "");
     request_answer_with(request, MHD_HTTP_OK, response);
 }

@@ -108,6 +108,9 @@ struct request {
 /* The value of a header, or NULL; borrowed. */
 const char *request_header(const struct request *request, const char *name);
 
+/* Whether the target is this path, with or without a query. */
+bool request_path_is(const struct request *request, const char *path);
+
 /* The names in the client's verified certificate; all are empty without one. Never NULL; borrowed while the request
  * lives. */
 const qvt_rpc_peer_names *request_peer_names(const struct request *request);
@@ -119,6 +122,9 @@ void request_answer(struct request *request, qvt_status written, unsigned http_s
 
 /* As request_answer, with 200 and bytes that stay as they are until the process ends. They are not copied. */
 void request_answer_static(struct request *request, const char *content_type, qvt_slice body);
+
+/* The response that request_answer_static would give, for request_answer_with. NULL: no memory. */
+struct MHD_Response *request_static_response(struct request *request, const char *content_type, qvt_slice body);
 
 /* Tells the service that the call has ended, once; not for pages, and not when the service is being closed. */
 void request_report(const struct request *request, qvt_status status, const char *message);

@@ -68,6 +68,9 @@ bool guard_reads_all(const struct guard *guard, uint64_t caller);
 /* Whether the caller may read the cluster, which has a name (NULL: every cluster); without a word about it. */
 bool guard_reads(const struct guard *guard, uint64_t caller, const char *cluster);
 
+/* The caller's highest role in the cluster, likewise. */
+enum role guard_role(const struct guard *guard, uint64_t caller, const char *cluster);
+
 /* The credential's name; NULL: nobody, or revoked. Valid until guard_use. */
 const char *guard_name(const struct guard *guard, uint64_t caller);
 

@@ -175,8 +175,14 @@ bool guard_reads_all(const struct guard *guard, uint64_t caller)
 
 bool guard_reads(const struct guard *guard, uint64_t caller, const char *cluster)
 {
+    return guard_role(guard, caller, cluster) != ROLE_NONE;
+}
+
+enum role guard_role(const struct guard *guard, uint64_t caller, const char *cluster)
+{
     const struct wish wish = {NULL, cluster, NULL, ROLE_READER};
     const struct proof *proof = guard_proof(guard, caller);
     enum guard_reason reason;
-    return proof != NULL && find_grant(proof->credential, &wish, &reason) != NULL;
+    const struct grant *grant = proof == NULL ? NULL : find_grant(proof->credential, &wish, &reason);
+    return grant == NULL ? ROLE_NONE : grant->role;
 }

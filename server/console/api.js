@@ -1,0 +1,77 @@
+// The tracker's HTTP interface. Paths are relative, so that the console also works below a proxy's prefix.
+
+const TIMEOUT_MS = 15000; // a quiet watch gets a message every 4 s
+
+export const clusterName = new URLSearchParams(location.search).get('cluster') || 'default';
+
+/** The tracker answered with an error. */
+export class Refusal extends Error {
+  /** @param {number} status of HTTP @param {string} message */
+  constructor(status, message) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** Only this tab knows the token, and forgets it when it closes. */
+export const token = {
+  get: () => sessionStorage.getItem('qvt-token'),
+  /** @param {string} text */
+  set: text => sessionStorage.setItem('qvt-token', text),
+  forget: () => sessionStorage.removeItem('qvt-token'),
+};
+
+/** @param {Query} query @returns {string} with its `?`, or empty */
+export function queryText(query) {
+  const pairs = Object.entries(query).flatMap(([name, values]) => [values || []].flat().map(value => [name, value]));
+  return pairs.length > 0 ? `?${new URLSearchParams(pairs)}` : '';
+}
+
+/** @param {string[]} parts */
+export const inCluster = (...parts) => ['v1', 'clusters', clusterName, ...parts].map(encodeURIComponent).join('/');
+
+/** @param {string} url @param {RequestInit} options */
+async function request(url, options = {}) {
+  const headers = new Headers(options.headers);
+  if (token.get()) headers.set('Authorization', `Bearer ${token.get()}`);
+  const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS), ...options, headers })
+    .catch(cause => { throw new Error('The tracker does not answer.', { cause }); });
+  if (response.ok) return response;
+  const status = await response.json().catch(() => ({})); // a proxy may answer with a page
+  throw new Refusal(response.status, status.message ?? `The answer was HTTP ${response.status}.`);
+}
+
+/** @param {string} path @param {Query} query */
+export const read = async (path, query = {}) => (await request(path + queryText(query))).json();
+
+/** Reads all pages of a list. @param {string} path @param {string} field @param {Query} query */
+export async function list(path, field, query = {}) {
+  const pages = [await read(path, query)];
+  while (pages.at(-1).nextPageToken) pages.push(await read(path, { ...query, pageToken: pages.at(-1).nextPageToken }));
+  return pages.flatMap(page => page[field]);
+}
+
+/** @param {string} method @param {string} path @param {object} body */
+export async function send(method, path, body) {
+  return (await request(path, { method, body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } })).json();
+}
+
+/**
+ * Delivers the messages of a watch until it ends, falls silent or is aborted. EventSource could not send the token.
+ * @param {Query} query @param {AbortController} control @param {(message: Message<'WatchResponse'>) => void} deliver
+ */
+export async function watch(query, control, deliver) {
+  const abortLater = () => setTimeout(() => control.abort(), TIMEOUT_MS);
+  let silence = abortLater();
+  const { body } = await request(inCluster('watch') + queryText(query),
+    { signal: control.signal, headers: { Accept: 'application/x-ndjson' } });
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = '';
+  for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) {
+    clearTimeout(silence);
+    silence = abortLater();
+    const lines = (rest + piece.value).split('\n');
+    rest = lines.pop() ?? '';
+    for (const line of lines.filter(Boolean)) deliver(JSON.parse(line));
+  }
+}

@@ -1,0 +1,128 @@
+// A copy of the cluster's records, which a watch keeps current, and what the views derive from it.
+import { ask, askFor, askList, pause, renewAnswers } from './answers.js';
+import { clusterName, read, watch } from './api.js';
+import { redraw } from './dom.js';
+import { byName, groupBy, words } from './format.js';
+
+const POLL_MS = 2000;
+const RETRY_MS = 1000;
+const BLOCK_SLOTS = 32;
+
+/** @type {Map<string, Message<'Record'>>} */
+let records = new Map();
+/** The same map, except during a walk: the page shows the old records until the new ones are complete. */
+let incoming = records;
+let edition = 0;
+let control = new AbortController();
+
+/** @type {{ state: 'connecting' | 'live' | 'lost', heardAt?: Date, storeId?: string }} */
+export const connection = { state: 'connecting' };
+
+/** @param {Message<'RecordKey'>} record */
+const keyOf = record => `${record.kind} ${record.key}`;
+
+/** @param {Message<'WatchResponse'>} message */
+function apply({ reset, record, removed, walkEnd, change, position }) {
+  if (reset) incoming = new Map();
+  for (const put of change?.puts ?? [record]) if (put) incoming.set(keyOf(put), put);
+  for (const gone of change?.deletes ?? [removed]) if (gone) incoming.delete(keyOf(gone));
+  if (walkEnd) records = incoming;
+  if (incoming !== records) return;
+  if (position) Object.assign(connection, { state: 'live', heardAt: new Date(), storeId: position.storeId });
+  if (walkEnd || change || removed) {
+    edition++;
+    renewAnswers('change');
+  }
+  redraw();
+}
+
+/**
+ * Follows the cluster for as long as the page is open and `mayRead`. A hidden tab lets go of its watch, because browsers
+ * open only six connections to a host.
+ * @param {() => boolean} mayRead
+ */
+export async function follow(mayRead) {
+  const recordKinds = ['RECORD_KIND_ROLLOUT', 'RECORD_KIND_DRAIN', 'RECORD_KIND_ACTOR_TYPE', 'RECORD_KIND_HOMES'];
+  document.addEventListener('visibilitychange', () => document.hidden && control.abort());
+  for (;; await pause(RETRY_MS)) {
+    if (document.hidden || !mayRead()) continue;
+    control = new AbortController();
+    await watch({ recordKinds }, control, apply).catch(() => control.abort());
+    connection.state = document.hidden ? 'connecting' : 'lost';
+    redraw();
+  }
+}
+
+export const poll = () => setInterval(() => document.hidden || renewAnswers('time'), POLL_MS);
+
+/**
+ * Computes a value again only when its source has changed. Without a source, that is when the records have.
+ * @template T @param {() => T} compute @param {() => unknown} source @returns {() => T}
+ */
+export function derived(compute, source = () => edition) {
+  /** @type {{ from: unknown, value: T } | undefined} */
+  let last;
+  return () => {
+    const from = source();
+    if (!last || last.from !== from) last = { from, value: compute() };
+    return last.value;
+  };
+}
+
+export const silos = derived(() => [...records.values()].flatMap(record => record.silo ?? [])
+  .sort((a, b) => Number(isAlive(b)) - Number(isAlive(a)) || byName(a.siloId, b.siloId)));
+export const livingSilos = derived(() => silos().filter(isAlive));
+
+/** The newest first. */
+export const rollouts = derived(() => [...records.values()].flatMap(record => record.rollout ?? [])
+  .sort((a, b) => byName(b.number, a.number)));
+
+/** The groups of slots that are pinned or overdue, with the numbers of their slots. */
+export const slotGroups = derived(() => [...records.values()].flatMap(({ key = '', homes }) => (homes?.groups ?? [])
+  .filter(group => group.pinned || group.overdue).map(({ slots = 0, ...group }) => ({ ...group, type: key.slice(3), // the key is `07/type`
+    slots: [...Array(BLOCK_SLOTS).keys()].filter(bit => (slots >>> bit) & 1).map(bit => parseInt(key, 10) * BLOCK_SLOTS + bit) }))));
+
+/** @param {string} key */
+export const siloNamed = key => records.get(keyOf({ kind: 'RECORD_KIND_SILO', key }))?.silo;
+/** @param {string} key */
+export const typeState = key => records.get(keyOf({ kind: 'RECORD_KIND_ACTOR_TYPE', key }))?.actorType;
+
+/** The drain that the silo is in, or waits for. @param {Silo} silo */
+export function drainOf(silo) {
+  const drain = records.get(keyOf({ kind: 'RECORD_KIND_DRAIN', key: silo.siloId }))?.drain;
+  const holds = silo.scheduling === 'SCHEDULING_DRAINING' || drain?.phase === 'DRAIN_PHASE_QUEUED';
+  return holds && isAlive(silo) && drain?.incarnation === silo.incarnation ? drain : undefined;
+}
+
+/** @returns {Answer<Identity>} */
+export const identity = () => ask('whoami', () => read('whoami', { cluster: clusterName }));
+/** @returns {Answer<Message<'GetClusterStatusResponse'>>} */
+export const status = () => askFor('status');
+/** @returns {Answer<Message<'ActorTypeVersion'>[]>} */
+export const versions = () => askList('versions');
+
+/** The versions of each actor type, the newest first. */
+export const versionsByType = derived(
+  () => new Map([...groupBy(versions().value ?? [], version => version.actorType)].sort(([a], [b]) => byName(a, b))),
+  () => versions().value);
+
+/** @param {Rollout} rollout an open one @returns {Message<'RolloutProgress'> | undefined} */
+export const progressOf = rollout => askFor('actor-types', rollout.actorTypes[0].actorType, 'rollout').value?.progress;
+
+/** @param {Silo} silo */
+export const isAlive = silo => silo.status !== 'SILO_STATUS_DEAD';
+/** @param {Rollout} rollout */
+export const isOpen = rollout => rollout.state !== 'ROLLOUT_STATE_COMPLETED' && rollout.state !== 'ROLLOUT_STATE_ROLLED_BACK';
+/** @param {Rollout} rollout */
+export const typesOf = rollout => rollout.actorTypes.map(type => type.actorType).join(', ');
+/** @param {Silo} silo */
+export const zoneOf = silo => silo.zoneId ?? 'no zone';
+
+/** Everything that is special about a silo, the most urgent first, or else `active`. @param {Silo} silo */
+export function statesOf(silo) {
+  if (!isAlive(silo)) return ['dead'];
+  const special = [silo.suspect && 'suspect', silo.unhealthy && 'unhealthy',
+    silo.status !== 'SILO_STATUS_ACTIVE' && words(silo.status),
+    silo.scheduling !== 'SCHEDULING_SCHEDULABLE' && words(silo.scheduling)].flatMap(state => state || []);
+  return special.length > 0 ? special : ['active'];
+}

@@ -1,0 +1,104 @@
+// The buttons of actions, and the dialog that says what an action does before it is done.
+import { renewAnswers } from './answers.js';
+import { inCluster, Refusal, send } from './api.js';
+import { identity } from './cluster.js';
+import { h, redraw } from './dom.js';
+import { command, failure, field, note } from './parts.js';
+
+const OUTCOME_MS = 6000;
+
+/** @typedef {{ action: Action, form: FormData, busy?: boolean, error?: string }} Open */
+/** @type {Open | undefined} */
+let open;
+/** @typedef {{ title: string, warnings: string[] }} Outcome */
+/** @type {Outcome | undefined} */
+let outcome;
+
+const element = () => /** @type {HTMLDialogElement} */ (document.querySelector('dialog'));
+
+/** @param {Action} action */
+function begin(action) {
+  open = { action, form: new FormData() };
+  redraw();
+  requestAnimationFrame(() => element().showModal());
+}
+
+/** Only callers who may write get the buttons. @param {Action[]} actions */
+export const buttons = (actions = []) => identity().value?.role === 'admin' && actions.length > 0 && h('div.row.actions', {},
+  actions.map(action => h(action.dangerous ? 'button.danger' : 'button',
+    { key: action.title, 'aria-label': action.title, onclick: () => begin(action) }, action.label)));
+
+/** @param {Outcome | undefined} shown */
+function tell(shown) {
+  outcome = shown;
+  if (shown?.warnings.length === 0) setTimeout(() => outcome === shown && tell(undefined), OUTCOME_MS);
+  redraw();
+}
+
+/** @param {Open} state @returns {Write | Error} */
+function writeOf({ action, form }) {
+  try {
+    const write = action.write(form);
+    const why = String(form.get('why') ?? '');
+    return { ...write, body: { ...write.body, who: 'console', why }, flags: { ...write.flags, why } };
+  } catch (error) {
+    return /** @type {Error} */ (error);
+  }
+}
+
+/** @param {Open} state */
+async function submit(state) {
+  const write = writeOf(state);
+  redraw();
+  state.error = write instanceof Error ? write.message : undefined;
+  if (write instanceof Error || state.busy) return;
+  state.busy = true;
+  try {
+    const { warnings = [] } = await send(write.method, inCluster(...write.path), write.body ?? {});
+    if (open === state) element().close();
+    tell({ title: state.action.begun ?? `Done: ${state.action.title}`, warnings });
+  } catch (error) {
+    state.error = error instanceof Refusal ? error.message
+      : 'The tracker did not answer. It may have made the change, so look at the audit log before you try again.';
+    if (open !== state) tell({ title: `Failed: ${state.action.title}`, warnings: [state.error] });
+  }
+  state.busy = false;
+  renewAnswers('change');
+  redraw();
+}
+
+/** @param {Open} state */
+function form(state) {
+  const { action } = state;
+  const write = writeOf(state);
+  /** @param {{ currentTarget: HTMLFormElement }} event */
+  function oninput(event) {
+    state.form = new FormData(event.currentTarget);
+    state.error = undefined;
+    redraw();
+  }
+  /** @param {Event} event */
+  function onsubmit(event) {
+    event.preventDefault();
+    submit(state);
+  }
+  return h('form', { oninput, onsubmit },
+    h('h2', { id: 'action' }, action.title), h('p', {}, action.effect), action.fields?.(),
+    field('Why (optional, for the audit log)', h('input', { name: 'why', autocomplete: 'off' })),
+    write instanceof Error ? !state.error && note(write.message) : command(write.command, write.operands, write.flags),
+    state.error && failure(state.error),
+    h('div.row.actions', {}, h('button', { type: 'button', onclick: () => element().close() }, 'Close'),
+      h(action.dangerous ? 'button.primary.danger' : 'button.primary', { 'aria-disabled': state.busy }, action.label)));
+}
+
+function onclose() {
+  open = undefined;
+  redraw();
+}
+
+export const dialog = () => [
+  h('dialog', { 'aria-labelledby': open && 'action', onclose }, open && form(open)),
+  h('div.outcome', { role: 'status' }, outcome && h(`div.notice.${outcome.warnings.length > 0 ? 'warn' : 'good'}`, {},
+    h('strong', {}, outcome.title), outcome.warnings.map(warning => h('p', {}, warning)),
+    outcome.warnings.length > 0 && h('button', { onclick: () => tell(undefined) }, 'Dismiss'))),
+];

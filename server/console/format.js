@@ -1,0 +1,52 @@
+// Values as people read them. Pure.
+
+export const byName = new Intl.Collator('en', { numeric: true }).compare;
+
+const ENUM = /^(SILO_STATUS|SCHEDULING|\w+?_(STATE|PHASE|RESULT|EVENT|REASON|MODE)|VERDICT|SELECTOR)_/;
+
+/** `SILO_STATUS_SHUTTING_DOWN` becomes `shutting down`. @param {string | number} name a number if the tracker has no name for it */
+export const words = (name = '') => String(name).replace(ENUM, '').replaceAll('_', ' ').toLowerCase();
+
+/** @param {string | number} value */
+export const number = (value = 0) => Number(value).toLocaleString('en');
+
+/** @param {string | number | undefined} value @param {string} one @param {string} many */
+export const count = (value, one, many = `${one}s`) => `${number(value)} ${Number(value) === 1 ? one : many}`;
+
+/** @param {number} basisPoints */
+export const percent = (basisPoints = 0) => `${Math.round(basisPoints) / 100}%`;
+
+/** @param {string} text a google.protobuf.Duration */
+export function duration(text = '0s') {
+  const seconds = Math.ceil(parseFloat(text));
+  if (seconds < 120) return `${seconds} s`;
+  return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 360) / 10} h`;
+}
+
+const DATE = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+
+/** @param {string | Date} [when] */
+export const time = when => when && DATE.format(new Date(when));
+
+/** @param {{ address?: string, port?: number }} silo */
+export const endpoint = ({ address = '', port }) => /^[^[]*:/.test(address) ? `[${address}]:${port}` : `${address}:${port}`;
+
+/** @param {string} [decimal] */
+export const fingerprint = decimal => decimal && BigInt(decimal).toString(16).padStart(16, '0');
+
+/** Versions that the tracker takes for equal, such as `2.1` and `2.1.0+abc`, have the same key. @param {string} version */
+export const versionKey = version => version.split('+')[0].replace(/^([\d.]+?)(\.0)+(?=-|$)/, '$1');
+
+/** @param {string} word */
+export const shellWord = word => /^[\w%+,./:@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+/** @template T, K @param {T[]} items @param {(item: T) => K} keyOf @returns {Map<K, T[]>} */
+export function groupBy(items, keyOf) {
+  const groups = new Map();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key).push(item);
+  }
+  return groups;
+}

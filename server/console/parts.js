@@ -1,0 +1,103 @@
+// The pieces that several views use.
+import { clusterName } from './api.js';
+import { statesOf, versionsByType } from './cluster.js';
+import { h } from './dom.js';
+import { number, shellWord, versionKey } from './format.js';
+import { boundTo, parameter, setParameters, to } from './route.js';
+
+const ROWS_AT_ONCE = 100;
+
+/** @type {Record<string, Tone>} */
+const TONES = {
+  active: 'good', completed: 'good', safe: 'good', empty: 'good', 'not worse': 'good', current: 'good', live: 'good',
+  joining: 'busy', running: 'busy', ramping: 'busy', draining: 'busy', staged: 'busy', 'shutting down': 'busy',
+  announced: 'busy', unreachable: 'busy', emptying: 'busy', moving: 'busy',
+  unhealthy: 'warn', cordoned: 'warn', paused: 'warn', degraded: 'warn', 'rolled back': 'warn', forced: 'warn',
+  suspect: 'bad', frozen: 'bad', blocked: 'bad', 'timed out': 'bad', 'fails more': 'bad', slower: 'bad', lost: 'bad',
+};
+
+/** @param {string} state */
+export const toneOf = state => TONES[state] ?? 'plain';
+/** @param {string} state */
+export const badge = state => h(`span.badge.${toneOf(state)}`, {}, state);
+/** @param {Silo} silo */
+export const siloBadges = silo => statesOf(silo).map(state => [badge(state), ' ']);
+/** @param {string} id */
+export const siloLink = id => h('a', { href: to('silo', { id }), title: id }, id);
+/** @param {Content[]} text */
+export const note = (...text) => h('p.muted', {}, text);
+/** @param {Content[]} content */
+export const row = (...content) => h('div.row', {}, content);
+/** @param {Content} title @param {Content[]} tools */
+export const heading = (title, ...tools) => h('div.row.heading', {}, h('h1', {}, title), tools);
+/** @param {string} title @param {Content[]} content */
+export const card = (title, ...content) => h('section.card', {}, h('h2', {}, title), content);
+/** @param {string} label @param {Content} control */
+export const field = (label, control) => h('label.field', {}, h('span', {}, label), control);
+/** @param {string[]} values */
+export const options = values => values.map(value => h('option', { value, key: value }, value));
+/** @param {string} hint */
+export const search = hint => h('input', { type: 'search', 'aria-label': 'Search', placeholder: hint, ...boundTo('q') });
+/** @param {string} message */
+export const failure = message => h('p.notice.bad', { role: 'alert' }, message);
+
+/** The class with the colour of a version: current, or one of three shades of newer or older. @param {string} type @param {string} version */
+export function colourOf(type, version) {
+  const all = versionsByType().get(type) ?? [];
+  let index = all.findIndex(other => other.version === version);
+  if (index < 0) index = all.findIndex(other => versionKey(other.version) === versionKey(version));
+  const current = all.findIndex(other => other.state === 'VERSION_STATE_CURRENT');
+  if (index < 0 || current < 0) return 'plain';
+  return index === current ? 'current' : `${index < current ? 'newer' : 'older'}${(Math.abs(index - current) - 1) % 3}`;
+}
+
+/** @param {string} type @param {string} version */
+export const versionChip = (type, version = '') => h(`span.version.${colourOf(type, version)}`, {}, version);
+
+export const legend = () => row(h('span.key.older0', {}, 'older'), h('span.key.current', {}, 'current'), h('span.key.newer0', {}, 'newer'));
+
+/** A stacked bar, with a link for each part below it. @param {{ colour: string, size: number, text: string, href: string }[]} parts */
+export const bar = parts => h('div', {},
+  h('div.bar', {}, parts.map(part => h(`span.${part.colour}`, { '--size': part.size }))),
+  row(parts.map(({ colour, href, text }) => h(`a.key.${colour}`, { href }, text))));
+
+/** @param {string} label @param {string[]} columns @param {Content[][]} rows @param {string} [ifEmpty] */
+export function table(label, columns, rows, ifEmpty) {
+  if (rows.length === 0) return ifEmpty && note(ifEmpty);
+  const most = Number(parameter('rows')) || ROWS_AT_ONCE;
+  return [
+    h('div.scroll', { tabindex: 0, role: 'group', 'aria-label': label }, h('table', {},
+      h('thead', {}, h('tr', {}, columns.map(column => h('th', { scope: 'col' }, column)))),
+      h('tbody', {}, rows.slice(0, most).map(cells => h('tr', {}, cells.map(cell => h('td', {}, cell))))))),
+    rows.length > most && row(h('button', { type: 'button', onclick: () => setParameters({ rows: `${most * 2}` }) }, 'Show more'),
+      note(`${number(most)} of ${number(rows.length)}`)),
+  ];
+}
+
+/** Names and values. Those without a value are left out. @param {Record<string, Content>} values */
+export const facts = values => h('dl', {},
+  Object.entries(values).map(([name, value]) => value && [h('dt', {}, name), h('dd', {}, value)]));
+
+/** @param {Message<'Caller'>[]} callers */
+export const callerList = callers => callers.map(({ name, finds }) => `${name ?? 'unnamed'} (${number(finds)})`).join(', ');
+
+/** @template T @param {Answer<T>} answer @param {(value: T) => Content} show */
+export function whenAnswered({ value, error }, show) {
+  if (error) return failure(error.message);
+  return value ? show(value) : h('p.muted', { 'aria-busy': 'true' }, 'Loading…');
+}
+
+/** A command of qvtctl, quoted for a POSIX shell. @param {string} name @param {string[]} operands @param {Write['flags']} flags */
+export function command(name, operands = [], flags = {}) {
+  const given = Object.entries({ ...flags, cluster: clusterName !== 'default' && clusterName }).flatMap(([flag, value]) => {
+    if (!value) return [];
+    return typeof value === 'string' ? `--${flag}${value.startsWith('-') ? '=' : ' '}${shellWord(value)}` : `--${flag}`;
+  });
+  const quoted = operands.map(shellWord);
+  const rest = operands.some(word => word.startsWith('-')) ? [...given, '--', ...quoted] : [...quoted, ...given];
+  const text = ['qvtctl', name, ...rest].join(' ');
+  /** @param {{ target: HTMLElement }} event */
+  const copy = ({ target }) => navigator.clipboard.writeText(text).then(() => target.classList.add('done'));
+  return h('div.command', {}, h('code', { tabindex: operands.length > 9 && 0 }, text),
+    navigator.clipboard && h('button', { type: 'button', key: text, onclick: copy }, 'Copy'));
+}

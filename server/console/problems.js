@@ -1,0 +1,138 @@
+// What needs attention, and what to do about it. The tone `plain` marks what is only good to know.
+import { cancelDrain, cordon, drain, resumeExpiry, rolloutActions, unregister } from './actions.js';
+import { derived, drainOf, isOpen, livingSilos, progressOf, rollouts, silos, status, typesOf, typeState, versionsByType } from './cluster.js';
+import { count, duration, groupBy, percent, time, versionKey } from './format.js';
+
+/** @type {Tone[]} */
+const URGENCY = ['bad', 'warn', 'plain'];
+const HOUR_MS = 3600000;
+
+/** For each actor type, when a silo with it last died. */
+const lastDeaths = derived(() => new Map(silos().flatMap(silo => silo.deadSince ? { silo, at: Date.parse(silo.deadSince) } : [])
+  .sort((a, b) => a.at - b.at).flatMap(({ silo, at }) => Object.keys(silo.actorTypeVersions).map(type => [type, at]))));
+
+/** @param {Silo} silo */
+const isOffered = silo => silo.scheduling === 'SCHEDULING_SCHEDULABLE' || silo.scheduling === 'SCHEDULING_STAGED';
+
+/** @returns {Generator<Problem>} */
+function* ofTracker() {
+  const { age, expiryPause, expiryPaused, expiryPauseLeft } = status().value ?? {};
+  if (age || expiryPause === 'EXPIRY_PAUSE_STORE_SILENT') {
+    yield { tone: 'bad', title: 'The store is out of reach',
+      advice: `This page shows the cluster as it was ${duration(age)} ago. Finds go on and no silo expires, but nothing can be changed. `
+        + 'Start Redis, or repair the way to it. The log of qvtd says what fails.' };
+  }
+  if (expiryPaused) {
+    yield { tone: 'bad', title: 'Expiry is paused', actions: [resumeExpiry],
+      advice: `Many silos fell silent at once, so the tracker suspects the network and lets none expire${
+        expiryPauseLeft ? ` for up to ${duration(expiryPauseLeft)}` : ''}. Check the network. If the silos are really gone, resume expiry.` };
+  }
+}
+
+/** @param {Message<'ComparedCalls'> | undefined} calls @param {'failed' | 'slow'} kind */
+export const shareOf = (calls, kind) => percent(10000 * Number(calls?.[kind] ?? 0) / Number(calls?.calls ?? 1));
+
+/** Why the tracker stopped a rollout. @param {Rollout} rollout */
+export function decisionOf({ decision, targetVersion }) {
+  if (!decision) return '';
+  const kind = decision.verdict === 'VERDICT_SLOWER' ? 'slow' : 'failed';
+  return `${shareOf(decision.target, kind)} of the calls to ${targetVersion} ${
+    kind === 'slow' ? `took over ${decision.slowAboveMs} ms` : 'failed'}, against ${shareOf(decision.current, kind)} with the old version.`;
+}
+
+/** @returns {Generator<Problem>} */
+function* ofRollouts() {
+  for (const rollout of rollouts().filter(isOpen)) {
+    const name = `The rollout of ${typesOf(rollout)} ${rollout.targetVersion}`;
+    const { targetSilos = 0, targetSilosNeeded = 0, stepLeft = '0s' } = progressOf(rollout) ?? {};
+    if (rollout.state === 'ROLLOUT_STATE_FROZEN') {
+      yield { tone: 'bad', title: `${name} is frozen`, actions: rolloutActions(rollout),
+        advice: `${decisionOf(rollout)} It still has ${percent(rollout.steps[rollout.step ?? 0].basisPoints)} of the actors. `
+          + 'Roll back, or resume if the version is not the cause.' };
+    } else if (rollout.state === 'ROLLOUT_STATE_RUNNING' && targetSilos < targetSilosNeeded && (!targetSilos || !parseFloat(stepLeft))) {
+      yield { tone: 'warn', title: `${name} waits for silos`,
+        advice: `Start ${count(targetSilosNeeded - targetSilos, 'more silo')} with this version, or roll back.` };
+    }
+  }
+}
+
+/** @returns {Generator<Problem>} */
+function* ofTypes() {
+  for (const [type, all] of versionsByType()) {
+    if (all.some(version => version.eligibleSilos) || !all.some(version => version.silos)) continue;
+    yield { tone: 'bad', title: `No silo takes new actors of ${type}`, advice: 'Start a silo with this type, uncordon one, or cancel its drain.',
+      silos: livingSilos().filter(silo => silo.actorTypeVersions[type]?.version) };
+  }
+}
+
+/** Types whose silos are all dead. After an hour, such a type was probably retired on purpose. @returns {Generator<Problem>} */
+function* ofLostTypes() {
+  for (const [type, died] of lastDeaths()) {
+    const all = versionsByType().get(type) ?? [];
+    if (all.some(version => version.silos)) continue;
+    yield { tone: all.some(version => version.finds) || Date.now() - died < HOUR_MS ? 'bad' : 'plain', title: `No living silo has ${type}`,
+      advice: `The last one ended on ${time(new Date(died))}. Start another one, unless you have retired the type.` };
+  }
+}
+
+/** Silos that offer one version with different contracts. The contract that most offered silos have counts as right. @returns {Generator<Problem>} */
+function* ofContents() {
+  const offers = livingSilos().flatMap(silo => Object.entries(silo.actorTypeVersions).filter(([, info]) => info.contractFingerprint)
+    .map(([type, info]) => ({ silo, type, info })));
+  for (const same of groupBy(offers, ({ type, info }) => `${type} ${versionKey(info.version)}`).values()) {
+    const [usual, ...others] = [...groupBy(same, offer => offer.info.contractFingerprint).values()]
+      .map(group => group.map(offer => offer.silo)).sort((a, b) => b.filter(isOffered).length - a.filter(isOffered).length);
+    if (others.length === 0) continue;
+    const name = `${same[0].type} ${same[0].info.version}`;
+    const odd = others.flat().filter(isOffered);
+    const isTie = others[0].filter(isOffered).length === usual.filter(isOffered).length;
+    if (odd.length === 0) {
+      yield { tone: 'plain', title: `Another build of ${name} is kept away from callers`, silos: others.flat(),
+        advice: 'Deploy the right build there before you offer the silo again.' };
+    } else {
+      yield { tone: 'bad', title: `${name} has conflicting contents`, silos: isTie ? [...odd, ...usual] : odd,
+        actions: odd.length === 1 && !isTie ? [cordon(odd[0])] : [],
+        advice: `${count(odd.length, 'silo has', 'silos have')} another contract fingerprint than the other ${usual.length}, so two builds `
+          + 'carry one version number. Cordon the wrong build, and deploy it with a version of its own.' };
+    }
+  }
+}
+
+/** @type {{ tone: Tone, what: string, has: (silo: Silo) => unknown, advice: string, actions: ((silo: Silo) => Action)[] }[]} */
+const SILO_PROBLEMS = [
+  { tone: 'warn', what: 'suspect', has: silo => silo.suspect && !silo.displacedBy, actions: [unregister],
+    advice: 'Heartbeats are missing, so callers go elsewhere if they can. Check the process and its network. If it is gone, unregister the silo.' },
+  { tone: 'warn', what: 'displaced', has: silo => silo.displacedBy, actions: [unregister],
+    advice: 'Another silo has registered the same address. Give each silo a port of its own, or unregister the old one.' },
+  { tone: 'warn', what: 'unhealthy', has: silo => silo.unhealthy && isOffered(silo), actions: [cordon, drain],
+    advice: 'The health score from processor, memory and latency is below 50. Add silos, or take load away with a cordon or a drain.' },
+  { tone: 'warn', what: 'stuck in a drain', has: silo => drainOf(silo)?.phase === 'DRAIN_PHASE_TIMED_OUT', actions: [cancelDrain],
+    advice: "The time is over, but actors are left. Read the silo's log. Then stop its process, or cancel the drain." },
+  { tone: 'plain', what: 'drained and empty', has: silo => drainOf(silo)?.phase === 'DRAIN_PHASE_EMPTY', actions: [cancelDrain],
+    advice: 'You may stop the process now.' },
+  { tone: 'plain', what: 'still on a version that was rolled back', actions: [drain],
+    has: silo => silo.scheduling !== 'SCHEDULING_DRAINING' && Object.entries(silo.actorTypeVersions)
+      .some(([type, { version }]) => typeState(type)?.rolledBackVersions.includes(version)),
+    advice: 'No actor belongs to that version. Drain and replace such silos when it suits you.' },
+  { tone: 'plain', what: 'cordoned', has: silo => silo.scheduling === 'SCHEDULING_CORDONED', actions: [],
+    advice: 'New actors go elsewhere. The audit log says who wanted this, and why.' },
+];
+
+/** @returns {Generator<Problem>} */
+function* ofSilos() {
+  for (const { tone, what, has, advice, actions } of SILO_PROBLEMS) {
+    const found = livingSilos().filter(has);
+    if (found.length === 0) continue;
+    yield { tone, title: `${count(found.length, 'silo is', 'silos are')} ${what}`, advice, silos: found,
+      actions: found.length === 1 ? actions.map(make => make(found[0])) : [] };
+  }
+}
+
+const ofRecords = derived(() => [...ofContents(), ...ofSilos()]);
+
+/** The most urgent first. */
+export const problems = () => [...ofTracker(), ...ofRollouts(), ...ofTypes(), ...ofLostTypes(), ...ofRecords()]
+  .sort((a, b) => URGENCY.indexOf(a.tone) - URGENCY.indexOf(b.tone));
+
+/** @param {Problem} problem */
+export const needsAttention = problem => problem.tone !== 'plain';

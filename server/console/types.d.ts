@@ -1,0 +1,56 @@
+// The types that the modules share. Only the type checker reads this file.
+// tests/integration/console/check.sh makes the types of the messages from generated/openapi.json.
+import type { components } from '../../build/console/openapi.js';
+
+type Schemas = components['schemas'];
+type MessageName<Full = keyof Schemas> = Full extends `quark.version.v1.${infer Name}` ? Name : never;
+
+// JSON leaves out scalars that are zero or empty. Lists, maps and these fields are always there.
+type Always = 'siloId' | 'actorType' | 'version' | 'targetVersion' | 'number' | 'cluster' | 'etag' | 'labels' | 'actorTypeVersions';
+type IsThere<T, K extends keyof T> = K extends Always ? true : NonNullable<T[K]> extends unknown[] ? true : false;
+type Received<T> = T extends (infer Item)[] ? Received<Item>[]
+  : T extends object ? { [K in keyof T as IsThere<T, K> extends true ? K : never]-?: Received<NonNullable<T[K]>> }
+    & { [K in keyof T as IsThere<T, K> extends true ? never : K]: Received<T[K]> }
+  : T;
+
+declare global {
+  type Message<Name extends MessageName> = Received<Schemas[`quark.version.v1.${Name}`]>;
+  type Sent<Name extends MessageName> = Schemas[`quark.version.v1.${Name}`];
+  type Silo = Message<'SiloInfo'>;
+  type Rollout = Message<'Rollout'>;
+  type Query = Record<string, string | string[] | undefined>;
+
+  /** The answer of /whoami. */
+  interface Identity { name?: string, role?: 'reader' | 'silo' | 'admin' }
+
+  /** Neither member is there while the first answer is on its way. */
+  interface Answer<T> { value?: T, error?: Error }
+
+  interface Tag { name: string, attributes: Record<string, unknown>, children: Content[] }
+  type Content = Tag | string | number | false | undefined | Content[];
+  type Tone = 'good' | 'warn' | 'bad' | 'busy' | 'plain';
+
+  /** One write, as a request and as a command of qvtctl. */
+  interface Write {
+    method: string,
+    path: string[],
+    body?: object,
+    command: string,
+    operands: string[],
+    flags?: Record<string, string | boolean>,
+  }
+
+  interface Action {
+    label: string,
+    title: string,
+    effect: string,
+    /** What to say afterwards, if the action only begins something. */
+    begun?: string,
+    dangerous?: boolean,
+    fields?: () => Content,
+    /** Throws if the form is not filled in correctly. */
+    write: (form: FormData) => Write,
+  }
+
+  interface Problem { tone: Tone, title: string, advice: Content, actions?: Action[], silos?: Silo[] }
+}

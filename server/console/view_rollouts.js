@@ -1,0 +1,88 @@
+// Rollouts with their progress, and drains.
+import { cancelDrain, rolloutActions, startActions } from './actions.js';
+import { askList } from './answers.js';
+import { drainOf, isOpen, livingSilos, progressOf, rollouts, typesOf } from './cluster.js';
+import { buttons } from './dialog.js';
+import { h } from './dom.js';
+import { count, duration, number, percent, time, words } from './format.js';
+import { badge, card, command, facts, heading, note, row, siloLink, table, toneOf, versionChip } from './parts.js';
+import { decisionOf, shareOf } from './problems.js';
+import { to } from './route.js';
+
+/** @param {Rollout} rollout */
+const fromTo = ({ actorTypes, targetVersion }) => h('span', {},
+  [...new Map(actorTypes.map(type => [type.fromVersion, type.actorType]))].map(([from, type]) => [versionChip(type, from), ' ']),
+  '→ ', versionChip(actorTypes[0].actorType, targetVersion));
+
+/** @param {Rollout} rollout */
+function steps(rollout) {
+  const now = rollout.step ?? 0;
+  const progress = progressOf(rollout);
+  const rest = rollout.state === 'ROLLOUT_STATE_RUNNING' ? `${duration(progress?.stepLeft)} left` : 'stopped';
+  return h(`ol.steps.${toneOf(words(rollout.state))}`, { 'aria-label': 'Steps' }, rollout.steps.map((step, index) => {
+    const runs = index === now && progress;
+    const done = runs ? 1 - parseFloat(progress.stepLeft ?? '0') / (parseFloat(step.time ?? '0') || 1) : Number(index < now);
+    return h('li', { 'aria-current': index === now && 'step', '--done': done },
+      h('strong', {}, percent(step.basisPoints)), runs ? ` now, ${rest}` : ` for ${duration(step.time)}`);
+  }));
+}
+
+/** @param {Rollout} rollout */
+export const rolloutSummary = rollout => h('li', { key: rollout.number },
+  row(h('a', { href: to('rollouts') }, typesOf(rollout)), fromTo(rollout), badge(words(rollout.state))), steps(rollout));
+
+/** @param {Message<'ComparedCalls'>} [calls] */
+const callsText = calls => calls?.calls ? `${count(calls.calls, 'call')}, ${shareOf(calls, 'failed')} failed, ${shareOf(calls, 'slow')} slow` : 'no calls';
+
+/** @param {Rollout} rollout */
+function openRollout(rollout) {
+  const progress = progressOf(rollout);
+  const isFrozen = rollout.state === 'ROLLOUT_STATE_FROZEN';
+  const comparisons = isFrozen && rollout.decision ? [rollout.decision] : progress?.comparisons ?? [];
+  return h('section.card', { key: rollout.number },
+    h('div.row.heading', {}, row(h('h2', {}, typesOf(rollout)), fromTo(rollout), badge(words(rollout.state))), buttons(rolloutActions(rollout))),
+    steps(rollout), isFrozen && h('p.notice.bad', {}, decisionOf(rollout)),
+    facts({
+      'Waits for': progress?.waitsFor,
+      'New silos': progress && `${number(progress.targetSilos)} ready, and the next step needs ${number(progress.targetSilosNeeded)}`,
+      'A bad version': rollout.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK' ? 'is rolled back' : 'freezes the rollout',
+      Started: time(rollout.startedAt),
+    }),
+    table('Calls in this step', ['Calls in this step', 'New version', 'Old version', 'Verdict'], comparisons.map(one => [
+      one.actorType, callsText(one.target), callsText(one.current), badge(words(one.verdict) || 'too few calls')])));
+}
+
+export function rolloutsView() {
+  const open = rollouts().filter(isOpen);
+  const ended = rollouts().filter(rollout => !isOpen(rollout));
+  return [
+    heading('Rollouts', buttons(startActions)),
+    open.length > 0 ? open.map(openRollout) : card('No rollout is open', note('A rollout takes actors to another version, one share after the other.')),
+    ended.length > 0 && card('Ended', table('Ended rollouts', ['Actor types', 'Versions', 'Ended', 'Result'], ended.map(rollout => [
+      typesOf(rollout), fromTo(rollout), time(rollout.changedAt),
+      row(badge(words(rollout.state)), decisionOf(rollout), buttons(rolloutActions(rollout)))]))),
+    command('rollout list'),
+  ];
+}
+
+/** @type {Record<string, string>} */
+const PHASES = {
+  queued: 'It still takes calls.', announced: 'Callers are learning to go elsewhere.', unreachable: 'Nobody calls it any more.',
+  emptying: 'It saves its actors.', empty: 'You may stop its process.', 'timed out': 'It was not empty in time.',
+};
+
+export function drainsView() {
+  /** @type {Message<'Drain'>[]} only this list says how many actors are left, and why a drain waits */
+  const open = askList('drains').value ?? [];
+  const byId = new Map(open.map(drain => [drain.siloId, drain]));
+  const rows = livingSilos().flatMap(silo => drainOf(silo) ?? []).map(drain => {
+    const now = byId.get(drain.siloId);
+    return [siloLink(drain.siloId), row(badge(words(drain.phase)), drain.forced && badge('forced')), now && number(now.actors), time(drain.startedAt),
+      row(PHASES[words(drain.phase)], now?.waitsFor && ` Place ${now.queuePosition} in the queue: ${now.waitsFor}`, buttons([cancelDrain(drain)]))];
+  });
+  return [
+    heading('Drains'),
+    h('div.card', {}, table('Drains', ['Silo', 'Phase', 'Actors left', 'Started', 'What happens'], rows, 'No silo drains. To empty one, open it under Silos.')),
+    command('drain list'),
+  ];
+}

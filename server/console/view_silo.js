@@ -1,0 +1,48 @@
+// One silo: what is wrong with it, whether it may stop, and what it serves.
+import { siloActions } from './actions.js';
+import { askFor } from './answers.js';
+import { drainOf, isAlive, siloNamed } from './cluster.js';
+import { buttons } from './dialog.js';
+import { h } from './dom.js';
+import { count, duration, endpoint, fingerprint, time, words } from './format.js';
+import { badge, card, command, facts, heading, note, siloBadges, siloLink, table, versionChip } from './parts.js';
+import { problems } from './problems.js';
+import { parameter, to } from './route.js';
+import { stopCheck } from './stop.js';
+import { problemItem } from './view_overview.js';
+
+/** @param {Message<'Health'>} health */
+const healthText = ({ score = 0, cpuPercent = 0, memoryPercent = 0, latencyMs = 0 }) => `${Math.round(score)} of 100 (processor ${
+  Math.round(cpuPercent)}%, memory ${Math.round(memoryPercent)}%, latency ${Math.round(latencyMs)} ms)`;
+
+/** @param {Silo} silo */
+function details(silo) {
+  /** @type {Silo} */
+  const { lastHeartbeat, health, activity, sharesAddressWith } = askFor('silos', silo.siloId).value?.silo ?? silo;
+  const drain = drainOf(silo);
+  return facts({
+    Address: endpoint(silo), 'Same address as': sharesAddressWith && siloLink(sharesAddressWith),
+    Region: silo.regionId, Zone: silo.zoneId, Build: silo.buildId,
+    Registered: time(silo.registeredAt), 'Last heartbeat': time(lastHeartbeat), 'Dead since': time(silo.deadSince),
+    Lease: duration(silo.leaseTtl), Drain: drain && badge(words(drain.phase)), Health: health && healthText(health),
+    Activity: activity && `${count(activity.actors, 'actor')}, ${count(activity.callsInFlight, 'call')} running`,
+    Labels: Object.entries(silo.labels).map(label => label.join('=')).join(', '),
+    History: h('a', { href: to('audit', { q: silo.siloId }) }, 'Audit log of this silo'),
+  });
+}
+
+export function siloView() {
+  const silo = siloNamed(parameter('id'));
+  if (!silo) return [heading('Unknown silo'), note(`This cluster has no silo "${parameter('id')}".`)];
+  const own = problems().filter(problem => problem.silos?.includes(silo));
+  return [
+    heading([silo.siloId, ' ', siloBadges(silo)], buttons(siloActions(silo))),
+    own.length > 0 && card('What concerns this silo', h('ul', {}, own.map(problem => problemItem({ ...problem, silos: [], actions: [] })))),
+    h('div.columns', {}, card('Details', details(silo)),
+      isAlive(silo) && card('May I stop this silo?', stopCheck([silo.siloId]), command('silo can-stop', [silo.siloId]))),
+    card('Actor types', table('Actor types', ['Type', 'Version', 'Contract fingerprint', 'Build', 'State schema'],
+      Object.entries(silo.actorTypeVersions).map(([type, { version, contractFingerprint, buildId, stateSchema: schema }]) => [
+        type, versionChip(type, version), h('code', {}, fingerprint(contractFingerprint)), buildId,
+        schema && `reads ${schema.readsMin ?? 0} to ${schema.readsMax ?? 0}, writes ${schema.writes ?? 0}`]), 'It has registered no versions.')),
+  ];
+}

@@ -1,0 +1,12 @@
+// Paths are relative to the top of the repository, where check.sh runs ESLint.
+import js from '@eslint/js';
+import globals from 'globals';
+
+export default [
+  js.configs.recommended,
+  {
+    languageOptions: { globals: globals.browser },
+    rules: { eqeqeq: 'error', 'prefer-const': 'error', 'no-var': 'error', semi: 'error', 'max-len': ['error', 160] },
+  },
+  { files: ['tests/**'], languageOptions: { globals: globals.node } },
+];

@@ -1,0 +1,83 @@
+// Who gets what from the console.
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { act, follow, inspect, press, scenes, see, seeNo } from './browser.js';
+import { shell, temporaryFolder, until } from './tracker.js';
+
+function credential(name, role) {
+  const [, token, line] = /^token +(.*)\nline +(.*)/.exec(shell(`qvtctl token new --name ${name} --role ${role} --cluster shop`));
+  return { token, line };
+}
+
+async function signIn(page, token) {
+  await page.getByLabel('Token').fill(token);
+  await press(page, 'Sign in');
+}
+
+scenes({
+  async 'the page is small and strict, and only browsers get it'({ start, open, allow }) {
+    const tracker = await start();
+    assert.equal((await (await fetch(tracker.url)).json()).message, 'no such path: /; see /openapi.json');
+    assert.equal((await fetch(`${tracker.url}console/types.d.ts`)).status, 404);
+    assert.equal((await fetch(`${tracker.url}console/main.js`, { method: 'POST' })).status, 405);
+    assert.equal((await fetch(`${tracker.url}whoami?cluster=..`)).status, 400);
+    const page = await open(tracker);
+    await see(page, 'Nothing needs attention');
+    const bytes = await page.evaluate(() => performance.getEntries().filter(entry => entry.initiatorType !== 'fetch')
+      .reduce((sum, entry) => sum + (entry.decodedBodySize ?? 0), 0));
+    assert.ok(bytes > 10000 && bytes < 100000, `${bytes} bytes`);
+    allow(/TrustedHTML/);
+    await assert.rejects(page.evaluate(() => { document.body.innerHTML = '<b>'; }), /TrustedHTML/);
+    await press(page, 'Use the dark theme');
+    await page.reload();
+    await until(() => page.evaluate(() => getComputedStyle(document.documentElement).colorScheme === 'dark'));
+  },
+
+  async 'a token decides who reads and who gets the buttons'({ start, open, allow }) {
+    const [admin, reader] = [credential('ops', 'admin'), credential('board', 'reader')];
+    const file = `${temporaryFolder()}/credentials`;
+    writeFileSync(file, `${admin.line}\n${reader.line}\n`);
+    const tracker = Object.assign(await start({ 'auth-file': file }), { token: admin.token });
+    await tracker.register('one', { Order: '1.0.0' }, { cluster: 'shop' });
+    assert.equal((await fetch(tracker.url)).status, 401);
+    assert.deepEqual(await (await fetch(`${tracker.url}whoami?cluster=shop`)).json(), {});
+    allow(/status of 401/);
+    const page = await open(tracker, '#silo?id=one');
+    await signIn(page, credential('stranger', 'admin').token);
+    await see(page, 'the token is not in force here');
+    await inspect(page, 'sign-in');
+    await signIn(page, reader.token);
+    await see(page, 'board (read only)');
+    await see(page, 'With a risk.');
+    assert.deepEqual(await page.locator('main button').allTextContents(), ['Copy']);
+    await page.goto(`${tracker.url}?cluster=other`);
+    await see(page, 'no role in the cluster "other"');
+    await page.goBack();
+    await press(page, 'Sign out');
+    await signIn(page, admin.token);
+    await act(page, 'Stage one');
+    await follow(page, 'Audit log');
+    await see(page.getByRole('row', { name: 'staged' }), 'ops');
+    writeFileSync(file, reader.line);
+    tracker.child.kill('SIGHUP');
+    await see(page, 'The tracker refused the token');
+    await seeNo(page, 'staged');
+    assert.equal(await page.evaluate(() => sessionStorage.length + localStorage.length), 0);
+  },
+
+  async 'a client certificate needs no token'({ start, open }) {
+    const folder = temporaryFolder();
+    const make = (name, more) => shell(`cd "$FOLDER" && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=${name} \
+      -keyout ${name}.key -out ${name}.pem ${more}`, { FOLDER: folder });
+    make('ca', '');
+    for (const name of ['tracker', 'laptop']) make(name, '-CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE');
+    writeFileSync(`${folder}/credentials`, 'ops admin clusters=* certificate=laptop\n');
+    const tracker = await start({ 'auth-file': `${folder}/credentials`, 'tls-cert': `${folder}/tracker.pem`, 'tls-key': `${folder}/tracker.key`,
+      'tls-client-auth': 'request', 'tls-client-ca': `${folder}/ca.pem` });
+    await see(await open(tracker, '', { ignoreHTTPSErrors: true }), 'Sign in');
+    const page = await open(tracker, '#rollouts', { ignoreHTTPSErrors: true,
+      clientCertificates: [{ origin: new URL(tracker.url).origin, certPath: `${folder}/laptop.pem`, keyPath: `${folder}/laptop.key` }] });
+    await see(page, 'Start canary');
+    await see(page.getByRole('banner'), 'ops');
+  },
+});

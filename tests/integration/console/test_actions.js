@@ -1,0 +1,132 @@
+// What an operator does with the console.
+import assert from 'node:assert/strict';
+import { act, follow, inspect, press, scenes, see, seeNo, WINDOW } from './browser.js';
+import { until } from './tracker.js';
+
+const rolloutOf = async tracker => (await tracker.call('GET', 'actor-types/OrderActor/rollout')).rollout;
+
+scenes({
+  async 'three problems are found and ended on the overview'({ start, open }) {
+    const tracker = await start();
+    await tracker.fillShop();
+    await tracker.freezeRollout();
+    await tracker.register('billing-5', { InvoiceActor: { version: '3.2.0+hotfix', contractFingerprint: '78' } }, { zoneId: 'eu-west-c' });
+    await tracker.heartbeat('orders-3', { health: { cpuPercent: 99, memoryPercent: 95, latencyMs: 800 } });
+    const page = await open(tracker);
+    await see(page, '12% of the calls to 2.1.0 failed, against 0.5%');
+    await see(page, 'InvoiceActor 3.2.0 has conflicting contents');
+    await see(page, '1 silo is unhealthy');
+    await inspect(page, 'overview');
+    await page.setViewportSize({ width: 390, height: 800 });
+    await inspect(page, 'phone');
+    await page.setViewportSize(WINDOW.viewport);
+    await follow(page, 'Rollouts');
+    await see(page, 'fails more');
+    await inspect(page, 'rollout-frozen');
+    await follow(page, 'Overview');
+    assert.equal(await act(page, 'Roll back OrderActor 2.1.0'), 'qvtctl rollout rollback OrderActor');
+    assert.equal(await act(page, 'Cordon billing-5', dialog => dialog.getByLabel('Why').fill('wrong build')),
+      "qvtctl silo cordon billing-5 --why 'wrong build'");
+    await act(page, 'Drain orders-3');
+    await see(page, 'Nothing needs attention');
+    await inspect(page, 'overview-well');
+    await follow(page, 'Audit log');
+    await see(page.getByRole('row', { name: 'wrong build' }), 'schedulable → cordoned');
+    await inspect(page, 'audit');
+  },
+
+  async 'a canary is run and rolled back, and its commands do the same'({ start, open, allow }) {
+    const [tracker, twin] = [await start(), await start()];
+    await Promise.all([tracker.fillShop(), twin.fillShop()]);
+    const page = await open(tracker, '#rollouts');
+    async function onBoth(name, state, fill) {
+      const command = await act(page, name, fill);
+      twin.run(command.replace(/(?<=--if-match )\S+/, "'*'")); // the twin has other etags
+      const [one, other] = [await rolloutOf(tracker), await rolloutOf(twin)];
+      for (const field of ['targetVersion', 'actorTypes', 'steps', 'step', 'state', 'onBadVersion', 'requireComparison', 'oneWay']) {
+        assert.deepEqual(one[field], other[field], `${field} after ${command}`);
+      }
+      await see(page.locator('.badge, [aria-current=step]'), state);
+    }
+    allow(/status of 400/);
+    await onBoth('Start canary', 'running', async dialog => {
+      await dialog.getByLabel('OrderActor').check();
+      await dialog.getByLabel('New version').fill('two');
+      await press(dialog, 'Start canary');
+      await see(dialog.getByRole('alert'), 'two');
+      await dialog.getByLabel('New version').fill('2.1.0');
+      await dialog.getByLabel('Steps').fill('half');
+      await see(dialog, '"half" is no step');
+      await dialog.getByLabel('Steps').fill('2.5%:1h, 50 %:30m,100%');
+      for (const option of ['Roll back a bad', 'Let each step wait', 'Start even if']) await dialog.getByLabel(option).check();
+      await inspect(page, 'start-canary');
+    });
+    await onBoth('Pause OrderActor 2.1.0', 'paused');
+    await onBoth('Resume OrderActor 2.1.0', 'running');
+    await onBoth('Advance OrderActor 2.1.0', '50%');
+    await inspect(page, 'rollout');
+    await page.goto(`${tracker.url}#actor?type=OrderActor&id=order-17`);
+    const { silos } = await tracker.call('GET', 'actor-types/OrderActor/compatible-silos?actorId=order-17');
+    await see(page, `50% of the actors. This one belongs to ${silos[0].version}.`);
+    await inspect(page, 'actor');
+    await page.goBack();
+    await onBoth('Roll back OrderActor 2.1.0', 'rolled back');
+  },
+
+  async 'a step is not skipped if the rollout moves on while the dialog is open'({ start, open, allow }) {
+    allow(/status of 4(09|12)/);
+    const tracker = await start();
+    await tracker.fillShop();
+    tracker.run('qvtctl rollout start OrderActor 2.1.0 --step-time 1h');
+    const page = await open(tracker, '#rollouts');
+    await press(page, 'Advance OrderActor 2.1.0');
+    tracker.run('qvtctl rollout advance OrderActor');
+    await press(page.getByRole('dialog'), 'Advance');
+    await page.getByRole('alert').waitFor();
+    assert.equal((await rolloutOf(tracker)).step, 1);
+  },
+
+  async 'the last silo of a caller is drained only by force'({ start, open, allow }) {
+    allow(/status of 400/);
+    const tracker = await start({ 'cache-ttl': '1s' });
+    await tracker.fillShop();
+    const page = await open(tracker, '#silo?id=billing-1');
+    const command = await act(page, 'Drain billing-1', async dialog => {
+      await see(dialog, 'reports (1)');
+      await press(dialog, 'Drain');
+      await dialog.getByRole('alert').waitFor();
+      await inspect(page, 'drain-refused');
+      await dialog.getByLabel('Drain it even if').check();
+    });
+    assert.equal(command, 'qvtctl silo drain billing-1 --wait --force');
+    await tracker.call('POST', 'silos/orders-1/drain', { careful: true });
+    await follow(page, 'Drains');
+    await see(page, 'Place 1 in the queue');
+    await inspect(page, 'drains');
+    tracker.run(await act(page, 'Cancel drain of orders-1'));
+    await seeNo(page.locator('td'), 'orders-1');
+    await until(async () => await tracker.heartbeat('billing-1', { empty: true }) && page.getByText('You may stop its process').isVisible());
+    await follow(page, 'billing-1');
+    await act(page, 'Unregister billing-1');
+    await see(page, 'Dead since');
+  },
+
+  async 'paused expiry is resumed with the keyboard alone'({ start, open }) {
+    const tracker = await start({ 'lease-ttl': '2s', 'preserve-silos': 1 });
+    const ids = ['a', 'b', 'c'];
+    const page = await open(tracker);
+    for (const id of ids) await tracker.register(id, { Order: '1.0.0' }, { leaseTtl: '6s' });
+    await see(page, 'Expiry is paused');
+    await see(page, '3 silos are suspect');
+    await inspect(page, 'expiry');
+    for (const key of ['Tab', 'Enter', 'Tab', 'Enter']) await page.keyboard.press(key);
+    await see(page.getByRole('dialog'), 'qvtctl expiry resume');
+    await page.keyboard.press('Escape');
+    await seeNo(page, 'qvtctl expiry resume');
+    await page.keyboard.press('Enter');
+    await page.getByRole('dialog').waitFor();
+    await page.keyboard.type('no power\n');
+    await see(page, '3 dead');
+    await see(page, 'No living silo has Order');
+  },
+});

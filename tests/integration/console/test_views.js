@@ -1,0 +1,131 @@
+// What the console shows.
+import assert from 'node:assert/strict';
+import { act, follow, inspect, press, scenes, see, seeNo } from './browser.js';
+import { freePort, startProgram, temporaryFolder, until } from './tracker.js';
+
+const rowsAre = (page, ids) => until(async () => (await page.locator('.matrix tbody th').allTextContents()).join() === ids.join());
+
+scenes({
+  async 'a change shows without a poll, and leaves what was typed'({ start, open }) {
+    const tracker = await start();
+    const page = await open(tracker);
+    await page.addInitScript(() => { window.setInterval = () => 0; });
+    await page.reload();
+    await see(page, 'No silo has registered yet');
+    await inspect(page, 'empty');
+    await tracker.register('one', { Order: '1.0.0' });
+    await see(page, '1.0.0 on 1 silo');
+    await follow(page, 'Find an actor');
+    await page.getByLabel('Actor id').fill('ord');
+    tracker.run('qvtctl silo cordon one');
+    await until(async () => (await page.title()).startsWith('(1)'));
+    await page.keyboard.type('er-1');
+    await page.keyboard.press('Enter');
+    await see(page, 'No silo can serve order-1');
+    await see(page, 'It is cordoned.');
+  },
+
+  async 'the matrix is searched by silo, type, version and zone'({ start, open }) {
+    const tracker = await start();
+    await tracker.fillShop();
+    tracker.run('qvtctl silo cordon orders-2 && qvtctl silo unregister orders-5');
+    const page = await open(tracker, '#silos');
+    await see(page, '12 of 12 silos');
+    await inspect(page, 'silos');
+    const colour = version => page.getByText(version).first().evaluate(cell => getComputedStyle(cell).backgroundColor);
+    assert.equal(new Set([await colour('2.0.0'), await colour('2.1.0'), await colour('1.0.3')]).size, 3);
+    await page.keyboard.press('/');
+    await page.keyboard.type('orderactor 2.1');
+    await rowsAre(page, ['orders-7', 'orders-8']);
+    assert.deepEqual(await page.locator('thead th').allTextContents(), ['Silo', 'State', 'Zone', 'OrderActor']);
+    await page.getByRole('searchbox').fill('billing');
+    await page.getByLabel('zone').selectOption('eu-west-b');
+    await page.reload();
+    await rowsAre(page, ['billing-1', 'billing-4']);
+    await press(page, 'May I stop these?');
+    await see(page, 'No. Some callers would have no silo left.');
+    await see(page, 'qvtctl silo can-stop billing-1 billing-4');
+    await follow(page, 'billing-1');
+    await see(page, 'May I stop this silo?');
+    await see(page, 'reports (1)');
+    await inspect(page, 'silo');
+    await follow(page, 'Callers');
+    await see(page.getByRole('row', { name: 'OrderActor 2.0.0' }), 'checkout (1)');
+    await inspect(page, 'callers');
+  },
+
+  async 'of 1,000 silos only those in sight are drawn, and the keyboard reaches the others'({ start, open }) {
+    const tracker = await start({ 'max-page-size': 30 });
+    await tracker.fillLarge();
+    const page = await open(tracker);
+    await see(page, '1,000 living silos · 50 actor types');
+    await follow(page, 'Silos');
+    await page.locator('a[title=silo-20]').focus();
+    for (let n = 21; n <= 45; n++) {
+      await page.locator(`a[title=silo-${n}]`).waitFor();
+      await page.keyboard.press('Tab');
+    }
+    assert.equal(await page.locator(':focus').textContent(), 'silo-45');
+    await page.locator('.matrix').evaluate(matrix => matrix.scrollTo(matrix.scrollWidth, matrix.scrollHeight));
+    await see(page, 'silo-999');
+    assert.equal(await page.locator('tbody tr').last().locator('td').last().textContent(), '1.49.1');
+    assert.ok(await page.locator('td').count() < 1000);
+    await page.locator('[type=search]').fill('silo-12');
+    await see(page, '11 of 1,000 silos');
+    await inspect(page, 'silos-large');
+  },
+
+  async 'text from silos stays text, on the page and in commands'({ start, open }) {
+    const tracker = await start();
+    const text = '-<img src=x onerror=alert(1)>\'"$(echo x)/?#&%41';
+    await tracker.register(text, { [text]: '1.0.0', constructor: '1.0.0' }, { cluster: 'shop', zoneId: text, buildId: text, labels: { note: text } });
+    await tracker.register('__proto__', { Order: '1.0.0' }, { cluster: 'shop' });
+    const page = await open(tracker, '#silos');
+    await follow(page, text);
+    await see(page, `note=${text}`);
+    const command = await act(page, `Cordon ${text}`, dialog => dialog.getByLabel('Why').fill(text));
+    await act(page, `Uncordon ${text}`);
+    tracker.run(command);
+    const { entries } = await tracker.call('GET', 'clusters/shop/audit');
+    assert.deepEqual(entries.map(({ key, why }) => [key, why]), [[text, text], [text, undefined], [text, text]]);
+    for (const view of ['Overview', 'Silos', 'Callers', 'Audit log']) {
+      await follow(page, view);
+      await see(page.locator('[aria-current=page]'), view);
+      await see(page.locator('main a, main td'), text);
+      assert.equal(await page.locator('main img').count(), 0);
+    }
+  },
+
+  async 'a lost tracker is shown, and its successor replaces the picture'({ start, open, allow }) {
+    allow(/Failed to load resource/);
+    const tracker = await start();
+    await tracker.fillShop();
+    const page = await open(tracker);
+    await see(page, '12 living silos');
+    await tracker.stop();
+    await see(page, 'The connection to the tracker is lost');
+    await seeNo(page, 'Nothing needs attention');
+    await inspect(page, 'lost');
+    (await start({ 'http-listen': tracker.http })).run('qvtctl silo register new --address 127.0.0.1:1 --type Order=1.0.0 --ttl 10m');
+    await see(page, '1 living silo · 1 actor type');
+    await seeNo(page, 'The connection to the tracker is lost');
+  },
+
+  async 'a store out of reach needs attention until it is back'({ start, open }) {
+    const port = await freePort();
+    const redis = await startProgram('redis-server', ['--bind', '127.0.0.1', '--port', port, '--dir', temporaryFolder()], /ready to accept/i);
+    try {
+      const tracker = await start({ store: `redis://127.0.0.1:${port}` });
+      await tracker.fillShop();
+      const page = await open(tracker);
+      await see(page, 'Nothing needs attention');
+      redis.child.kill('SIGSTOP');
+      await see(page, 'The store is out of reach');
+      await inspect(page, 'store');
+      redis.child.kill('SIGCONT');
+      await see(page, 'Nothing needs attention');
+    } finally {
+      redis.child.kill('SIGKILL');
+    }
+  },
+});
