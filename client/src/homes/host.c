@@ -242,18 +242,24 @@ static int64_t first_due_us(const struct deadlines *heap)
     return heap->count == 0 ? INT64_MAX : deadlines_first(heap)->due_us;
 }
 
+/* NULL: nothing is due. */
+static struct deadline *first_due(const struct deadlines *heap, int64_t now_us)
+{
+    return first_due_us(heap) <= now_us ? deadlines_first(heap) : NULL;
+}
+
 int64_t host_advance(struct host *host)
 {
     pthread_mutex_lock(&host->lock);
     const int64_t now_us = host_now_us(host);
     host->advance_us = 0;
-    while (first_due_us(&host->timers) <= now_us) {
-        struct letter *timer = LIST_ENTRY(deadlines_first(&host->timers), struct letter, due);
+    for (struct deadline *due; (due = first_due(&host->timers, now_us)) != NULL;) {
+        struct letter *timer = LIST_ENTRY(due, struct letter, due);
         timer_fire(timer, &timer->actor->mailbox);
         actor_settle(timer->actor);
     }
-    while (first_due_us(&host->moves) <= now_us) {
-        struct slot *slot = LIST_ENTRY(deadlines_first(&host->moves), struct slot, due);
+    for (struct deadline *due; (due = first_due(&host->moves, now_us)) != NULL;) {
+        struct slot *slot = LIST_ENTRY(due, struct slot, due);
         deadlines_remove(&host->moves, &slot->due);
         move_step(slot);
     }
