@@ -1,6 +1,7 @@
 # Everything but main, so that tests can link it.
 qvt_library(qvtctl_commands
     SOURCES
+        actor.c
         ask.c
         audit.c
         capabilities.c
@@ -15,6 +16,7 @@ qvt_library(qvtctl_commands
         health.c
         heartbeat.c
         help.c
+        homes.c
         host_port.c
         json_output.c
         nearest.c

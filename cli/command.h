@@ -83,10 +83,11 @@ struct command {
     enum exit_code (*run)(const struct invocation *invocation); /* NULL: ask the question */
 };
 
-extern const struct command command_audit_list, command_drain_cancel, command_drain_list, command_drain_status,
-    command_floor_get, command_floor_set, command_rollout_advance, command_rollout_list, command_rollout_pause,
-    command_rollout_resume, command_rollout_rollback, command_rollout_start, command_rollout_status,
-    command_silo_can_stop, command_silo_ready, command_versions;
+extern const struct command command_actor_locate, command_actor_move, command_homes, command_audit_list,
+    command_drain_cancel, command_drain_list, command_drain_status, command_floor_get, command_floor_set,
+    command_rollout_advance, command_rollout_list, command_rollout_pause, command_rollout_resume,
+    command_rollout_rollback, command_rollout_start, command_rollout_status, command_silo_can_stop, command_silo_ready,
+    command_versions;
 extern const struct command command_capabilities, command_cluster_delete, command_cluster_list, command_completion,
     command_expiry_resume, command_find, command_health, command_heartbeat, command_policy_delete, command_policy_get,
     command_policy_list, command_policy_set, command_silo_cordon, command_silo_drain, command_silo_get,
@@ -107,13 +108,19 @@ bool command_is_list(const struct command *command);
 
 /* What every write may carry: who does it and why, for the audit log, and what guards it. As rows of a table, and as a whole
  * table. */
-#define AUDIT_FLAGS                                                                                                    \
+#define WHO_FLAGS                                                                                                      \
     {"--who", "NAME", "who makes this change; kept in the audit log", .field = "who"},                                 \
-        {"--why", "TEXT", "why; kept in the audit log", .field = "why"},                                               \
-        {"--if-match", "ETAG", "write only if the record still has this etag, as get prints it", .field = "if_match"}, \
+    {                                                                                                                  \
+        "--why", "TEXT", "why; kept in the audit log", .field = "why"                                                  \
+    }
+#define REQUEST_ID_FLAG                                                                                                \
     {                                                                                                                  \
         "--request-id", "ID", "makes it safe to repeat the command with the same id", .field = "request_id"            \
     }
+#define AUDIT_FLAGS                                                                                                    \
+    WHO_FLAGS,                                                                                                         \
+        {"--if-match", "ETAG", "write only if the record still has this etag, as get prints it", .field = "if_match"}, \
+        REQUEST_ID_FLAG
 extern const struct flag command_audit_flags[];
 
 /* Returns zeroed memory. If memory runs out, it ends qvtctl. */

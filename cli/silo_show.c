@@ -30,6 +30,18 @@ static void add_health(struct table *table, const Quark__Version__V1__Health *he
     }
 }
 
+static void add_type(struct table *table, const char *actor_type, const Quark__Version__V1__AssemblyVersionInfo *info)
+{
+    char room[12];
+    table_add(table, "serves");
+    if (info == NULL || info->homed == QUARK__VERSION__V1__HOMED__HOMED_UNSPECIFIED) {
+        table_add_format(table, "%s %s", actor_type, show_type_version(info));
+    } else {
+        table_add_format(table, "%s %s, with homes (%s)", actor_type, show_type_version(info),
+                         show_enum(&quark__version__v1__homed__descriptor, (int)info->homed, room));
+    }
+}
+
 static void add_head(struct table *table, const Quark__Version__V1__SiloInfo *silo)
 {
     char address[SHOW_ADDRESS_MAX];
@@ -62,9 +74,7 @@ enum exit_code silo_show(const Quark__Version__V1__SiloInfo *silo)
         table_add_format(&table, "%s=%s", silo->labels[i]->key, silo->labels[i]->value);
     }
     for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
-        const Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry *entry = silo->actor_type_versions[i];
-        table_add(&table, "serves");
-        table_add_format(&table, "%s %s", entry->key, show_type_version(entry->value));
+        add_type(&table, silo->actor_type_versions[i]->key, silo->actor_type_versions[i]->value);
     }
     add_health(&table, silo->health);
     table_add_pair(&table, "etag", silo->etag);

@@ -23,6 +23,8 @@ static const struct flag flags[] = {
     {"--type", "TYPE", "only records with this actor type; may be repeated", .field = "actor_types",
      .takes_types = true},
     {"--silo", "SILO-ID", "only this silo; may be repeated", .field = "silo_ids"},
+    {"--kind", "homes|rollout|drain|audit", "also show the records of this kind; may be repeated",
+     .field = "record_kinds"},
     {"--from", "POSITION", "go on after [STORE-ID/]REVISION.TOKEN, without a walk",
      OPTION(STRING, struct options, from)},
     {"--count", "N", "stop after this many messages; 0: never", OPTION(UINT32, struct options, count)},

@@ -5,6 +5,7 @@
 
 #include "base/utf8.h"
 #include "cli/show.h"
+#include "rules/home.h"
 #include "rules/position.h"
 
 static void print_text(const char *before, const char *text)
@@ -46,6 +47,41 @@ static void print_setting(const Quark__Version__V1__Setting *setting)
     print_text(" ", setting->text);
 }
 
+/* " 64-70,75" */
+static void print_slots(uint32_t block, uint64_t members)
+{
+    const char *before = " ";
+    for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
+        bool is_member = (members >> i & 1u) != 0;
+        if (is_member && (members << 1 >> i & 1u) == 0) {
+            printf("%s%" PRIu32, before, block * HOME_BLOCK_SLOTS + i);
+            before = ",";
+        } else if (is_member && (members >> i & 2u) == 0) {
+            printf("-%" PRIu32, block * HOME_BLOCK_SLOTS + i);
+        }
+    }
+}
+
+/* Each group as SLOTS=HOLDER or SLOTS=HOLDER->TARGET, with the incarnations of the silos. */
+static void print_homes(const Quark__Version__V1__Record *record)
+{
+    qvt_slice actor_type;
+    uint32_t block;
+    if (!home_key_read(qvt_slice_text(record->key), &actor_type, &block)) {
+        return;
+    }
+    for (size_t i = 0; i < record->homes->n_groups; i++) {
+        const Quark__Version__V1__SlotGroup *group = record->homes->groups[i];
+        print_slots(block, group->slots);
+        printf("=%" PRIu64, group->holder);
+        if (group->target != 0) {
+            printf("->%" PRIu64, group->target);
+        }
+        printf("%s%s%s", group->pinned ? ",pinned" : "", group->cancelled ? ",cancelled" : "",
+               group->overdue ? ",overdue" : "");
+    }
+}
+
 static void print_record(const char *before, const Quark__Version__V1__Record *record)
 {
     char room[12];
@@ -57,6 +93,8 @@ static void print_record(const char *before, const Quark__Version__V1__Record *r
         print_policy(record->policy);
     } else if (record->value_case == QUARK__VERSION__V1__RECORD__VALUE_SETTING) {
         print_setting(record->setting);
+    } else if (record->value_case == QUARK__VERSION__V1__RECORD__VALUE_HOMES) {
+        print_homes(record);
     }
     putchar('\n');
 }

@@ -100,6 +100,14 @@ struct planned_homes {
     bool reports_overdue;
 };
 
+/* The slot that the request names, by its number or by an actor. */
+static inline uint32_t command_moved_slot(const Quark__Version__V1__MoveActorRequest *request)
+{
+    return request->actor_id[0] == '\0'
+               ? request->slot
+               : rollout_slot(qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id));
+}
+
 /* Requests are borrowed and never changed; strings in them are valid UTF-8 without NUL (checked before decoding). */
 struct command {
     enum command_kind kind;

@@ -27,6 +27,13 @@ qvt_status propose_plan(struct draft *draft, const struct planned_homes *planned
     return draft_commit(draft, planned->reports_overdue ? CHANGE_MOVE_OVERDUE : CHANGE_HOMES_CHANGED, out);
 }
 
+static qvt_status validate_slot(uint32_t slot, const char *field, qvt_error *error)
+{
+    return slot < HOME_SLOTS
+               ? QVT_OK
+               : qvt_error_field(error, field, "slot %" PRIu32 ": the last slot is %u", slot, HOME_SLOTS - 1);
+}
+
 /* ---- EndMoves ---- */
 
 static qvt_status validate_ends_of_moves(const end_request *request, qvt_error *error)
@@ -37,10 +44,7 @@ static qvt_status validate_ends_of_moves(const end_request *request, qvt_error *
         return qvt_error_field(error, "incarnation", "missing: name the incarnation that holds the slots");
     }
     for (size_t i = 0; i < request->n_moves; i++) {
-        if (request->moves[i]->slot >= HOME_SLOTS) {
-            return qvt_error_field(error, "moves", "slot %" PRIu32 ": the last slot is %u", request->moves[i]->slot,
-                                   HOME_SLOTS - 1);
-        }
+        QVT_TRY(validate_slot(request->moves[i]->slot, "moves", error));
     }
     return QVT_OK;
 }
@@ -92,9 +96,11 @@ static qvt_status validate_move(const move_request *request, qvt_error *error)
 {
     QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
     QVT_TRY(validate_actor_id(qvt_slice_text(request->actor_id), "actor_id", error));
-    if (request->actor_id[0] == '\0') {
-        return qvt_error_field(error, "actor_id", "missing");
+    if ((request->actor_id[0] == '\0') ==
+        (request->_slot_case == QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__NOT_SET)) {
+        return qvt_error_field(error, "actor_id", "give either actor_id or slot");
     }
+    QVT_TRY(validate_slot(command_moved_slot(request), "slot", error));
     if ((request->to_silo_id[0] != '\0') == (request->cancel != 0)) {
         return qvt_error_field(error, "to_silo_id", "give either to_silo_id or cancel");
     }
@@ -172,7 +178,7 @@ qvt_status propose_move_actor(struct draft *draft, const move_request *request, 
     struct home_edit *edit;
     QVT_ASSERT(draft->batch->change_count == 0);
     QVT_TRY(validate_move(request, draft->error));
-    uint32_t index = rollout_slot(actor_type, qvt_slice_text(request->actor_id));
+    uint32_t index = command_moved_slot(request);
     QVT_TRY(batch_home_key(draft->batch, actor_type, index / HOME_BLOCK_SLOTS, &key));
     QVT_TRY(draft_begin(draft, &meta, RECORD_HOMES, key, out));
     if (draft->repeats) {

@@ -33,6 +33,7 @@ qvt_library(qvt_service
         outages.c
         page.c
         read.c
+        rollout_homes.c
         rollout_warnings.c
         rollout_words.c
         service.c

@@ -58,7 +58,7 @@ qvt_status find_home(struct read *read, const Quark__Version__V1__FindCompatible
 void find_home_encode_moved(struct encoder *encoder, const struct registry *registry,
                             const Quark__Version__V1__MoveActorRequest *request, const struct image *block)
 {
-    uint32_t index = rollout_slot(qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id));
+    uint32_t index = command_moved_slot(request);
     struct home_slot slots[HOME_BLOCK_SLOTS];
     if (block != NULL && home_block_read(image_value(block), slots)) {
         const struct home_slot *slot = &slots[index % HOME_BLOCK_SLOTS];

@@ -114,6 +114,11 @@ SERVICE_HANDLER(handle_list_rollouts, ListRollouts)
 SERVICE_HANDLER(handle_start_rollout, StartRollout)
 {
     const struct command command = {.kind = COMMAND_START_ROLLOUT, .start_rollout = request};
+    qvt_error error;
+    if (rollout_check_homes(self, request, &error) != QVT_OK) {
+        answer_fail(unary, &error);
+        return;
+    }
     write_serve(self, unary, request->cluster, request->request_id, &command);
 }
 

@@ -135,6 +135,7 @@ void service_cluster_at(const struct service *service, size_t index, struct serv
         .silos_expired = cluster->silos_expired,
         .age_ms = replica_age_ms(cluster->replica),
         .rest = replica_rest(cluster->replica),
+        .slots = registry_count_homes(registry),
     };
     count_rollouts(registry, out);
     count_drains(registry, out);

@@ -19,4 +19,13 @@ void rollout_describe_wait(char out[ROLLOUT_WORDS_MAX], const Quark__Version__V1
 void rollout_encode_warnings(struct encoder *encoder, uint32_t field, const struct registry *registry,
                              struct demand *demand, const struct image *rollout);
 
+/* ---- rollout_homes.c ---- */
+
+struct service;
+
+/* FAILED_PRECONDITION, reason CALLERS_CUT_OFF: a type of the rollout has homes, and a caller of the last 10 minutes cannot use
+ * the target. NO_MEMORY. A malformed request passes, because the registry refuses it. */
+QVT_MUST_CHECK qvt_status rollout_check_homes(const struct service *service,
+                                              const Quark__Version__V1__StartRolloutRequest *request, qvt_error *error);
+
 #endif

@@ -14,7 +14,7 @@
 #include "rules/drain.h"
 #include "rules/limits.h"
 #include "rules/rollout_plan.h"
-#include "server/registry/registry.h"
+#include "server/registry/homes.h"
 #include "server/replica/replica.h"
 #include "server/service/call_metrics.h"
 #include "server/store/store.h"
@@ -143,6 +143,7 @@ struct service_cluster {
     uint64_t silos_expired; /* since this tracker started */
     uint32_t age_ms;        /* 0: the store answers */
     struct replica_rest rest;
+    struct registry_home_counts slots;
     uint32_t rollouts[ROLLOUT_ROLLED_BACK + 1]; /* by enum rollout_state */
     uint32_t drains[DRAIN_CANCELLED + 1];       /* by enum drain_phase; ends count only while the silo still drains */
     bool ready;

@@ -287,3 +287,18 @@ bool demand_is_known(const struct demand *demand, int64_t wall_us)
 {
     return wall_us - demand_since_us(demand) >= DEMAND_TIME_US;
 }
+
+struct placement_request demand_request(const struct demand_question *question)
+{
+    return (struct placement_request){
+        .actor_type = question->actor_type,
+        .version = question->version,
+        .range = question->range,
+        .has_fingerprint = question->has_fingerprint,
+        .fingerprint = question->fingerprint,
+        .mode = (int)question->mode,
+        .selector = PLACEMENT_ALL,
+        .has_no_older = question->has_no_older,
+        .no_older = question->no_older,
+    };
+}

@@ -4,7 +4,7 @@
 #ifndef QVT_SERVER_UPGRADE_DEMAND_H
 #define QVT_SERVER_UPGRADE_DEMAND_H
 
-#include "rules/placement.h"
+#include "rules/placement_request.h"
 #include "server/registry/table.h"
 #include "server/upgrade/exchange.h"
 
@@ -26,6 +26,9 @@ struct demand_question {
     bool has_no_older; /* else as the policy says */
     bool no_older;
 };
+
+/* The question as a find for all silos that can serve it. */
+struct placement_request demand_request(const struct demand_question *question);
 
 /* Someone who asked a question. Read name and next, and call demand_finds; the rest is private. */
 struct demand_caller {

@@ -221,18 +221,8 @@ static struct type_served ask(const struct type_silos *silos, const struct deman
 {
     const struct placement_candidate *candidates = &silos->candidates[first];
     const struct type_group *groups = &silos->groups[first];
-    const struct placement_request request = {
-        .actor_type = question->actor_type,
-        .version = question->version,
-        .range = question->range,
-        .has_fingerprint = question->has_fingerprint,
-        .fingerprint = question->fingerprint,
-        .mode = (int)question->mode,
-        .selector = PLACEMENT_ALL,
-        .limit = under->home == NULL ? 1 : 0,
-        .has_no_older = question->has_no_older,
-        .no_older = question->no_older,
-    };
+    struct placement_request request = demand_request(question);
+    request.limit = under->home == NULL ? 1 : 0;
     struct type_served served = {.all = 0};
     struct placement_asked asked;
     enum placement_empty empty;

@@ -10,3 +10,6 @@ qvt_script_test(integration_qvtctl_upgrades
 qvt_script_test(integration_qvtctl_people
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_people.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_homes
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_homes.py"
+    LABELS integration)

@@ -30,7 +30,7 @@ COMMANDS = [
     *(f"rollout {word}" for word in "start status list pause resume advance rollback".split()),
     *(f"drain {word}" for word in "list status cancel".split()),
     *"heartbeat capabilities find watch status health completion versions audit".split(),
-    *["silo can-stop", "silo ready", "floor get", "floor set"],
+    *["silo can-stop", "silo ready", "floor get", "floor set", "homes", "actor locate", "actor move"],
     "token new",
 ]
 

@@ -1229,6 +1229,9 @@ typedef struct _quark_version_v1_MoveActorRequest {
     pb_callback_t to_silo_id;
     /* Removes the pin of the slot. If the slot is moving, asks its holder to give the move up. */
     bool cancel;
+    /* Instead of `actor_id`: the number of the slot. */
+    bool has_slot;
+    uint32_t slot;
     pb_callback_t request_id;
     pb_callback_t who;
     pb_callback_t why;
@@ -1601,7 +1604,7 @@ extern "C" {
 #define quark_version_v1_SiloSlots_init_default  {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_SlotMove_init_default   {0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_GetHomesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
-#define quark_version_v1_MoveActorRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_MoveActorRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_MoveActorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Home_init_default, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_default {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -1704,7 +1707,7 @@ extern "C" {
 #define quark_version_v1_SiloSlots_init_zero     {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_SlotMove_init_zero      {0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_GetHomesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
-#define quark_version_v1_MoveActorRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_MoveActorRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_MoveActorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Home_init_zero, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_zero {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2191,6 +2194,7 @@ extern "C" {
 #define quark_version_v1_MoveActorRequest_actor_id_tag 3
 #define quark_version_v1_MoveActorRequest_to_silo_id_tag 4
 #define quark_version_v1_MoveActorRequest_cancel_tag 5
+#define quark_version_v1_MoveActorRequest_slot_tag 6
 #define quark_version_v1_MoveActorRequest_request_id_tag 12
 #define quark_version_v1_MoveActorRequest_who_tag 13
 #define quark_version_v1_MoveActorRequest_why_tag 14
@@ -3287,6 +3291,7 @@ X(a, CALLBACK, SINGULAR, STRING,   actor_type,        2) \
 X(a, CALLBACK, SINGULAR, STRING,   actor_id,          3) \
 X(a, CALLBACK, SINGULAR, STRING,   to_silo_id,        4) \
 X(a, STATIC,   SINGULAR, BOOL,     cancel,            5) \
+X(a, STATIC,   OPTIONAL, UINT32,   slot,              6) \
 X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
 X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
 X(a, CALLBACK, SINGULAR, STRING,   why,              14)

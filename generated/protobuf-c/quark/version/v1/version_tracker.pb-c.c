@@ -13039,7 +13039,7 @@ const ProtobufCMessageDescriptor quark__version__v1__get_homes_response__descrip
   (ProtobufCMessageInit) quark__version__v1__get_homes_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__move_actor_request__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__move_actor_request__field_descriptors[9] =
 {
   {
     "cluster",
@@ -13102,6 +13102,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__move_actor_request__fi
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "slot",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    offsetof(Quark__Version__V1__MoveActorRequest, _slot_case),
+    offsetof(Quark__Version__V1__MoveActorRequest, slot),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "request_id",
     12,
     PROTOBUF_C_LABEL_NONE,
@@ -13143,16 +13155,17 @@ static const unsigned quark__version__v1__move_actor_request__field_indices_by_n
   1,   /* field[1] = actor_type */
   4,   /* field[4] = cancel */
   0,   /* field[0] = cluster */
-  5,   /* field[5] = request_id */
+  6,   /* field[6] = request_id */
+  5,   /* field[5] = slot */
   3,   /* field[3] = to_silo_id */
-  6,   /* field[6] = who */
-  7,   /* field[7] = why */
+  7,   /* field[7] = who */
+  8,   /* field[8] = why */
 };
 static const ProtobufCIntRange quark__version__v1__move_actor_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 12, 5 },
-  { 0, 8 }
+  { 12, 6 },
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__move_actor_request__descriptor =
 {
@@ -13162,7 +13175,7 @@ const ProtobufCMessageDescriptor quark__version__v1__move_actor_request__descrip
   "Quark__Version__V1__MoveActorRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__MoveActorRequest),
-  8,
+  9,
   quark__version__v1__move_actor_request__field_descriptors,
   quark__version__v1__move_actor_request__field_indices_by_name,
   2,  quark__version__v1__move_actor_request__number_ranges,

@@ -2154,6 +2154,12 @@ struct  Quark__Version__V1__GetHomesResponse
     , NULL, NULL, NULL, 0,NULL, 0,NULL, 0, NULL, (char *)protobuf_c_empty_string }
 
 
+typedef enum {
+  QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__NOT_SET = 0,
+  QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT_SLOT = 6
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__CASE)
+} Quark__Version__V1__MoveActorRequest__SlotCase;
+
 struct  Quark__Version__V1__MoveActorRequest
 {
   ProtobufCMessage base;
@@ -2171,10 +2177,17 @@ struct  Quark__Version__V1__MoveActorRequest
   char *request_id;
   char *who;
   char *why;
+  Quark__Version__V1__MoveActorRequest__SlotCase _slot_case;
+  union {
+    /*
+     * Instead of `actor_id`: the number of the slot.
+     */
+    uint32_t slot;
+  };
 };
 #define QUARK__VERSION__V1__MOVE_ACTOR_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__move_actor_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__NOT_SET, {0} }
 
 
 struct  Quark__Version__V1__MoveActorResponse

@@ -935,6 +935,7 @@ static const struct json_field quark_version_v1_move_actor_request_fields[] = {
     {"actorId", ",\"actorId\":", NULL, NULL},
     {"toSiloId", ",\"toSiloId\":", NULL, NULL},
     {"cancel", ",\"cancel\":", NULL, NULL},
+    {"slot", ",\"slot\":", NULL, NULL},
     {"requestId", ",\"requestId\":", NULL, NULL},
     {"who", ",\"who\":", NULL, NULL},
     {"why", ",\"why\":", NULL, NULL},

@@ -1,0 +1,53 @@
+#!/usr/bin/python3
+"""The commands of qvtctl for homes, and the rollout of a type with homes."""
+
+from test_qvtctl import DONE, NOT_FOUND, REFUSED, USAGE, harness, qvtctl
+
+from homes_case import HomesCase, find
+
+
+class TestHomes(HomesCase):
+    def ends(self, expected, words):
+        code, out, err = qvtctl(*words.split(), "--endpoint", self.server.grpc)
+        self.assertEqual(expected, code, out + err)
+        return out + err
+
+    def test_commands_say_why_an_actor_has_no_home(self):
+        self.server = self.serve("--home-lease=10m")
+        for words in ("homes Cart", "actor locate Cart alice", "actor move Cart alice --to a"):
+            self.assertIn("has no homes", self.ends(NOT_FOUND, words))
+        for words in ("locate Cart", "move Cart x", "move Cart x --to a --cancel", "move Cart x --slot 0 --cancel"):
+            self.assertIn("give ", self.ends(USAGE, f"actor {words}"))
+        self.silo(self.server, "a")
+        self.assertRegex(self.ends(DONE, "homes Cart"), "1024 slots\nwaits for +the end of the hold.*\nhold ends in")
+        self.assertIn("no living silo holds", self.ends(NOT_FOUND, "actor locate Cart alice"))
+        self.assertIn("--home-lease", self.ends(REFUSED, "actor move Cart alice --to a"))
+        self.assertIn("the last slot is 1023", self.ends(REFUSED, "actor move Cart --slot 1024 --cancel"))
+        self.assertIn("Cart 1.0.0, with homes (STOP)", self.ends(DONE, "silo get a"))
+
+    def test_an_actor_is_located_and_moved_and_its_type_is_rolled_out(self):
+        self.server, a, b = self.pair()
+        found = find(self.server, version="1.0.0", caller="shop")
+        source, target = ("a", "b") if found.silos[0].silo_id == "a" else ("b", "a")
+        slot = found.home.slot
+        self.assertRegex(self.ends(DONE, "homes Cart"), r"a +1\.0\.0 +512 +0 +0 +0 +-\nb .*\n$")
+        self.assertRegex(self.ends(DONE, "actor locate Cart alice"), f"(?s)silo +{source}\n.*slot +{slot}\n")
+        self.assertRegex(self.ends(DONE, f"actor move Cart alice --to {target}"), f"moving to +{target}\npinned +yes")
+        self.assertRegex(self.ends(DONE, "watch --kind homes --count 36"), rf"HOMES \d\d/Cart .*\b{slot}=\d+->\d+,pinned")
+        self.assertIn("give the move up", self.ends(DONE, f"actor move Cart --slot {slot} --cancel"))
+        self.assertRegex(self.ends(DONE, "homes Cart"), f"\n{slot} +{source} +{target} +cancelled")
+
+        start = "rollout start Cart 1.1.0 --steps 25%:1h,100%"
+        self.assertIn("shop asked for 1.0.0", self.ends(REFUSED, start))
+        self.ends(DONE, "policy set Cart --mode backward")
+        find(self.server, version="7.0.0")
+        self.ends(DONE, start)
+        c = self.silo(self.server, "c", version="1.1.0")
+        self.settle([a, b, c], a=384, b=384, c=256)
+        self.ends(DONE, "rollout rollback Cart")
+        self.settle([a, b, c], a=512, b=512)
+        self.assertIn("another version", self.ends(REFUSED, "actor move Cart alice --to c"))
+
+
+if __name__ == "__main__":
+    harness.main()
