@@ -138,6 +138,7 @@ static void put_field(struct line *line, const struct log_field *field)
     case LOG_FIELD_TEXT: put_value(line, field->text); break;
     case LOG_FIELD_UINT: put_format(line, "%" PRIu64, field->uint); break;
     case LOG_FIELD_INT: put_format(line, "%" PRId64, field->sint); break;
+    case LOG_FIELD_ABSENT: break;
     }
     if (line->full) {
         line->len = before;
@@ -176,7 +177,9 @@ void log_event(const struct log *log, enum log_level level, const char *event, c
     put_field(&line, &(struct log_field){.key = "level", .text = qvt_slice_text(level_names[level])});
     put_field(&line, &(struct log_field){.key = "event", .text = qvt_slice_text(event)});
     for (unsigned i = 0; i < field_count && !line.full; i++) {
-        put_field(&line, &fields[i]);
+        if (fields[i].kind != LOG_FIELD_ABSENT) {
+            put_field(&line, &fields[i]);
+        }
     }
     put_tail(&line);
     log->sink(log->data, level, qvt_slice_make(line.text, line.len));

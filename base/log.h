@@ -23,7 +23,7 @@ struct log {
 
 struct log_field {
     const char *key;
-    enum { LOG_FIELD_TEXT, LOG_FIELD_UINT, LOG_FIELD_INT } kind;
+    enum { LOG_FIELD_TEXT, LOG_FIELD_UINT, LOG_FIELD_INT, LOG_FIELD_ABSENT } kind;
     qvt_slice text;
     uint64_t uint;
     int64_t sint;
@@ -36,6 +36,11 @@ static inline struct log_field log_text(const char *key, const char *value)
 static inline struct log_field log_slice(const char *key, qvt_slice value)
 {
     return (struct log_field){key, LOG_FIELD_TEXT, value, 0, 0};
+}
+/* The line has this field only if the value is not empty. */
+static inline struct log_field log_optional(const char *key, qvt_slice value)
+{
+    return (struct log_field){key, value.len > 0 ? LOG_FIELD_TEXT : LOG_FIELD_ABSENT, value, 0, 0};
 }
 static inline struct log_field log_uint(const char *key, uint64_t value)
 {
