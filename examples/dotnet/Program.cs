@@ -3,46 +3,41 @@
 //
 // QVT_CLIENT_TLS_CA names the authority of the tracker's certificate, and QVT_TOKEN_FILE the file with the silo's token.
 using System.Runtime.InteropServices;
-using Google.Rpc;
-using Grpc.Core;
+using Quark.Version.Client;
+using Quark.Version.V1;
 
-if (args.Length != 3)
+if (args.Length != 3 || !uint.TryParse(args[2], out uint port))
 {
     Console.Error.WriteLine("usage: Silo URL SILO-ID PORT");
     return 2;
 }
-using var stop = new CancellationTokenSource();
-void End(PosixSignalContext signal)
-{
-    signal.Cancel = true;
-    stop.Cancel();
-}
-using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, End);
-using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, End);
-using var channel = Connection.Open(args[0]);
-var silo = new SiloHost(channel, args[1], "127.0.0.1", uint.Parse(args[2]), [typeof(OrderActor)]);
+var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => signal.Cancel = stop.TrySetResult());
+using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => signal.Cancel = stop.TrySetResult());
+
+var silo = new SiloInfo { SiloId = args[1], Address = "127.0.0.1", Port = port };
+silo.ActorTypeVersions["OrderActor"] = new() { Version = "2.1.0" };
 try
 {
-    await silo.RegisterAsync();
-    foreach (var found in await silo.FindAsync(nameof(OrderActor), "2.1.0"))
+    using var client = new TrackerClient(new() { Endpoints = args[0] });
+    await using var lease = new SiloLease(client, silo);
+    await lease.StartAsync();
+
+    var find = new FindCompatibleSilosRequest { ActorType = "OrderActor", Version = "2.1.0", Caller = silo.SiloId };
+    foreach (CompatibleSilo found in (await client.CallAsync((tracker, call) => tracker.FindCompatibleSilosAsync(find, call))).Silos)
     {
         Console.WriteLine($"found {found.SiloId} {found.Version} {found.Address}:{found.Port}");
     }
-    if (!await silo.KeepLeaseAsync(stop.Token))
+    if (await Task.WhenAny(stop.Task, lease.Superseded) == lease.Superseded)
     {
         Console.WriteLine("superseded");
         return 1;
     }
-    await silo.LeaveAsync();
-    Console.WriteLine("left");
-    return 0;
 }
-catch (RpcException error)
+catch (Exception error) when (error is TrackerException or ArgumentException)
 {
-    string? reason = error.GetRpcStatus()?.GetDetail<ErrorInfo>()?.Reason; // the one of docs/errors.md
-    Console.Error.WriteLine($"refused: {reason} {error.Status.Detail}");
+    Console.Error.WriteLine($"refused: {error.Message}");
     return 1;
 }
-
-/// <summary>An actor type; its version is that of the assembly.</summary>
-internal sealed class OrderActor;
+Console.WriteLine("left");
+return 0;

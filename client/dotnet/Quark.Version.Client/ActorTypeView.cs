@@ -1,0 +1,81 @@
+using Quark.Version.V1;
+
+namespace Quark.Version.Client;
+
+/// <summary>A silo, and the version at which it serves an actor type.</summary>
+public sealed record Offer(SiloInfo Silo, ActorVersion Version);
+
+/// <summary>What a snapshot knows of one actor type. The rules are those of rules/placement.c for a find without a version.</summary>
+public sealed class ActorTypeView
+{
+    private readonly ActorTypeState state;
+    private readonly Selector selector;
+    private readonly ActorVersion[] rolledBack;
+    private readonly Offer[] eligible;
+
+    internal ActorTypeView(ActorTypeState state, Selector selector, IEnumerable<SiloInfo> silos)
+    {
+        this.state = state;
+        this.selector = selector;
+        Current = state.CurrentVersion.Length > 0 ? ActorVersion.Parse(state.CurrentVersion) : null;
+        Target = state.Rollout > 0 ? ActorVersion.Parse(state.TargetVersion) : null;
+        rolledBack = [.. state.RolledBackVersions.Select(ActorVersion.Parse)];
+        eligible = [.. silos.Where(IsEligible).OrderBy(silo => silo.SiloId, StringComparer.Ordinal)
+            .Select(silo => new Offer(silo, ActorVersion.Parse(silo.ActorTypeVersions[state.ActorType].Version)))];
+    }
+
+    /// <summary>The current version. Null if the type never had a rollout.</summary>
+    public ActorVersion? Current { get; }
+
+    /// <summary>The target of the open rollout. Null if none is open.</summary>
+    public ActorVersion? Target { get; }
+
+    /// <summary>The number of the open rollout, or 0.</summary>
+    public ulong Rollout => state.Rollout;
+
+    /// <summary>The version that the actor belongs to. Null if the type never had a rollout, or if the id is empty.</summary>
+    public ActorVersion? VersionOf(string actorId)
+    {
+        if (actorId.Length == 0)
+        {
+            return null;
+        }
+        bool isTaken = Target is not null && RolloutSlots.Takes(Rollout, state.BasisPoints, RolloutSlots.Slot(state.ActorType, actorId));
+        return isTaken ? Target : Current;
+    }
+
+    /// <summary>The silos that the tracker offers for this actor to a caller who names no version, in the order of their ids.</summary>
+    /// <param name="actorId">In a rollout, it decides the version. May be empty.</param>
+    /// <param name="among">Answers as if only these silos existed.</param>
+    public IReadOnlyList<Offer> Find(string actorId = "", Func<SiloInfo, bool>? among = null)
+    {
+        ActorVersion? wanted = VersionOf(actorId);
+        Offer[] offers = among is null ? eligible : Array.FindAll(eligible, offer => among(offer.Silo));
+        offers = Prefer(offers, offer => !offer.Silo.Suspect);
+        offers = Prefer(offers, offer => offer.Version == wanted);
+        if (selector is not (Selector.Latest or Selector.Minimum))
+        {
+            return offers;
+        }
+        if (selector == Selector.Latest || wanted is not null)
+        {
+            offers = Prefer(offers, offer => offer.Version == Current);
+        }
+        offers = Prefer(offers, offer => offer.Version == Current || (offer.Version != Target && !rolledBack.Contains(offer.Version)));
+        ActorVersion? best = selector == Selector.Latest ? offers.Max(offer => offer.Version) : offers.Min(offer => offer.Version);
+        return Prefer(offers, offer => offer.Version == best);
+    }
+
+    private static Offer[] Prefer(Offer[] offers, Predicate<Offer> isBetter) =>
+        Array.FindAll(offers, isBetter) is { Length: > 0 } better ? better : offers;
+
+    private bool IsEligible(SiloInfo silo) =>
+        silo is { Status: SiloStatus.Active, Scheduling: Scheduling.Schedulable or Scheduling.Unspecified }
+        && silo.ActorTypeVersions.TryGetValue(state.ActorType, out AssemblyVersionInfo? offered)
+        && (state.StateFloor == 0 || offered.StateSchema is null || Reads(offered.StateSchema, state.StateFloor));
+
+    // A silo can also read what it writes.
+    private static bool Reads(StateSchema schema, uint number) =>
+        (schema.Writes > 0 ? Math.Min(schema.ReadsMin, schema.Writes) : schema.ReadsMin) <= number
+        && number <= Math.Max(schema.ReadsMax, schema.Writes);
+}

@@ -1,0 +1,109 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.RegularExpressions;
+using Grpc.Net.Client;
+
+namespace Quark.Version.Client;
+
+/// <summary>Makes gRPC channels from the addresses and the TLS files of the options.</summary>
+internal static partial class Channels
+{
+    public static (Uri Address, GrpcChannel Channel)[] Open(TrackerOptions options)
+    {
+        string[] texts = options.Endpoints?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
+        if (texts.Length == 0)
+        {
+            throw new ArgumentException("Endpoints names no tracker; set it or QVT_ENDPOINTS, for example to http://localhost:7070");
+        }
+        bool wantsTls = options.Tls || (options.TlsCa ?? options.TlsCert ?? options.TlsKey ?? options.TlsServerName) is not null;
+        Uri[] addresses = [.. texts.Select(text => ParseAddress(text, wantsTls))];
+        SslClientAuthenticationOptions tls = ReadTls(options);
+        return [.. addresses.Select(address => (address, Open(address, tls, options)))];
+    }
+
+    [GeneratedRegex(@"^(?:https?://[^/?#]+/?|(?<bare>[^/?#]+:[0-9]+))$", RegexOptions.IgnoreCase)]
+    private static partial Regex AddressForm { get; }
+
+    private static Uri ParseAddress(string text, bool wantsTls)
+    {
+        if (text.Contains('@'))
+        {
+            throw new ArgumentException("Endpoints has a user or a password in an address; use TokenFile instead");
+        }
+        Match form = AddressForm.Match(text);
+        string url = form.Groups["bare"].Success ? $"{(wantsTls ? "https" : "http")}://{text}" : text;
+        if (!form.Success || !Uri.TryCreate(url, UriKind.Absolute, out Uri? address) || address.Port == 0)
+        {
+            throw new ArgumentException($"Endpoints has \"{text}\"; an address is http://HOST:PORT, https://HOST:PORT or HOST:PORT");
+        }
+        if (wantsTls && address.Scheme != Uri.UriSchemeHttps)
+        {
+            throw new ArgumentException($"Endpoints has \"{text}\", but an option or a QVT_CLIENT_TLS variable asks for TLS; use https://");
+        }
+        return address;
+    }
+
+    private static SslClientAuthenticationOptions ReadTls(TrackerOptions options)
+    {
+        if (options.TlsCert is null != options.TlsKey is null)
+        {
+            throw new ArgumentException("TlsCert and TlsKey must be set together");
+        }
+        if (options.TlsServerName is { } name && Uri.CheckHostName(name) == UriHostNameType.Unknown)
+        {
+            throw new ArgumentException($"TlsServerName is \"{name}\"; it must be a host name");
+        }
+        var tls = new SslClientAuthenticationOptions();
+        if (options.TlsCa is not null)
+        {
+            tls.CertificateChainPolicy = new() { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            tls.CertificateChainPolicy.CustomTrustStore.AddRange(OptionFile.Read(nameof(options.TlsCa), options.TlsCa, ReadCertificates));
+        }
+        if (options is { TlsCert: { } certificate, TlsKey: { } key })
+        {
+            var chain = OptionFile.Read(nameof(options.TlsCert), certificate, ReadCertificates);
+            var own = OptionFile.Read(nameof(options.TlsKey), key, path => X509Certificate2.CreateFromPemFile(certificate, path));
+            tls.ClientCertificateContext = SslStreamCertificateContext.Create(own, chain, offline: true);
+        }
+        return tls;
+    }
+
+    private static X509Certificate2Collection ReadCertificates(string path)
+    {
+        var certificates = new X509Certificate2Collection();
+        certificates.ImportFromPemFile(path);
+        return certificates.Count > 0 ? certificates : throw new CryptographicException("It has no PEM certificate.");
+    }
+
+    private static GrpcChannel Open(Uri address, SslClientAuthenticationOptions tls, TrackerOptions options)
+    {
+        var sockets = new SocketsHttpHandler
+        {
+            SslOptions = tls,
+            UseProxy = false,
+            ConnectTimeout = options.CallTimeout,
+            // Without pings, new calls would use a connection to a machine that is gone until TCP gives up.
+            KeepAlivePingDelay = TimeSpan.FromSeconds(10),
+            KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
+            KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
+        };
+        return GrpcChannel.ForAddress(address, new GrpcChannelOptions
+        {
+            HttpHandler = options.TlsServerName is { } name ? new ServerName(name, sockets) : sockets,
+            DisposeHttpClient = true,
+            MaxReconnectBackoff = TimeSpan.FromSeconds(1),
+            MaxReceiveMessageSize = null, // flags of the tracker limit its messages
+        });
+    }
+
+    /// <summary>.NET compares the certificate with the Host of the request.</summary>
+    private sealed class ServerName(string name, HttpMessageHandler inner) : DelegatingHandler(inner)
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            request.Headers.Host = name;
+            return base.SendAsync(request, cancellationToken);
+        }
+    }
+}

@@ -1,0 +1,156 @@
+using System.Collections.Immutable;
+using Grpc.Core;
+using Quark.Version.V1;
+using static Quark.Version.V1.VersionTracker;
+using Event = Quark.Version.V1.WatchResponse.EventOneofCase;
+
+namespace Quark.Version.Client;
+
+/// <summary>Keeps a snapshot of the cluster up to date. After a break, the watch goes on by itself where it stopped.</summary>
+public sealed class ClusterWatch : IAsyncDisposable
+{
+    // The tracker sends something every 4 s.
+    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(12);
+
+    private readonly TrackerClient client;
+    private readonly Func<IEnumerable<DemandCount>>? demand;
+    private readonly CancellationTokenSource stop = new();
+    private readonly Retry retry;
+    private readonly Task watching;
+    private volatile TaskCompletionSource changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile ClusterSnapshot? snapshot;
+    private volatile TrackerException? refusal;
+    private volatile bool isLive;
+    private ImmutableDictionary<(RecordKind, string), Record>.Builder? walk;
+    private Position? position;
+
+    /// <summary>Begins to watch.</summary>
+    /// <param name="client">Says which cluster.</param>
+    /// <param name="demand">
+    /// Returns which versions this process needed since it was last asked. The watch asks at least every 4 s.
+    /// The tracker takes from it which versions are in use.
+    /// </param>
+    public ClusterWatch(TrackerClient client, Func<IEnumerable<DemandCount>>? demand = null)
+    {
+        this.client = client;
+        this.demand = demand;
+        retry = new Retry(client.Logger, $"watch of the cluster {client.Cluster}");
+        watching = Task.Run(KeepWatchingAsync);
+    }
+
+    /// <summary>The newest snapshot, or null before the first one. It stays while no tracker answers.</summary>
+    public ClusterSnapshot? Snapshot => snapshot;
+
+    /// <summary>Whether a tracker delivers changes now. If not, the snapshot may be old.</summary>
+    public bool IsLive => isLive;
+
+    /// <summary>Waits until the newest snapshot meets the condition, and returns it.</summary>
+    /// <exception cref="TrackerException">There is no snapshot yet, and the tracker refuses the watch.</exception>
+    public async Task<ClusterSnapshot> WaitAsync(Func<ClusterSnapshot, bool> condition, CancellationToken cancel = default)
+    {
+        while (true)
+        {
+            Task next = changed.Task;
+            ObjectDisposedException.ThrowIf(stop.IsCancellationRequested, this);
+            switch (snapshot)
+            {
+                case { } newest when condition(newest):
+                    return newest;
+                case null when refusal is { } error:
+                    throw error;
+            }
+            await next.WaitAsync(cancel).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Ends the watch.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await stop.CancelAsync().ConfigureAwait(false);
+        await watching.ConfigureAwait(false);
+    }
+
+    private async Task KeepWatchingAsync()
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            try
+            {
+                await client.UseTrackerAsync(WatchAsync, stop.Token);
+            }
+            catch (Exception error)
+            {
+                isLive = false;
+                refusal = error is TrackerException { IsTransient: false } refused ? refused : null;
+                Announce();
+                if (!stop.IsCancellationRequested)
+                {
+                    await Task.Delay(retry.Failed(error), stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                }
+            }
+        }
+        Announce();
+    }
+
+    private async Task WatchAsync(VersionTrackerClient tracker, CallOptions options)
+    {
+        using var silence = CancellationTokenSource.CreateLinkedTokenSource(options.CancellationToken);
+        silence.CancelAfter(LongestSilence);
+        using var call = tracker.Watch(options.WithCancellationToken(silence.Token));
+        walk = null;
+        await SendAsync(new() { Cluster = client.Cluster, ResumeAfter = position, RecordKinds = { RecordKind.ActorType }, AnswersFinds = true });
+        await foreach (WatchResponse message in call.ResponseStream.ReadAllAsync())
+        {
+            silence.CancelAfter(LongestSilence);
+            bool wasLive = isLive;
+            Apply(message);
+            isLive = walk is null;
+            if (!isLive)
+            {
+                continue;
+            }
+            position = message.Position ?? position;
+            retry.Succeeded();
+            Announce();
+            var reply = new WatchRequest { Acknowledged = position, Counts = { demand?.Invoke() ?? [] } };
+            if (!wasLive || message.Change is { AckWanted: true } || reply.Counts.Count > 0)
+            {
+                await SendAsync(reply);
+            }
+        }
+        throw new RpcException(new Status(StatusCode.Unavailable, "the tracker ended the watch"));
+
+        // If a write fails, the call is over, and the next read tells why.
+        async Task SendAsync(WatchRequest request) =>
+            await call.RequestStream.WriteAsync(request).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Readers see the records of a walk only when it is over.</summary>
+    private void Apply(WatchResponse message)
+    {
+        if (message.EventCase is Event.Progress or Event.None)
+        {
+            return;
+        }
+        if (message.EventCase == Event.Reset)
+        {
+            walk = ImmutableDictionary.CreateBuilder<(RecordKind, string), Record>();
+        }
+        var records = walk ?? snapshot?.Records.ToBuilder() ?? throw new InvalidDataException("The watch began without a walk");
+        foreach (Record put in message.Record is { } record ? [record] : message.Change?.Puts ?? [])
+        {
+            records[(put.Kind, put.Key)] = put;
+        }
+        foreach (RecordKey deleted in message.Removed is { } key ? [key] : message.Change?.Deletes ?? [])
+        {
+            records.Remove((deleted.Kind, deleted.Key));
+        }
+        if (walk is null || message.EventCase == Event.WalkEnd)
+        {
+            walk = null;
+            snapshot = new ClusterSnapshot(message.Position ?? position ?? new(), records.ToImmutable());
+        }
+    }
+
+    private void Announce() => Interlocked.Exchange(ref changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+}

@@ -1,0 +1,26 @@
+using System.Buffers.Binary;
+using System.IO.Hashing;
+using System.Text;
+
+namespace Quark.Version.Client;
+
+/// <summary>Which actors belong to the target of a rollout. The rule is that of rules/rollout.c and docs/versions.md.</summary>
+public static class RolloutSlots
+{
+    private const int Slots = 1024;
+    private const int AllBasisPoints = 10000;
+
+    /// <summary>The slot that an actor belongs to for good: 0 to 1023.</summary>
+    public static int Slot(string actorType, string actorId) =>
+        (int)(XxHash64.HashToUInt64(Encoding.UTF8.GetBytes($"{actorType}\0{actorId}")) % Slots);
+
+    /// <summary>Whether the rollout with this number gives the slot to its target, at a share in hundredths of a percent.</summary>
+    public static bool Takes(ulong rollout, uint basisPoints, int slot)
+    {
+        Span<byte> number = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(number, rollout);
+        ulong hash = XxHash64.HashToUInt64(number);
+        ulong rank = ((2 * (hash & 511) + 1) * (ulong)slot + (hash >> 32)) % Slots;
+        return rank < ((ulong)basisPoints * Slots + AllBasisPoints - 1) / AllBasisPoints;
+    }
+}

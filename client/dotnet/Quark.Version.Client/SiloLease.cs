@@ -1,0 +1,228 @@
+using System.Collections.Frozen;
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Quark.Version.V1;
+
+namespace Quark.Version.Client;
+
+/// <summary>
+/// Keeps a silo registered. A background task sends the heartbeats. If the tracker has forgotten the silo, the task registers it
+/// again, with its status and its own drain.
+/// </summary>
+public sealed class SiloLease : IAsyncDisposable
+{
+    private static readonly TimeSpan DrainInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly TrackerClient client;
+    private readonly SiloInfo silo;
+    private readonly FrozenDictionary<string, CallCounter> counters;
+    private readonly CancellationTokenSource stop = new();
+    private readonly TaskCompletionSource superseded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Alarm alarm = new();
+    private readonly Retry retry;
+    private Task? renewing;
+
+    // What the host wants.
+    private volatile SiloStatus status;
+    private volatile Duration? drainTime;
+
+    // What the tracker knows.
+    private SiloInfo? record;
+    private HeldIncarnation? held;
+    private volatile HeartbeatResponse? lastAnswer;
+    private volatile bool wasDrainTold;
+
+    /// <summary>Describes the silo. <see cref="StartAsync"/> registers it.</summary>
+    public SiloLease(TrackerClient client, SiloInfo silo)
+    {
+        this.client = client;
+        this.silo = new SiloInfo(silo) { InstanceId = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(16)) };
+        status = silo.Status == SiloStatus.Unspecified ? SiloStatus.Active : silo.Status;
+        counters = silo.ActorTypeVersions.Keys.ToFrozenDictionary(type => type, _ => new CallCounter());
+        retry = new Retry(client.Logger, $"lease of silo {silo.SiloId}");
+    }
+
+    /// <summary>Says how busy the silo is, for each heartbeat. A drain ends when this reports no actors.</summary>
+    public Func<Activity>? Activity { get; init; }
+
+    /// <summary>Says how well the silo is, for each heartbeat.</summary>
+    public Func<Health>? Health { get; init; }
+
+    /// <summary>Whether a tracker accepted the last heartbeat.</summary>
+    public bool IsConfirmed => lastAnswer is not null;
+
+    /// <summary>The phase of the silo's drain in the answer to the last heartbeat.</summary>
+    public DrainPhase DrainPhase => lastAnswer?.DrainPhase ?? DrainPhase.Unspecified;
+
+    /// <summary>Whether a tracker answers and is still telling callers of a drain, so that new actors may come.</summary>
+    public bool IsAnnouncingDrain => IsConfirmed && ((drainTime is not null && !wasDrainTold) || DrainPhase == DrainPhase.Announced);
+
+    /// <summary>Completes if another process takes the silo id. The lease is then over for good.</summary>
+    public Task Superseded => superseded.Task;
+
+    /// <summary>The counter of one of the silo's actor types.</summary>
+    public CallCounter Calls(string actorType) => counters[actorType];
+
+    /// <summary>Registers the silo. If no tracker answers, it logs a warning, returns, and keeps trying in the background.</summary>
+    /// <exception cref="TrackerException">The tracker refused the silo.</exception>
+    public async Task StartAsync(CancellationToken cancel = default)
+    {
+        ObjectDisposedException.ThrowIf(stop.IsCancellationRequested, this);
+        if (renewing is not null)
+        {
+            throw new InvalidOperationException("The lease was started before");
+        }
+        TimeSpan pause;
+        try
+        {
+            pause = await RenewAsync(cancel).ConfigureAwait(false);
+        }
+        catch (TrackerException error) when (error.IsTransient)
+        {
+            pause = retry.Failed(error);
+        }
+        renewing = Task.Run(() => KeepRenewingAsync(pause), CancellationToken.None);
+    }
+
+    /// <summary>Moves the status forward to <c>Active</c> or <c>ShuttingDown</c>. It does not wait for the tracker.</summary>
+    public void Advance(SiloStatus next)
+    {
+        if (next < status || next > SiloStatus.ShuttingDown)
+        {
+            throw new ArgumentException($"The status cannot go from {status} to {next}", nameof(next));
+        }
+        status = next;
+        RenewNow();
+    }
+
+    /// <summary>Tells the tracker that the silo empties itself within this time. It does not wait for the tracker.</summary>
+    public void Drain(TimeSpan time)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(time, TimeSpan.Zero);
+        drainTime = time.ToDuration();
+        RenewNow();
+    }
+
+    /// <summary>Sends the next heartbeat at once, for example because a watch showed that the silo drains.</summary>
+    public void RenewNow() => alarm.Ring();
+
+    /// <summary>Unregisters the silo. If no tracker answers, the lease runs out by itself.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (stop.IsCancellationRequested)
+        {
+            return;
+        }
+        await stop.CancelAsync().ConfigureAwait(false);
+        await (renewing ?? Task.CompletedTask).ConfigureAwait(false);
+        lastAnswer = null;
+        if (held is null || Superseded.IsCompleted)
+        {
+            return;
+        }
+        try
+        {
+            var request = new UnregisterSiloRequest { Cluster = client.Cluster, SiloId = silo.SiloId, Incarnation = held.Incarnation };
+            await client.CallAsync((tracker, call) => tracker.UnregisterSiloAsync(request, call)).ConfigureAwait(false);
+        }
+        catch (TrackerException error)
+        {
+            client.Logger.LogWarning("Silo {Silo} could not unregister, so its lease will run out: {Error}", silo.SiloId, error.Message);
+        }
+    }
+
+    private async Task KeepRenewingAsync(TimeSpan pause)
+    {
+        while (true)
+        {
+            await alarm.SleepAsync(pause, stop.Token);
+            try
+            {
+                stop.Token.ThrowIfCancellationRequested();
+                pause = await RenewAsync(stop.Token);
+                retry.Succeeded();
+            }
+            catch (Exception) when (stop.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (TrackerException error) when (error.Reason == "SUPERSEDED")
+            {
+                client.Logger.LogError("Another process has taken the silo id {Silo}. Give each silo an id of its own", silo.SiloId);
+                lastAnswer = null;
+                superseded.SetResult();
+                return;
+            }
+            catch (Exception error)
+            {
+                lastAnswer = null;
+                record = error is TrackerException { Code: StatusCode.NotFound } ? null : record;
+                pause = retry.Failed(error);
+            }
+        }
+    }
+
+    /// <summary>Tells the tracker what it does not know yet, and sends a heartbeat. Returns when the next one is due.</summary>
+    private async Task<TimeSpan> RenewAsync(CancellationToken cancel)
+    {
+        if (record is null || record.Status < status)
+        {
+            record = await RegisterAsync(cancel).ConfigureAwait(false);
+        }
+        if (drainTime is { } time && record.Scheduling != Scheduling.Draining)
+        {
+            var request = new DrainSiloRequest
+            {
+                Cluster = client.Cluster,
+                SiloId = silo.SiloId,
+                Incarnation = record.Incarnation,
+                Timeout = time,
+                Why = "the silo stops",
+            };
+            await client.CallAsync((tracker, call) => tracker.DrainSiloAsync(request, call), cancel).ConfigureAwait(false);
+            record.Scheduling = Scheduling.Draining;
+        }
+        lastAnswer = await BeatAsync(record.Incarnation, cancel).ConfigureAwait(false);
+        wasDrainTold = record.Scheduling == Scheduling.Draining;
+        return IsEmptying ? DrainInterval : record.LeaseTtl.ToTimeSpan() / 3;
+    }
+
+    private bool IsEmptying => DrainPhase is DrainPhase.Announced or DrainPhase.Unreachable or DrainPhase.Emptying;
+
+    private async Task<SiloInfo> RegisterAsync(CancellationToken cancel)
+    {
+        silo.Status = status;
+        var request = new RegisterSiloRequest { Cluster = client.Cluster, Silo = silo, Held = held };
+        var answer = await client.CallAsync((tracker, call) => tracker.RegisterSiloAsync(request, call), cancel).ConfigureAwait(false);
+        held = new HeldIncarnation { Incarnation = answer.Silo.Incarnation, StoreId = answer.Position.StoreId };
+        client.Logger.LogInformation("Silo {Silo} is registered as {Status} in the cluster {Cluster}", silo.SiloId, answer.Silo.Status, client.Cluster);
+        return answer.Silo;
+    }
+
+    private async Task<HeartbeatResponse> BeatAsync(ulong incarnation, CancellationToken cancel)
+    {
+        Activity? activity = Activity?.Invoke();
+        var request = new HeartbeatRequest
+        {
+            Cluster = client.Cluster,
+            SiloId = silo.SiloId,
+            Incarnation = incarnation,
+            Activity = activity,
+            Health = Health?.Invoke(),
+            // While a drain is only announced, callers may still bring new actors.
+            Empty = DrainPhase > DrainPhase.Announced && activity is { Actors: 0 },
+        };
+        request.Calls.Add(counters
+            .Select(type => type.Value.Report(type.Key, silo.ActorTypeVersions[type.Key].Version))
+            .Where(report => report.Ok + report.Failed > 0));
+        var answer = await client.CallAsync((tracker, call) => tracker.HeartbeatAsync(request, call), cancel).ConfigureAwait(false);
+        foreach (CallCounter counter in counters.Values)
+        {
+            counter.Confirm();
+        }
+        return answer;
+    }
+}

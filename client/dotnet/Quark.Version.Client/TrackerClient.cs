@@ -1,0 +1,90 @@
+using Grpc.Core;
+using Grpc.Net.Client;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using static Quark.Version.V1.VersionTracker;
+
+namespace Quark.Version.Client;
+
+/// <summary>Calls one of several trackers, and turns to the next one if it fails. All threads may share a client.</summary>
+public sealed class TrackerClient : IDisposable
+{
+    private readonly (Uri Address, GrpcChannel Channel)[] trackers;
+    private readonly BearerToken token;
+    private readonly TimeSpan callTimeout;
+    private int current;
+
+    /// <summary>Checks the options and reads their files. The first call connects.</summary>
+    /// <exception cref="ArgumentException">An option is wrong. The message names it.</exception>
+    public TrackerClient(TrackerOptions options, ILogger? logger = null)
+    {
+        options.Validate();
+        Cluster = options.Cluster;
+        callTimeout = options.CallTimeout;
+        Logger = logger ?? NullLogger.Instance;
+        token = new BearerToken(options);
+        trackers = Channels.Open(options);
+        current = Random.Shared.Next(trackers.Length); // so that silos with the same options spread over the trackers
+    }
+
+    /// <summary>The cluster of leases and watches. Put it into your own requests too.</summary>
+    public string Cluster { get; }
+
+    internal ILogger Logger { get; }
+
+    /// <summary>
+    /// Calls any unary method with the token and a deadline. After a transient error, it asks each other tracker once.
+    /// Give a write a <c>RequestId</c>, so that this is safe.
+    /// </summary>
+    /// <example><c>await client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call))</c></example>
+    /// <exception cref="TrackerException">A tracker refused the call, or none answered.</exception>
+    public async Task<T> CallAsync<T>(Func<VersionTrackerClient, CallOptions, AsyncUnaryCall<T>> method, CancellationToken cancel = default)
+    {
+        for (int tries = 1; ; tries++)
+        {
+            try
+            {
+                T answer = default!;
+                await UseTrackerAsync(async (tracker, options) =>
+                {
+                    using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(DateTime.UtcNow + callTimeout));
+                    answer = await call.ConfigureAwait(false);
+                }, cancel).ConfigureAwait(false);
+                return answer;
+            }
+            catch (TrackerException error) when (error.IsTransient && tries < trackers.Length)
+            {
+                Logger.LogDebug("Asking the next tracker after {Error}", error.Message);
+            }
+        }
+    }
+
+    /// <summary>Closes the connections. Dispose leases and watches first.</summary>
+    public void Dispose()
+    {
+        foreach (var (_, channel) in trackers)
+        {
+            channel.Dispose();
+        }
+    }
+
+    /// <summary>Runs calls on the current tracker. After a transient error, the next tracker is the current one.</summary>
+    internal async Task UseTrackerAsync(Func<VersionTrackerClient, CallOptions, Task> use, CancellationToken cancel)
+    {
+        int index = Volatile.Read(ref current);
+        try
+        {
+            await use(new(trackers[index].Channel), new(token.Headers(), cancellationToken: cancel)).ConfigureAwait(false);
+        }
+        catch (RpcException cause)
+        {
+            cancel.ThrowIfCancellationRequested();
+            var error = new TrackerException(trackers[index].Address, cause);
+            if (error.IsTransient)
+            {
+                Interlocked.CompareExchange(ref current, (index + 1) % trackers.Length, index);
+            }
+            throw error;
+        }
+    }
+}

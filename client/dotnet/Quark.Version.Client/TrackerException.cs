@@ -1,0 +1,48 @@
+using Google.Rpc;
+using Grpc.Core;
+
+namespace Quark.Version.Client;
+
+/// <summary>A call that the tracker refused, or that reached no tracker. docs/errors.md lists the reasons.</summary>
+public sealed class TrackerException : Exception
+{
+    internal TrackerException(Uri endpoint, RpcException error)
+        : base(error.Status.Detail, error)
+    {
+        Google.Rpc.Status? details = error.GetRpcStatus();
+        ErrorInfo info = details?.GetDetail<ErrorInfo>() ?? new();
+        Endpoint = endpoint;
+        Code = error.StatusCode;
+        Reason = info.Reason;
+        Metadata = info.Metadata;
+        Field = details?.GetDetail<BadRequest>()?.FieldViolations.FirstOrDefault()?.Field;
+        RetryAfter = details?.GetDetail<RetryInfo>()?.RetryDelay?.ToTimeSpan();
+        string text = error.Status.DebugException?.GetBaseException().Message ?? error.Status.Detail;
+        Message = $"{(Reason.Length > 0 ? Reason : Code)} {text} (tracker {endpoint.GetLeftPart(UriPartial.Authority)})";
+    }
+
+    /// <summary>The reason or the code, what happened, and which tracker was asked.</summary>
+    public override string Message { get; }
+
+    /// <summary>The tracker that was asked last.</summary>
+    public Uri Endpoint { get; }
+
+    /// <summary>The kind of error.</summary>
+    public StatusCode Code { get; }
+
+    /// <summary>Such as <c>LEASE_EXPIRED</c>. Empty if the error has no reason.</summary>
+    public string Reason { get; }
+
+    /// <summary>The facts that belong to the reason, such as the current <c>etag</c>.</summary>
+    public IReadOnlyDictionary<string, string> Metadata { get; }
+
+    /// <summary>The field at fault, such as <c>silo.port</c>.</summary>
+    public string? Field { get; }
+
+    /// <summary>How long to wait before the next try, if the tracker said it.</summary>
+    public TimeSpan? RetryAfter { get; }
+
+    /// <summary>Whether the same call may succeed later, or at another tracker.</summary>
+    public bool IsTransient => RetryAfter is not null || Code is StatusCode.Unavailable or StatusCode.DeadlineExceeded
+        or StatusCode.Internal or StatusCode.Unknown or StatusCode.Cancelled;
+}
