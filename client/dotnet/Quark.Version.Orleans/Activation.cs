@@ -1,0 +1,110 @@
+namespace Quark.Version.Orleans;
+
+/// <summary>How a move ended.</summary>
+internal enum MoveOutcome
+{
+    /// <summary>Orleans sent the grain's state to another silo.</summary>
+    Moved,
+
+    /// <summary>The grain ended here. Its next call activates it from storage.</summary>
+    Deactivated,
+
+    /// <summary>The grain was still here when its time was over. Orleans goes on deactivating it.</summary>
+    Stuck,
+}
+
+/// <summary>One grain on this silo: how busy it is, and its way out.</summary>
+internal sealed class Activation(IGrainContext context, GrainClass grainClass, CallCounter counter) : IGrainMigrationParticipant
+{
+    private Action? whenIdle;
+    private int callsInFlight;
+    private volatile bool wasSent;
+
+    public GrainId Id => context.GrainId;
+
+    public GrainClass Class => grainClass;
+
+    public CallCounter Counter => counter;
+
+    public int CallsInFlight => Volatile.Read(ref callsInFlight);
+
+    public long CameMs { get; } = Environment.TickCount64;
+
+    public long LastCallMs { get; private set; } = Environment.TickCount64;
+
+    /// <summary><c>OnActivateAsync</c> has succeeded.</summary>
+    public bool WasActivated { get; set; }
+
+    public bool IsLeaving { get; set; }
+
+    /// <summary>If the grain came here although the tracker offered other silos: the number of the open rollout then, or 0.</summary>
+    public ulong? StrayedIn { get; init; }
+
+    public void BeginCall()
+    {
+        Interlocked.Increment(ref callsInFlight);
+        LastCallMs = Environment.TickCount64;
+    }
+
+    public void EndCall()
+    {
+        Interlocked.Decrement(ref callsInFlight);
+        LeaveIfIdle();
+    }
+
+    /// <summary>
+    /// Migrates the grain, or deactivates it if there is no destination. It first waits for a moment without calls: a leaving
+    /// grain takes no new calls, so a running call that waits for a call back to this grain would time out.
+    /// </summary>
+    /// <returns>Null if at that moment the grain is no longer due.</returns>
+    public async Task<MoveOutcome?> LeaveAsync(SiloAddress? destination, Func<Activation, bool> isDue, TimeSpan timeout, CancellationToken cancel)
+    {
+        var begun = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Volatile.Write(ref whenIdle, () =>
+        {
+            bool leaves = isDue(this);
+            if (leaves)
+            {
+                BeginToLeave(destination);
+            }
+            begun.SetResult(leaves);
+        });
+        context.Scheduler.QueueAction(LeaveIfIdle);
+        await ((Task)Task.WhenAny(begun.Task, context.Deactivated)).WaitAsync(timeout, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Leave();
+        if (!await begun.Task)
+        {
+            return null;
+        }
+        await context.Deactivated.WaitAsync(timeout, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return !context.Deactivated.IsCompleted ? MoveOutcome.Stuck : wasSent ? MoveOutcome.Moved : MoveOutcome.Deactivated;
+    }
+
+    void IGrainMigrationParticipant.OnDehydrate(IDehydrationContext dehydrationContext) => wasSent = true;
+
+    void IGrainMigrationParticipant.OnRehydrate(IRehydrationContext rehydrationContext)
+    {
+    }
+
+    private void LeaveIfIdle()
+    {
+        if (CallsInFlight == 0)
+        {
+            Leave();
+        }
+    }
+
+    private void Leave() => Interlocked.Exchange(ref whenIdle, null)?.Invoke();
+
+    private void BeginToLeave(SiloAddress? destination)
+    {
+        if (destination is null)
+        {
+            context.Deactivate(new(DeactivationReasonCode.ShuttingDown, "The silo drains, and no other silo may take the grain."));
+        }
+        else
+        {
+            context.Migrate(new() { [NarrowedDirectors.DestinationKey] = destination });
+        }
+    }
+}

@@ -1,0 +1,54 @@
+using System.Collections.Concurrent;
+using Quark.Version.V1;
+
+namespace Quark.Version.Orleans;
+
+/// <summary>The application's grains on this silo, without stateless workers. Orleans' own list is not public.</summary>
+internal sealed class Activations : IActivationWorkingSetObserver
+{
+    private const long HotMs = 10_000;
+    private readonly ConcurrentDictionary<object, Activation> byContext = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>Rings when there may be grains to move.</summary>
+    public Alarm Alarm { get; } = new();
+
+    public IEnumerable<Activation> All => byContext.Select(entry => entry.Value);
+
+    public void Add(IGrainContext context, Activation grain) => byContext[context] = grain;
+
+    public Activation? Find(object context) => byContext.GetValueOrDefault(context);
+
+    public Activity Report()
+    {
+        var activity = new Activity();
+        long hotSince = Environment.TickCount64 - HotMs;
+        foreach (Activation grain in All)
+        {
+            activity.Actors++;
+            activity.HotActors += grain.LastCallMs >= hotSince ? 1u : 0u;
+            activity.CallsInFlight += (uint)grain.CallsInFlight;
+        }
+        return activity;
+    }
+
+    void IActivationWorkingSetObserver.OnAdded(IActivationWorkingSetMember member)
+    {
+        Activation? grain = Find(member);
+        grain?.WasActivated = true;
+        if (grain?.StrayedIn is not null)
+        {
+            Alarm.Ring();
+        }
+    }
+
+    void IActivationWorkingSetObserver.OnDeactivating(IActivationWorkingSetMember member) => Find(member)?.IsLeaving = true;
+
+    void IActivationWorkingSetObserver.OnDeactivated(IActivationWorkingSetMember member)
+    {
+        // No call filter sees the calls of a grain that cannot start, but it speaks against the version just as much.
+        if (byContext.TryRemove(member, out Activation? grain) && !grain.WasActivated)
+        {
+            grain.Counter.Count(TimeSpan.FromMilliseconds(Environment.TickCount64 - grain.CameMs), failed: true);
+        }
+    }
+}

@@ -1,0 +1,42 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Runtime.GrainDirectory;
+
+namespace Quark.Version.Orleans;
+
+/// <summary>
+/// Orleans' cache of grain addresses, without those on silos that shut down. Orleans itself uses an address until its silo is dead.
+/// Calls to grains that moved long ago would pass through that silo until its last moment, and the last ones would fail.
+/// </summary>
+internal sealed class AddressCache(IServiceProvider services, IOptions<GrainDirectoryOptions> options) : IGrainDirectoryCache, IAsyncDisposable
+{
+    private readonly IGrainDirectoryCache inner = GrainDirectoryCacheFactory.CreateGrainDirectoryCache(
+        services, new() { CacheSize = options.Value.CacheSize, MaximumCacheTTL = options.Value.MaximumCacheTTL });
+
+    private readonly Lazy<IClusterMembershipService> membership = new(services.GetRequiredService<IClusterMembershipService>);
+
+    public IEnumerable<(GrainAddress ActivationAddress, int Version)> KeyValues => inner.KeyValues;
+
+    public bool LookUp(GrainId key, [NotNullWhen(true)] out GrainAddress? result, out int version)
+    {
+        if (inner.LookUp(key, out result, out version) && result.SiloAddress is { } silo
+            && membership.Value.CurrentSnapshot.Members.TryGetValue(silo, out ClusterMember? member) && member.Status.IsTerminating())
+        {
+            inner.Remove(result);
+            result = null;
+        }
+        return result is not null;
+    }
+
+    public void AddOrUpdate(GrainAddress value, int version) => inner.AddOrUpdate(value, version);
+
+    public bool Remove(GrainId key) => inner.Remove(key);
+
+    public bool Remove(GrainAddress key) => inner.Remove(key);
+
+    public void Clear() => inner.Clear();
+
+    public ValueTask DisposeAsync() => (inner as IAsyncDisposable)?.DisposeAsync() ?? default;
+}

@@ -1,0 +1,69 @@
+using System.Collections.Frozen;
+using System.Globalization;
+using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Metadata;
+using Orleans.Placement;
+
+namespace Quark.Version.Orleans;
+
+/// <summary>A grain class of the application. <c>Interfaces</c> has only those with a <c>[Version]</c>.</summary>
+internal sealed record GrainClass(
+    string ActorType, ActorVersion Version, Assembly Assembly, (GrainInterfaceType Type, ushort Version)[] Interfaces, bool IsImmovable)
+{
+    private ulong calls;
+
+    public void NoteCall() => Interlocked.Increment(ref calls);
+
+    public ulong TakeCalls() => Interlocked.Exchange(ref calls, 0);
+}
+
+/// <summary>The grain classes in this silo's manifest, without those of Orleans itself.</summary>
+internal sealed class GrainClasses(IServiceProvider services, IOptions<QuarkVersionOptions> options)
+{
+    // Lazy, because Orleans makes its manifest provider from services that need this one.
+    private readonly Lazy<FrozenDictionary<GrainType, GrainClass>> classes = new(() => Read(services, options.Value.Version));
+
+    public IEnumerable<GrainClass> All => classes.Value.Values;
+
+    public GrainClass? Find(GrainType type) => classes.Value.GetValueOrDefault(WithoutArguments(type));
+
+    /// <summary>The tracker's name for a grain type, also for one that only other silos host.</summary>
+    public static string ActorType(GrainType type) => WithoutArguments(type).ToString()!;
+
+    private static GrainType WithoutArguments(GrainType type) =>
+        GenericGrainType.TryParse(type, out GenericGrainType generic) ? generic.GetUnconstructedGrainType().GrainType : type;
+
+    private static FrozenDictionary<GrainType, GrainClass> Read(IServiceProvider services, string? version)
+    {
+        GrainManifest manifest = services.GetRequiredService<IClusterManifestProvider>().LocalGrainManifest;
+        var names = services.GetRequiredService<GrainTypeResolver>();
+        return services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
+            .Where(type => !IsOfOrleans(type.Assembly))
+            .Select(type => (Name: names.GetGrainType(type), Type: type))
+            .Where(grain => manifest.Grains.ContainsKey(grain.Name))
+            .ToFrozenDictionary(grain => grain.Name, grain => new GrainClass(
+                ActorType(grain.Name),
+                ActorVersion.Parse(version ?? grain.Type.Assembly.GetName().Version?.ToString() ?? "0"),
+                grain.Type.Assembly,
+                VersionedInterfaces(manifest, manifest.Grains[grain.Name]),
+                grain.Type.GetCustomAttribute<ImmovableAttribute>() is { Kind: ImmovableKind.Any }));
+    }
+
+    // Names do not tell: the assemblies of many applications begin with "Orleans." too.
+    private static bool IsOfOrleans(Assembly assembly) => Product(assembly) == Product(typeof(Grain).Assembly);
+
+    private static string? Product(Assembly assembly) => assembly.GetCustomAttribute<AssemblyProductAttribute>()?.Product;
+
+    private static (GrainInterfaceType, ushort)[] VersionedInterfaces(GrainManifest manifest, GrainProperties grain) =>
+    [
+        .. from property in grain.Properties
+           where property.Key.StartsWith(WellKnownGrainTypeProperties.ImplementedInterfacePrefix, StringComparison.Ordinal)
+           let type = GrainInterfaceType.Create(property.Value)
+           let text = manifest.Interfaces.GetValueOrDefault(type)?.Properties.GetValueOrDefault(WellKnownGrainInterfaceProperties.Version)
+           where text is not (null or "0")
+           select (type, ushort.Parse(text, CultureInfo.InvariantCulture)),
+    ];
+}

@@ -1,0 +1,61 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Runtime.Placement;
+
+namespace Quark.Version.Orleans;
+
+/// <summary>
+/// The services in which Orleans looks up placement directors. Each director is wrapped when Orleans asks for it, so it does not
+/// matter whether the application adds its own before or after this package.
+/// </summary>
+internal sealed class NarrowedDirectors(IServiceProvider services) : IKeyedServiceProvider
+{
+    /// <summary>In the request context of a migration: the silo that the director has chosen for it before.</summary>
+    public const string DestinationKey = "qvt.destination";
+
+    private readonly SiloChoice choice = services.GetRequiredService<SiloChoice>();
+
+    public object? GetService(Type serviceType) => services.GetService(serviceType);
+
+    public object? GetKeyedService(Type serviceType, object? serviceKey) =>
+        services.GetKeyedService(serviceType, serviceKey) is { } service ? Wrap(service) : null;
+
+    public object GetRequiredKeyedService(Type serviceType, object? serviceKey) => Wrap(services.GetRequiredKeyedService(serviceType, serviceKey));
+
+    private object Wrap(object service) => service is IPlacementDirector director ? new Director(director, choice) : service;
+
+    private sealed class Director(IPlacementDirector inner, SiloChoice choice) : IPlacementDirector
+    {
+        public Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
+        {
+            // The entry is removed, so that it cannot reach calls to other grains. The silo may have begun to drain meanwhile.
+            if (target.RequestContextData is { } data && data.Remove(DestinationKey, out object? value) && value is SiloAddress chosen
+                && context.GetCompatibleSilos(target).Contains(chosen) && choice.Narrow(target.GrainIdentity, [chosen]).Silos.Length > 0)
+            {
+                return Task.FromResult(chosen);
+            }
+            // Stateless workers are in no directory. They run where their caller is.
+            return inner.OnAddActivation(strategy, target, strategy.IsUsingGrainDirectory ? new NarrowedContext(context, Narrow) : context);
+        }
+
+        private SiloAddress[] Narrow(GrainId grain, SiloAddress[] compatible) =>
+            choice.Narrow(grain, compatible).Silos is { Length: > 0 } allowed ? allowed : compatible;
+    }
+}
+
+/// <summary>Shows a placement director only some of the compatible silos.</summary>
+internal sealed class NarrowedContext(IPlacementContext inner, Func<GrainId, SiloAddress[], SiloAddress[]> narrow) : IPlacementContext
+{
+    public SiloAddress LocalSilo => inner.LocalSilo;
+
+    public SiloStatus LocalSiloStatus => inner.LocalSiloStatus;
+
+    public SiloAddress[] GetCompatibleSilos(PlacementTarget target) => narrow(target.GrainIdentity, inner.GetCompatibleSilos(target));
+
+    public IReadOnlyDictionary<ushort, SiloAddress[]> GetCompatibleSilosWithVersions(PlacementTarget target)
+    {
+        var byVersion = inner.GetCompatibleSilosWithVersions(target);
+        SiloAddress[] allowed = narrow(target.GrainIdentity, [.. byVersion.Values.SelectMany(silos => silos)]);
+        return byVersion.Select(version => (version.Key, Silos: version.Value.Intersect(allowed).ToArray()))
+            .Where(version => version.Silos.Length > 0).ToDictionary();
+    }
+}

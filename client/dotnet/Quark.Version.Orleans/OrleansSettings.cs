@@ -1,0 +1,47 @@
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using static Orleans.Configuration.GrainDirectoryOptions;
+
+namespace Quark.Version.Orleans;
+
+/// <summary>The options of Orleans and of the host that the package changes. docs/orleans.md lists them.</summary>
+internal sealed class OrleansSettings
+    : IPostConfigureOptions<SiloMessagingOptions>, IPostConfigureOptions<GrainDirectoryOptions>, IPostConfigureOptions<HostOptions>
+{
+    // A call follows its grain: from an old address to the grain, and on with each move. Orleans allows two such hops.
+    private const int LeastForwardCount = 6;
+    private readonly QuarkVersionOptions own;
+
+    public OrleansSettings(IOptions<QuarkVersionOptions> options)
+    {
+        own = options.Value;
+        own.Validate();
+    }
+
+    public void PostConfigure(string? name, SiloMessagingOptions options)
+    {
+        options.MaxForwardCount = Math.Max(options.MaxForwardCount, LeastForwardCount);
+        // Orleans waits this long after it has told silos and clients that it shuts down, and passes their calls on meanwhile.
+        if (options.WaitForMessageToBeQueuedForOutboundTime < own.StopGrace)
+        {
+            options.WaitForMessageToBeQueuedForOutboundTime = own.StopGrace;
+        }
+    }
+
+    public void PostConfigure(string? name, GrainDirectoryOptions options)
+    {
+        if (options.CachingStrategy != CachingStrategyType.None)
+        {
+            options.CachingStrategy = CachingStrategyType.Custom; // AddressCache
+        }
+    }
+
+    public void PostConfigure(string? name, HostOptions options)
+    {
+        if (options.ShutdownTimeout != Timeout.InfiniteTimeSpan)
+        {
+            options.ShutdownTimeout += own.DrainTime + own.StopGrace;
+        }
+    }
+}

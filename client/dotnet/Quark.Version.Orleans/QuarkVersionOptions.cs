@@ -1,0 +1,53 @@
+namespace Quark.Version.Orleans;
+
+/// <summary>How an Orleans silo uses the tracker.</summary>
+public sealed class QuarkVersionOptions : TrackerOptions
+{
+    /// <summary>The silo's id in the tracker. No other running silo may have it. Default: Orleans' <c>SiloName</c>.</summary>
+    public string? SiloId { get; set; }
+
+    /// <summary>The version of all grain classes. Default: each class has the version of its assembly.</summary>
+    public string? Version { get; set; }
+
+    /// <summary>Labels for the silo's record.</summary>
+    public IDictionary<string, string> Labels { get; } = new Dictionary<string, string>();
+
+    /// <summary>How long the tracker waits for a heartbeat before it takes the silo for dead: 2 s to 10 min.</summary>
+    public TimeSpan LeaseTime { get; set; } = TimeSpan.FromSeconds(15);
+
+    /// <summary>How many grains may be on their way out of this silo at once.</summary>
+    public int MovesAtOnce { get; set; } = 64;
+
+    /// <summary>How long a move waits for a moment without calls, and then how long the move itself may take.</summary>
+    public TimeSpan MoveTimeout { get; set; } = TimeSpan.FromSeconds(15);
+
+    /// <summary>How long a stopping silo may move grains. The package adds this time to the host's <c>ShutdownTimeout</c>.</summary>
+    public TimeSpan DrainTime { get; set; } = TimeSpan.FromSeconds(60);
+
+    /// <summary>How long a stopping silo still passes calls and answers on when it is empty. It should outlast your longest call.</summary>
+    public TimeSpan StopGrace { get; set; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>Whether an exception of a grain call speaks against the version. Default: all but cancellations do.</summary>
+    public Func<Exception, bool> IsFailure { get; set; } = error => error is not OperationCanceledException;
+
+    /// <inheritdoc/>
+    public override void Validate()
+    {
+        base.Validate();
+        CheckTime(nameof(MoveTimeout), MoveTimeout);
+        CheckTime(nameof(DrainTime), DrainTime);
+        CheckTime(nameof(StopGrace), StopGrace);
+        if (LeaseTime < TimeSpan.FromSeconds(2) || LeaseTime > TimeSpan.FromMinutes(10))
+        {
+            throw new ArgumentException($"LeaseTime is {LeaseTime}; it must be 2 seconds to 10 minutes");
+        }
+        if (MovesAtOnce < 1)
+        {
+            throw new ArgumentException($"MovesAtOnce is {MovesAtOnce}; it must be at least 1");
+        }
+        if (Version is not null && !ActorVersion.TryParse(Version, out _))
+        {
+            throw new ArgumentException($"Version is \"{Version}\"; it must be a version such as 2.1.0");
+        }
+    }
+}

@@ -1,0 +1,70 @@
+using Quark.Version.V1;
+
+namespace Quark.Version.Orleans;
+
+/// <summary>The silos that may get a grain, and whether they have the version that the grain belongs to.</summary>
+internal readonly record struct Allowed(SiloAddress[] Silos, bool HaveItsVersion);
+
+/// <summary>Says which of Orleans' silos the tracker allows for a grain. It only reads the snapshot.</summary>
+internal sealed class SiloChoice(TrackerLink link, ILocalSiloDetails local)
+{
+    private volatile Registered? registered;
+
+    /// <summary>The result is empty if the tracker allows none of the silos.</summary>
+    public Allowed Narrow(GrainId grain, SiloAddress[] compatible)
+    {
+        if (link.IsStopping)
+        {
+            compatible = Array.FindAll(compatible, silo => !silo.Equals(local.SiloAddress));
+        }
+        if (link.Snapshot is not { } snapshot)
+        {
+            return new(compatible, false);
+        }
+        Registered known = registered is { } last && last.Snapshot == snapshot ? last : registered = new Registered(snapshot);
+        string actorType = GrainClasses.ActorType(grain.Type);
+        if (!known.ActorTypes.Contains(actorType))
+        {
+            return new(compatible, false); // such as Orleans' own grains
+        }
+        ActorTypeView type = snapshot.ActorType(actorType);
+        string key = grain.Key.ToString()!;
+        ActorVersion? wanted = type.VersionOf(key);
+        HashSet<string?> ids = [.. compatible.Select(known.IdOf)];
+        IReadOnlyList<Offer> offers = type.Find(key, silo => ids.Contains(silo.SiloId));
+        bool isOffered = offers.Count > 0 && offers[0].Version == wanted;
+
+        // Silos without the package have no record. They came before it, so they count as silos of the current version. When no
+        // rollout is open, registered silos of that version are better, because the others may have the version before it.
+        bool unregisteredHaveIt = wanted is not null && wanted == type.Current && ids.Contains(null) && (type.Target is not null || !isOffered);
+        HashSet<string?> allowed = unregisteredHaveIt && !isOffered ? [] : [.. offers.Select(offer => offer.Silo.SiloId)];
+        if (unregisteredHaveIt || !isOffered)
+        {
+            allowed.Add(null);
+        }
+        return new(Array.FindAll(compatible, silo => allowed.Contains(known.IdOf(silo))), isOffered || unregisteredHaveIt);
+    }
+
+    /// <summary>A snapshot's actor types, and the ids of its silos by their addresses in Orleans.</summary>
+    private sealed class Registered
+    {
+        private readonly Dictionary<string, string> ids = [];
+
+        public Registered(ClusterSnapshot snapshot)
+        {
+            Snapshot = snapshot;
+            foreach (SiloInfo silo in snapshot.Silos)
+            {
+                ids[SiloRecord.AddressOf(silo) ?? ""] = silo.SiloId;
+                ActorTypes.UnionWith(silo.ActorTypeVersions.Keys);
+            }
+        }
+
+        public ClusterSnapshot Snapshot { get; }
+
+        public HashSet<string> ActorTypes { get; } = [];
+
+        /// <summary>Null if the silo has no record.</summary>
+        public string? IdOf(SiloAddress silo) => ids.GetValueOrDefault(silo.ToParsableString());
+    }
+}

@@ -1,0 +1,66 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.GrainDirectory;
+
+namespace Quark.Version.Orleans;
+
+/// <summary>Ties the tracker to the start and the stop of the silo.</summary>
+internal sealed class SiloLife(
+    TrackerLink link, GrainMover mover, Destinations destinations, Activations activations, IOptions<QuarkVersionOptions> options,
+    IServiceProvider services, ILogger<SiloLife> logger) : ILifecycleParticipant<ISiloLifecycle>
+{
+    private readonly CancellationTokenSource stop = new();
+    private Task moving = Task.CompletedTask;
+    private Task following = Task.CompletedTask;
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        // The record is there before the silo joins Orleans. Otherwise others would take it for a silo without the package.
+        lifecycle.Subscribe<TrackerLink>(ServiceLifecycleStage.RuntimeInitialize - 1, link.JoinAsync, _ => link.DisposeAsync().AsTask());
+        // Stages stop in reverse order, so the grains move while all of Orleans still runs.
+        lifecycle.Subscribe<GrainMover>(ServiceLifecycleStage.Last, StartAsync, DrainAsync);
+    }
+
+    private async Task StartAsync(CancellationToken cancel)
+    {
+        destinations.CheckOrleans();
+        if (services.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY) is null)
+        {
+            logger.LogWarning("When a silo stops, Orleans' default grain directory also deactivates grains on other silos. "
+                + "To keep their memory, use UseRedisGrainDirectoryAsDefault or AddDistributedGrainDirectory");
+        }
+        await link.BecomeActiveAsync(cancel);
+        moving = Task.Run(() => mover.RunAsync(stop.Token), CancellationToken.None);
+        following = Task.Run(FollowChangesAsync, CancellationToken.None);
+    }
+
+    private async Task FollowChangesAsync()
+    {
+        ClusterSnapshot? seen = null;
+        while (true)
+        {
+            seen = await link.Watch.WaitAsync(snapshot => snapshot != seen, stop.Token);
+            activations.Alarm.Ring();
+            if (link.IsDraining)
+            {
+                link.Lease.RenewNow(); // Heartbeats carry the progress of the drain.
+            }
+        }
+    }
+
+    private async Task DrainAsync(CancellationToken cancel)
+    {
+        link.BeginToStop();
+        activations.Alarm.Ring();
+        await moving.WaitAsync(options.Value.DrainTime, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await stop.CancelAsync();
+        await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await moving;
+        if (activations.All.Count() is > 0 and int left)
+        {
+            logger.LogWarning("{Grains} grains are still on this silo. Orleans deactivates them", left);
+        }
+        link.Lease.Advance(V1.SiloStatus.ShuttingDown);
+    }
+}

@@ -1,0 +1,82 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Quark.Version.V1;
+
+namespace Quark.Version.Orleans;
+
+/// <summary>This silo's lease and watch, and what they say of the silo.</summary>
+internal sealed class TrackerLink(
+    IOptions<QuarkVersionOptions> options, SiloRecord record, GrainClasses classes, Activations activations,
+    ILogger<TrackerClient> logger) : IAsyncDisposable
+{
+    private readonly TrackerClient client = new(options.Value, logger);
+    private SiloLease? lease;
+    private ClusterWatch? watch;
+    private volatile bool isStopping;
+
+    public SiloLease Lease => lease ?? throw new InvalidOperationException("The silo has not started");
+
+    public ClusterWatch Watch => watch ?? throw new InvalidOperationException("The silo has not started");
+
+    public ClusterSnapshot? Snapshot => watch?.Snapshot;
+
+    public SiloInfo? Own => record.FindIn(Snapshot);
+
+    /// <summary>The host stops. The silo then empties itself, even if no tracker knows of it.</summary>
+    public bool IsStopping => isStopping;
+
+    // A displaced silo is DRAINING only until its next heartbeat.
+    public bool IsDraining => isStopping || Own is { Scheduling: Scheduling.Draining, DisplacedBy: "" };
+
+    public async Task JoinAsync(CancellationToken cancel)
+    {
+        lease = new SiloLease(client, record.Describe()) { Activity = activations.Report };
+        await lease.StartAsync(cancel);
+        watch = new ClusterWatch(client, TakeDemand);
+        await WaitUntilSeenAsync(V1.SiloStatus.Joining, cancel);
+    }
+
+    public Task BecomeActiveAsync(CancellationToken cancel)
+    {
+        Lease.Advance(V1.SiloStatus.Active);
+        return WaitUntilSeenAsync(V1.SiloStatus.Active, cancel);
+    }
+
+    public void BeginToStop()
+    {
+        isStopping = true;
+        Lease.Drain(options.Value.DrainTime);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await (watch?.DisposeAsync() ?? default);
+        await (lease?.DisposeAsync() ?? default);
+        client.Dispose();
+    }
+
+    /// <summary>Lets the silo place its first grains by a fresh snapshot. Without a tracker, the silo starts all the same.</summary>
+    private async Task WaitUntilSeenAsync(V1.SiloStatus status, CancellationToken cancel)
+    {
+        if (Lease.IsConfirmed)
+        {
+            using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+            patience.CancelAfter(options.Value.CallTimeout);
+            Task seen = Watch.WaitAsync(snapshot => record.FindIn(snapshot)?.Status >= status, patience.Token);
+            await seen.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>A version that serves calls is in use. Its callers would take any version, because Orleans judges compatibility.</summary>
+    private IEnumerable<DemandCount> TakeDemand() => classes.All
+        .Select(grain => (Class: grain, Calls: grain.TakeCalls()))
+        .Where(served => served.Calls > 0)
+        .Select(served => new DemandCount
+        {
+            ActorType = served.Class.ActorType,
+            Version = served.Class.Version.ToString(),
+            Finds = served.Calls,
+            Mode = CompatibilityMode.Major,
+            Caller = "orleans",
+        });
+}
