@@ -1,6 +1,7 @@
 """Builds what qvtd is measured against, from the sources in peers/ and the contract, when the build folder lacks it."""
 
 import subprocess
+import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -51,6 +52,15 @@ def build_cpp(folder, name):
         libraries = pkg_config("--cflags", "--libs", "grpc++", "protobuf")
         subprocess.run(["c++", "-std=c++17", "-O2", f"-I{generated}", "-o", product, *sources, *libraries], check=True)
     return product
+
+
+def build_aspnet() -> list[str | Path]:
+    """Returns the command that starts the peer."""
+    build = ["dotnet", "build", "-c", "Release", "-v", "quiet", "--disable-build-servers", ROOT / "bench/peers/aspnet"]
+    subprocess.run(build, stdout=sys.stderr, check=True)
+    # The thread that optimizes code must not end, or its time would drop out of the sum. The number is hexadecimal.
+    keep_thread = "DOTNET_TC_BackgroundWorkerTimeoutMs=7FFFFFFF"
+    return ["env", keep_thread, "dotnet", ROOT / "build/dotnet/bin/AspNetPeer/release/AspNetPeer.dll"]
 
 
 def build_messages(folder):

@@ -1,7 +1,10 @@
 """FindCompatibleSilos as h2load sees it: qvtd beside its peers, interleaved, by what each call costs the server."""
 
+import shutil
 import statistics
+import time
 from dataclasses import dataclass, field
+from pathlib import Path
 
 import h2load
 import peers
@@ -13,6 +16,8 @@ ACTOR_TYPE = "Acme.Shop.ShoppingCartActor"
 VERSION = "2.1.0"
 SILOS = 3
 REQUEST_BYTES = 36
+ASPNET = "ASP.NET Core"
+JIT_SECONDS = 20
 
 
 @dataclass
@@ -85,7 +90,11 @@ def start_peers(work, answer):
         "raw": lambda port: [peers.build_raw(work), port, file],
         "nghttpd": lambda port: ["nghttpd", "--no-tls", "-d", work / "htdocs", port],
         "gRPC C++ async": lambda port: [peers.build_cpp(work, "cpp_async"), port, file, ACTOR_TYPE],
+        ASPNET: lambda port: [*peers.build_aspnet(), port, file, ACTOR_TYPE],
     }
+    if shutil.which("dotnet") is None:
+        print(f"{ASPNET} is left out, because the .NET SDK is not installed")
+        del commands[ASPNET]
     started, missing = [], []
     for name, command in commands.items():
         port = free_port()
@@ -105,6 +114,13 @@ def measure_once(server, shape, request_file, calls, answer_bytes):
             f"{server.name}: {load.succeeded} of {load.total} calls succeeded, {load.data_bytes} bytes of answers"
         )
     return cpu_us, load.rate
+
+
+def warm_up_jit(server: Server, request_file: Path, answer_bytes: int) -> None:
+    """.NET optimizes a method only after it has run for a while. The figures must not include this work."""
+    until = time.monotonic() + JIT_SECONDS
+    while time.monotonic() < until:
+        measure_once(server, SHAPES[0], request_file, 20000, answer_bytes)
 
 
 def measure_shape(servers, shape, request_file, rounds, seconds, answer_bytes):
@@ -151,6 +167,9 @@ def run(bench):
         request_file.write_bytes(framed(finder.request().SerializeToString()))
         servers, missing = start_peers(work, answer)
         print(f"request {REQUEST_BYTES} bytes, answer {len(answer)} bytes with {SILOS} silos")
+        for server in servers:
+            if server.name == ASPNET:
+                warm_up_jit(server, request_file, len(framed(answer)))
         for shape in SHAPES:
             rounds, seconds = (1, 0.3) if bench.quick else (3, 2.0)
             everyone = [finder.server, *servers]
