@@ -1,0 +1,63 @@
+#!/usr/bin/env bash
+# Builds, checks and runs everything that is written in C#. Tests and the demo need qvtd and qvtctl in build/release/bin.
+# usage: run.sh pack | lint | test | test-slow | soak | demo [FLAG...]
+# Without the .NET SDK, the exit code is 77, which ./dev shows as a skip. With CI=true, it is 1.
+set -euo pipefail
+
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+root=$(cd "$here/../.." && pwd)
+export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 MSBUILDDISABLENODEREUSE=1 Configuration=Release
+# Many short-lived processes share few cores here. Profiling their code and spinning for work would only cost time.
+export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
+# The programs talk to trackers of their own, so the caller's settings for another tracker must not reach them.
+for name in "${!QVT_@}"; do
+    [ "$name" = QVT_BIN_DIR ] || unset "$name"
+done
+
+sdk=$(dotnet --list-sdks 2>/dev/null | sed -n 's|^\([1-9][0-9]\.[^ ]*\) \[\(.*\)\]$|\2/\1|p' | tail -n 1) || true
+if [ -z "$sdk" ]; then
+    echo "the .NET 10 SDK is not installed (Debian 12 has no package of it)" >&2
+    [ "${CI-}" = true ] && exit 1
+    exit 77
+fi
+
+# The builds of this run share a compiler process of their own, because the compiler starts slowly.
+export SharedCompilationId=qvt-$$
+stop_compiler() { dotnet "$sdk/Roslyn/bincore/VBCSCompiler.dll" "-pipename:$SharedCompilationId" -shutdown >/dev/null || true; }
+trap stop_compiler EXIT
+
+build() { dotnet build "$1" --verbosity quiet -maxcpucount:1 >&2; }
+
+# $1: which tests
+run_tests() {
+    build "$here/qvt.slnx"
+    dotnet test "$root/build/dotnet/bin/Tests/release/Tests.dll" --filter "$1" --logger 'console;verbosity=detailed' \
+        --results-directory "$root/build/dotnet/results" -- RunConfiguration.TreatNoTestsAsError=true
+}
+
+case ${1-} in
+pack)
+    build "$here/Quark.Version.Orleans"
+    dotnet pack "$here/Quark.Version.Client" --no-build --verbosity quiet
+    dotnet pack "$here/Quark.Version.Orleans" --no-build --verbosity quiet
+    ls "$root"/build/nuget/*.nupkg
+    ;;
+lint)
+    # The rules of style and the analyzers run in every build, where their warnings are errors.
+    for folder in client/dotnet examples tests/dotnet bench/peers; do
+        dotnet format whitespace "$root/$folder" --folder --verify-no-changes
+    done
+    ;;
+test) run_tests 'Length!=slow&Length!=soak' ;;
+test-slow) run_tests Length=slow ;;
+soak) run_tests Length=soak ;;
+demo)
+    build "$root/examples/orleans/Upgrade"
+    stop_compiler
+    exec dotnet "$root/build/dotnet/bin/Upgrade/release/Upgrade.dll" "${@:2}"
+    ;;
+*)
+    echo "usage: $0 pack | lint | test | test-slow | soak | demo [FLAG...]" >&2
+    exit 2
+    ;;
+esac

@@ -1,0 +1,115 @@
+using System.Text.RegularExpressions;
+using Quark.Version.Orleans;
+
+namespace Tests;
+
+public sealed class ConnectionTests : TrackerTest
+{
+    public override Task InitializeAsync() => Task.CompletedTask;
+
+    [Fact]
+    public void AWrongOptionIsNamedAndNoSecretIsShown()
+    {
+        (string Text, Action<QuarkVersionOptions> Spoil)[] cases =
+        [
+            ("names no tracker", options => options.Endpoints = " , "),
+            ("an address is", options => options.Endpoints = "localhost"),
+            ("an address is", options => options.Endpoints = "localhost:70000"),
+            ("an address is", options => options.Endpoints += "/v1"),
+            ("password", options => options.Endpoints = $"http://me:secret@{Tracker.Address}"),
+            ("use https", options => (options.Endpoints, options.Tls) = ($"http://{Tracker.Address}", true)),
+            ("TlsCa", options => options.TlsCa = ""),
+            ("no PEM", options => options.TlsCa = $"{Places.Root}/LICENSE"),
+            ("together", options => options.TlsKey = "key"),
+            ("TokenFile", options => options.TokenFile = "secret"),
+            ("one word", options => options.Token = "two\nsecrets"),
+            ("CallTimeout", options => options.CallTimeout = TimeSpan.Zero),
+            ("LeaseTime", options => options.LeaseTime = TimeSpan.FromSeconds(1)),
+            ("MovesAtOnce", options => options.MovesAtOnce = 0),
+            ("Version", options => options.Version = "latest"),
+        ];
+        Assert.All(cases, each =>
+        {
+            var options = new QuarkVersionOptions { Endpoints = Tracker.Address };
+            each.Spoil(options);
+            var error = Assert.Throws<ArgumentException>(() => new TrackerClient(options));
+            Assert.Contains(each.Text, error.Message);
+            Assert.DoesNotContain("secret", error.ToString());
+        });
+    }
+
+    [Fact]
+    public async Task CallsAndWatchesTurnToTheTrackerThatRuns()
+    {
+        using var other = new Qvtd();
+        using var client = new TrackerClient(new() { Endpoints = $"{Tracker.Address}, http://{other.Address}", CallTimeout = Wait.Patience });
+        await other.StartAsync(durable: false);
+        await List(client);
+        await using var watch = new ClusterWatch(client);
+        await Wait.Until(() => watch.IsLive);
+
+        await Tracker.StartAsync(durable: false);
+        await Register(Describe("a"));
+        other.Kill();
+        await Wait.Until(() => watch.Snapshot?.Silo("a") is not null);
+        await List(client);
+    }
+
+    [Fact]
+    public async Task TlsChecksBothSidesAndATokenFileMayChange()
+    {
+        var (server, serverKey) = await MakeCertificate("tracker.invalid");
+        var (own, ownKey) = await MakeCertificate("board.invalid");
+        string made = await Child.RunAsync(Places.Program("qvtctl"), "token", "new", "--name", "a", "--role", "silo", "--cluster", "default", "--silos", "a");
+        string Part(string name) => Regex.Match(made, $"^{name} +(.*)", RegexOptions.Multiline).Groups[1].Value;
+        string credentials = Write("credentials", $"{Part("line")}\nboard reader clusters=* certificate=board.invalid\n");
+        await Tracker.StartAsync(durable: false, "--tls-cert", server, "--tls-key", serverKey,
+            "--tls-client-auth", "require", "--tls-client-ca", own, "--auth-file", credentials);
+        TrackerClient Connect(Action<TrackerOptions> change)
+        {
+            var options = new TrackerOptions
+            {
+                Endpoints = Tracker.Address,
+                TlsCa = server,
+                TlsServerName = "tracker.invalid",
+                TlsCert = own,
+                TlsKey = ownKey,
+                CallTimeout = Wait.Patience,
+            };
+            change(options);
+            return new TrackerClient(options);
+        }
+
+        using var byCertificate = Connect(_ => { });
+        await List(byCertificate);
+        using var otherName = Connect(options => options.TlsServerName = null);
+        Assert.Contains("NameMismatch", (await Assert.ThrowsAsync<TrackerException>(() => List(otherName))).Message);
+        using var otherAuthority = Connect(options => options.TlsCa = own);
+        Assert.Contains("UntrustedRoot", (await Assert.ThrowsAsync<TrackerException>(() => List(otherAuthority))).Message);
+
+        using var byToken = Connect(options => options.TokenFile = Write("token", "wrong"));
+        await using var watch = new ClusterWatch(byToken);
+        Assert.StartsWith("TOKEN_", (await Assert.ThrowsAsync<TrackerException>(() => watch.WaitAsync(_ => true).WaitAsync(Wait.Patience))).Reason);
+        Write("token", $"{Part("token")}\r\n");
+        await using var lease = new SiloLease(byToken, Describe("a"));
+        await lease.StartAsync();
+        lease.Drain(Wait.Patience);
+        await Wait.Until(() => watch.Snapshot?.Silo("a") is { Scheduling: Quark.Version.V1.Scheduling.Draining });
+    }
+
+    private static Task List(TrackerClient client) => client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call));
+
+    private string Write(string name, string text)
+    {
+        File.WriteAllText($"{Tracker.Folder}/{name}", text);
+        return $"{Tracker.Folder}/{name}";
+    }
+
+    private async Task<(string Certificate, string Key)> MakeCertificate(string name)
+    {
+        string path = $"{Tracker.Folder}/{name}";
+        await Child.RunAsync("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", $"/CN={name}",
+            "-addext", $"subjectAltName=DNS:{name}", "-keyout", $"{path}.key", "-out", $"{path}.pem");
+        return ($"{path}.pem", $"{path}.key");
+    }
+}

@@ -1,0 +1,69 @@
+using Grpc.Core;
+using Quark.Version.V1;
+using SiloStatus = Quark.Version.V1.SiloStatus;
+
+namespace Tests;
+
+public sealed class LeaseTests : TrackerTest
+{
+    [Fact]
+    public async Task ATrackerThatLostItsDataLearnsOfTheSiloAndItsDrainAgain()
+    {
+        await using var lease = new SiloLease(Client, Describe("a", leaseSeconds: 6));
+        await lease.StartAsync();
+        lease.Drain(Wait.Patience);
+        await Wait.Until(() => lease.DrainPhase != DrainPhase.Unspecified);
+        Tracker.Kill();
+        await Wait.Until(() => !lease.IsConfirmed);
+        await Tracker.StartAsync(durable: false);
+        await Wait.Until(async () => await RecordOf("a") is { Status: SiloStatus.Active, Scheduling: Scheduling.Draining });
+    }
+
+    [Fact]
+    public async Task ASupersededLeaseEndsAndLeavesItsSuccessorAlone()
+    {
+        await using var first = new SiloLease(Client, Describe("a"));
+        await using var second = new SiloLease(Client, Describe("a"));
+        await first.StartAsync();
+        await second.StartAsync();
+        first.RenewNow();
+        await first.Superseded.WaitAsync(Wait.Patience);
+        await first.DisposeAsync();
+        Assert.Equal(SiloStatus.Active, (await RecordOf("a"))?.Status);
+        await second.DisposeAsync();
+        Assert.Equal(SiloStatus.Dead, (await RecordOf("a"))?.Status);
+    }
+
+    [Fact]
+    public async Task ARefusalNamesItsFieldOrItsReason()
+    {
+        await using var lease = new SiloLease(Client, new SiloInfo(Describe("a")) { Port = 0 });
+        var error = await Assert.ThrowsAsync<TrackerException>(() => lease.StartAsync());
+        Assert.Equal((StatusCode.InvalidArgument, "silo.port"), (error.Code, error.Field));
+        Assert.Equal("ROLLOUT_NOT_FOUND", (await Assert.ThrowsAsync<TrackerException>(() => RolloutOf("Order"))).Reason);
+    }
+
+    [Fact]
+    public async Task EachCallIsReportedOnce()
+    {
+        await using var lease = new SiloLease(Client, Describe("a"));
+        await lease.StartAsync();
+        await Qvtctl("rollout start Order 2.0.0 --step-time 1h");
+        for (ulong round = 1; round <= 3; round++)
+        {
+            lease.Calls("Order").Count(TimeSpan.Zero, failed: false);
+            lease.Calls("Order").Count(TimeSpan.FromDays(9), failed: true);
+            lease.RenewNow();
+            await Wait.Until(async () => (await RolloutOf("Order")).Progress.Comparisons[0].Current is { } calls && (calls.Calls, calls.Failed) == (2 * round, round));
+        }
+    }
+
+    [Fact]
+    public async Task TheExampleFindsItselfAndLeaves()
+    {
+        using var silo = new Child("dotnet", Places.Assembly("Silo", "Silo"), $"http://{Tracker.Address}", "orders-1", "11111");
+        await silo.SaysAsync("found orders-1 2.1.0");
+        await silo.TerminateAsync();
+        Assert.Equal(SiloStatus.Dead, (await RecordOf("orders-1"))?.Status);
+    }
+}

@@ -1,0 +1,71 @@
+using Quark.Version.V1;
+
+namespace Tests;
+
+public sealed class RolloutTests : SiloTest
+{
+    [Fact]
+    public async Task GrainsMoveByThemselvesToWhereTheTrackerFindsThem()
+    {
+        TestSilo a = await Start("a");
+        TestSilo b = await Start("b", "2.0.0");
+        await a.Ask("local", Keys);
+        await a.Ask("fixed", Keys);
+        int calls = 1;
+        foreach (string command in new[] { "start local fixed 2.0 --steps 30%,70%,100% --step-time 1h", "advance local", "rollback local" })
+        {
+            await Operate($"rollout {command}");
+            string[] found = await Task.WhenAll(Keys.Select(async key => (await Tracker.FindAsync("local", key)).Silos.Single().SiloId));
+            await Wait.Until(() => a.Moves("moved") - b.Moves("moved") == found.Count("b".Equals));
+            calls++;
+            Assert.Equal(found.Select(silo => (silo, calls)), await a.Ask("local", Keys));
+            Assert.All(await a.Ask("fixed", Keys), answer => Assert.Equal(("a", calls), answer));
+        }
+        Assert.InRange(b.Moves("moved"), 1, Keys.Length - 1);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task AVersionThatFailsIsRolledBack(bool failsToActivate)
+    {
+        TestSilo a = await Start("a");
+        TestSilo b = await Start("b", "2.0.0");
+        b.Script.OnCall = _ => throw new IOException();
+        b.Script.OnActivate = _ => failsToActivate ? throw new IOException() : Task.CompletedTask;
+        await Operate("rollout start plain 2.0.0 --steps 50%,100% --step-time 1h --on-bad-version roll_back");
+        await Assert.ThrowsAnyAsync<Exception>(() => a.Ask("plain", Keys.Concat(Enumerable.Range(0, 500).Select(number => $"{number}"))));
+
+        await Wait.Until(async () => (await RolloutOf("plain")).Rollout is { State: RolloutState.RolledBack, Decision.Verdict: Verdict.FailsMore });
+        await Wait.Until(() => a.Ask("plain", Keys).ContinueWith(asked => asked.IsCompletedSuccessfully));
+    }
+
+    [Fact]
+    public async Task AGrainStaysWithACallerThatNeedsTheNewInterface()
+    {
+        TestSilo a = await Start("a");
+        TestSilo b = await Start("b", "2.0.0", interfaceVersion: 2);
+        await b.Ask("random", Keys);
+        await Operate("rollout start plain 2.0.0 --steps 1%,100% --step-time 1h");
+        Assert.All(await b.Ask("plain", Keys), answer => Assert.Equal(("b", 1), answer));
+
+        // When grains of another type have moved, the silo has looked at all of its grains.
+        await Operate("rollout start random 1.0.0 --steps 100% --step-time 1h");
+        await Wait.Until(() => b.Moves("moved") >= Keys.Length);
+        Assert.All(await a.Ask("plain", Keys), answer => Assert.Equal(("b", 2), answer));
+    }
+
+    [Fact, Trait("Length", "soak")]
+    public async Task AVersionThatNobodyCallsForTenMinutesIsRetirable()
+    {
+        TestSilo a = await Start("a");
+        await Start("b", "2.0.0");
+        await Start("c", "3.0.0");
+        for (int minute = 0; minute < 11; minute++)
+        {
+            await a.Ask("local", Keys);
+            await Task.Delay(TimeSpan.FromMinutes(1));
+        }
+        Assert.Matches(@"(?s)3\.0\.0 +CURRENT.*2\.0\.0 +RETIRABLE.*1\.0\.0 +IN_USE", await Qvtctl("versions local"));
+    }
+}

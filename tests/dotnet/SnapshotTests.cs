@@ -1,0 +1,86 @@
+using System.Text.RegularExpressions;
+using Quark.Version.V1;
+
+namespace Tests;
+
+public sealed class SnapshotTests : TrackerTest
+{
+    [Fact]
+    public void SlotsAreThoseOfThePublishedTable()
+    {
+        var rows = Regex.Matches(File.ReadAllText($"{Places.Root}/docs/versions.md"), @"\| `(.+)` \| `(.+)` \| (\d+) \| (\d+) \| \d+ \| (\d+) \|");
+        Assert.True(rows.Count >= 7);
+        foreach (string[] row in rows.Select(match => match.Groups.Values.Select(group => group.Value).ToArray()))
+        {
+            int slot = RolloutSlots.Slot(row[1], row[2]);
+            Assert.Equal(int.Parse(row[3]), slot);
+            Assert.True(RolloutSlots.Takes(ulong.Parse(row[4]), uint.Parse(row[5]), slot));
+            Assert.False(RolloutSlots.Takes(ulong.Parse(row[4]), uint.Parse(row[5]) - 1, slot));
+        }
+    }
+
+    [Fact]
+    public async Task VersionsHaveTheOrderOfTheTracker()
+    {
+        string[] versions = ["2", "v2.0.0+b", "2.0.0.1", "10.0", "02.01", "2.0.0-rc.10", "2.0.0-rc.9", "2.0.0-rc", "2.0.0-rc.a", "2.0.0-1", "2.0.0-Z", "4294967295"];
+        await Task.WhenAll(versions.Select((version, number) => Register(Describe($"s{number:00}", version))));
+        Assert.Equal(
+            (await Tracker.FindAsync("Order")).Silos.Select(silo => silo.SiloId),
+            versions.Index().OrderByDescending(each => ActorVersion.Parse(each.Item)).Select(each => $"s{each.Index:00}"));
+        Assert.All(["", "1.2.3.4.5", "4294967296", "1.x", "1\n"], text => Assert.False(ActorVersion.TryParse(text, out _)));
+    }
+
+    [Theory]
+    [InlineData("all")]
+    [InlineData("latest")]
+    [InlineData("minimum")]
+    public async Task FindsAgreeWithTheTrackerThroughRollouts(string selector)
+    {
+        await using var watch = new ClusterWatch(Client);
+        SiloInfo withSchema = Describe("e", "3.0.0-rc.1");
+        withSchema.ActorTypeVersions["Order"].StateSchema = new() { ReadsMin = 1, ReadsMax = 1, Writes = 2 };
+        await Task.WhenAll(new[] { Describe("a", "1"), Describe("b", "1.0.0.0"), Describe("c", "v2.0"), Describe("d", "0.9"), withSchema }.Select(Register));
+        string[] story =
+        [
+            $"policy set --selector {selector}", "rollout start Order 2.0.0 --steps 7.31%,60%,100% --step-time 1h", "rollout advance Order",
+            "silo cordon c", "silo uncordon c", "silo stage a", "silo drain b", "rollout rollback Order", "floor set Order 2", "floor set Order 3",
+            "silo uncordon a", "rollout start Order 2.0.0 --steps 50%,100% --step-time 1h", "rollout advance Order", "rollout advance Order",
+            "silo unregister c", "policy set Order --selector minimum", "policy delete Order",
+        ];
+        foreach (string command in story)
+        {
+            await Qvtctl(command);
+            ActorTypeView type = (await CatchUp(watch)).ActorType("Order");
+            await Task.WhenAll(Enumerable.Range(0, 99).Select(number => $"Zoë-{number}").Append("").Select(async id => Assert.Equal(
+                (command, id, string.Concat((await Tracker.FindAsync("Order", id)).Silos.Select(silo => silo.SiloId).Order())),
+                (command, id, string.Concat(type.Find(id).Select(offer => offer.Silo.SiloId))))));
+        }
+    }
+
+    [Fact]
+    public async Task TheSnapshotOutlastsTheTrackerAndThenFollowsAnotherHistory()
+    {
+        await Register(Describe("before"));
+        await using var watch = new ClusterWatch(Client);
+        await CatchUp(watch);
+        Tracker.Kill();
+        await Wait.Until(() => !watch.IsLive);
+        Assert.NotNull(watch.Snapshot?.Silo("before"));
+
+        await Tracker.StartAsync(durable: false);
+        await Register(Describe("after"));
+        Assert.Equal(["after"], (await CatchUp(watch)).Silos.Select(silo => silo.SiloId));
+    }
+
+    [Fact]
+    public async Task TheWatchAcknowledgesDrains()
+    {
+        Tracker.Kill();
+        await Tracker.StartAsync(durable: false, "--cache-ttl", "10m");
+        await Register(Describe("a"));
+        await using var watch = new ClusterWatch(Client);
+        await Wait.Until(() => watch.IsLive);
+        await Qvtctl("silo drain a");
+        await Wait.Until(async () => await DrainOf("a") is { Phase: DrainPhase.Unreachable });
+    }
+}

@@ -1,0 +1,50 @@
+using Google.Protobuf.WellKnownTypes;
+using Quark.Version.V1;
+
+// The tests wait most of the time.
+[assembly: CollectionBehavior(MaxParallelThreads = 4)]
+
+namespace Tests;
+
+/// <summary>Gives each test a real qvtd of its own.</summary>
+public abstract class TrackerTest : IAsyncLifetime
+{
+    protected Qvtd Tracker { get; } = new();
+
+    protected TrackerClient Client => Tracker.Client;
+
+    public virtual Task InitializeAsync() => Tracker.StartAsync(durable: false);
+
+    public virtual Task DisposeAsync()
+    {
+        Tracker.Dispose();
+        return Task.CompletedTask;
+    }
+
+    protected static SiloInfo Describe(string id, string version = "1.0.0", int leaseSeconds = 600) => new()
+    {
+        SiloId = id,
+        Address = $"{id}.invalid",
+        Port = 11111,
+        LeaseTtl = new Duration { Seconds = leaseSeconds },
+        ActorTypeVersions = { ["Order"] = new() { Version = version } },
+    };
+
+    protected Task<string> Qvtctl(string words) => Tracker.ControlAsync(words);
+
+    protected Task Register(SiloInfo silo) => Client.CallAsync((tracker, call) => tracker.RegisterSiloAsync(new() { Silo = silo }, call.WithWaitForReady()));
+
+    protected async Task<SiloInfo?> RecordOf(string id) =>
+        (await Client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call.WithWaitForReady()))).Silos.SingleOrDefault(silo => silo.SiloId == id);
+
+    protected Task<GetRolloutResponse> RolloutOf(string type) => Client.CallAsync((tracker, call) => tracker.GetRolloutAsync(new() { ActorType = type }, call));
+
+    protected async Task<Drain?> DrainOf(string id) => (await Client.CallAsync((tracker, call) => tracker.GetDrainAsync(new() { SiloId = id }, call))).Drain;
+
+    /// <summary>Waits until the watch has seen every change so far.</summary>
+    protected async Task<ClusterSnapshot> CatchUp(ClusterWatch watch)
+    {
+        Position now = (await Tracker.FindAsync("Order")).Position;
+        return await watch.WaitAsync(seen => seen.Position.StoreId == now.StoreId && seen.Position.Revision >= now.Revision).WaitAsync(Wait.Patience);
+    }
+}

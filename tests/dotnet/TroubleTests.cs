@@ -1,0 +1,75 @@
+namespace Tests;
+
+/// <summary>Upgrades that do not go by the book. Silos are processes of two builds, on Redis.</summary>
+[Trait("Length", "slow")]
+public sealed class TroubleTests(ITestOutputHelper output)
+{
+    private const int Grains = 200;
+    private const int CallsPerSecond = 200;
+
+    [Fact]
+    public async Task ARolloutOutlastsItsTrackerAndIsRolledBack()
+    {
+        await using var cluster = new Cluster("tracker-away", output.WriteLine);
+        await StartRollout(cluster);
+
+        cluster.Tracker.Kill();
+        await cluster.StopSiloAsync("old-1");
+        await cluster.CallAllAsync();
+        await cluster.Tracker.StartAsync();
+        await Shift(cluster, "rollout advance counter", 100);
+        await Shift(cluster, "rollout rollback counter", 0);
+        Assert.True((await cluster.FinishAsync()).IsFlawless);
+    }
+
+    [Fact]
+    public async Task AKilledSiloCostsOnlyTheMemoryOfItsOwnGrains()
+    {
+        await using var cluster = new Cluster("killed", output.WriteLine);
+        await StartRollout(cluster);
+        var (victim, itsGrains) = cluster.Load.Spread.Where(silo => silo.Key != "new-1").MaxBy(silo => silo.Value);
+
+        cluster.KillSilo(victim);
+        await Shift(cluster, "rollout advance counter", 100);
+        Figures figures = await cluster.FinishAsync();
+        Assert.Equal((0, 0, itsGrains, 0), (figures.WrongBuild, figures.StoredLost, figures.MemoryLost, figures.Doubled));
+    }
+
+    [Fact]
+    public async Task TheFirstRolloutWorksBesideSilosWithoutThePackage()
+    {
+        await using var cluster = new Cluster("first-rollout", output.WriteLine);
+        await cluster.StartAsync(oldSilos: 1, withPackage: false, Grains, CallsPerSecond);
+        await cluster.ControlAsync("rollout start counter 2.0.0 --from 1.0.0 --steps 50%,100% --step-time 1h");
+        await cluster.StartSiloAsync("new-1", build: 2);
+        await cluster.CallAllAsync();
+        Assert.True(cluster.Load.Figures.IsFlawless, $"{cluster.Load.Figures}");
+
+        // A silo without the package moves no grains. They leave it when it stops, and all start anew on the only other silo.
+        cluster.ExpectShare(100);
+        await cluster.StopSiloAsync("old-1");
+        await cluster.Load.AllArrivedAsync();
+        Figures before = cluster.Load.Figures;
+
+        cluster.ExpectShare(50);
+        await cluster.StartSiloAsync("old-2", build: 1, withPackage: false);
+        await cluster.Load.AllArrivedAsync();
+        await Shift(cluster, "rollout rollback counter", 0);
+        Assert.Equal(new Figures(0, before.Failed, 0, 0, before.MemoryLost, 0), await cluster.FinishAsync() with { Calls = 0 });
+    }
+
+    private static async Task StartRollout(Cluster cluster)
+    {
+        await cluster.StartAsync(oldSilos: 2, withPackage: true, Grains, CallsPerSecond);
+        await cluster.StartSiloAsync("new-1", build: 2);
+        await Shift(cluster, "rollout start counter 2.0.0 --steps 50%,100% --step-time 1h", 50);
+    }
+
+    private static async Task Shift(Cluster cluster, string command, uint percent)
+    {
+        cluster.ExpectShare(percent);
+        await cluster.ControlAsync(command);
+        await cluster.Load.AllArrivedAsync();
+        await cluster.CallAllAsync();
+    }
+}
