@@ -7,8 +7,10 @@
 #include "rpc/net/conn_private.h"
 
 enum {
-    TLS_ALERT_BYTES = 7,    /* the length of a TLS alert; a frame of HTTP/2 is longer */
-    PENDING_KEEP = 4096,    /* a buffer that grew larger than this is not kept for the next time */
+    TLS_ALERT_BYTES = 7, /* the length of a TLS alert; a frame of HTTP/2 is longer */
+    PENDING_KEEP = 4096, /* a buffer that grew larger than this is not kept for the next time */
+    LONG_READ = 16 * 1024,
+    SHORT_READ = 2048,      /* what each connection still gets in a turn whose long reads have brought TURN_BYTES */
     TURN_BYTES = 256 * 1024 /* sent in one turn: nobody waits long for a connection that takes all it can get */
 };
 
@@ -63,8 +65,10 @@ void net_conn_forget(const struct net_conn *conn, void *received, size_t len)
 
 bool net_conn_read(struct net_conn *conn)
 {
-    char *buffer = conn->setup->loop->read_buffer;
-    ssize_t len = recv(conn->fd, buffer, NET_READ_CAP, 0);
+    struct net_loop *loop = conn->setup->loop;
+    char *buffer = loop->read_buffer;
+    ssize_t len = recv(conn->fd, buffer, loop->turn_bytes < TURN_BYTES ? NET_READ_CAP : SHORT_READ, 0);
+    loop->turn_bytes += len >= LONG_READ ? (size_t)len : 0;
     if (len > 0) {
         qvt_slice bytes = qvt_slice_make(buffer, (size_t)len);
         conn->bytes_received += bytes.len;

@@ -13,6 +13,7 @@ static void on_timer(uv_timer_t *timer);
 static void run(struct http_loop *loop)
 {
     turn_unwant(&loop->turn);
+    loop->run_bytes = 0;
     MHD_run(loop->daemon);
     MHD_UNSIGNED_LONG_LONG timeout = 0;
     if (MHD_get_timeout(loop->daemon, &timeout) != MHD_YES) {

@@ -17,6 +17,7 @@ struct http_loop {
     uv_poll_t poll;
     uv_timer_t timer;
     struct turn turn;
+    size_t run_bytes;   /* of bodies that this run of the daemon has brought */
     unsigned idle_runs; /* how often in a row the daemon wanted to run at once, and called none of our callbacks */
 };
 

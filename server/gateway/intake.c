@@ -155,6 +155,11 @@ static void serve(struct request *request)
 void intake_on_turn(struct line_place *place)
 {
     struct request *request = LIST_ENTRY(place, struct request, place);
+    if (request->is_paused) {
+        request->is_paused = false;
+        request_resume(request);
+        return;
+    }
     serve(request);
     if (request->suspended) {
         line_hold(&request->gateway->line, place, request->memory.used);
@@ -165,6 +170,21 @@ static void suspend(struct request *request)
 {
     request->suspended = true;
     MHD_suspend_connection(request->connection);
+}
+
+/* If many large bodies arrive at once, they take turns, so that one run of the daemon stays short. Chunked bodies do not, because
+ * the daemon passes further chunks to a request that is suspended. */
+static void pace_body(struct request *request, size_t len)
+{
+    enum { RUN_BYTES = 256 * 1024 };
+    struct gateway *gateway = request->gateway;
+    gateway->loop.run_bytes += len;
+    if (gateway->loop.run_bytes > RUN_BYTES && len >= LINE_BYTES_MIN && !gateway->refusing &&
+        request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING) == NULL) {
+        request->is_paused = true;
+        suspend(request);
+        line_join(&gateway->line, &request->place, len);
+    }
 }
 
 enum MHD_Result intake_on_request(void *data, struct MHD_Connection *connection, const char *url, const char *method,
@@ -184,7 +204,11 @@ enum MHD_Result intake_on_request(void *data, struct MHD_Connection *connection,
     if (*upload_len > 0) {
         size_t len = *upload_len;
         *upload_len = 0;
-        return take_body(request, upload, len);
+        if (take_body(request, upload, len) == MHD_NO) {
+            return MHD_NO;
+        }
+        pace_body(request, len);
+        return MHD_YES;
     }
     if (!request->dispatched) {
         if (request->body.len >= LINE_BYTES_MIN) {

@@ -15,6 +15,15 @@
 #include "server/gateway/message_json.h"
 #include "server/gateway/precondition.h"
 
+void request_resume(struct request *request)
+{
+    if (request->suspended) {
+        request->suspended = false;
+        MHD_resume_connection(request->connection);
+        http_loop_kick(&request->gateway->loop);
+    }
+}
+
 const char *request_header(const struct request *request, const char *name)
 {
     return MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, name);
@@ -89,11 +98,7 @@ void request_answer_with(struct request *request, unsigned http_status, struct M
         arena_deinit(&request->memory);
         line_leave(&request->gateway->line, &request->place);
     }
-    if (request->suspended) {
-        request->suspended = false;
-        MHD_resume_connection(request->connection);
-        http_loop_kick(&request->gateway->loop);
-    }
+    request_resume(request);
 }
 
 /* NULL: no memory. The connection is closed then, so that the client sees an error. */

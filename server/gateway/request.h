@@ -102,8 +102,12 @@ struct request {
     bool dispatched;   /* its body was complete, and it began to be served */
     bool is_page;      /* no method */
     bool served;       /* it reached its method */
+    bool is_paused;    /* it waits in line before it reads more of its body */
     bool suspended;    /* in MHD */
 };
+
+/* Lets the daemon go on with the request, if it is suspended. */
+void request_resume(struct request *request);
 
 /* The value of a header, or NULL; borrowed. */
 const char *request_header(const struct request *request, const char *name);
