@@ -146,7 +146,8 @@ typedef enum qvt_change_event {
     QVT_CHANGE_SILO_READY,
     QVT_CHANGE_HOMES_CHANGED,
     QVT_CHANGE_MOVE_ORDERED,
-    QVT_CHANGE_MOVE_OVERDUE
+    QVT_CHANGE_MOVE_OVERDUE,
+    QVT_CHANGE_HOLD_ENDED
 } qvt_change_event;
 
 /* One committed step of a cluster. */
