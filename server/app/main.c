@@ -45,9 +45,11 @@ static void raise_file_limit(void)
 
 /* Each arena of the heap keeps the most memory that it ever had. Two are enough: one for the loop, one for the threads
  * of the pool, of which only one works at a time. */
-static void share_heap(void)
+static void tune_heap(void)
 {
     (void)mallopt(M_ARENA_MAX, 2);
+    /* The heap would collect small blocks that were freed, and merge all of them at once while requests wait. */
+    (void)mallopt(M_MXFAST, 0);
 }
 
 int main(int argc, char **argv)
@@ -71,7 +73,7 @@ int main(int argc, char **argv)
     const struct log log = {settings.log_level, settings.log_format, sink, stderr, clock_system()};
     ignore_write_signals();
     raise_file_limit();
-    share_heap();
+    tune_heap();
     int code = 0;
     if (server_run(&settings, &log, &error) != QVT_OK) {
         config_file_locate(&settings, &error);

@@ -21,6 +21,7 @@ qvt_library(qvt_registry
         homes.c
         image.c
         images.c
+        key_list.c
         maps.c
         pins.c
         places.c

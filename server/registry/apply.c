@@ -250,8 +250,8 @@ static void conclude(struct registry *registry, struct change *change, int64_t n
 
 bool registry_is_emptied_by(const struct registry *registry, const struct change *change)
 {
-    return change->event == CHANGE_CLUSTER_DELETED && change->put_count == 0 &&
-           change->delete_count == registry->table.count && list_is_empty(&registry->walks);
+    return change_deletes_all(change) && change->delete_count == registry->table.count &&
+           list_is_empty(&registry->walks);
 }
 
 qvt_status registry_succeed(struct registry **out, struct registry *registry, struct change *change, int64_t now_us)

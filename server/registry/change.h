@@ -77,6 +77,11 @@ QVT_MUST_CHECK qvt_status change_new(struct change **out, const struct change *d
 struct change *change_ref(struct change *change);
 void change_unref(struct change *change); /* NULL is fine */
 
+static inline bool change_deletes_all(const struct change *change)
+{
+    return change->event == CHANGE_CLUSTER_DELETED && change->put_count == 0;
+}
+
 /* Whether callers may be offered other silos after the change than before. */
 bool change_moves_offers(const struct change *change);
 

@@ -41,14 +41,11 @@ static qvt_status delete_all(struct draft *draft)
     const struct registry *registry = draft->batch->registry;
     struct change *change = &draft->change;
     QVT_ASSERT(draft->batch->change_count == 0);
-    change->deletes = malloc((registry->table.count + 1) * sizeof *change->deletes);
+    change->deletes = registry_take_keys(registry);
     if (change->deletes == NULL) {
         return QVT_NO_MEMORY;
     }
-    for (const struct record *record = registry->chain[0]; record != NULL; record = record->next[0]) {
-        change->deletes[change->delete_count++] =
-            (struct change_key){image_kind(record->image), image_key(record->image)};
-    }
+    change->delete_count = registry->table.count;
     return name_types(draft);
 }
 

@@ -56,6 +56,7 @@ void registry_free(struct registry *registry)
         return;
     }
     free_records(registry, SIZE_MAX);
+    key_list_free(registry->key_list);
     silo_order_deinit(&registry->everyone);
     history_deinit(&registry->history);
     requests_deinit(&registry->requests);

@@ -9,6 +9,7 @@
 
 #include "base/list.h"
 #include "server/registry/history.h"
+#include "server/registry/key_list.h"
 #include "server/registry/registry.h"
 #include "server/registry/requests.h"
 #include "server/registry/table.h"
@@ -95,6 +96,7 @@ struct registry {
     uint32_t strict_policies;  /* that cordon or refuse silos with other contents */
     uint64_t last_incarnation; /* the highest ever given */
     uint64_t offers_revision;  /* as registry_offers_revision */
+    struct key_list *key_list; /* NULL: no deletion of the cluster was prepared */
     bool has_drains;           /* a record of a drain was put */
     uint32_t type_states;      /* records of this kind; 0: finds need not look for one */
     uint32_t home_blocks;      /* the same for records of homes */

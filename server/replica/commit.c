@@ -1,5 +1,6 @@
 #include <stdlib.h>
 
+#include "server/registry/key_list.h"
 #include "server/registry/silo_view.h"
 #include "server/registry/table.h"
 #include "server/replica/replica_state.h"
@@ -265,11 +266,25 @@ static bool must_wait(struct replica *replica)
     return replica->flush_us != INT64_MAX;
 }
 
+/* Only a forced deletion can meet many silos. The writes behind it wait, so that the keys stay as they are. */
+static bool prepares_deletion(struct replica *replica)
+{
+    enum { KEYS_A_TURN = 4000 };
+    const struct command *next = &LIST_ENTRY(replica->queue.next, struct flight, link)->command;
+    const bool prepares = next->kind == COMMAND_DELETE_CLUSTER && next->delete_cluster->force &&
+                          registry_list_some_keys(replica->registry, KEYS_A_TURN);
+    if (prepares) {
+        replica->flush_us = replica_now_us(replica);
+        replica_wake(replica);
+    }
+    return prepares;
+}
+
 void replica_flush(struct replica *replica)
 {
     replica->flush_us = INT64_MAX;
     if (replica->batch != NULL || replica->checking || list_is_empty(&replica->queue) || replica_is_behind(replica) ||
-        must_wait(replica)) {
+        must_wait(replica) || prepares_deletion(replica)) {
         return;
     }
     if (batch_new(&replica->batch, replica->registry) != QVT_OK) {

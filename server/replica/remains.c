@@ -6,7 +6,7 @@
 #include "server/registry/many.h"
 #include "server/replica/replica_state.h"
 
-enum { SILOS_A_TURN = 2000 };
+enum { SILOS_A_TURN = 1000 };
 
 bool replica_is_emptied_by(const struct replica *replica, const struct change *change)
 {
@@ -46,7 +46,8 @@ void replica_free_some_remains(struct replica *replica)
     }
     if (registry_is_pinned(remains->registry)) {
         remains->next_us = replica_now_us(replica) + RECHECK_US;
-    } else if (free_pulses(replica, SILOS_A_TURN) && registry_free_some(remains->registry, SILOS_A_TURN)) {
+    } else if (free_pulses(replica, SILOS_A_TURN) && store_free_some(replica->log, SILOS_A_TURN) &&
+               registry_free_some(remains->registry, SILOS_A_TURN)) {
         table_deinit(&remains->pulses);
         remains->registry = NULL;
     }

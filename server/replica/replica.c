@@ -330,6 +330,7 @@ void replica_turn(struct replica *replica)
 {
     replica_enter(replica);
     replica->wake_asked = false;
+    replica_free_some_remains(replica);
     replica_check_store(replica);
     bool due = replica->reload_us <= store_monotonic_us(replica->store);
     if (replica->phase == REPLICA_LOADING && due && may_load(replica)) {
@@ -341,7 +342,6 @@ void replica_turn(struct replica *replica)
         replica_flush(replica);
         replica_check_deleted(replica);
     }
-    replica_free_some_remains(replica);
     replica_leave(replica);
 }
 

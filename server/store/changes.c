@@ -54,7 +54,7 @@ bool change_follows(const struct change *change, const struct position *head)
 
 qvt_status change_apply(const struct change *change, struct images *records)
 {
-    if (change->event == CHANGE_CLUSTER_DELETED && change->put_count == 0) {
+    if (change_deletes_all(change)) {
         images_deinit(records); /* it deletes all of them, and this is quicker than one by one */
         return QVT_OK;
     }

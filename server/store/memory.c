@@ -10,6 +10,8 @@ struct memory_cluster {
     struct position head;
     struct images records;
     struct history history; /* the changes that made them */
+    struct table deleted;   /* images that the deletion of the cluster has left for free_some */
+    size_t cursor;          /* those before it are freed */
 };
 
 struct memory_store {
@@ -22,8 +24,28 @@ static struct memory_cluster *cluster_of(struct store_log *log)
     return (struct memory_cluster *)(void *)local_log_of(log)->cluster;
 }
 
+static bool free_deleted(struct memory_cluster *cluster, size_t count)
+{
+    while (count-- > 0) {
+        struct image *image = table_next(&cluster->deleted, &cluster->cursor);
+        if (image == NULL) {
+            table_deinit(&cluster->deleted);
+            cluster->cursor = 0;
+            return true;
+        }
+        image_unref(image);
+    }
+    return false;
+}
+
+static bool free_some(struct store_log *log, size_t count)
+{
+    return free_deleted(cluster_of(log), count);
+}
+
 static void free_cluster(struct memory_cluster *cluster)
 {
+    (void)free_deleted(cluster, SIZE_MAX);
     images_deinit(&cluster->records);
     history_deinit(&cluster->history);
     local_free_cluster(&cluster->local);
@@ -128,6 +150,11 @@ static void append_changes(struct store_log *log, const struct store_append *app
         return;
     }
     for (size_t i = 0; i < append->change_count; i++) {
+        if (change_deletes_all(append->changes[i]) && cluster->deleted.count == 0) {
+            table_deinit(&cluster->deleted);
+            cluster->deleted = cluster->records.table;
+            cluster->records.table = (struct table){.count = 0};
+        }
         qvt_status status = change_apply(append->changes[i], &cluster->records);
         QVT_ASSERT(status == QVT_OK);
         history_push(&cluster->history, append->changes[i], HISTORY_UNDATED);
@@ -163,6 +190,7 @@ static const struct store_ops memory_ops = {
     .append = append_changes,
     .head = head,
     .forget = forget,
+    .free_some = free_some,
     .leases = &local_lease_ops,
     .publish = local_publish,
     .collect = local_collect,

@@ -98,6 +98,11 @@ void store_head(struct store_log *log, store_on_head on_head, void *data)
     log->store->ops->head(log, on_head, data);
 }
 
+bool store_free_some(struct store_log *log, size_t count)
+{
+    return log->store->ops->free_some == NULL || log->store->ops->free_some(log, count);
+}
+
 void store_forget(struct store_log *log, const struct position *seen, store_on_head on_head, void *data)
 {
     log->store->ops->forget(log, seen, on_head, data);

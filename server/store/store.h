@@ -112,6 +112,9 @@ void store_reset(struct store_log *log, const struct position *seen, const char 
  * force. UNAVAILABLE. */
 void store_forget(struct store_log *log, const struct position *seen, store_on_head on_head, void *data);
 
+/* Frees up to `count` records that the deletion of the cluster has left in memory. True: none is left. */
+bool store_free_some(struct store_log *log, size_t count);
+
 /* Whether the records of upgrades (record_is_for_upgrades) may not be written yet, because trackers that do not know them may
  * share the store. Can change with every answer of the store. */
 bool store_lacks_upgrades(const struct store_log *log);

@@ -25,6 +25,7 @@ struct store_ops {
     void (*load)(struct store_log *log, store_on_load on_load, void *data);
     void (*append)(struct store_log *log, const struct store_append *append, store_on_append on_append, void *data);
     void (*forget)(struct store_log *log, const struct position *seen, store_on_head on_head, void *data);
+    bool (*free_some)(struct store_log *log, size_t count); /* may be NULL */
     const struct store_lease_ops *leases;
     qvt_status (*publish)(struct store_log *log, const char *replica, const char *key, qvt_slice value,
                           uint32_t ttl_ms);

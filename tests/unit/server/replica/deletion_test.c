@@ -32,7 +32,9 @@ static void delete_cluster(void)
     request.force = true;
     struct command command = {.kind = COMMAND_DELETE_CLUSTER, .delete_cluster = &request};
     replica_submit(world.replica, &command, world_on_outcome, &world);
-    for (int i = 0; i < 3 && world.answers == answers; i++) {
+    replica_turn(world.replica);
+    CU_ASSERT_EQUAL(world_counts(&world)->silos, SILOS); /* the first turn only lists some keys */
+    for (int i = 0; i < 4 && world.answers == answers; i++) {
         replica_turn(world.replica);
     }
     CU_ASSERT_EQUAL_FATAL(world.answers, answers + 1);
