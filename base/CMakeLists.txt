@@ -10,6 +10,7 @@ qvt_library(qvt_base
         descriptors.c
         entropy.c
         error.c
+        file_stamp.c
         hex.c
         histogram.c
         log.c
@@ -18,6 +19,7 @@ qvt_library(qvt_base
         secrets.c
         status.c
         text_source.c
+        trace.c
         trim.c
         utf8.c
         wire.c)

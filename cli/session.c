@@ -1,10 +1,12 @@
 #include "cli/session.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 #include "base/check.h"
 #include "base/secrets.h"
+#include "base/trace.h"
 #include "base/trim.h"
 #include "cli/report.h"
 #include "qvt/blob.h"
@@ -37,7 +39,8 @@ static qvt_status open_channel(struct session *session, qvt_error *error)
     const char *endpoints[ENDPOINTS_MAX];
     qvt_rpc_channel_options options = QVT_RPC_CHANNEL_OPTIONS_INIT;
     char header[AUTHORIZATION_MAX];
-    qvt_rpc_metadata_entry entry = {qvt_slice_text("authorization"), {NULL, 0}};
+    const struct trace trace = trace_read(qvt_slice_text(getenv("TRACEPARENT")));
+    qvt_rpc_metadata_entry entries[2];
     QVT_TRY(read_tls(&options.tls, session->settings, error));
     qvt_status status = environment_authorize(header, session->settings->environment, NULL,
                                               session->settings->token_file, options.tls != NULL, error);
@@ -47,8 +50,15 @@ static qvt_status open_channel(struct session *session, qvt_error *error)
     }
     options.user_agent = "qvtctl";
     options.max_message_bytes = MESSAGE_BYTES_MAX;
-    entry.value = qvt_slice_text(header);
-    options.metadata = (qvt_rpc_metadata){&entry, header[0] == '\0' ? 0 : 1};
+    options.metadata.entries = entries;
+    if (header[0] != '\0') {
+        entries[options.metadata.count++] =
+            (qvt_rpc_metadata_entry){qvt_slice_text("authorization"), qvt_slice_text(header)};
+    }
+    if (trace.parent[0] != '\0') {
+        entries[options.metadata.count++] =
+            (qvt_rpc_metadata_entry){qvt_slice_text(TRACE_HEADER), qvt_slice_text(trace.parent)};
+    }
     /* In place: a command opens one session. */
     size_t count = trim_list(session->settings->endpoints, endpoints, ENDPOINTS_MAX);
     status = count == 0 ? qvt_error_field(error, "endpoint", "no endpoint given")

@@ -105,7 +105,7 @@ const struct command command_token_new = {
     .summary = "Make a token, and the line of --auth-file for it",
     .details = "qvtctl makes the token without asking a tracker, prints it once, and stores it nowhere. It also prints "
                "a line with the\n"
-               "salted digest of the token. Put this line into the --auth-file of qvtd, and send SIGHUP to qvtd. "
+               "salted digest of the token. Put this line into the --auth-file of qvtd, which reads it again. "
                "--cluster names the\n"
                "clusters of the token, several with commas, or '*' for all.\n",
     .flags = flags,

@@ -19,6 +19,7 @@ qvt_library(qvt_client
         src/find.c
         src/fork_count.c
         src/found.c
+        src/headers.c
         src/holder.c
         src/homes/actor.c
         src/homes/chunks.c

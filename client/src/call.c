@@ -15,6 +15,7 @@ static qvt_status read_options(struct call *call, const qvt_call_options *given)
         qvt_error_clear(call->error);
     }
     call->timeout_ms = options.timeout_ms > 0 ? options.timeout_ms : call->client->options.default_timeout_ms;
+    call->traceparent = options.traceparent;
     call->fail_fast = options.fail_fast;
     return QVT_OK;
 }

@@ -11,7 +11,8 @@ struct call {
     qvt_client *client;
     uint32_t timeout_ms;
     bool fail_fast;
-    qvt_error *error; /* never NULL: the caller's, or `own` */
+    const char *traceparent; /* the caller's, not checked; may be NULL */
+    qvt_error *error;        /* never NULL: the caller's, or `own` */
     qvt_error own;
     uv_sem_t done; /* while a thread waits */
     void *result;  /* likewise */

@@ -74,6 +74,7 @@ static void destroy(qvt_client *client)
     loop_deinit(&client->loop);
     cache_deinit(&client->cache);
     registration_deinit(&client->registration);
+    headers_deinit(&client->headers);
     facts_deinit(&client->facts);
     log_forget(client);
     free(client->cluster);

@@ -32,6 +32,7 @@ struct qvt_client {
     struct loop loop;
     struct facts facts;
     qvt_rpc_runtime *runtime;
+    struct headers headers;
     struct link link;
     unsigned channel_moves; /* how often the state of the channel changed */
     struct registration registration;

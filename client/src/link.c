@@ -6,7 +6,6 @@
 
 #include "base/check.h"
 #include "base/entropy.h"
-#include "base/secrets.h"
 #include "base/trim.h"
 #include "client/src/client.h"
 #include "client/src/local/cluster.h"
@@ -57,11 +56,9 @@ static qvt_status read_tls(qvt_rpc_tls **out, const qvt_client_options *options,
 static qvt_status open_channel(qvt_client *client, const char *const *endpoints, size_t count,
                                const struct environment *environment, qvt_error *error)
 {
-    char header[AUTHORIZATION_MAX];
     const qvt_client_options *options = &client->options;
     qvt_rpc_runtime_options runtime = QVT_RPC_RUNTIME_OPTIONS_INIT;
     qvt_rpc_channel_options channel = QVT_RPC_CHANNEL_OPTIONS_INIT;
-    qvt_rpc_metadata_entry entry = {qvt_slice_text("authorization"), {NULL, 0}};
     runtime.uv_loop = &client->loop.uv;
     runtime.on_log = forward_log;
     runtime.data = client;
@@ -77,12 +74,9 @@ static qvt_status open_channel(qvt_client *client, const char *const *endpoints,
     channel.backoff_first_ms =
         options->reconnect_max_ms < RECONNECT_FIRST_MS ? options->reconnect_max_ms : RECONNECT_FIRST_MS;
     QVT_TRY(read_tls(&channel.tls, options, environment, error));
-    status = environment_authorize(header, environment, options->token, NULL, channel.tls != NULL, error);
+    status = headers_init(&client->headers, environment, options->token, channel.tls != NULL, error);
     if (status == QVT_OK) {
-        entry.value = qvt_slice_text(header);
-        channel.metadata = (qvt_rpc_metadata){&entry, header[0] != '\0' ? 1 : 0};
         status = qvt_rpc_channel_new(&client->link.channel, client->runtime, endpoints, count, &channel, error);
-        secrets_wipe(header, sizeof header);
     }
     qvt_rpc_tls_unref(channel.tls);
     return status;
@@ -129,6 +123,7 @@ qvt_status link_open(qvt_client *client, qvt_error *error)
     const qvt_client_options *options = &client->options;
     struct environment environment = {.tls = false};
     qvt_status status = QVT_OK;
+    client->link.headers = &client->headers;
     client->link.loop = &client->loop;
     if (options->endpoint_count > 0 && options->endpoints != NULL) {
         /* The variables may be meant for another tracker. */

@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 
+#include "client/src/headers.h"
 #include "qvt/client.h"
 #include "qvt/quark/version/v1/version_tracker.methods.h"
 #include "qvt/rpc/client.h"
@@ -15,7 +16,8 @@
 struct link {
     qvt_rpc_channel *channel;
     struct local_cluster *local;
-    struct loop *loop; /* where answers arrive */
+    struct headers *headers; /* of calls over the channel */
+    struct loop *loop;       /* where answers arrive */
 };
 
 /* Opens the client's link by its options: to the endpoints in them, else to those in QVT_ENDPOINTS, else to the local

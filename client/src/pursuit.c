@@ -16,6 +16,7 @@ struct pursuit {
     uv_timer_t timer;
     uint32_t pause_ms;
     int64_t end_us;
+    struct trace trace;
     qvt_find_done *on_done;
     void *data;
 };
@@ -30,6 +31,7 @@ struct pursuit *pursuit_new(const struct call *call, const qvt_find_request *req
     *pursuit =
         (struct pursuit){.client = call->client, .request = *request, .pause_ms = 1, .on_done = on_done, .data = data};
     pursuit->end_us = monotonic_us() + (int64_t)call->timeout_ms * 1000;
+    pursuit->trace = trace_read(qvt_slice_text(call->traceparent));
     list_init(&pursuit->node);
     arena_init(&pursuit->arena, SIZE_MAX / 2);
     qvt_find_request *copy = &pursuit->request;
@@ -80,6 +82,7 @@ static void on_pause_over(uv_timer_t *timer)
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
     call.timeout_ms = left_ms(pursuit);
     call.fail_fast = true;
+    call.traceparent = pursuit->trace.parent;
     list_remove(&pursuit->node);
     if (call.timeout_ms == 0 ||
         qvt_client_find_async(pursuit->client, &pursuit->request, &call, pursuit_on_result, pursuit) != QVT_OK) {

@@ -112,6 +112,7 @@ qvt_status query_start(struct query *query, struct call *call)
     query->client = call->client;
     query->request = (struct buf)BUF_INIT;
     query->end_us = monotonic_us() + (int64_t)call->timeout_ms * 1000;
+    query->unary.trace = trace_read(qvt_slice_text(call->traceparent));
     query->fail_fast = call->fail_fast;
     query->attempts_left = ATTEMPTS - 1;
     query->again = false;

@@ -225,6 +225,7 @@ static void send_write(struct registration *registration, const struct write *wr
         registration->write_timeout_ms = timeout_ms;
         registration->write_moves = registration->client->channel_moves;
         registration->write_sent_us = monotonic_us();
+        registration->write_call.trace = write->trace;
         unary_start(&registration->write_call, &registration->client->link, method, buf_slice(&request), timeout_ms,
                     write->fail_fast);
     }

@@ -55,6 +55,7 @@ static qvt_status submit(struct call *call, struct write write, qvt_silo_done *o
     }
     *asked = (struct asked_write){.job.run = on_submit, .write = write, call->client, on_done, data};
     asked->write.deadline_us = monotonic_us() + (int64_t)call->timeout_ms * 1000;
+    asked->write.trace = trace_read(qvt_slice_text(call->traceparent));
     asked->write.fail_fast = call->fail_fast;
     asked->write.on_done = on_written;
     loop_post(&call->client->loop, &asked->job);

@@ -40,6 +40,7 @@ static qvt_status begin(struct stream_call *call, const struct link *link, const
     static const qvt_rpc_client_callbacks callbacks = {.on_message = on_message, .on_end = on_end};
     qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
     options.wait_for_ready = true;
+    options.metadata = headers_for_call(link->headers, NULL);
     return link->local != NULL
                ? local_stream_open(&call->local, link, method, &callbacks, call)
                : qvt_rpc_client_call_start(&call->rpc, link->channel, method, &options, &callbacks, call);

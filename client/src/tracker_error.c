@@ -81,6 +81,9 @@ void tracker_error_keep(qvt_error *out, const qvt_error *received)
  * needs no reason, because gRPC makes it of no HTTP status. */
 enum refusal refusal_of(const qvt_error *error)
 {
+    if (error->reason != NULL && strcmp(error->reason, "CREDENTIAL_REVOKED") == 0) {
+        return REFUSAL_NONE; /* the stream began with an old token, and the next one may have the new token */
+    }
     bool is_by_tracker = error->reason != NULL && error->retry_delay_ms == 0;
     switch (error->status) {
     case QVT_INVALID_ARGUMENT: return REFUSAL_OF_REQUEST;

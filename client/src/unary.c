@@ -65,6 +65,7 @@ void unary_start(struct unary *unary, const struct link *link, const qvt_rpc_met
         ask_local(unary, method, request);
         return;
     }
+    options.metadata = headers_for_call(link->headers, &unary->trace);
     options.timeout_ms = timeout_ms;
     options.wait_for_ready = !fail_fast;
     qvt_status status =

@@ -12,6 +12,7 @@ struct unary {
     qvt_status (*decode)(struct unary *unary, qvt_slice answer, qvt_error *error);
     /* Exactly once per start, last, possibly before unary_start returns; error->status OK when the answer was decoded. */
     void (*on_done)(struct unary *unary, const qvt_error *error);
+    struct trace trace; /* all zero: none */
 
     const struct link *link;
     qvt_rpc_client_call *call; /* under way; the local tracker answers at once */

@@ -11,6 +11,7 @@
 #include "qvt/error.h"
 #include "qvt/silo.h"
 #include "base/list.h"
+#include "base/trace.h"
 #include "client/src/silo_copy.h"
 
 /* One write, of the application or the library's own. */
@@ -23,6 +24,7 @@ struct write {
     int64_t deadline_us;          /* by the monotonic clock; 0: timeout_ms begins when the write is sent */
     uint32_t timeout_ms;          /* without deadline_us */
     bool fail_fast;
+    struct trace trace;
     void (*on_done)(struct write *write, const qvt_error *error); /* exactly once, last */
 };
 

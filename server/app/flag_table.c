@@ -43,6 +43,7 @@ const struct settings settings_default = {
     .redis_format = REDIS_FORMAT,
     .log_level = LOG_INFO,
     .drain_grace_ms = 10 * SECOND,
+    .reload_interval_ms = SECOND,
     .start_wait_ms = 5 * SECOND,
     .guard = {.failures_a_minute = 100, .addresses = 4096},
     .tls = QVT_RPC_TLS_SERVER_OPTIONS_INIT,
@@ -73,8 +74,10 @@ const struct flag flag_table[] = {
             "https://board.example; *: every page; if left out, only pages from the tracker's own address; no "
             "other page may write"),
     SWITCH("insecure", insecure, "serve beyond loopback although anyone who reaches the port may do everything"),
-    TEXT("auth-file", auth_file, "FILE",
-         "the file that says who may do what; SIGHUP reads it again; without it, anyone may do everything"),
+    TEXT("auth-file", auth_file, "FILE", "the file that says who may do what; without it, anyone may do everything"),
+    DURATION(
+        "reload-interval", reload_interval_ms, 0, HOUR,
+        "how often to look whether --auth-file or the --tls- files have changed; 0s: only SIGHUP reads them again"),
     COUNT("max-auth-failures", guard.failures_a_minute, 0, 1000000,
           "how often calls from one address may fail to prove who they are in a minute, before further failures are "
           "slowed down; 0: no limit"),

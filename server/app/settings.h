@@ -35,6 +35,7 @@ struct settings {
     uint32_t lame_duck_ms;
     uint32_t drain_grace_ms;
     uint32_t start_wait_ms;
+    uint32_t reload_interval_ms; /* 0: only SIGHUP reads files again */
 
     /* What flags set of the options of each part. The function that starts the part sets the rest. The limits of `grpc`
      * that have a counterpart in `http` or `service` count for these too. */

@@ -247,6 +247,7 @@ qvt_status batch_propose(struct batch *batch, const struct command *command, int
     *out = (struct proposal){.change = NULL};
     qvt_error_clear(error);
     draft_init(&draft, batch, now_us, entropy, error);
+    draft.change.traceparent = qvt_slice_text(command->traceparent);
     qvt_status status = dispatch(&draft, command, out);
     draft_deinit(&draft);
     if (status == QVT_NO_MEMORY) {

@@ -14,7 +14,7 @@ static size_t own_bytes(const struct change *draft)
     for (size_t i = 0; i < draft->previous_type_count; i++) {
         total += sizeof *draft->previous_types + draft->previous_types[i].len;
     }
-    return total + draft->who.len + draft->why.len + draft->request_id.len;
+    return total + draft->who.len + draft->why.len + draft->request_id.len + draft->traceparent.len;
 }
 
 static size_t images_bytes(const struct change *draft)
@@ -61,6 +61,7 @@ static void copy_draft(struct change *change, const struct change *draft)
     change->who = move_text(&cursor, draft->who);
     change->why = move_text(&cursor, draft->why);
     change->request_id = move_text(&cursor, draft->request_id);
+    change->traceparent = move_text(&cursor, draft->traceparent);
 }
 
 qvt_status change_new(struct change **out, const struct change *draft)

@@ -58,6 +58,7 @@ struct change {
     qvt_slice who;
     qvt_slice why;
     qvt_slice request_id;
+    qvt_slice traceparent;
     uint64_t request_hash; /* request_hash.h; 0: without a request id, or from a version that did not write it */
     struct image **puts;
     size_t put_count;

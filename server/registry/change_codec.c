@@ -67,7 +67,10 @@ qvt_status change_encode(const struct change *change, enum change_reader reader,
     QVT_TRY(wire_put_text(out, CHANGE_REQUEST_ID, change->request_id));
     QVT_TRY(put_records(out, change));
     QVT_TRY(wire_put_uint(out, CHANGE_ACK_WANTED, change->ack_wanted ? 1 : 0));
-    return change->request_hash == 0 ? QVT_OK : wire_put_fixed64(out, CHANGE_REQUEST_HASH, change->request_hash);
+    if (change->request_hash != 0) {
+        QVT_TRY(wire_put_fixed64(out, CHANGE_REQUEST_HASH, change->request_hash));
+    }
+    return wire_put_text(out, CHANGE_TRACEPARENT, change->traceparent);
 }
 
 static void read_position(struct position *position, qvt_slice bytes)
@@ -95,6 +98,7 @@ static void read_scalar(struct change *draft, const struct wire_field *field)
     case CHANGE_WHO: draft->who = field->bytes; break;
     case CHANGE_WHY: draft->why = field->bytes; break;
     case CHANGE_REQUEST_ID: draft->request_id = field->bytes; break;
+    case CHANGE_TRACEPARENT: draft->traceparent = field->bytes; break;
     case CHANGE_ACK_WANTED: draft->ack_wanted = field->value != 0; break;
     case CHANGE_REQUEST_HASH: draft->request_hash = field->value; break;
     case CHANGE_PUTS: draft->put_count++; break;

@@ -111,6 +111,7 @@ static inline uint32_t command_moved_slot(const Quark__Version__V1__MoveActorReq
 /* Requests are borrowed and never changed; strings in them are valid UTF-8 without NUL (checked before decoding). */
 struct command {
     enum command_kind kind;
+    const char *traceparent; /* of the call, for the change; NULL or "": none */
     union {
         const Quark__Version__V1__RegisterSiloRequest *register_silo;
         const Quark__Version__V1__RegisterSiloVersionsRequest *register_versions;

@@ -134,6 +134,7 @@ static void add_writer(struct line *line, const struct change *change, const str
     }
     add_field(line, log_slice("why", change->why));
     add_field(line, log_slice("request_id", change->request_id));
+    add_field(line, log_optional(TRACE_HEADER, change->traceparent));
 }
 
 /* Without the audit entries, which say the same as the line. */

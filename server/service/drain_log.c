@@ -8,11 +8,13 @@ static void write_line(const struct cluster *cluster, const struct change *chang
         log_write(log, LOG_INFO, drain->phase == DRAIN_QUEUED ? "drain queued" : "drain began",
                   log_text("cluster", cluster->name), log_slice("silo", drain->silo_id),
                   log_int("timeout_ms", drain->timeout_us / 1000), log_uint("forced", drain->forced ? 1 : 0),
-                  log_slice("who", change->who), log_slice("why", change->why));
+                  log_slice("who", change->who), log_slice("why", change->why),
+                  log_optional(TRACE_HEADER, change->traceparent));
     } else if (!drain_is_open(drain->phase)) {
         log_write(log, LOG_INFO, "drain ended", log_text("cluster", cluster->name), log_slice("silo", drain->silo_id),
                   log_text("phase", drain_phase_name(drain->phase)),
-                  log_int("took_ms", (drain->changed_at_us - drain->started_at_us) / 1000));
+                  log_int("took_ms", (drain->changed_at_us - drain->started_at_us) / 1000),
+                  log_optional(TRACE_HEADER, change->traceparent));
     }
 }
 

@@ -38,12 +38,17 @@ static void log_call(const struct log *log, const struct service_call *call, uns
 {
     char id[CALL_ID_TEXT_MAX];
     call_id_text(id, call_metrics_protocol(call->protocol), call->id);
+    struct trace trace = {""};
+    if (call->headers != NULL) {
+        trace = trace_read(qvt_rpc_metadata_find(call->headers, TRACE_HEADER));
+    }
     struct log_field fields[] = {
         log_text("call", id),
         log_text("method", call_metrics_method(row)),
         log_text("code", qvt_status_name(call->status)),
         log_text("peer", call->peer),
         log_slice("message", call->message),
+        log_optional(TRACE_HEADER, qvt_slice_text(trace.parent)),
         log_uint("took_us", call->took_us),
     };
     unsigned count = sizeof(fields) / sizeof(fields[0]) - (call->took_us == UINT64_MAX ? 1 : 0);
@@ -74,6 +79,7 @@ void service_on_call_end(void *data, const qvt_rpc_call_end *end)
         .status = end->status,
         .message = end->message,
         .peer = qvt_rpc_server_call_peer(end->call),
+        .headers = qvt_rpc_server_call_metadata(end->call),
         .took_us = end->took_us,
         .served = end->served,
     };

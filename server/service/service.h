@@ -8,6 +8,7 @@
 
 #include "base/entropy.h"
 #include "base/log.h"
+#include "base/trace.h"
 #include "qvt/error.h"
 #include "qvt/rpc/server.h"
 #include "quark/version/v1/version_tracker.server.h"
@@ -35,6 +36,7 @@ struct service_observer {
 struct service_caller {
     char peer[64];         /* "ADDR:PORT"; "": not known */
     char certificate[128]; /* the common name in its verified certificate; "": none */
+    struct trace trace;
 };
 
 struct service_options {
@@ -121,8 +123,9 @@ struct service_call {
     qvt_status status;
     qvt_slice message; /* of the error */
     const char *peer;
-    uint64_t took_us; /* UINT64_MAX: not timed */
-    bool served;      /* it reached its method */
+    const qvt_rpc_metadata *headers; /* of the request, at least its traceparent; may be NULL */
+    uint64_t took_us;                /* UINT64_MAX: not timed */
+    bool served;                     /* it reached its method */
 };
 
 /* Counts it, and logs it at debug. */

@@ -55,13 +55,10 @@ static void reply(const struct write *write, const struct replica_outcome *outco
 
 static void describe_caller(const struct service *service, qvt_rpc_unary *unary, struct service_caller *out)
 {
-    const struct log *log = service->options.log;
     qvt_rpc_server_call *call = qvt_rpc_server_call_of_unary(unary);
     *out = (struct service_caller){.peer = ""};
-    if (log == NULL || log->level > LOG_INFO) {
-        return;
-    }
     if (call != NULL) {
+        out->trace = trace_read(qvt_rpc_metadata_find(qvt_rpc_server_call_metadata(call), TRACE_HEADER));
         snprintf(out->peer, sizeof(out->peer), "%s", qvt_rpc_server_call_peer(call));
         snprintf(out->certificate, sizeof(out->certificate), "%s", qvt_rpc_server_call_peer_names(call)->common_name);
     } else if (service->options.describe_caller != NULL) {
@@ -79,7 +76,8 @@ static void log_outcome(const struct write *write, const struct replica_outcome 
     call_id_text(id, write->unary->carrier->name, write->unary->id);
     log_write(log, LOG_DEBUG, "write", log_text("call", id), log_text("request_id", write->request_id),
               log_text("cluster", write->cluster->name), log_uint("revision", outcome->position.revision),
-              log_text("code", qvt_status_name(outcome->status)));
+              log_text("code", qvt_status_name(outcome->status)),
+              log_optional(TRACE_HEADER, qvt_slice_text(write->caller.trace.parent)));
 }
 
 /* A silo that holds such a number cannot register, and its operators look for the reason here. */
@@ -201,6 +199,7 @@ void write_serve(struct service *service, qvt_rpc_unary *unary, const char *clus
     *write = (struct write){.cluster = cluster, .unary = unary, .request_id = request_id, .command = *command};
     list_init(&write->in_cluster);
     describe_caller(service, unary, &write->caller);
+    write->command.traceparent = write->caller.trace.parent;
     if (!cluster->known_empty || replica_ready(cluster->replica, NULL) == QVT_OK) {
         submit(write);
         return;

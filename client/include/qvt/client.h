@@ -97,7 +97,8 @@ typedef struct qvt_client_options {
     const char *tls_server_name; /* the name in the tracker's certificate; NULL: the endpoint's host */
     bool tls;
     /* A token ("qvt_…") that proves who calls. It is sent with every call and written nowhere. NULL: none; but if the
-     * endpoints come from $QVT_ENDPOINTS, the first line of the file $QVT_TOKEN_FILE, else $QVT_TOKEN. */
+     * endpoints come from $QVT_ENDPOINTS, the first line of the file $QVT_TOKEN_FILE, else $QVT_TOKEN. The client reads
+     * that file again when it changes, and the files of TLS too. */
     const char *token;
     /* The tracker drains the silo, and the drain is in another phase than before. left_ms is how long the silo may still take.
      * From UNREACHABLE on, save the actors, refuse calls that would activate new ones, and then call qvt_client_set_empty. A
@@ -120,11 +121,14 @@ typedef struct qvt_call_options {
                           * for a connection until its deadline */
     qvt_error *error;    /* receives how the call ended, also if OK; belongs to the caller; NULL: only the status is
                           * returned */
+    /* The W3C `traceparent` of the work that makes this call. The tracker logs it and keeps it with the change. Copied. NULL,
+     * or a text that is not valid: none. */
+    const char *traceparent;
 } qvt_call_options;
 
 #define QVT_CALL_OPTIONS_INIT                                                                                          \
     {                                                                                                                  \
-        sizeof(qvt_call_options), 0, false, NULL                                                                       \
+        sizeof(qvt_call_options), 0, false, NULL, NULL                                                                 \
     }
 
 /* Makes a client and starts its thread. The client connects by itself, also if the tracker starts later. All options

@@ -1,4 +1,4 @@
-foreach(suite IN ITEMS audit bad_input change_log configuration conflicts contents drains durability finds health_check homes host identity last_answer limits lists operations origins positions program records rollouts secrets seed_curl seed_grpcio service_manager small_upgrades stopping http tls certificates watch watch_resume writes grpc standstill expiry stop_check typed_input whole_answers)
+foreach(suite IN ITEMS audit bad_input change_log configuration conflicts contents drains durability finds health_check homes host identity last_answer limits lists operations origins positions program records reload rollouts secrets seed_curl seed_grpcio service_manager small_upgrades stopping http tls certificates watch watch_resume writes grpc standstill expiry stop_check typed_input whole_answers)
     if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py")
         qvt_script_test(integration_qvtd_${suite}
             COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"

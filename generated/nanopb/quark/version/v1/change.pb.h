@@ -185,6 +185,8 @@ typedef struct _quark_version_v1_Change {
     bool ack_wanted;
     /* Only with a request_id: a hash of the request. It tells a repeated write from another one with the same request_id. */
     uint64_t request_hash;
+    /* The header `traceparent` (W3C Trace Context) of the call that made this change. Empty: it had none. */
+    pb_callback_t traceparent;
 } quark_version_v1_Change;
 
 
@@ -221,14 +223,14 @@ extern "C" {
 #define quark_version_v1_RecordKey_init_default  {_quark_version_v1_RecordKind_MIN, {{NULL}, NULL}}
 #define quark_version_v1_AuditedRecord_init_default {0, {quark_version_v1_SiloInfo_init_default}}
 #define quark_version_v1_AuditEntry_init_default {0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_ChangeEvent_MIN, _quark_version_v1_RecordKind_MIN, {{NULL}, NULL}, false, quark_version_v1_AuditedRecord_init_default, false, quark_version_v1_AuditedRecord_init_default, 0, 0}
-#define quark_version_v1_Change_init_default     {false, quark_version_v1_Position_init_default, 0, _quark_version_v1_ChangeEvent_MIN, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_Change_init_default     {false, quark_version_v1_Position_init_default, 0, _quark_version_v1_ChangeEvent_MIN, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Position_init_zero      {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Setting_init_zero       {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_Record_init_zero        {_quark_version_v1_RecordKind_MIN, {{NULL}, NULL}, {{NULL}, NULL}, 0, {quark_version_v1_SiloInfo_init_zero}}
 #define quark_version_v1_RecordKey_init_zero     {_quark_version_v1_RecordKind_MIN, {{NULL}, NULL}}
 #define quark_version_v1_AuditedRecord_init_zero {0, {quark_version_v1_SiloInfo_init_zero}}
 #define quark_version_v1_AuditEntry_init_zero    {0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_ChangeEvent_MIN, _quark_version_v1_RecordKind_MIN, {{NULL}, NULL}, false, quark_version_v1_AuditedRecord_init_zero, false, quark_version_v1_AuditedRecord_init_zero, 0, 0}
-#define quark_version_v1_Change_init_zero        {false, quark_version_v1_Position_init_zero, 0, _quark_version_v1_ChangeEvent_MIN, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_Change_init_zero        {false, quark_version_v1_Position_init_zero, 0, _quark_version_v1_ChangeEvent_MIN, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_Position_store_id_tag   1
@@ -279,6 +281,7 @@ extern "C" {
 #define quark_version_v1_Change_previous_actor_types_tag 10
 #define quark_version_v1_Change_ack_wanted_tag   11
 #define quark_version_v1_Change_request_hash_tag 12
+#define quark_version_v1_Change_traceparent_tag  13
 
 /* Struct field encoding specification for nanopb */
 #define quark_version_v1_Position_FIELDLIST(X, a) \
@@ -368,7 +371,8 @@ X(a, CALLBACK, REPEATED, MESSAGE,  puts,              8) \
 X(a, CALLBACK, REPEATED, MESSAGE,  deletes,           9) \
 X(a, CALLBACK, REPEATED, STRING,   previous_actor_types,  10) \
 X(a, STATIC,   SINGULAR, BOOL,     ack_wanted,       11) \
-X(a, STATIC,   SINGULAR, FIXED64,  request_hash,     12)
+X(a, STATIC,   SINGULAR, FIXED64,  request_hash,     12) \
+X(a, CALLBACK, SINGULAR, STRING,   traceparent,      13)
 #define quark_version_v1_Change_CALLBACK pb_default_field_callback
 #define quark_version_v1_Change_DEFAULT NULL
 #define quark_version_v1_Change_position_MSGTYPE quark_version_v1_Position

@@ -981,7 +981,7 @@ const ProtobufCMessageDescriptor quark__version__v1__audit_entry__descriptor =
   (ProtobufCMessageInit) quark__version__v1__audit_entry__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__change__field_descriptors[12] =
+static const ProtobufCFieldDescriptor quark__version__v1__change__field_descriptors[13] =
 {
   {
     "position",
@@ -1127,6 +1127,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__change__field_descript
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "traceparent",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Change, traceparent),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__change__field_indices_by_name[] = {
   10,   /* field[10] = ack_wanted */
@@ -1139,13 +1151,14 @@ static const unsigned quark__version__v1__change__field_indices_by_name[] = {
   11,   /* field[11] = request_hash */
   6,   /* field[6] = request_id */
   3,   /* field[3] = time */
+  12,   /* field[12] = traceparent */
   4,   /* field[4] = who */
   5,   /* field[5] = why */
 };
 static const ProtobufCIntRange quark__version__v1__change__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 12 }
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__change__descriptor =
 {
@@ -1155,7 +1168,7 @@ const ProtobufCMessageDescriptor quark__version__v1__change__descriptor =
   "Quark__Version__V1__Change",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Change),
-  12,
+  13,
   quark__version__v1__change__field_descriptors,
   quark__version__v1__change__field_indices_by_name,
   1,  quark__version__v1__change__number_ranges,

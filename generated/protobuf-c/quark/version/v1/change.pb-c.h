@@ -338,10 +338,14 @@ struct  Quark__Version__V1__Change
    * Only with a request_id: a hash of the request. It tells a repeated write from another one with the same request_id.
    */
   uint64_t request_hash;
+  /*
+   * The header `traceparent` (W3C Trace Context) of the call that made this change. Empty: it had none.
+   */
+  char *traceparent;
 };
 #define QUARK__VERSION__V1__CHANGE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__change__descriptor) \
-    , NULL, 0, QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_UNSPECIFIED, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0,NULL, 0, 0 }
+    , NULL, 0, QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_UNSPECIFIED, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0,NULL, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /* Quark__Version__V1__Position methods */

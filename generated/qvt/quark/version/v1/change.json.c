@@ -89,6 +89,7 @@ static const struct json_field quark_version_v1_change_fields[] = {
     {"previousActorTypes", ",\"previousActorTypes\":", NULL, NULL},
     {"ackWanted", ",\"ackWanted\":", NULL, NULL},
     {"requestHash", ",\"requestHash\":", NULL, NULL},
+    {"traceparent", ",\"traceparent\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_change_json_type = {
     &quark__version__v1__change__descriptor, quark_version_v1_change_fields, false, NULL, NULL};
