@@ -206,7 +206,7 @@ static void compare_watches(bool first)
 /* ---- what is asked ---- */
 
 static qvt_error error;
-static const qvt_call_options call = {sizeof call, 30000, false, &error};
+static const qvt_call_options call = {sizeof call, 30000, false, &error, NULL};
 
 static uint64_t revision_of(struct told *text, const qvt_answer *answer)
 {

@@ -35,7 +35,7 @@ static const char *const *endpoints;
 static size_t endpoint_count;
 static qvt_client *asker;
 static qvt_error error;
-static qvt_call_options call = {sizeof call, 20000, false, &error};
+static qvt_call_options call = {sizeof call, 20000, false, &error, NULL};
 
 static void answer_error(void)
 {

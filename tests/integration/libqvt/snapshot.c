@@ -167,7 +167,7 @@ static void clear(struct answer *answer)
 
 static void find(qvt_client *client, const qvt_find_request *request, struct answer *answer)
 {
-    const qvt_call_options call = {sizeof call, 0, false, &answer->error};
+    const qvt_call_options call = {sizeof call, 0, false, &answer->error, NULL};
     answer->result = NULL;
     (void)!qvt_client_find(&answer->result, client, request, &call);
 }
