@@ -80,6 +80,19 @@ groups:
         annotations:
           summary: "{{ $value }} silos of {{ $labels.cluster }} wait for their drain, and none gets its turn"
           description: qvtctl drain status SILO-ID says what a silo waits for.
+      - alert: QvtMovesOverdue
+        expr: max by (cluster) (qvt_moves_overdue) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} slots of {{ $labels.cluster }} take too long to move, and their actors wait"
+          description: qvtctl homes TYPE names the silos. Check the link between them, or cancel the moves.
+      - alert: QvtSlotsUnheld
+        expr: max by (cluster) (qvt_slots{state="UNHELD"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} slots of {{ $labels.cluster }} have no holder, so their actors run nowhere"
+          description: qvtctl homes TYPE says what they wait for.
       - alert: QvtSlowFinds
         expr: >-
           histogram_quantile(0.99, sum by (le, instance)

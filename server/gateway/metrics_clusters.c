@@ -123,6 +123,24 @@ static void write_drains(struct prometheus *prometheus, const struct service_clu
     }
 }
 
+static void write_slots(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+{
+    prometheus_family(prometheus, "qvt_slots", PROMETHEUS_GAUGE,
+                      "Slots of actor types with homes, by state. UNHELD: no living silo holds the slot.");
+    for (size_t i = 0; i < count; i++) {
+        const struct registry_home_counts *slots = &clusters[i].slots;
+        const char *name = clusters[i].name;
+        prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", name}, {"state", "HELD"}), slots->held);
+        prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", name}, {"state", "MOVING"}), slots->moving);
+        prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", name}, {"state", "UNHELD"}), slots->unheld);
+    }
+    prometheus_family(prometheus, "qvt_moves_overdue", PROMETHEUS_GAUGE,
+                      "Slots that have been moving for longer than --move-overdue.");
+    for (size_t i = 0; i < count; i++) {
+        prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}), clusters[i].slots.overdue);
+    }
+}
+
 static void write_all(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
 {
     prometheus_single(prometheus, "qvt_clusters", PROMETHEUS_GAUGE, "Clusters.", count);
@@ -132,6 +150,7 @@ static void write_all(struct prometheus *prometheus, const struct service_cluste
     write_rests(prometheus, clusters, count);
     write_rollouts(prometheus, clusters, count);
     write_drains(prometheus, clusters, count);
+    write_slots(prometheus, clusters, count);
     for (size_t gauge = 0; gauge < sizeof(GAUGES) / sizeof(GAUGES[0]); gauge++) {
         prometheus_family(prometheus, GAUGES[gauge].name, PROMETHEUS_GAUGE, GAUGES[gauge].help);
         for (size_t i = 0; i < count; i++) {

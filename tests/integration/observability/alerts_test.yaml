@@ -183,6 +183,25 @@ tests:
           - {labels: 'ALERTS{alertname="QvtDrainTimedOut", alertstate="firing", cluster="default", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="QvtDrainsWait", alertstate="firing", cluster="blue", severity="warning"}', value: 1}
 
+  - name: a move is stuck, and in another cluster slots stay without a holder
+    interval: 10s
+    input_series:
+      - series: up{job="qvt", instance="a"}
+        values: 1x60
+      - series: qvt_moves_overdue{instance="a", cluster="default"}
+        values: 0x12 3x48
+      - series: qvt_slots{instance="a", cluster="blue", state="UNHELD"}
+        values: 1024x60
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtMovesOverdue", alertstate="firing", cluster="default", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="QvtSlotsUnheld", alertstate="firing", cluster="blue", severity="critical"}', value: 1}
+
   - name: one write fails
     interval: 10s
     input_series:
