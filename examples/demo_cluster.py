@@ -1,0 +1,80 @@
+"""Starts and ends the processes of a demo."""
+
+import json
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any, Callable, Self
+
+PATIENCE_S = 120
+
+
+def say(text: str) -> None:
+    print(f"\n\033[1m{text}\033[0m" if sys.stdout.isatty() else f"\n{text}", flush=True)
+
+
+class DemoCluster:
+    """The tracker, the silos and the callers. All of them end with it."""
+
+    def __init__(self, programs: Path) -> None:
+        self.programs = programs
+        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("QVT_")}
+        self.processes: dict[str, subprocess.Popen[str]] = {}
+
+    def spawn(self, name: str, program: str, *words: str) -> "subprocess.Popen[str]":
+        """Starts a program. Ctrl-C reaches only the demo, which then ends the program."""
+        self.processes[name] = subprocess.Popen([self.programs / program, *words], env=self.environment, text=True,
+                                                start_new_session=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        return self.processes[name]
+
+    def start(self, name: str, program: str, *words: str) -> str:
+        """Starts a program and returns the first line that it prints."""
+        output = self.spawn(name, program, *words).stdout
+        assert output
+        return output.readline().strip()
+
+    def start_tracker(self, *flags: str) -> None:
+        # Callers may use an answer for 1 s, so a drained silo has no callers left after this time.
+        line = self.start("tracker", "qvtd", "--store=memory", "--grpc-listen=127.0.0.1:0", "--http-listen=127.0.0.1:0",
+                          "--log-level=error", "--cache-ttl=1s", *flags)
+        if not line.startswith("ready grpc="):
+            raise SystemExit("the tracker did not start")
+        self.environment["QVT_ENDPOINTS"] = line.split()[1].removeprefix("grpc=")
+
+    def stop(self, name: str) -> None:
+        process = self.processes.pop(name)
+        if process.poll() is None:
+            process.send_signal(signal.SIGTERM)
+        try:
+            process.wait(PATIENCE_S)
+        except subprocess.TimeoutExpired:
+            process.kill()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        signal.signal(signal.SIGINT, signal.SIG_IGN)  # a second Ctrl-C must not leave anything behind
+        for name in reversed(list(self.processes)):
+            self.stop(name)
+
+    def ask(self, *words: str) -> Any:
+        """What qvtctl answers, as JSON."""
+        command = [self.programs / "qvtctl", *words, "--output=json"]
+        return json.loads(subprocess.run(command, env=self.environment, stdout=subprocess.PIPE, check=True).stdout)
+
+    def show(self, *words: str) -> None:
+        """Runs qvtctl as a person would."""
+        print("$ qvtctl", " ".join(words), flush=True)
+        subprocess.run([self.programs / "qvtctl", *words], env=self.environment, check=True)
+
+
+def run_demo(main: Callable[[], int]) -> None:
+    """Exits with the result of main. SIGTERM ends the demo as Ctrl-C does."""
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)
