@@ -1,0 +1,114 @@
+"""Silos that lose their lease, with `stop` and with `continue`."""
+
+import time
+
+from case import ACTOR, Case, for_each
+from imports import Proxy, journal
+from silo import Step
+
+
+class Leases(Case):
+    def test_paused_silo_delivers_nothing_of_its_old_term(self):
+        sleeper, other = self.start_cluster()
+        sleeper.post(ACTOR, "!timer 4000 0 alarm")
+        old = sleeper.expect("done", 2, of="handle")
+        with self.paused(sleeper):
+            self.deliver(self.write(), among=[other])
+            late = sleeper.send(self.write())
+            woken = time.monotonic()
+        late.answers(1)
+        sleeper.expect("end", id=ACTOR)
+        self.settle()
+        self.assertEqual([], sleeper.seen("done", term=old["term"], after=woken))
+        self.deliver(self.all_written())
+        self.conclude()
+
+    @for_each({step.name: step for step in (Step.PACKED, Step.SENT, Step.RECEIVED, Step.ARRIVED)})
+    def test_silo_sleeps_past_its_lease_at(self, step):
+        silos = self.start_cluster()
+        _, sleeper = self.move_until(step, *silos)
+        awake = [silo for silo in silos if silo is not sleeper]
+        with self.paused(sleeper):
+            self.write()
+            self.deliver(self.all_written(), among=awake)
+        sleeper.order("go")
+        self.settle()
+        self.deliver(self.write())
+        self.conclude()
+
+    def cut_off_holder(self, **settings):
+        """Returns the old holder of ACTOR, and its closed way to the tracker. Another silo has run ACTOR since."""
+        way = Proxy(self.start_tracker().grpc)
+        self.addCleanup(way.close)
+        lonely, = self.start_silos(1, environment={"QVT_ENDPOINTS": way.address}, **settings)
+        way.is_open = False
+        way.cut()
+        self.deliver(self.write(), among=[self.start_silo("other", **settings)])
+        return lonely, way
+
+    def test_with_stop_a_silo_that_is_cut_off_handles_nothing(self):
+        lonely, way = self.cut_off_holder()
+        late = lonely.send(self.all_written())
+        lonely.expect("posted", 3)
+        way.is_open = True
+        late.answers(2)
+        self.settle()
+        self.conclude()
+
+    def test_with_continue_storage_refuses_a_silo_that_is_cut_off(self):
+        """This also shows that the check of the journal finds a real second owner."""
+        lonely, way = self.cut_off_holder(continues=1)
+        self.assertEqual(["again ABORTED"], lonely.ask(self.all_written()[-1:]), "the etag is old")
+        self.assertEqual(["again ABORTED"], lonely.ask(self.write()), "the etag is new, but the term is old")
+        self.assertEqual([(lonely.name,)] * 2, journal.query(self.database, "SELECT silo FROM journal WHERE outcome = 'refused'"))
+        way.is_open = True
+        self.settle()
+        self.deliver(self.all_written())
+        self.conclude(second_owners=2)
+
+    def test_with_stop_actors_wait_for_the_tracker(self):
+        holder, _ = self.start_cluster()
+        self.start_load()
+        holder.post(ACTOR, "!timer 0 50 tick")
+        self.tracker.kill()
+        self.expect_progress(5)
+        lost = max(silo.expect("lease", held=0)["time"] for silo in self.silos)
+        holder.expect("posted", after=lost + 2)
+        self.assertEqual([], [event for silo in self.silos for kind in ("handle", "timer", "restore")
+                              for event in silo.seen(kind, after=lost + 1)])
+        self.restart_tracker()
+        self.expect_progress(20)
+        self.settle()
+        self.conclude()
+
+    def test_with_continue_actors_go_on_without_the_tracker(self):
+        self.start_cluster(continues=1)
+        self.start_load()
+        self.tracker.kill()
+        for silo in self.silos:
+            silo.expect("lease", held=0)
+        self.expect_progress(20)
+        self.restart_tracker()
+        self.start_silo("new", continues=1)
+        self.settle()
+        self.expect_progress(20)
+        self.conclude()
+
+    def test_second_process_takes_the_name_of_a_running_silo(self):
+        first, _ = self.start_cluster()
+        self.start_load()
+        self.start_silo(first.name)
+        first.wait()
+        self.settle()
+        self.expect_progress(20)
+        self.conclude()
+
+    def test_most_silos_die_at_once(self):
+        """So many silent silos pause the expiry of leases, but not for types with `stop`."""
+        silos = self.start_cluster(4)
+        self.start_load()
+        for silo in silos[:3]:
+            silo.kill()
+        self.settle()
+        self.expect_progress(20)
+        self.conclude()
