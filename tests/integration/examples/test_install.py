@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "qvtd"))
@@ -82,6 +83,38 @@ class Install(harness.TestCase):
         self.assertEqual(0, silo.wait(harness.PATIENCE_S))
         stored = server.stub().GetSilo(messages.GetSiloRequest(silo_id="orders-1"), timeout=20).silo
         self.assertEqual(messages.SILO_STATUS_DEAD, stored.status)
+
+    def test_counter_of_the_page_on_homes_moves_with_its_count(self):
+        code = re.search(r"^```c\n(.*?)^```$", (harness.ROOT / "docs/homes.md").read_text(), re.M | re.S).group(1)
+        program = self.source / "counter"
+        libqvt = run("pkg-config", "--cflags", "--libs", "qvt", env={**os.environ, **self.at_prefix()[1]}).split()
+        flags = ["-Wall", "-Wextra", "-Werror", "-pthread", '-DQVT_ASSEMBLY_VERSION="1.0.0"', *self.flags()]
+        run("cc", "-x", "c", "-", "-o", program, *flags, *libqvt, input=code)
+        server = self.serve("--home-lease", "6s")
+        environment = {**os.environ, "QVT_ENDPOINTS": server.grpc, "LD_LIBRARY_PATH": str(self.lib)}
+        silos = {}
+        for name, port in (("a", "9001"), ("b", "9002")):
+            process = subprocess.Popen([program, name, port], stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment)
+            silos[name] = harness.LineStream(process)
+            self.addCleanup(silos[name].close)
+            self.addCleanup(process.stdin.close)
+
+        def count_apple():
+            end = time.monotonic() + 2 * harness.PATIENCE_S
+            while time.monotonic() < end:
+                for name, silo in silos.items():
+                    os.write(silo.process.stdin.fileno(), b"apple\n")
+                    if "lives on" not in (line := silo.read_line()):
+                        return name, line
+                time.sleep(0.05)
+            self.fail("no silo runs the actor")
+
+        holder, line = count_apple()
+        self.assertEqual("apple is 1", line)
+        leaving = silos.pop(holder).process
+        leaving.send_signal(signal.SIGINT)
+        self.assertEqual(0, leaving.wait(harness.PATIENCE_S))
+        self.assertEqual("apple is 2", count_apple()[1])
 
     def check(self, program, is_static):
         """It runs, and needs the shared library or not."""
