@@ -73,7 +73,7 @@ def measure_moves(bench: Any) -> dict[str, float]:
 def replace_silo_kib(qvtd: tracker.Tracker, silos: Silos) -> float:
     """The gRPC messages that a watcher gets while a new silo joins and the oldest one leaves."""
     before = ask(qvtd, "GetHomes", actor_type="Cart").position
-    request = qvtd.messages.WatchRequest(actor_types=["Cart"], resume_after=before, answers_finds=True)
+    request = qvtd.messages.WatchRequest(actor_types=["Cart"], resume_after=before, record_kinds=["RECORD_KIND_HOMES"])
     answers = qvtd.channel.stream_stream(tracker.SERVICE + "Watch")(iter([request.SerializeToString()]), timeout=300)
     silos.order("add", 1)
     silos.order("stop", 1)
