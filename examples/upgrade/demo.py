@@ -4,85 +4,27 @@
 usage: demo.py FOLDER-OF-THE-PROGRAMS [SECONDS-OF-A-STEP]; `./dev demo upgrade` builds the programs and runs this.
 """
 
-import contextlib
-import json
-import os
-import signal
-import subprocess
 import sys
 import time
 from pathlib import Path
-from typing import Any, Callable, Iterator
+from typing import Any, Callable
 
-from calls import Calls
+sys.path.append(str(Path(__file__).resolve().parent.parent))
+
+from calls import Calls  # noqa: E402
+from demo_cluster import PATIENCE_S, DemoCluster, run_demo, say  # noqa: E402
 
 ACTOR_TYPE = "OrderActor"
 SLOW_MS = 80
 QUICK_MS = 2
 CALL_PAUSE_MS = 12
-PATIENCE_S = 120
 
 
-def say(text: str) -> None:
-    print(f"\n\033[1m{text}\033[0m" if sys.stdout.isatty() else f"\n{text}", flush=True)
-
-
-class Cluster:
-    """The tracker, the silos and the callers. All of them end with it."""
-
-    def __init__(self, programs: Path) -> None:
-        self.programs = programs
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("QVT_")}
-        self.processes: dict[str, subprocess.Popen[str]] = {}
-
-    def spawn(self, name: str, program: str, *words: str) -> "subprocess.Popen[str]":
-        """Starts a program. Ctrl-C reaches only the demo, which then ends the program."""
-        self.processes[name] = subprocess.Popen([self.programs / program, *words], env=self.environment, text=True,
-                                                start_new_session=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        return self.processes[name]
-
-    def start(self, name: str, program: str, *words: str) -> str:
-        """Starts a program and returns the first line that it prints."""
-        output = self.spawn(name, program, *words).stdout
-        assert output
-        return output.readline().strip()
-
-    def start_tracker(self) -> None:
-        # Callers may use an answer for 1 s, so a drained silo has no callers left after this time.
-        line = self.start("tracker", "qvtd", "--store=memory", "--grpc-listen=127.0.0.1:0", "--http-listen=127.0.0.1:0",
-                          "--log-level=error", "--cache-ttl=1s")
-        if not line.startswith("ready grpc="):
-            raise SystemExit("the tracker did not start")
-        self.environment["QVT_ENDPOINTS"] = line.split()[1].removeprefix("grpc=")
-
+class Cluster(DemoCluster):
     def start_silo(self, name: str, version: str, delay_ms: int = QUICK_MS) -> None:
         if self.start(name, "upgrade_silo", name, version, str(delay_ms)) != "ready":
             raise SystemExit(f"the silo {name} did not start")
         print(f"started silo {name} with version {version}", flush=True)
-
-    def stop(self, name: str) -> None:
-        process = self.processes.pop(name)
-        if process.poll() is None:
-            process.send_signal(signal.SIGTERM)
-        try:
-            process.wait(PATIENCE_S)
-        except subprocess.TimeoutExpired:
-            process.kill()
-
-    def stop_all(self) -> None:
-        signal.signal(signal.SIGINT, signal.SIG_IGN)  # a second Ctrl-C must not leave anything behind
-        for name in reversed(list(self.processes)):
-            self.stop(name)
-
-    def ask(self, *words: str) -> Any:
-        """What qvtctl answers, as JSON."""
-        command = [self.programs / "qvtctl", *words, "--output=json"]
-        return json.loads(subprocess.run(command, env=self.environment, stdout=subprocess.PIPE, check=True).stdout)
-
-    def show(self, *words: str) -> None:
-        """Runs qvtctl as a person would."""
-        print("$ qvtctl", " ".join(words), flush=True)
-        subprocess.run([self.programs / "qvtctl", *words], env=self.environment, check=True)
 
     def remove(self, name: str) -> None:
         """Stops the silo once it is empty."""
@@ -143,20 +85,10 @@ def try_bad_version(cluster: Cluster, calls: Calls) -> None:
     cluster.remove("silo-8")
 
 
-@contextlib.contextmanager
-def running(programs: Path) -> Iterator[Cluster]:
-    cluster = Cluster(programs)
-    try:
-        yield cluster
-    finally:
-        cluster.stop_all()
-
-
 def main() -> int:
     programs = Path(sys.argv[1])
     step_s = sys.argv[2] if len(sys.argv) > 2 else "5"
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    with running(programs) as cluster:
+    with Cluster(programs) as cluster:
         say("A tracker, three silos with version 1, and callers that never stop.")
         cluster.start_tracker()
         cluster.show("policy", "set", ACTOR_TYPE, "--mode", "major")  # each version may serve each caller
@@ -172,7 +104,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except KeyboardInterrupt:
-        sys.exit(130)
+    run_demo(main)
