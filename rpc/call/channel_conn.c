@@ -3,6 +3,7 @@
 
 #include "rpc/call/channel.h"
 #include "rpc/call/client_call.h"
+#include "rpc/net/tls_credentials.h"
 
 static const struct http2_options http2_options = {
     .max_header_bytes = 16 * 1024,
@@ -169,6 +170,7 @@ qvt_status channel_conn_open(qvt_rpc_channel *channel, const struct sockaddr_sto
     }
     conn->channel = channel;
     (void)snprintf(conn->endpoint, sizeof(conn->endpoint), "%s", channel->endpoints[channel->endpoint].text);
+    tls_credentials_renew(&channel->setup.tls, &channel->runtime->log);
     channel->setup.tls_host = channel->endpoints[channel->endpoint].host;
     qvt_status status = net_conn_connect(&conn->net, &channel->setup, address);
     if (status != QVT_OK) {

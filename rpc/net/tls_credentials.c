@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/file_stamp.h"
 #include "rpc/net/tls_files.h"
 #include "rpc/net/tls_verify.h"
 
@@ -80,6 +81,25 @@ static qvt_status trust(qvt_rpc_tls *tls, const struct tls_source *authority, qv
     return count < 0 && count != GNUTLS_E_UNIMPLEMENTED_FEATURE ? failed(error, count) : QVT_OK;
 }
 
+static uint64_t stamp_files(const qvt_rpc_tls *tls)
+{
+    return file_stamp((const char *const *)tls->files, TLS_FILES);
+}
+
+static qvt_status remember_files(qvt_rpc_tls *tls, const qvt_rpc_tls_client_options *options, qvt_error *error)
+{
+    const char *files[TLS_FILES] = {options->authority_file, options->certificate_file, options->key_file};
+    bool has_pem =
+        options->authority_pem.data != NULL || options->certificate_pem.data != NULL || options->key_pem.data != NULL;
+    for (size_t i = 0; i < TLS_FILES && !has_pem; i++) {
+        if (files[i] != NULL && files[i][0] != '\0' && (tls->files[i] = file_stamp_keep_path(files[i])) == NULL) {
+            return no_memory(error);
+        }
+    }
+    tls->stamp = stamp_files(tls);
+    return QVT_OK;
+}
+
 static qvt_status fill_client(qvt_rpc_tls *tls, const qvt_rpc_tls_client_options *options, qvt_error *error)
 {
     const struct tls_source certificate = {options->certificate_file, options->certificate_pem};
@@ -89,6 +109,7 @@ static qvt_status fill_client(qvt_rpc_tls *tls, const qvt_rpc_tls_client_options
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
                              "TLS needs a certificate file and its key file, or neither");
     }
+    QVT_TRY(remember_files(tls, options, error));
     QVT_TRY(trust(tls, &authority, error));
     if (tls_source_is_given(&certificate)) {
         QVT_TRY(tls_files_certificate(tls->certificate, &certificate, &key, &tls->expires_at, error));
@@ -130,6 +151,25 @@ qvt_status qvt_rpc_tls_new_client(qvt_rpc_tls **out, const qvt_rpc_tls_client_op
     return finish(out, tls, fill_client(tls, &all, error));
 }
 
+void tls_credentials_renew(qvt_rpc_tls **tls, const struct log *log)
+{
+    qvt_rpc_tls *old = *tls;
+    if (old == NULL || stamp_files(old) == old->stamp) {
+        return;
+    }
+    qvt_error error;
+    qvt_rpc_tls_client_options options = QVT_RPC_TLS_CLIENT_OPTIONS_INIT;
+    options.authority_file = old->files[TLS_AUTHORITY_FILE];
+    options.certificate_file = old->files[TLS_CERTIFICATE_FILE];
+    options.key_file = old->files[TLS_KEY_FILE];
+    options.server_name = old->server_name;
+    if (qvt_rpc_tls_new_client(tls, &options, &error) == QVT_OK) {
+        qvt_rpc_tls_unref(old);
+    } else {
+        log_write(log, LOG_WARN, "tls files not reloaded", log_text("reason", error.message));
+    }
+}
+
 qvt_rpc_tls *qvt_rpc_tls_ref(qvt_rpc_tls *tls)
 {
     atomic_fetch_add(&tls->references, 1);
@@ -150,6 +190,9 @@ void qvt_rpc_tls_unref(qvt_rpc_tls *tls)
     }
     if (tls->certificate != NULL) {
         gnutls_certificate_free_credentials(tls->certificate);
+    }
+    for (size_t i = 0; i < TLS_FILES; i++) {
+        free(tls->files[i]);
     }
     free(tls->server_name);
     free(tls);

@@ -7,7 +7,10 @@
 
 #include <gnutls/gnutls.h>
 
+#include "base/log.h"
 #include "qvt/rpc/tls.h"
+
+enum { TLS_AUTHORITY_FILE, TLS_CERTIFICATE_FILE, TLS_KEY_FILE, TLS_FILES };
 
 /* Read only once it is made. */
 struct qvt_rpc_tls {
@@ -19,6 +22,12 @@ struct qvt_rpc_tls {
     qvt_rpc_tls_client_auth client_auth;
     char *server_name; /* client; NULL: the endpoint's host */
     int64_t expires_at;
+    char *files[TLS_FILES]; /* client, unless something was given as PEM; each may be NULL */
+    uint64_t stamp;         /* of these files when they were read */
 };
+
+/* If the files of a client's credentials have changed, replaces the reference in *tls by one to new credentials. If the files
+ * are wrong now, *tls stays, and the log says why. *tls and log may be NULL. */
+void tls_credentials_renew(qvt_rpc_tls **tls, const struct log *log);
 
 #endif

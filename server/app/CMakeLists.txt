@@ -5,6 +5,7 @@ qvt_library(qvt_app
         config_file.c
         driver.c
         entropy_pool.c
+        file_watch.c
         flag_table.c
         flag_value.c
         flags.c

@@ -1,4 +1,4 @@
-/* Makes the server's guard, and reads its credentials from --auth-file, at the start and again on SIGHUP. */
+/* Makes the server's guard, and reads its credentials from --auth-file, at the start and again later. */
 #ifndef QVT_SERVER_APP_AUTH_H
 #define QVT_SERVER_APP_AUTH_H
 

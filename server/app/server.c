@@ -17,6 +17,7 @@
 #include "server/app/certificates.h"
 #include "server/app/driver.h"
 #include "server/app/entropy_pool.h"
+#include "server/app/file_watch.h"
 #include "server/app/flags.h"
 #include "server/app/health_port.h"
 #include "server/app/listening.h"
@@ -35,6 +36,9 @@ struct server {
     uv_loop_t loop;
     uv_signal_t signals[SIGNALS];
     uv_timer_t drain_timer;
+    uv_timer_t reload_timer;
+    struct file_watch auth_files;
+    struct file_watch tls_files;
     struct patience patience;
     struct store *store;
     struct guard *guard; /* NULL: without --auth-file */
@@ -138,6 +142,7 @@ static void on_store_closed(void *data)
         uv_close((uv_handle_t *)&server->signals[i], NULL);
     }
     uv_close((uv_handle_t *)&server->drain_timer, NULL);
+    uv_close((uv_handle_t *)&server->reload_timer, NULL);
 }
 
 static void on_gateway_closed(void *data)
@@ -257,6 +262,7 @@ static void reload_tls(struct server *server)
     if (server->tls == NULL || server->draining || server->gateway == NULL) {
         return;
     }
+    file_watch_note_read(&server->tls_files);
     if (certificates_load(&tls, &server->settings->tls, &error) != QVT_OK) {
         log_write(server->log, LOG_ERROR, "tls files not reloaded", log_text("reason", error.message));
         return;
@@ -264,20 +270,31 @@ static void reload_tls(struct server *server)
     use_tls(server, tls);
 }
 
-/* Reads the files again that may change while the server runs. */
-static void reload(struct server *server)
+static void reload_auth(struct server *server)
 {
+    file_watch_note_read(&server->auth_files);
     if (server->guard != NULL && auth_reload(server->guard, server->settings, server->log) && server->service != NULL) {
         service_recheck(server->service);
     }
-    reload_tls(server);
+}
+
+static void on_reload_look(uv_timer_t *timer)
+{
+    struct server *server = timer->data;
+    if (file_watch_is_due(&server->auth_files)) {
+        reload_auth(server);
+    }
+    if (file_watch_is_due(&server->tls_files)) {
+        reload_tls(server);
+    }
 }
 
 static void on_signal(uv_signal_t *handle, int number)
 {
     struct server *server = handle->data;
     if (number == SIGHUP) {
-        reload(server);
+        reload_auth(server);
+        reload_tls(server);
         return;
     }
     server->signal = number;
@@ -359,7 +376,12 @@ static void init_handles(struct server *server)
         uv_signal_start(&server->signals[i], on_signal, SIGNAL_NUMBERS[i]);
     }
     uv_timer_init(&server->loop, &server->drain_timer);
-    server->drain_timer.data = server;
+    uv_timer_init(&server->loop, &server->reload_timer);
+    server->drain_timer.data = server->reload_timer.data = server;
+    uint32_t every_ms = server->settings->reload_interval_ms;
+    if (every_ms > 0 && (server->guard != NULL || server->tls != NULL)) {
+        uv_timer_start(&server->reload_timer, on_reload_look, every_ms, every_ms);
+    }
 }
 
 /* If a part cannot be started, drain closes those that were. */
@@ -436,6 +458,11 @@ static qvt_status run(struct server *server, qvt_error *error)
 qvt_status server_run(const struct settings *settings, const struct log *log, qvt_error *error)
 {
     struct server server = {.held_port = -1, .settings = settings, .log = log, .error = error};
+    const qvt_rpc_tls_server_options *tls = &settings->tls;
+    server.auth_files = (struct file_watch){.paths = {settings->auth_file}};
+    server.tls_files = (struct file_watch){.paths = {tls->certificate_file, tls->key_file, tls->client_authority_file}};
+    file_watch_note_read(&server.auth_files);
+    file_watch_note_read(&server.tls_files);
     if (descriptors_prepare() != QVT_OK) {
         return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "no file descriptors are left to begin with");
     }

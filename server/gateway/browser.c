@@ -101,9 +101,9 @@ void browser_answer_preflight(struct request *request)
     request->is_page = true;
     if (response != NULL) {
         (void)MHD_add_response_header(response, MHD_HTTP_HEADER_ACCESS_CONTROL_ALLOW_METHODS, "GET, HEAD");
-        (void)MHD_add_response_header(
-            response, MHD_HTTP_HEADER_ACCESS_CONTROL_ALLOW_HEADERS,
-            "Authorization, Cache-Control, Content-Type, If-Match, If-None-Match, Last-Event-ID");
+        (void)MHD_add_response_header(response, MHD_HTTP_HEADER_ACCESS_CONTROL_ALLOW_HEADERS,
+                                      "Authorization, Cache-Control, Content-Type, If-Match, If-None-Match, "
+                                      "Last-Event-ID, traceparent, tracestate");
         (void)MHD_add_response_header(response, MHD_HTTP_HEADER_ACCESS_CONTROL_MAX_AGE, "600");
     }
     request_answer_with(request, MHD_HTTP_NO_CONTENT, response);

@@ -47,6 +47,7 @@ void gateway_describe_caller(const qvt_rpc_unary *unary, struct service_caller *
     const struct request *request = (const struct request *)unary;
     static_assert(sizeof(out->peer) >= NET_ADDRESS_TEXT_MAX, "an address has room");
     request_peer(request, out->peer);
+    out->trace = trace_read(qvt_slice_text(request_header(request, TRACE_HEADER)));
     snprintf(out->certificate, sizeof(out->certificate), "%s", request_peer_names(request)->common_name);
 }
 

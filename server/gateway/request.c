@@ -63,6 +63,8 @@ void request_report(const struct request *request, qvt_status status, const char
     request_peer(request, peer);
     const struct json_binding *first = quark_version_v1_version_tracker_bindings;
     const qvt_rpc_method *methods = quark_version_v1_version_tracker_methods;
+    const qvt_rpc_metadata_entry trace = {qvt_slice_text(TRACE_HEADER),
+                                          qvt_slice_text(request_header(request, TRACE_HEADER))};
     const struct service_call call = {
         .protocol = CALL_HTTP,
         .id = request->unary.id,
@@ -70,6 +72,7 @@ void request_report(const struct request *request, qvt_status status, const char
         .status = status,
         .message = qvt_slice_text(message),
         .peer = peer,
+        .headers = &(qvt_rpc_metadata){&trace, 1},
         .took_us = request->began_ns == 0 ? UINT64_MAX : (uv_hrtime() - request->began_ns) / 1000,
         .served = request->served,
     };

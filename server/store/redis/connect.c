@@ -30,7 +30,7 @@ static void connect_to(struct redis_conn *conn, const struct sockaddr *address)
 {
     static const struct redis_stream_events events = {on_open, conn_take_bytes, on_lost, conn_closed_one};
     uv_loop_t *loop = conn->options.loop;
-    qvt_rpc_tls *tls = conn->options.tls == NULL ? NULL : redis_tls_get(conn->options.tls, uv_now(loop));
+    qvt_rpc_tls *tls = conn->options.tls == NULL ? NULL : redis_tls_get(conn->options.tls, conn->options.log);
     redisReader *reader = redisReaderCreate();
     if (reader == NULL || redis_stream_new(&conn->stream, loop, tls, conn->target.host, &events, conn) != QVT_OK) {
         redisReaderFree(reader);

@@ -106,6 +106,7 @@ class Identity(harness.TestCase):
             file.write("# who may do what\n\n" + "".join(line + "\n" for line in lines))
 
     def start(self, *args):
+        args = ("--reload-interval=0s", *args)  # hangup() counts the readings
         self.server = self.serve(harness.LONG_LEASES, "--auth-file", self.path, "--watch-progress", "100ms", *args)
         return self.server
 

@@ -2,7 +2,9 @@
 """Redis over TLS: alone, behind Sentinels, and as a Redis Cluster; who is trusted, and what is said when nobody is."""
 
 import json
+import shutil
 import subprocess
+import tempfile
 
 import redis_harness
 from redis_harness import RedisCluster, RedisServer, Sentinel, Tls, harness, until
@@ -38,6 +40,18 @@ class TestTls(redis_harness.TestCase):
             self.assertEqual(one.curl("POST", "/v1/silos", {"silo": silo}).status, 200)
         one.restart()
         self.assertEqual(one.curl("GET", "/v1/silos/large-19").json["silo"]["labels"], labels)
+
+    def test_the_next_connection_uses_files_that_were_replaced(self):
+        redis = self.use(RedisServer(tls=self.tls))
+        server = self.replica(redis.url, *self.flags)
+        self.assert_serves(server)
+        with tempfile.TemporaryDirectory() as folder:
+            renewed = certificates.Authority(folder, "Redis authority")
+            renewed.sign("redis", dns=["localhost"], addresses=["127.0.0.1"])
+            renewed.sign("tracker")
+            shutil.copytree(folder, self.folder, dirs_exist_ok=True)
+        redis.restart()
+        until(lambda: server.curl("POST", "/v1/clusters/new/silos", SILO).status == 200, what="a write")
 
     def test_sentinels_and_the_master_that_they_name(self):
         master = self.use(RedisServer(tls=self.tls))

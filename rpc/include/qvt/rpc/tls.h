@@ -14,7 +14,8 @@
 extern "C" {
 #endif
 
-/* Credentials never change. If a file has changed, make a new object. Any thread may hold references. */
+/* Credentials never change. If a file has changed, make a new object. A channel does so by itself before it connects,
+ * unless a part of its credentials was given as PEM. Any thread may hold references. */
 typedef struct qvt_rpc_tls qvt_rpc_tls;
 
 /* Whether a server asks its clients for a certificate. With REQUEST and REQUIRE, it refuses bad certificates. */
