@@ -1,12 +1,9 @@
-// Everything that an operator can change. Each action makes its request and its qvtctl command in one place.
-import { drainOf, isAlive, isOpen, rollouts, typesOf, versionsByType } from './cluster.js';
+// What an operator can change. Each action makes its request and its qvtctl command in one place.
+import { drainOf, isAlive, isOpen, livingSilos, rollouts, typesOf } from './cluster.js';
 import { h } from './dom.js';
-import { percent } from './format.js';
-import { field, note, options } from './parts.js';
+import { count, percent } from './format.js';
+import { checkbox, field, options } from './parts.js';
 import { stopCheck } from './stop.js';
-
-/** @param {string} name @param {string} label @param {Tag['attributes']} more */
-const checkbox = (name, label, more = {}) => h('label.check', { key: label }, h('input', { type: 'checkbox', name, ...more }), label);
 
 /** @param {Silo} silo @param {string} label @param {Sent<'Scheduling'>} scheduling @param {string} effect @returns {Action} */
 const schedule = ({ siloId }, label, scheduling, effect) => ({
@@ -55,12 +52,13 @@ export function siloActions(silo) {
   return [...isHeld ? [uncordon(silo)] : [cordon(silo), stage(silo)], drain(silo), unregister(silo)];
 }
 
-/** @type {Action} */
-export const resumeExpiry = {
+/** @param {Silo[]} silent @returns {Action} */
+export const resumeExpiry = silent => ({
   label: 'Resume expiry', title: 'Resume expiry', dangerous: true,
-  effect: 'All silos that are still silent become dead. Do this only if they are really gone.',
+  effect: `Silos that stay silent become dead. Do this only if they are really gone. ${count(silent.length, 'silo is', 'silos are')} silent now:`,
+  fields: () => h('p', {}, silent.map(silo => silo.siloId).join(', ')),
   write: () => ({ method: 'POST', path: ['expiry', 'resume'], command: 'expiry resume', operands: [] }),
-};
+});
 
 /** @param {Rollout} rollout @returns {Action[]} */
 export function rolloutActions(rollout) {
@@ -92,54 +90,26 @@ export function rolloutActions(rollout) {
   ];
 }
 
-/** @type {Record<string, number>} */
-const SECONDS = { s: 1, m: 60, h: 3600 };
-
-/** @param {string} text such as `5%:10m` @returns {Sent<'RolloutStep'>} */
-function parseStep(text) {
-  const [, share, amount, unit] = /^(\d+(?:\.\d\d?)?)%(?::(\d+)([smh]))?$/.exec(text) ?? [];
-  if (!share) throw new Error(`"${text}" is no step. Write a share such as 5%, or a share and a time such as 5%:10m.`);
-  return { basisPoints: Math.round(Number(share) * 100), time: amount && `${Number(amount) * SECONDS[unit]}s` };
-}
-
-/** @param {FormData} form @returns {Write} */
-function writeRollout(form) {
-  const types = form.getAll('type').map(String);
-  const targetVersion = String(form.get('version') ?? '').trim();
-  const steps = String(form.get('steps')).replace(/\s*([,:%])\s*/g, '$1').trim();
-  if (types.length === 0 || !targetVersion) throw new Error('Choose an actor type and name the new version.');
-  /** @type {Sent<'Rollout'>} */
-  const rollout = {
-    actorTypes: types.map(actorType => ({ actorType })), targetVersion, steps: steps.split(',').map(parseStep),
-    requireComparison: form.has('compare'), oneWay: form.has('oneWay'),
-    onBadVersion: form.has('back') ? 'BAD_VERSION_ACTION_ROLL_BACK' : undefined,
-  };
-  return { method: 'POST', path: ['rollouts'], body: { rollout }, command: 'rollout start', operands: [...types, targetVersion],
-    flags: { steps, 'require-comparison': form.has('compare'), 'one-way': form.has('oneWay'), 'on-bad-version': form.has('back') && 'roll_back' } };
-}
-
-/** @param {string} label @param {string} steps @param {string} effect @returns {Action} */
-const start = (label, steps, effect) => ({
-  label, title: label, effect, begun: 'The rollout has started.', write: writeRollout,
-  fields() {
-    const types = [...versionsByType()];
-    const others = types.flatMap(([, all]) => all.filter(one => one.silos && one.state !== 'VERSION_STATE_CURRENT'));
-    return [
-      h('fieldset', {}, h('legend', {}, 'Actor types'), types.map(([type, all]) => h('div.row', { key: type },
-        checkbox('type', type, { value: type, checked: types.length === 1 }),
-        note(all.filter(one => one.silos).map(one => one.version + (one.state === 'VERSION_STATE_CURRENT' ? ' (current)' : '')).join(', '))))),
-      field('New version', h('input', { name: 'version', list: 'versions', autocomplete: 'off' })),
-      h('datalist', { id: 'versions' }, options(others.map(one => one.version))),
-      field('Steps: the share of the actors, and for how long (2m if left out)', h('input', { name: 'steps', value: steps })),
-      h('div', {}, checkbox('back', 'Roll back a bad version, instead of freezing the rollout'),
-        checkbox('compare', 'Let each step wait until the versions were compared'),
-        checkbox('oneWay', 'Start even if the old version cannot read the new states')),
-    ];
-  },
+/** @param {string} type @param {number} slot @param {string} label @param {string} effect @returns {Action} */
+export const freeSlot = (type, slot, label, effect) => ({
+  label, title: `${label}: slot ${slot} of ${type}`, effect,
+  write: () => ({ method: 'POST', path: ['actor-types', type, 'moves'], body: { slot, cancel: true },
+    command: 'actor move', operands: [type], flags: { slot: String(slot), cancel: true } }),
 });
 
-export const startActions = [
-  start('Start canary', '5%:1h,100%',
-    'A few actors try the new version for a long time. After that, all actors get it, unless it does worse or you pause the rollout.'),
-  start('Start rollout', '1%,5%,25%,100%', 'Each step gives the new version to more actors. Steps wait until you have started enough silos with it.'),
-];
+/** @param {string} type @param {number} slot */
+export const cancelMove = (type, slot) => freeSlot(type, slot, 'Cancel move', 'The holder is asked to give the move up, and to run the actors again.');
+
+/** @param {string} type @param {string} actorId @param {string} holder @returns {Action} */
+export const moveActor = (type, actorId, holder) => ({
+  label: 'Move', title: `Move ${actorId}`, begun: 'The move has begun.',
+  effect: 'All actors of its slot move, and the slot is pinned there. A drain or a rollout still moves it.',
+  fields: () => field('To', h('select', { name: 'to' },
+    options(['', ...livingSilos().filter(silo => silo.siloId !== holder && silo.actorTypeVersions[type]?.homed).map(silo => silo.siloId)]))),
+  write(form) {
+    const to = String(form.get('to') ?? '');
+    if (!to) throw new Error('Choose a silo.');
+    return { method: 'POST', path: ['actor-types', type, 'moves'], body: { actorId, toSiloId: to },
+      command: 'actor move', operands: [type, actorId], flags: { to } };
+  },
+});

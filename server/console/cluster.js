@@ -94,6 +94,18 @@ export function drainOf(silo) {
   return holds && isAlive(silo) && drain?.incarnation === silo.incarnation ? drain : undefined;
 }
 
+/** @param {Silo} [silo] */
+export const isDrained = silo => silo && drainOf(silo)?.phase === 'DRAIN_PHASE_EMPTY';
+
+export const rolledBackTypes = derived(() => [...records.values()]
+  .flatMap(({ actorType: state }) => state?.rolledBackVersions.length ? state.actorType : []));
+
+/** @param {string} type @param {string} version */
+export const wasRolledBack = (type, version) => typeState(type)?.rolledBackVersions.includes(version) && typeState(type)?.targetVersion !== version;
+
+/** The actor types whose actors have homes. */
+export const homedTypes = derived(() => [...new Set(livingSilos().flatMap(({ actorTypeVersions: all }) => Object.keys(all).filter(type => all[type].homed)))]);
+
 /** @returns {Answer<Identity>} */
 export const identity = () => ask('whoami', () => read('whoami', { cluster: clusterName }));
 /** @returns {Answer<Message<'GetClusterStatusResponse'>>} */
@@ -123,6 +135,6 @@ export function statesOf(silo) {
   if (!isAlive(silo)) return ['dead'];
   const special = [silo.suspect && 'suspect', silo.unhealthy && 'unhealthy',
     silo.status !== 'SILO_STATUS_ACTIVE' && words(silo.status),
-    silo.scheduling !== 'SCHEDULING_SCHEDULABLE' && words(silo.scheduling)].flatMap(state => state || []);
+    silo.scheduling !== 'SCHEDULING_SCHEDULABLE' && (isDrained(silo) ? 'drained' : words(silo.scheduling))].flatMap(state => state || []);
   return special.length > 0 ? special : ['active'];
 }

@@ -7,12 +7,13 @@ import { command, failure, field, note } from './parts.js';
 
 const OUTCOME_MS = 6000;
 
-/** @typedef {{ action: Action, form: FormData, busy?: boolean, error?: string }} Open */
+/** @typedef {{ action: Action, form: FormData, shown?: boolean, busy?: boolean, error?: string }} Open */
 /** @type {Open | undefined} */
 let open;
 /** @typedef {{ title: string, warnings: string[] }} Outcome */
 /** @type {Outcome | undefined} */
 let outcome;
+let lastWho = '';
 
 const element = () => /** @type {HTMLDialogElement} */ (document.querySelector('dialog'));
 
@@ -20,7 +21,22 @@ const element = () => /** @type {HTMLDialogElement} */ (document.querySelector('
 function begin(action) {
   open = { action, form: new FormData() };
   redraw();
-  requestAnimationFrame(() => element().showModal());
+}
+
+/** If the fields have other values than at the last look, the dialog is drawn again. */
+function readForm() {
+  const form = new FormData(element().querySelector('form') ?? undefined);
+  if (!open || JSON.stringify([...form]) === JSON.stringify([...open.form])) return;
+  Object.assign(open, { form, error: undefined });
+  redraw();
+}
+
+/** Call it after each drawing, because a drawing may fill in fields. */
+export function settleDialog() {
+  if (!open || !element()) return;
+  if (!open.shown) element().showModal();
+  open.shown = true;
+  readForm();
 }
 
 /** Only callers who may write get the buttons. @param {Action[]} actions */
@@ -39,8 +55,8 @@ function tell(shown) {
 function writeOf({ action, form }) {
   try {
     const write = action.write(form);
-    const why = String(form.get('why') ?? '');
-    return { ...write, body: { ...write.body, who: 'console', why }, flags: { ...write.flags, why } };
+    const [who, why] = ['who', 'why'].map(name => String(form.get(name) ?? ''));
+    return { ...write, body: { ...write.body, who: who || 'console', why }, flags: { ...write.flags, who, why } };
   } catch (error) {
     return /** @type {Error} */ (error);
   }
@@ -53,6 +69,7 @@ async function submit(state) {
   state.error = write instanceof Error ? write.message : undefined;
   if (write instanceof Error || state.busy) return;
   state.busy = true;
+  lastWho = String(state.form.get('who') ?? '');
   try {
     const { warnings = [] } = await send(write.method, inCluster(...write.path), write.body ?? {});
     if (open === state) element().close();
@@ -71,20 +88,15 @@ async function submit(state) {
 function form(state) {
   const { action } = state;
   const write = writeOf(state);
-  /** @param {{ currentTarget: HTMLFormElement }} event */
-  function oninput(event) {
-    state.form = new FormData(event.currentTarget);
-    state.error = undefined;
-    redraw();
-  }
   /** @param {Event} event */
   function onsubmit(event) {
     event.preventDefault();
     submit(state);
   }
-  return h('form', { oninput, onsubmit },
-    h('h2', { id: 'action' }, action.title), h('p', {}, action.effect), action.fields?.(),
-    field('Why (optional, for the audit log)', h('input', { name: 'why', autocomplete: 'off' })),
+  return h('form', { oninput: readForm, onsubmit },
+    h('h2', { id: 'action' }, action.title), h('p', {}, action.effect), action.fields?.(state.form),
+    h('div.row', {}, field('Why (optional, for the audit log)', h('input', { name: 'why', autocomplete: 'off' })),
+      !identity().value?.name && field('Your name (optional)', h('input', { name: 'who', defaultValue: lastWho }))),
     write instanceof Error ? !state.error && note(write.message) : command(write.command, write.operands, write.flags),
     state.error && failure(state.error),
     h('div.row.actions', {}, h('button', { type: 'button', onclick: () => element().close() }, 'Close'),

@@ -15,7 +15,7 @@ export const h = (name, attributes = {}, ...children) => ({ name, attributes, ch
 
 /** @param {HTMLElement} element @param {string} name @param {unknown} value */
 function setAttribute(element, name, value) {
-  if (name.startsWith('on') || name === 'value') Reflect.set(element, name, value ?? null);
+  if (name.startsWith('on') || name === 'value' || name === 'defaultValue') Reflect.set(element, name, value ?? null);
   else if (name.startsWith('--')) element.style.setProperty(name, String(value ?? ''));
   else if (value === undefined || value === false) element.removeAttribute(name);
   else if (name !== 'key') element.setAttribute(name, String(value));

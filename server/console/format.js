@@ -2,7 +2,7 @@
 
 export const byName = new Intl.Collator('en', { numeric: true }).compare;
 
-const ENUM = /^(SILO_STATUS|SCHEDULING|\w+?_(STATE|PHASE|RESULT|EVENT|REASON|MODE)|VERDICT|SELECTOR)_/;
+const ENUM = /^(SILO_STATUS|SCHEDULING|\w+?_(STATE|PHASE|RESULT|EVENT|REASON|MODE)|OTHER_CONTENTS|VERDICT|SELECTOR)_/;
 
 /** `SILO_STATUS_SHUTTING_DOWN` becomes `shutting down`. @param {string | number} name a number if the tracker has no name for it */
 export const words = (name = '') => String(name).replace(ENUM, '').replaceAll('_', ' ').toLowerCase();
@@ -23,10 +23,13 @@ export function duration(text = '0s') {
   return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 360) / 10} h`;
 }
 
-const DATE = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+const DATE = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'long' });
 
 /** @param {string | Date} [when] */
 export const time = when => when && DATE.format(new Date(when));
+
+/** @param {string} [when] */
+export const ago = when => when && `${duration(`${Math.max(0, Date.now() - Date.parse(when)) / 1000}`)} ago`;
 
 /** @param {{ address?: string, port?: number }} silo */
 export const endpoint = ({ address = '', port }) => /^[^[]*:/.test(address) ? `[${address}]:${port}` : `${address}:${port}`;

@@ -2,7 +2,7 @@
 import { ask, forgetUnused } from './answers.js';
 import { clusterName, list, queryText, Refusal, token } from './api.js';
 import { connection, follow, identity, poll, status, versions } from './cluster.js';
-import { dialog } from './dialog.js';
+import { dialog, settleDialog } from './dialog.js';
 import { drawWith, h, redraw, render } from './dom.js';
 import { count, time } from './format.js';
 import { badge, failure, field, heading, note, options, whenAnswered } from './parts.js';
@@ -113,6 +113,7 @@ function draw() {
   document.title = `${urgent > 0 ? `(${urgent}) ` : ''}${currentView().title} · ${clusterName} · qvt`;
   render(document.body, [header(urgent), h('main', { tabindex: -1 }, h('div.view', { key: viewName() }, content()), mayRead() && dialog())]);
   if (hadFocus?.isConnected === false) focusMain();
+  settleDialog();
   forgetUnused();
 }
 

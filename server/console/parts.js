@@ -1,6 +1,6 @@
 // The pieces that several views use.
 import { clusterName } from './api.js';
-import { statesOf, versionsByType } from './cluster.js';
+import { identity, statesOf, versionsByType } from './cluster.js';
 import { h } from './dom.js';
 import { number, shellWord, versionKey } from './format.js';
 import { boundTo, parameter, setParameters, to } from './route.js';
@@ -10,9 +10,9 @@ const ROWS_AT_ONCE = 100;
 /** @type {Record<string, Tone>} */
 const TONES = {
   active: 'good', completed: 'good', safe: 'good', empty: 'good', 'not worse': 'good', current: 'good', live: 'good',
-  joining: 'busy', running: 'busy', ramping: 'busy', draining: 'busy', staged: 'busy', 'shutting down': 'busy',
-  announced: 'busy', unreachable: 'busy', emptying: 'busy', moving: 'busy',
-  unhealthy: 'warn', cordoned: 'warn', paused: 'warn', degraded: 'warn', 'rolled back': 'warn', forced: 'warn',
+  joining: 'busy', running: 'busy', draining: 'busy', staged: 'busy', 'shutting down': 'busy',
+  announced: 'busy', unreachable: 'busy', emptying: 'busy', moving: 'busy', overdue: 'bad', 'target of a rollout': 'busy',
+  unhealthy: 'warn', cordoned: 'warn', paused: 'warn', degraded: 'warn', 'rolled back': 'warn', forced: 'warn', 'other build': 'bad',
   suspect: 'bad', frozen: 'bad', blocked: 'bad', 'timed out': 'bad', 'fails more': 'bad', slower: 'bad', lost: 'bad',
 };
 
@@ -34,6 +34,8 @@ export const heading = (title, ...tools) => h('div.row.heading', {}, h('h1', {},
 export const card = (title, ...content) => h('section.card', {}, h('h2', {}, title), content);
 /** @param {string} label @param {Content} control */
 export const field = (label, control) => h('label.field', {}, h('span', {}, label), control);
+/** @param {string} name @param {string} label @param {Tag['attributes']} more */
+export const checkbox = (name, label, more = {}) => h('label.check', { key: label }, h('input', { type: 'checkbox', name, ...more }), label);
 /** @param {string[]} values */
 export const options = values => values.map(value => h('option', { value, key: value }, value));
 /** @param {string} hint */
@@ -87,9 +89,17 @@ export function whenAnswered({ value, error }, show) {
   return value ? show(value) : h('p.muted', { 'aria-busy': 'true' }, 'Loading…');
 }
 
+/** Nothing if qvtctl goes there anyway, or if a proxy stands between: then the gRPC address is not known. */
+function endpointFlags() {
+  const { grpcPort, httpPort } = identity().value ?? {};
+  const endpoint = `${location.hostname}:${grpcPort}`;
+  if (!grpcPort || location.port !== httpPort) return {};
+  return { endpoint: !['localhost:7070', '127.0.0.1:7070'].includes(endpoint) && endpoint, tls: location.protocol === 'https:' };
+}
+
 /** A command of qvtctl, quoted for a POSIX shell. @param {string} name @param {string[]} operands @param {Write['flags']} flags */
 export function command(name, operands = [], flags = {}) {
-  const given = Object.entries({ ...flags, cluster: clusterName !== 'default' && clusterName }).flatMap(([flag, value]) => {
+  const given = Object.entries({ ...flags, ...endpointFlags(), cluster: clusterName !== 'default' && clusterName }).flatMap(([flag, value]) => {
     if (!value) return [];
     return typeof value === 'string' ? `--${flag}${value.startsWith('-') ? '=' : ' '}${shellWord(value)}` : `--${flag}`;
   });

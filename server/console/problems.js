@@ -1,7 +1,12 @@
 // What needs attention, and what to do about it. The tone `plain` marks what is only good to know.
-import { cancelDrain, cordon, drain, resumeExpiry, rolloutActions, unregister } from './actions.js';
-import { derived, drainOf, isOpen, livingSilos, progressOf, rollouts, silos, status, typesOf, typeState, versionsByType } from './cluster.js';
-import { count, duration, groupBy, percent, time, versionKey } from './format.js';
+import { cancelDrain, cancelMove, cordon, drain, resumeExpiry, rolloutActions, unregister } from './actions.js';
+import {
+  derived, drainOf, isAlive, isDrained, isOpen, livingSilos, progressOf, rolledBackTypes, rollouts, silos, slotGroups, status,
+  typesOf, versionsByType, wasRolledBack,
+} from './cluster.js';
+import { h } from './dom.js';
+import { count, duration, fingerprint, groupBy, percent, time, versionKey } from './format.js';
+import { to } from './route.js';
 
 /** @type {Tone[]} */
 const URGENCY = ['bad', 'warn', 'plain'];
@@ -10,6 +15,8 @@ const HOUR_MS = 3600000;
 /** For each actor type, when a silo with it last died. */
 const lastDeaths = derived(() => new Map(silos().flatMap(silo => silo.deadSince ? { silo, at: Date.parse(silo.deadSince) } : [])
   .sort((a, b) => a.at - b.at).flatMap(({ silo, at }) => Object.keys(silo.actorTypeVersions).map(type => [type, at]))));
+
+const isExpiryPaused = () => status().value?.expiryPaused;
 
 /** @param {Silo} silo */
 const isOffered = silo => silo.scheduling === 'SCHEDULING_SCHEDULABLE' || silo.scheduling === 'SCHEDULING_STAGED';
@@ -23,8 +30,11 @@ function* ofTracker() {
         + 'Start Redis, or repair the way to it. The log of qvtd says what fails.' };
   }
   if (expiryPaused) {
-    yield { tone: 'bad', title: 'Expiry is paused', actions: [resumeExpiry],
-      advice: `Many silos fell silent at once, so the tracker suspects the network and lets none expire${
+    const silent = livingSilos().filter(silo => silo.suspect);
+    const zones = [...new Set(silent.flatMap(silo => silo.zoneId ?? []))].join(', ');
+    yield { tone: 'bad', title: `Expiry is paused: ${count(silent.length, 'silo')} fell silent${zones && ` in ${zones}`}`,
+      silos: silent, actions: [resumeExpiry(silent)],
+      advice: `The tracker suspects the network and lets none expire${
         expiryPauseLeft ? ` for up to ${duration(expiryPauseLeft)}` : ''}. Check the network. If the silos are really gone, resume expiry.` };
   }
 }
@@ -75,32 +85,43 @@ function* ofLostTypes() {
   }
 }
 
-/** Silos that offer one version with different contracts. The contract that most offered silos have counts as right. @returns {Generator<Problem>} */
-function* ofContents() {
+/** Versions that silos offer with different contracts. The contract that most offered silos have counts as the usual one. */
+const conflicts = derived(() => {
   const offers = livingSilos().flatMap(silo => Object.entries(silo.actorTypeVersions).filter(([, info]) => info.contractFingerprint)
     .map(([type, info]) => ({ silo, type, info })));
-  for (const same of groupBy(offers, ({ type, info }) => `${type} ${versionKey(info.version)}`).values()) {
+  return [...groupBy(offers, ({ type, info }) => `${type} ${versionKey(info.version)}`).values()].flatMap(same => {
     const [usual, ...others] = [...groupBy(same, offer => offer.info.contractFingerprint).values()]
       .map(group => group.map(offer => offer.silo)).sort((a, b) => b.filter(isOffered).length - a.filter(isOffered).length);
-    if (others.length === 0) continue;
-    const name = `${same[0].type} ${same[0].info.version}`;
-    const odd = others.flat().filter(isOffered);
-    const isTie = others[0].filter(isOffered).length === usual.filter(isOffered).length;
-    if (odd.length === 0) {
-      yield { tone: 'plain', title: `Another build of ${name} is kept away from callers`, silos: others.flat(),
-        advice: 'Deploy the right build there before you offer the silo again.' };
+    if (others.length === 0) return [];
+    return { type: same[0].type, usual, odd: others.flat(), isTie: others[0].filter(isOffered).length === usual.filter(isOffered).length };
+  });
+});
+
+/** @param {Silo} silo */
+export const hasOtherBuild = silo => conflicts().some(({ odd, usual, isTie }) => odd.includes(silo) || (isTie && usual.includes(silo)));
+
+/** @returns {Generator<Problem>} */
+function* ofContents() {
+  for (const { type, usual, odd, isTie } of conflicts()) {
+    const name = `${type} ${usual[0].actorTypeVersions[type].version}`;
+    const [right, wrong] = [usual, odd].map(([silo]) => fingerprint(silo.actorTypeVersions[type].contractFingerprint));
+    const single = odd.length === 1 && !isTie ? odd : [];
+    if (odd.some(isOffered)) {
+      yield { tone: 'bad', title: `${name} has conflicting contents`, silos: isTie ? [...odd, ...usual] : odd, actions: single.map(cordon),
+        advice: `Two builds carry one version number: the contract is ${right} on ${count(usual.length, 'silo')}, but ${wrong} on ${odd[0].siloId}. `
+          + 'Cordon the wrong build, and then drain it.' };
+    } else if (odd.some(silo => silo.scheduling === 'SCHEDULING_CORDONED')) {
+      yield { tone: 'warn', title: `Actors may still run on another build of ${name}`, silos: odd, actions: single.map(drain),
+        advice: 'A cordon keeps only new actors away. Drain the silo to move the others.' };
     } else {
-      yield { tone: 'bad', title: `${name} has conflicting contents`, silos: isTie ? [...odd, ...usual] : odd,
-        actions: odd.length === 1 && !isTie ? [cordon(odd[0])] : [],
-        advice: `${count(odd.length, 'silo has', 'silos have')} another contract fingerprint than the other ${usual.length}, so two builds `
-          + 'carry one version number. Cordon the wrong build, and deploy it with a version of its own.' };
+      yield { tone: 'plain', title: `Another build of ${name} is still deployed`, silos: odd, advice: 'Replace it before you offer the silo again.' };
     }
   }
 }
 
 /** @type {{ tone: Tone, what: string, has: (silo: Silo) => unknown, advice: string, actions: ((silo: Silo) => Action)[] }[]} */
 const SILO_PROBLEMS = [
-  { tone: 'warn', what: 'suspect', has: silo => silo.suspect && !silo.displacedBy, actions: [unregister],
+  { tone: 'bad', what: 'suspect', has: silo => silo.suspect && !silo.displacedBy && !isExpiryPaused(), actions: [unregister],
     advice: 'Heartbeats are missing, so callers go elsewhere if they can. Check the process and its network. If it is gone, unregister the silo.' },
   { tone: 'warn', what: 'displaced', has: silo => silo.displacedBy, actions: [unregister],
     advice: 'Another silo has registered the same address. Give each silo a port of its own, or unregister the old one.' },
@@ -108,12 +129,11 @@ const SILO_PROBLEMS = [
     advice: 'The health score from processor, memory and latency is below 50. Add silos, or take load away with a cordon or a drain.' },
   { tone: 'warn', what: 'stuck in a drain', has: silo => drainOf(silo)?.phase === 'DRAIN_PHASE_TIMED_OUT', actions: [cancelDrain],
     advice: "The time is over, but actors are left. Read the silo's log. Then stop its process, or cancel the drain." },
-  { tone: 'plain', what: 'drained and empty', has: silo => drainOf(silo)?.phase === 'DRAIN_PHASE_EMPTY', actions: [cancelDrain],
+  { tone: 'plain', what: 'drained and empty', has: isDrained, actions: [cancelDrain],
     advice: 'You may stop the process now.' },
   { tone: 'plain', what: 'still on a version that was rolled back', actions: [drain],
-    has: silo => silo.scheduling !== 'SCHEDULING_DRAINING' && Object.entries(silo.actorTypeVersions)
-      .some(([type, { version }]) => typeState(type)?.rolledBackVersions.includes(version)),
-    advice: 'No actor belongs to that version. Drain and replace such silos when it suits you.' },
+    has: silo => silo.scheduling !== 'SCHEDULING_DRAINING' && rolledBackTypes().some(type => wasRolledBack(type, silo.actorTypeVersions[type]?.version)),
+    advice: 'Finds send actors to the old version again. Actors that already run here may stay until you drain the silo.' },
   { tone: 'plain', what: 'cordoned', has: silo => silo.scheduling === 'SCHEDULING_CORDONED', actions: [],
     advice: 'New actors go elsewhere. The audit log says who wanted this, and why.' },
 ];
@@ -128,10 +148,29 @@ function* ofSilos() {
   }
 }
 
-const ofRecords = derived(() => [...ofContents(), ...ofSilos()]);
+/** @returns {Generator<Problem>} */
+function* ofZones() {
+  for (const [zone, members] of groupBy(silos(), silo => silo.zoneId)) {
+    if (!zone || members.some(isAlive)) continue;
+    yield { tone: members.some(silo => Date.now() - Date.parse(silo.deadSince ?? '') < HOUR_MS) ? 'warn' : 'plain', silos: members,
+      title: `The zone ${zone} has no living silo`, advice: 'The other zones carry its load. Start silos there, unless you have given the zone up.' };
+  }
+}
+
+/** @returns {Generator<Problem>} */
+function* ofMoves() {
+  for (const [type, groups] of groupBy(slotGroups().filter(group => group.overdue), group => group.type)) {
+    const slots = groups.flatMap(group => group.slots);
+    const parties = new Set(groups.flatMap(group => [group.holder, group.target]));
+    yield { tone: 'bad', title: `${count(slots.length, 'move')} of ${type} ${slots.length === 1 ? 'is' : 'are'} stuck`,
+      silos: silos().filter(silo => parties.has(silo.incarnation)), actions: slots.length === 1 && !groups[0].cancelled ? [cancelMove(type, slots[0])] : [],
+      advice: ['Messages for these actors wait. Check that the silos reach each other on their peer ports, or ',
+        h('a', { href: to('actor', { type }) }, 'cancel the moves'), '. If the holder does not react to that, stop its process.'] };
+  }
+}
 
 /** The most urgent first. */
-export const problems = () => [...ofTracker(), ...ofRollouts(), ...ofTypes(), ...ofLostTypes(), ...ofRecords()]
+export const problems = () => [...ofTracker(), ...ofRollouts(), ...ofTypes(), ...ofLostTypes(), ...ofContents(), ...ofMoves(), ...ofSilos(), ...ofZones()]
   .sort((a, b) => URGENCY.indexOf(a.tone) - URGENCY.indexOf(b.tone));
 
 /** @param {Problem} problem */

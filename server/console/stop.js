@@ -1,13 +1,14 @@
 // The question "may these silos stop?" and its answer.
 import { ask } from './answers.js';
 import { inCluster, send } from './api.js';
+import { isDrained, siloNamed } from './cluster.js';
 import { h } from './dom.js';
 import { words } from './format.js';
 import { badge, callerList, table, toneOf, whenAnswered } from './parts.js';
 
 /** @type {Record<string, string>} */
 const MEANINGS = {
-  safe: 'Yes. Every caller keeps enough silos.',
+  safe: 'Yes. No actors are left, and every caller keeps enough silos.',
   degraded: 'With a risk. Fewer silos than the policy wants would be left.',
   blocked: 'No. Some callers would have no silo left. Start another silo for them first.',
 };
@@ -17,7 +18,9 @@ export function stopCheck(siloIds) {
   /** @type {Answer<Message<'CheckStopResponse'>>} */
   const answer = ask({ siloIds }, () => send('POST', inCluster('stop-check'), { siloIds }));
   return whenAnswered(answer, ({ result, rows }) => [
-    h(`p.notice.${toneOf(words(result))}`, {}, MEANINGS[words(result)]),
+    words(result) === 'safe' && !siloIds.map(siloNamed).every(isDrained)
+      ? h('p.notice.busy', {}, 'After a complete drain. Every caller keeps enough silos, but actors may still run there.')
+      : h(`p.notice.${toneOf(words(result))}`, {}, MEANINGS[words(result)]),
     table('Who would miss the silos', ['Result', 'Asked for', 'Silos left', 'Callers'], rows.map(row => [
       badge(words(row.result)), `${row.actorType} ${row.range || row.version || 'at any version'}`,
       `${row.silosLeft ?? 0} of ${row.silosBefore ?? 0}`, row.assumed ? 'none seen yet' : callerList(row.callers)])),

@@ -21,7 +21,7 @@ declare global {
   type Query = Record<string, string | string[] | undefined>;
 
   /** The answer of /whoami. */
-  interface Identity { name?: string, role?: 'reader' | 'silo' | 'admin' }
+  interface Identity { name?: string, role?: 'reader' | 'silo' | 'admin', grpcPort?: string, httpPort?: string }
 
   /** Neither member is there while the first answer is on its way. */
   interface Answer<T> { value?: T, error?: Error }
@@ -47,7 +47,7 @@ declare global {
     /** What to say afterwards, if the action only begins something. */
     begun?: string,
     dangerous?: boolean,
-    fields?: () => Content,
+    fields?: (form: FormData) => Content,
     /** Throws if the form is not filled in correctly. */
     write: (form: FormData) => Write,
   }

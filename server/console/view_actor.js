@@ -1,11 +1,13 @@
 // Where an actor lives, and why.
-import { ask } from './answers.js';
+import { cancelMove, freeSlot, moveActor } from './actions.js';
+import { ask, askFor } from './answers.js';
 import { inCluster, read } from './api.js';
-import { slotGroups, typeState, versionsByType } from './cluster.js';
+import { homedTypes, slotGroups, typeState, versionsByType } from './cluster.js';
+import { buttons } from './dialog.js';
 import { h } from './dom.js';
 import { endpoint, percent, words } from './format.js';
-import { badge, card, command, field, heading, note, options, siloLink, table, versionChip, whenAnswered } from './parts.js';
-import { parameter, setParameters } from './route.js';
+import { badge, card, command, field, heading, note, options, row, siloLink, table, versionChip, whenAnswered } from './parts.js';
+import { boundTo, parameter, setParameters } from './route.js';
 
 /** @type {Record<string, string>} */
 const REASONS = {
@@ -21,11 +23,17 @@ const REASONS = {
 /** @param {string} [name] */
 const reason = name => REASONS[words(name)] ?? `It is ${words(name)}.`;
 
+/** @param {string} type @param {number} slot */
+const isPinned = (type, slot) => slotGroups().some(group => group.pinned && group.type === type && group.slots.includes(slot));
+
+/** @param {string} type @param {string} id @param {string} holder @param {Message<'Home'>} home */
+const homeActions = (type, id, holder, { slot = 0, moving }) => moving ? [cancelMove(type, slot)]
+  : [moveActor(type, id, holder), ...isPinned(type, slot) ? [freeSlot(type, slot, 'Unpin', 'The tracker may move the slot for balance again.')] : []];
+
 /** @param {string} type @param {Message<'Home'>} home */
 function whyHome(type, { slot = 0, term, targetSiloId }) {
-  const group = slotGroups().find(one => one.type === type && one.slots.includes(slot));
   return [`Its id falls into slot ${slot} of 1,024, and this silo holds the slot (term ${term}). `,
-    group?.pinned ? 'An operator chose the silo.' : 'The tracker spreads the slots evenly over the eligible silos.',
+    isPinned(type, slot) ? 'An operator chose the silo.' : 'The tracker spreads the slots evenly over the eligible silos.',
     targetSiloId && [' The slot is moving to ', siloLink(targetSiloId), ', and messages wait until it is there.']];
 }
 
@@ -43,10 +51,11 @@ function place(type, id, found) {
   const { silos, home, emptyReason } = found;
   if (silos.length === 0) return card(`No silo can serve ${id}`, h('p.notice.bad', {}, reason(emptyReason)));
   return card(home ? `${id} lives on ${silos[0].siloId}` : `${id} may run on these silos`,
-    h('p', {}, home ? whyHome(type, home) : 'This type has no homes, so the framework chooses among the silos, and the tracker does not learn which one.',
+    h('p', {}, home ? whyHome(type, home) : 'For this type, your actor framework chooses among them, and the tracker does not learn which one.',
       ' ', whyVersion(type, found)),
     table('Offered silos', ['Silo', 'Version', 'Address'], silos.map(silo => [
-      [siloLink(silo.siloId), ' ', silo.suspect && badge('suspect'), silo.unhealthy && badge('unhealthy')], versionChip(type, silo.version), endpoint(silo)])));
+      [siloLink(silo.siloId), ' ', silo.suspect && badge('suspect'), silo.unhealthy && badge('unhealthy')], versionChip(type, silo.version), endpoint(silo)])),
+    home && buttons(homeActions(type, id, silos[0].siloId, home)));
 }
 
 /** @param {string} type @param {string} actorId @param {string} version */
@@ -61,6 +70,22 @@ function result(type, actorId, version) {
   ];
 }
 
+/** Who holds the slots of a type, and which are moving. @param {string} type */
+function homes(type) {
+  /** @type {Answer<Message<'GetHomesResponse'>>} */
+  const answer = askFor('actor-types', type, 'homes');
+  /** @param {string} [id] */
+  const silo = id => id ? siloLink(id) : 'an ended process';
+  return card(`Homes of ${type}`, note('Each actor falls into one of 1,024 slots, and runs on the silo that holds the slot.'),
+    whenAnswered(answer, ({ silos, moves, waitsFor }) => [waitsFor && h('p.notice.warn', {}, `Slots wait: ${waitsFor}`),
+      table('Moves', ['Moving slot', 'From', 'To', 'State'], moves.map(({ slot = 0, fromSiloId, toSiloId, overdue, cancelled }) => [
+        slot, silo(fromSiloId), silo(toSiloId),
+        row(badge(overdue ? 'overdue' : 'moving'), cancelled ? 'The holder is asked to give up.' : buttons([cancelMove(type, slot)]))])),
+      table('Holders', ['Silo', 'Version', 'Slots', 'Leaving', 'Arriving', 'Pinned'], silos.map(one => [
+        silo(one.siloId), versionChip(type, one.version), one.slots ?? 0, one.leaving, one.arriving, one.pinned]))]),
+    command('homes', [type]));
+}
+
 /** @param {Event & { target: HTMLFormElement }} event */
 function onsubmit(event) {
   event.preventDefault();
@@ -73,10 +98,11 @@ export function actorView() {
   return [
     heading('Find an actor'),
     h('div.card', {}, h('form.row', { onsubmit },
-      field('Actor type', h('select', { name: 'type', required: true, value: type || types[0] }, options(types))),
+      field('Actor type', h('select', { name: 'type', required: true, ...boundTo('type'), value: type || types[0] }, options(types))),
       field('Actor id', h('input', { name: 'id', required: true, value: id })),
       field("Caller's version (optional)", h('input', { name: 'version', value: version })), h('button.primary', {}, 'Find')),
     note('For 10 minutes, the tracker counts this as a find by the caller "console".')),
     type && id && result(type, id, version.trim()),
+    homedTypes().includes(type || types[0]) && homes(type || types[0]),
   ];
 }

@@ -13,14 +13,18 @@ function describe({ silo, rollout, drain, policy, actorType } = {}) {
   if (rollout?.state === 'ROLLOUT_STATE_ROLLED_BACK') return words(rollout.state);
   if (rollout) return `${words(rollout.state)} at ${percent(rollout.steps[rollout.step ?? 0]?.basisPoints)}`;
   if (actorType) return `${actorType.currentVersion ?? ''} with state floor ${actorType.stateFloor ?? 0}`;
-  if (policy) return [words(policy.mode), policy.range, words(policy.selector), policy.minReady && `${policy.minReady} ready`].filter(Boolean).join(', ');
-  return words(drain?.phase);
+  if (!policy) return words(drain?.phase).replace('announced', 'draining');
+  const { mode, range, selector, minReady, noOlder, otherContents, ramp } = policy;
+  return Object.entries({ mode: words(mode), range, selector: words(selector), 'min ready': minReady, 'no older': noOlder,
+    'other contents': words(otherContents), ramp: ramp?.targetVersion }).filter(([, value]) => value).map(pair => pair.join(': ')).join(', ');
 }
 
 /** @param {Message<'AuditEntry'>} entry */
 function lineOf(entry) {
   const rollout = entry.after?.rollout;
-  const cells = [time(entry.time), entry.who, words(entry.event), rollout ? `${typesOf(rollout)} ${rollout.targetVersion}` : entry.key,
+  const key = entry.kind === 'RECORD_KIND_SETTING' || !entry.key ? 'the cluster' : entry.key;
+  const what = words(entry.event).replace('drain changed', entry.after?.drain?.phase === 'DRAIN_PHASE_CANCELLED' ? 'drain cancelled' : 'drain asked for');
+  const cells = [time(entry.time), entry.who, what, rollout ? `${typesOf(rollout)} ${rollout.targetVersion}` : key,
     [describe(entry.before), describe(entry.after)].filter(Boolean).join(' → ')];
   return { number: entry.number, text: [...cells, entry.why].join(' '), cells: [...cells, [entry.why, entry.forced && [' ', badge('forced')]]] };
 }

@@ -1,5 +1,5 @@
 // First what needs attention, then the open rollouts, the zones and the versions.
-import { connection, isOpen, livingSilos, rollouts, silos, statesOf, versionsByType, zoneOf } from './cluster.js';
+import { connection, isOpen, livingSilos, rollouts, silos, statesOf, versionsByType, wasRolledBack, zoneOf } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
 import { byName, count, groupBy, number } from './format.js';
@@ -26,7 +26,8 @@ const servedTypes = () => [...versionsByType()].filter(([, all]) => all.some(ver
 const types = () => servedTypes().map(([type, all]) => h('li', { key: type },
   h('a', { href: to('callers', { q: type }) }, type),
   bar(all.filter(version => version.silos).reverse().map(({ version, silos = 0 }) => (
-    { colour: colourOf(type, version), size: silos, text: `${version} on ${count(silos, 'silo')}`, href: to('silos', { q: `${type} ${version}` }) })))));
+    { colour: colourOf(type, version), size: silos, href: to('silos', { q: `${type} ${version}` }),
+      text: `${version} on ${count(silos, 'silo')}${wasRolledBack(type, version) ? ', rolled back' : ''}` })))));
 
 export function overview() {
   const all = problems();

@@ -1,5 +1,5 @@
 // Rollouts with their progress, and drains.
-import { cancelDrain, rolloutActions, startActions } from './actions.js';
+import { cancelDrain, rolloutActions } from './actions.js';
 import { askList } from './answers.js';
 import { drainOf, isOpen, livingSilos, progressOf, rollouts, typesOf } from './cluster.js';
 import { buttons } from './dialog.js';
@@ -8,6 +8,7 @@ import { count, duration, number, percent, time, words } from './format.js';
 import { badge, card, command, facts, heading, note, row, siloLink, table, toneOf, versionChip } from './parts.js';
 import { decisionOf, shareOf } from './problems.js';
 import { to } from './route.js';
+import { startActions } from './start_rollout.js';
 
 /** @param {Rollout} rollout */
 const fromTo = ({ actorTypes, targetVersion }) => h('span', {},
@@ -23,7 +24,7 @@ function steps(rollout) {
     const runs = index === now && progress;
     const done = runs ? 1 - parseFloat(progress.stepLeft ?? '0') / (parseFloat(step.time ?? '0') || 1) : Number(index < now);
     return h('li', { 'aria-current': index === now && 'step', '--done': done },
-      h('strong', {}, percent(step.basisPoints)), runs ? ` now, ${rest}` : ` for ${duration(step.time)}`);
+      h('strong', {}, percent(step.basisPoints)), runs ? ` of actors now, ${rest}` : index < rollout.steps.length - 1 && ` for ${duration(step.time)}`);
   }));
 }
 
@@ -43,9 +44,9 @@ function openRollout(rollout) {
     h('div.row.heading', {}, row(h('h2', {}, typesOf(rollout)), fromTo(rollout), badge(words(rollout.state))), buttons(rolloutActions(rollout))),
     steps(rollout), isFrozen && h('p.notice.bad', {}, decisionOf(rollout)),
     facts({
-      'Waits for': progress?.waitsFor,
+      'Waits for': progress?.waitsFor?.replace(/\b\d+ s(?= left)/, duration),
       'New silos': progress && `${number(progress.targetSilos)} ready, and the next step needs ${number(progress.targetSilosNeeded)}`,
-      'A bad version': rollout.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK' ? 'is rolled back' : 'freezes the rollout',
+      'If it does worse': rollout.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK' ? 'the tracker rolls back' : 'the tracker freezes the rollout',
       Started: time(rollout.startedAt),
     }),
     table('Calls in this step', ['Calls in this step', 'New version', 'Old version', 'Verdict'], comparisons.map(one => [
@@ -77,12 +78,13 @@ export function drainsView() {
   const byId = new Map(open.map(drain => [drain.siloId, drain]));
   const rows = livingSilos().flatMap(silo => drainOf(silo) ?? []).map(drain => {
     const now = byId.get(drain.siloId);
-    return [siloLink(drain.siloId), row(badge(words(drain.phase)), drain.forced && badge('forced')), now && number(now.actors), time(drain.startedAt),
+    return [siloLink(drain.siloId), row(badge(words(drain.phase)), drain.forced && badge('forced')),
+      (now || drain.phase === 'DRAIN_PHASE_EMPTY') && number(now?.actors), time(drain.startedAt),
       row(PHASES[words(drain.phase)], now?.waitsFor && ` Place ${now.queuePosition} in the queue: ${now.waitsFor}`, buttons([cancelDrain(drain)]))];
   });
   return [
     heading('Drains'),
     h('div.card', {}, table('Drains', ['Silo', 'Phase', 'Actors left', 'Started', 'What happens'], rows, 'No silo drains. To empty one, open it under Silos.')),
-    command('drain list'),
+    note('This command lists the drains that have not ended:'), command('drain list'),
   ];
 }

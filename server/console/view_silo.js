@@ -4,7 +4,7 @@ import { askFor } from './answers.js';
 import { drainOf, isAlive, siloNamed } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
-import { count, duration, endpoint, fingerprint, time, words } from './format.js';
+import { ago, count, duration, endpoint, fingerprint, time, words } from './format.js';
 import { badge, card, command, facts, heading, note, siloBadges, siloLink, table, versionChip } from './parts.js';
 import { problems } from './problems.js';
 import { parameter, to } from './route.js';
@@ -23,7 +23,7 @@ function details(silo) {
   return facts({
     Address: endpoint(silo), 'Same address as': sharesAddressWith && siloLink(sharesAddressWith),
     Region: silo.regionId, Zone: silo.zoneId, Build: silo.buildId,
-    Registered: time(silo.registeredAt), 'Last heartbeat': time(lastHeartbeat), 'Dead since': time(silo.deadSince),
+    Registered: time(silo.registeredAt), 'Last heartbeat': ago(lastHeartbeat), 'Dead since': time(silo.deadSince),
     Lease: duration(silo.leaseTtl), Drain: drain && badge(words(drain.phase)), Health: health && healthText(health),
     Activity: activity && `${count(activity.actors, 'actor')}, ${count(activity.callsInFlight, 'call')} running`,
     Labels: Object.entries(silo.labels).map(label => label.join('=')).join(', '),
@@ -42,7 +42,7 @@ export function siloView() {
       isAlive(silo) && card('May I stop this silo?', stopCheck([silo.siloId]), command('silo can-stop', [silo.siloId]))),
     card('Actor types', table('Actor types', ['Type', 'Version', 'Contract fingerprint', 'Build', 'State schema'],
       Object.entries(silo.actorTypeVersions).map(([type, { version, contractFingerprint, buildId, stateSchema: schema }]) => [
-        type, versionChip(type, version), h('code', {}, fingerprint(contractFingerprint)), buildId,
+        type, versionChip(type, version), h('code', {}, fingerprint(contractFingerprint)), buildId ?? silo.buildId,
         schema && `reads ${schema.readsMin ?? 0} to ${schema.readsMax ?? 0}, writes ${schema.writes ?? 0}`]), 'It has registered no versions.')),
   ];
 }

@@ -2,7 +2,8 @@
 import { derived, isAlive, silos, statesOf, zoneOf } from './cluster.js';
 import { h, redraw } from './dom.js';
 import { byName, count, endpoint, number } from './format.js';
-import { card, command, heading, legend, note, options, search, siloBadges, siloLink, versionChip } from './parts.js';
+import { badge, card, command, heading, legend, note, options, search, siloBadges, siloLink, versionChip } from './parts.js';
+import { hasOtherBuild } from './problems.js';
 import { boundTo, parameter, searchWords, setParameters } from './route.js';
 import { stopCheck } from './stop.js';
 
@@ -61,7 +62,8 @@ function matrix(silos, types) {
   const head = (name, place, px = typePx) => h('th', { scope: 'col', title: name, '--size': `${px}px`, ...place }, name);
   /** @param {Silo} silo @param {number} index */
   const siloRow = (silo, index) => h(isAlive(silo) ? 'tr' : 'tr.dead', { key: `silo ${silo.siloId}`, 'aria-rowindex': rows.before + index + 2 },
-    h('th', { scope: 'row' }, siloLink(silo.siloId)), h('td', {}, siloBadges(silo)), h('td', {}, silo.zoneId),
+    h('th', { scope: 'row' }, siloLink(silo.siloId)),
+    h('td', {}, hasOtherBuild(silo) && [badge('other build'), ' '], siloBadges(silo)), h('td', {}, silo.zoneId),
     cells((type, place) => {
       const version = silo.actorTypeVersions[type]?.version;
       return h('td', { title: version, ...place }, version && versionChip(type, version));
@@ -69,7 +71,7 @@ function matrix(silos, types) {
   return h('div.matrix', { tabindex: 0, role: 'group', 'aria-label': 'Versions by silo and actor type', onscroll: redraw, '--size': `${ROW_PX}px` },
     h('table', { 'aria-rowcount': silos.length + 1, 'aria-colcount': types.length + 3 },
       h('thead', {}, h('tr', { 'aria-rowindex': 1 },
-        head('Silo', {}, 30 + widthFor(silos.map(silo => silo.siloId))), head('State', {}, 165), head('Zone', {}, 115), cells(head))),
+        head('Silo', {}, 30 + widthFor(silos.map(silo => silo.siloId))), head('State', {}, 180), head('Zone', {}, 115), cells(head))),
       h('tbody', {}, gap('tr', rows.before * ROW_PX), rows.drawn.map(siloRow), gap('tr', rows.after * ROW_PX))));
 }
 

@@ -23,6 +23,14 @@ foreach(extension content_type IN ZIP_LISTS extensions content_types)
         get_filename_component(name "${path}" NAME)
         string(MAKE_C_IDENTIFIER "console_${name}" symbol)
         string(REPLACE "/console/index.html" "/" target "/console/${name}")
+        if(extension STREQUAL "js")
+            set(stripped "${CMAKE_CURRENT_BINARY_DIR}/${name}")
+            add_custom_command(OUTPUT "${stripped}"
+                COMMAND "${CMAKE_COMMAND}" "-DINPUT=${path}" "-DOUTPUT=${stripped}" -P "${CMAKE_CURRENT_LIST_DIR}/strip_types.cmake"
+                DEPENDS "${path}" strip_types.cmake
+                VERBATIM)
+            set(path "${stripped}")
+        endif()
         embed_file("${path}" ${symbol})
         string(APPEND declarations "extern const uint8_t ${symbol}[];\nextern const size_t ${symbol}_len;\n")
         string(APPEND entries "    {\"${target}\", \"${content_type}; charset=utf-8\", ${symbol}, &${symbol}_len},\n")

@@ -1,8 +1,20 @@
 #include "server/gateway/whoami.h"
 
+#include <string.h>
+
 #include "json/writer.h"
 #include "rules/validate.h"
 #include "server/identity/guard.h"
+
+/* Writes nothing while the port is not open. */
+static void write_port(struct json_writer *writer, const char *quoted, const char *address)
+{
+    const char *colon = address == NULL ? NULL : strrchr(address, ':');
+    if (colon != NULL) {
+        json_writer_name(writer, quoted);
+        json_writer_string(writer, colon + 1);
+    }
+}
 
 void whoami_serve(struct request *request)
 {
@@ -27,6 +39,8 @@ void whoami_serve(struct request *request)
     if (role != ROLE_NONE) {
         json_writer_name(&writer, "\"role\"");
         json_writer_string(&writer, role_name(role));
+        write_port(&writer, "\"grpcPort\"", qvt_rpc_server_address(request->gateway->options.grpc));
+        write_port(&writer, "\"httpPort\"", gateway_address(request->gateway));
     }
     json_writer_end_object(&writer);
     qvt_status written = writer.status == QVT_OK ? buf_append_byte(&body, '\n') : writer.status;

@@ -5,7 +5,7 @@
 #include "server/gateway/request.h"
 
 /* The query may name a `cluster`. The answer has no `name` if the caller has no credential, and no `role` if the caller
- * may not read the cluster. */
+ * may not read the cluster. With a role come the ports of the tracker. */
 void whoami_serve(struct request *request);
 
 #endif

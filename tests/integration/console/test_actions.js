@@ -1,5 +1,6 @@
 // What an operator does with the console.
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { act, follow, inspect, press, scenes, see, seeNo, WINDOW } from './browser.js';
 import { until } from './tracker.js';
 
@@ -20,18 +21,27 @@ scenes({
     await page.setViewportSize({ width: 390, height: 800 });
     await inspect(page, 'phone');
     await page.setViewportSize(WINDOW.viewport);
+    await follow(page, /^Silos/);
+    await see(page.getByRole('row', { name: 'billing-5' }), 'other build');
     await follow(page, 'Rollouts');
     await see(page, 'fails more');
     await inspect(page, 'rollout-frozen');
     await follow(page, 'Overview');
-    assert.equal(await act(page, 'Roll back OrderActor 2.1.0'), 'qvtctl rollout rollback OrderActor');
+    assert.equal(await act(page, 'Roll back OrderActor 2.1.0'), `qvtctl rollout rollback OrderActor --endpoint ${tracker.grpc}`);
     assert.equal(await act(page, 'Cordon billing-5', dialog => dialog.getByLabel('Why').fill('wrong build')),
-      "qvtctl silo cordon billing-5 --why 'wrong build'");
-    await act(page, 'Drain orders-3');
+      `qvtctl silo cordon billing-5 --why 'wrong build' --endpoint ${tracker.grpc}`);
+    await see(page, 'Actors may still run on another build');
+    await act(page, 'Drain billing-5', async dialog => {
+      await see(dialog, 'After a complete drain.');
+      await dialog.getByLabel('Your name').fill('night shift');
+    });
+    await act(page, 'Cordon orders-3');
+    await see(page, '2.1.0 on 2 silos, rolled back');
     await see(page, 'Nothing needs attention');
     await inspect(page, 'overview-well');
     await follow(page, 'Audit log');
     await see(page.getByRole('row', { name: 'wrong build' }), 'schedulable → cordoned');
+    await see(page.getByRole('row', { name: 'orders-3' }), 'night shift');
     await inspect(page, 'audit');
   },
 
@@ -41,7 +51,7 @@ scenes({
     const page = await open(tracker, '#rollouts');
     async function onBoth(name, state, fill) {
       const command = await act(page, name, fill);
-      twin.run(command.replace(/(?<=--if-match )\S+/, "'*'")); // the twin has other etags
+      twin.run(command.replace(tracker.grpc, twin.grpc).replace(/(?<=--if-match )\S+/, "'*'")); // the twin has other etags
       const [one, other] = [await rolloutOf(tracker), await rolloutOf(twin)];
       for (const field of ['targetVersion', 'actorTypes', 'steps', 'step', 'state', 'onBadVersion', 'requireComparison', 'oneWay']) {
         assert.deepEqual(one[field], other[field], `${field} after ${command}`);
@@ -51,7 +61,10 @@ scenes({
     allow(/status of 400/);
     await onBoth('Start canary', 'running', async dialog => {
       await dialog.getByLabel('OrderActor').check();
+      await see(dialog, 'qvtctl rollout start OrderActor 2.1.0');
+      await see(dialog, 'waits until there are 6');
       await dialog.getByLabel('New version').fill('two');
+      await see(dialog, 'No silo offers OrderActor two');
       await press(dialog, 'Start canary');
       await see(dialog.getByRole('alert'), 'two');
       await dialog.getByLabel('New version').fill('2.1.0');
@@ -71,6 +84,47 @@ scenes({
     await inspect(page, 'actor');
     await page.goBack();
     await onBoth('Roll back OrderActor 2.1.0', 'rolled back');
+    await onBoth('Start canary', 'running', async dialog => { // with the default steps
+      await dialog.getByLabel('OrderActor').check();
+      await dialog.getByLabel('New version').fill('2.1.1');
+    });
+  },
+
+  async 'an actor is found at its home and moved, and the stuck move is cancelled'({ start, open }) {
+    const tracker = await start({ 'home-lease': '8s', 'move-overdue': '500ms' });
+    const ids = ['carts-1', 'carts-2'];
+    for (const id of ids) {
+      await tracker.register(id, { Cart: { version: '1.0.0', homed: 'HOMED_STOP' } },
+        { instanceId: randomBytes(16).toString('base64'), peerPort: 2, peerCertificate: 'pem' });
+    }
+    const beats = setInterval(() => Promise.allSettled(ids.map(id => tracker.heartbeat(id))), 500).unref();
+    const page = await open(tracker, '#actor?type=Cart&id=cart-7');
+    await see(page, 'cart-7 lives on');
+    const { silos: [{ siloId }], home: { slot } } = await tracker.call('GET', 'actor-types/Cart/compatible-silos?actorId=cart-7');
+    await see(page, `cart-7 lives on ${siloId}`);
+    await see(page, `slot ${slot} of 1,024`);
+    const move = await act(page, 'Move cart-7', dialog => dialog.getByRole('combobox').selectOption({ index: 1 }));
+    await see(page, 'overdue');
+    await inspect(page, 'home');
+    await follow(page, 'Overview');
+    await see(page, /moves? of Cart (is|are) stuck/); // the tracker may move another slot back, for balance
+    await inspect(page, 'stuck-move');
+    await follow(page, 'cancel the moves');
+    const cancel = await act(page, `Cancel move: slot ${slot} of Cart`);
+    const homes = () => tracker.call('GET', 'actor-types/Cart/homes');
+    const isCancelled = async () => (await homes()).moves.find(one => one.slot === slot).cancelled;
+    assert.ok(await isCancelled());
+    await until(async () => { // the silos end their moves
+      const { moves, silos } = await homes();
+      for (const { slot, targetTerm, cancelled, fromSiloId } of moves) {
+        const { incarnation } = silos.find(silo => silo.siloId === fromSiloId);
+        await tracker.call('POST', `silos/${fromSiloId}/ended-moves`, { actorType: 'Cart', incarnation, moves: [{ slot, targetTerm, givenUp: cancelled }] });
+      }
+      return moves.length === 0 && (await page.title()).startsWith('Find an actor');
+    });
+    tracker.run(`${move} && ${cancel}`);
+    assert.ok(await isCancelled());
+    clearInterval(beats);
   },
 
   async 'a step is not skipped if the rollout moves on while the dialog is open'({ start, open, allow }) {
@@ -98,7 +152,7 @@ scenes({
       await inspect(page, 'drain-refused');
       await dialog.getByLabel('Drain it even if').check();
     });
-    assert.equal(command, 'qvtctl silo drain billing-1 --wait --force');
+    assert.equal(command, `qvtctl silo drain billing-1 --wait --force --endpoint ${tracker.grpc}`);
     await tracker.call('POST', 'silos/orders-1/drain', { careful: true });
     await follow(page, 'Drains');
     await see(page, 'Place 1 in the queue');
@@ -115,12 +169,12 @@ scenes({
     const tracker = await start({ 'lease-ttl': '2s', 'preserve-silos': 1 });
     const ids = ['a', 'b', 'c'];
     const page = await open(tracker);
-    for (const id of ids) await tracker.register(id, { Order: '1.0.0' }, { leaseTtl: '6s' });
-    await see(page, 'Expiry is paused');
-    await see(page, '3 silos are suspect');
+    for (const id of ids) await tracker.register(id, { Order: '1.0.0' }, { leaseTtl: '6s', zoneId: 'west' });
+    await see(page, 'Expiry is paused: 3 silos fell silent in west');
+    await seeNo(page, 'are suspect');
     await inspect(page, 'expiry');
-    for (const key of ['Tab', 'Enter', 'Tab', 'Enter']) await page.keyboard.press(key);
-    await see(page.getByRole('dialog'), 'qvtctl expiry resume');
+    for (const key of ['Tab', 'Enter', ...ids.map(() => 'Tab'), 'Tab', 'Enter']) await page.keyboard.press(key);
+    await see(page.getByRole('dialog'), 'a, b, c');
     await page.keyboard.press('Escape');
     await seeNo(page, 'qvtctl expiry resume');
     await page.keyboard.press('Enter');
@@ -128,5 +182,6 @@ scenes({
     await page.keyboard.type('no power\n');
     await see(page, '3 dead');
     await see(page, 'No living silo has Order');
+    await see(page, 'The zone west has no living silo');
   },
 });

@@ -1,0 +1,74 @@
+// The actions that start a rollout, with their form.
+import { versionsByType, wasRolledBack } from './cluster.js';
+import { h } from './dom.js';
+import { count, versionKey } from './format.js';
+import { checkbox, field, note, options } from './parts.js';
+
+/** @type {Record<string, number>} */
+const SECONDS = { s: 1, m: 60, h: 3600 };
+
+/** @param {string} text such as `5%:10m` @returns {Sent<'RolloutStep'>} */
+function parseStep(text) {
+  const [, share, amount, unit] = /^(\d+(?:\.\d\d?)?)%(?::(\d+)([smh]))?$/.exec(text) ?? [];
+  if (!share) throw new Error(`"${text}" is no step. Write a share such as 5%, or a share and a time such as 5%:10m.`);
+  return { basisPoints: Math.round(Number(share) * 100), time: amount && `${Number(amount) * SECONDS[unit]}s` };
+}
+
+/** @param {FormData} form @returns {Write} */
+function writeRollout(form) {
+  const types = form.getAll('type').map(String);
+  const targetVersion = String(form.get('version') ?? '').trim();
+  const steps = String(form.get('steps')).replace(/\s*([,:%])\s*/g, '$1').trim();
+  if (types.length === 0 || !targetVersion) throw new Error('Choose an actor type and name the new version.');
+  /** @type {Sent<'Rollout'>} */
+  const rollout = {
+    actorTypes: types.map(actorType => ({ actorType })), targetVersion, steps: steps.split(',').map(parseStep),
+    requireComparison: form.has('compare'), oneWay: form.has('oneWay'),
+    onBadVersion: form.has('back') ? 'BAD_VERSION_ACTION_ROLL_BACK' : undefined,
+  };
+  return { method: 'POST', path: ['rollouts'], body: { rollout }, command: 'rollout start', operands: [...types, targetVersion],
+    flags: { steps, 'require-comparison': form.has('compare'), 'one-way': form.has('oneWay'), 'on-bad-version': form.has('back') && 'roll_back' } };
+}
+
+/** @param {string} type */
+const running = type => versionsByType().get(type)?.filter(one => one.silos) ?? [];
+/** @param {Message<'ActorTypeVersion'>} one */
+const isCurrent = one => one.state === 'VERSION_STATE_CURRENT';
+/** @param {Message<'ActorTypeVersion'>} one */
+const labelOf = one => `${one.version}${isCurrent(one) ? ' (current)' : ''}${wasRolledBack(one.actorType, one.version) ? ' (rolled back)' : ''}`;
+
+/** Whether the silos for the new version are there. @param {string} type @param {string} version */
+function readiness(type, version) {
+  const ready = running(type).find(one => versionKey(one.version) === versionKey(version.replace(/^v/, '')))?.eligibleSilos;
+  if (!ready) return h('p.notice.warn', {}, `No silo offers ${type} ${version} yet. The rollout would wait for one.`);
+  const others = running(type).reduce((sum, one) => sum + (one.eligibleSilos ?? 0), -ready);
+  return note(`${type} ${version} runs on ${count(ready, 'silo')}.`, ready < others && ` The step to 100% waits until there are ${others}.`);
+}
+
+/** @param {FormData} form @param {string} steps @param {boolean} compares */
+function fields(form, steps, compares) {
+  const types = [...versionsByType().keys()];
+  const chosen = form.getAll('type').map(String);
+  const version = String(form.get('version') ?? '').trim();
+  const candidates = [...new Set(chosen.flatMap(running).filter(one => !isCurrent(one) && !wasRolledBack(one.actorType, one.version)).map(one => one.version))];
+  return [
+    h('fieldset', {}, h('legend', {}, 'Actor types'), types.map(type => h('div.row', { key: type },
+      checkbox('type', type, { value: type, checked: types.length === 1 }), note(running(type).map(labelOf).join(', '))))),
+    field('New version', h('input', { name: 'version', list: 'versions', autocomplete: 'off', defaultValue: candidates.length === 1 ? candidates[0] : '' })),
+    h('datalist', { id: 'versions' }, options(candidates)), version && chosen.map(type => readiness(type, version)),
+    field('Steps (5%:1h means 5% of the actors for an hour; without a time, 2 minutes)', h('input', { name: 'steps', value: steps })),
+    h('div', {}, checkbox('compare', 'Let each step wait until the versions were compared', { checked: compares }),
+      checkbox('back', 'Roll back a bad version, instead of freezing the rollout'),
+      checkbox('oneWay', 'Start even if the old version cannot read the new states')),
+  ];
+}
+
+/** @param {string} label @param {string} steps @param {boolean} compares @param {string} effect @returns {Action} */
+const start = (label, steps, compares, effect) => (
+  { label, title: label, effect, begun: 'The rollout has started.', write: writeRollout, fields: form => fields(form, steps, compares) });
+
+export const startActions = [
+  start('Start canary', '5%:24h,25%:1h,100%', true,
+    'A few actors try the new version, until you advance or roll back. If you do neither, the rollout goes on when the time of the step is over.'),
+  start('Start rollout', '1%,5%,25%,100%', false, 'Each step gives the new version to more actors. Steps wait until you have started enough silos with it.'),
+];
