@@ -131,6 +131,7 @@ bool host_registers(struct host *host)
 {
     pthread_mutex_lock(&host->lock);
     host->store_id[0] = '\0';
+    host->knows_more = false;
     if (!host_has_lease(host)) {
         give_up_incarnation(host);
     }
@@ -195,7 +196,7 @@ static bool has_claims(const struct host *host, const char *store_id)
 bool host_renewed(struct host *host, const char *store_id, int64_t lease_until_us)
 {
     pthread_mutex_lock(&host->lock);
-    const bool counts = has_claims(host, store_id);
+    const bool counts = has_claims(host, store_id) && !host->knows_more;
     if (counts) {
         extend_lease(host, lease_until_us);
     }
@@ -203,7 +204,8 @@ bool host_renewed(struct host *host, const char *store_id, int64_t lease_until_u
     return counts;
 }
 
-/* A replica that lags behind may show a state that the silo has left already. */
+/* A replica that lags behind may show a state that the silo has left already. So does an older copy of the store
+ * that has kept its id. Only the tracker can tell them apart, so the silo sends its claims again. */
 void host_see(struct host *host, const char *store_id, const char *actor_type, uint32_t block,
               const struct home_slot slots[HOME_BLOCK_SLOTS])
 {
@@ -216,7 +218,9 @@ void host_see(struct host *host, const char *store_id, const char *actor_type, u
         struct slot *slot = &type->slots[block * HOME_BLOCK_SLOTS + i];
         if (home_slot_is_newer(&slots[i], &slot->record)) {
             slot_follow(slot, &slots[i]);
-        } else if (!home_slot_is_newer(&slot->record, &slots[i])) {
+        } else if (home_slot_is_newer(&slot->record, &slots[i])) {
+            host->knows_more = true;
+        } else {
             slot->record = slots[i];
             if (slots[i].is_cancelled && slot->phase > SLOT_HELD) {
                 move_hurry(slot);

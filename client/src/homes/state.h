@@ -94,6 +94,7 @@ struct host {
     uint64_t incarnation;                /* 0: none yet, or it was given up */
     uint64_t given_up;                   /* the last incarnation that was */
     char store_id[QVT_STORE_ID_MAX + 1]; /* that has the claims; "": the silo is registering */
+    bool knows_more;                     /* than a record that the watch has shown since */
     int64_t lease_until_us;
     struct list ready;   /* actors that wait for a turn */
     struct list returns; /* letters for on_returned */
