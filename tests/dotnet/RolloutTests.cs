@@ -1,3 +1,4 @@
+using Quark.Version.Orleans;
 using Quark.Version.V1;
 
 namespace Tests;
@@ -38,6 +39,20 @@ public sealed class RolloutTests : SiloTest
 
         await Wait.Until(async () => (await RolloutOf("plain")).Rollout is { State: RolloutState.RolledBack, Decision.Verdict: Verdict.FailsMore });
         await Wait.Until(() => a.Ask("plain", Keys).ContinueWith(asked => asked.IsCompletedSuccessfully));
+    }
+
+    [Theory]
+    [InlineData(0.001, Verdict.Slower)]
+    [InlineData(30, Verdict.NotWorse)]
+    public async Task ASlowerVersionIsBadUnlessItIsFastEnough(double fastEnoughSeconds, Verdict verdict)
+    {
+        void Configure(QuarkVersionOptions options) => options.FastEnough = TimeSpan.FromSeconds(fastEnoughSeconds);
+        TestSilo a = await Start("a", "1.0.0", Configure);
+        TestSilo b = await Start("b", "2.0.0", Configure);
+        b.Script.OnCall = _ => Task.Delay(TimeSpan.FromSeconds(2));
+        await Operate("rollout start plain 2.0.0 --steps 50%,100% --step-time 1h");
+        await a.Ask("plain", Enumerable.Range(0, 500).Select(number => $"{number}"));
+        await Wait.Until(async () => (await RolloutOf("plain")).Progress.Comparisons[0].Verdict == verdict);
     }
 
     [Fact]

@@ -17,7 +17,8 @@ public sealed class TrackerException : Exception
         Metadata = info.Metadata;
         Field = details?.GetDetail<BadRequest>()?.FieldViolations.FirstOrDefault()?.Field;
         RetryAfter = details?.GetDetail<RetryInfo>()?.RetryDelay?.ToTimeSpan();
-        string text = error.Status.DebugException?.GetBaseException().Message ?? error.Status.Detail;
+        bool isLate = Code is StatusCode.DeadlineExceeded or StatusCode.Cancelled;
+        string text = isLate ? "no answer came in time" : error.Status.DebugException?.GetBaseException().Message ?? error.Status.Detail;
         Message = $"{(Reason.Length > 0 ? Reason : Code)} {text} (tracker {endpoint.GetLeftPart(UriPartial.Authority)})";
     }
 

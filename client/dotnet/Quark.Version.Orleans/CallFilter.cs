@@ -29,7 +29,8 @@ internal sealed class CallFilter(GrainClasses classes, Activations activations, 
         }
         finally
         {
-            (grain?.Counter ?? link.Lease.Calls(grainClass.ActorType)).Count(Stopwatch.GetElapsedTime(began), failed);
+            var took = new TimeSpan(Math.Max(Stopwatch.GetElapsedTime(began).Ticks, options.Value.FastEnough.Ticks));
+            (grain?.Counter ?? link.Lease.Calls(grainClass.ActorType)).Count(took, failed);
             grainClass.NoteCall();
             grain?.EndCall();
         }

@@ -27,6 +27,12 @@ public sealed class QuarkVersionOptions : TrackerOptions
     /// <summary>How long a stopping silo still passes calls and answers on when it is empty. It should outlast your longest call.</summary>
     public TimeSpan StopGrace { get; set; } = TimeSpan.FromSeconds(5);
 
+    /// <summary>
+    /// Faster calls are reported as if they took this long. A new process compiles its code while it serves, and a few milliseconds
+    /// of that would make a good version look slower than the old one.
+    /// </summary>
+    public TimeSpan FastEnough { get; set; } = TimeSpan.FromMilliseconds(100);
+
     /// <summary>Whether an exception of a grain call speaks against the version. Default: all but cancellations do.</summary>
     public Func<Exception, bool> IsFailure { get; set; } = error => error is not OperationCanceledException;
 
@@ -37,6 +43,7 @@ public sealed class QuarkVersionOptions : TrackerOptions
         CheckTime(nameof(MoveTimeout), MoveTimeout);
         CheckTime(nameof(DrainTime), DrainTime);
         CheckTime(nameof(StopGrace), StopGrace);
+        CheckTime(nameof(FastEnough), FastEnough);
         if (LeaseTime < TimeSpan.FromSeconds(2) || LeaseTime > TimeSpan.FromMinutes(10))
         {
             throw new ArgumentException($"LeaseTime is {LeaseTime}; it must be 2 seconds to 10 minutes");
