@@ -31,15 +31,16 @@ public sealed class DrainTests : SiloTest
     public async Task GrainsThatCannotMoveAreCountedAndHoldNobodyUp()
     {
         TestSilo a = await Start("a", configure: options => options.MoveTimeout = TimeSpan.FromSeconds(5));
-        await Start("b");
+        TestSilo b = await Start("b");
         await a.Ask("local", ["throws", "hangs", "moves"]);
+        await b.Ask("local", ["throws"]); // b now has an address that will be out of date
         a.Script.OnDeactivate = key => key switch { "throws" => throw new IOException(), "hangs" => gate.Task, _ => Task.CompletedTask };
         await Qvtctl("silo drain a");
         await Wait.Until(() => (a.Moves("moved"), a.Moves("deactivated"), a.Moves("stuck")) == (1, 1, 1));
         Assert.NotEqual(DrainPhase.Empty, (await DrainOf("a"))?.Phase);
         gate.SetResult();
         await Wait.Until(async () => await DrainOf("a") is { Phase: DrainPhase.Empty });
-        Assert.Equal([("b", 1), ("b", 2), ("b", 2)], await a.Ask("local", ["throws", "hangs", "moves"]));
+        Assert.Equal([("b", 1), ("b", 2), ("b", 2)], await b.Ask("local", ["throws", "hangs", "moves"]));
     }
 
     [Theory]

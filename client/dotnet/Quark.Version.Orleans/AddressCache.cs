@@ -7,10 +7,11 @@ using Orleans.Runtime.GrainDirectory;
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Orleans' cache of grain addresses, without those on silos that shut down. Orleans itself uses an address until its silo is dead.
-/// Calls to grains that moved long ago would pass through that silo until its last moment, and the last ones would fail.
+/// Orleans' cache of grain addresses, without those on silos that drain or shut down. Orleans itself uses an address until its silo
+/// is dead. Calls would then activate grains on a drained silo again, and the last calls that pass through a stopping silo would fail.
 /// </summary>
-internal sealed class AddressCache(IServiceProvider services, IOptions<GrainDirectoryOptions> options) : IGrainDirectoryCache, IAsyncDisposable
+internal sealed class AddressCache(IServiceProvider services, SiloChoice choice, IOptions<GrainDirectoryOptions> options)
+    : IGrainDirectoryCache, IAsyncDisposable
 {
     private readonly IGrainDirectoryCache inner = GrainDirectoryCacheFactory.CreateGrainDirectoryCache(
         services, new() { CacheSize = options.Value.CacheSize, MaximumCacheTTL = options.Value.MaximumCacheTTL });
@@ -21,8 +22,7 @@ internal sealed class AddressCache(IServiceProvider services, IOptions<GrainDire
 
     public bool LookUp(GrainId key, [NotNullWhen(true)] out GrainAddress? result, out int version)
     {
-        if (inner.LookUp(key, out result, out version) && result.SiloAddress is { } silo
-            && membership.Value.CurrentSnapshot.Members.TryGetValue(silo, out ClusterMember? member) && member.Status.IsTerminating())
+        if (inner.LookUp(key, out result, out version) && result.SiloAddress is { } silo && (choice.Drains(silo) || ShutsDown(silo)))
         {
             inner.Remove(result);
             result = null;
@@ -39,4 +39,7 @@ internal sealed class AddressCache(IServiceProvider services, IOptions<GrainDire
     public void Clear() => inner.Clear();
 
     public ValueTask DisposeAsync() => (inner as IAsyncDisposable)?.DisposeAsync() ?? default;
+
+    private bool ShutsDown(SiloAddress silo) =>
+        membership.Value.CurrentSnapshot.Members.TryGetValue(silo, out ClusterMember? member) && member.Status.IsTerminating();
 }

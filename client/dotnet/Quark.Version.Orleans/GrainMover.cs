@@ -10,7 +10,7 @@ namespace Quark.Version.Orleans;
 /// <summary>Moves misplaced grains off this silo in rounds: the coldest first, and some at a time.</summary>
 internal sealed class GrainMover(
     Activations activations, Destinations destinations, TrackerLink link, IOptions<QuarkVersionOptions> options, IMeterFactory meters,
-    IGrainDirectoryCache cache, IOptions<GrainDirectoryOptions> directory, ILogger<GrainMover> logger)
+    ILocalSiloDetails local, IGrainDirectoryCache cache, IOptions<GrainDirectoryOptions> directory, ILogger<GrainMover> logger)
 {
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(3);
@@ -132,7 +132,8 @@ internal sealed class GrainMover(
 
     /// <summary>Orleans does not say how a migration ended, but it caches the new address only if the other silo took the grain.</summary>
     private bool WasAccepted(Activation grain) =>
-        directory.Value is { CachingStrategy: GrainDirectoryOptions.CachingStrategyType.None } or { CacheSize: <= 0 } || cache.LookUp(grain.Id, out _, out _);
+        directory.Value is { CachingStrategy: GrainDirectoryOptions.CachingStrategyType.None } or { CacheSize: <= 0 }
+        || (cache.LookUp(grain.Id, out GrainAddress? address, out _) && !local.SiloAddress.Equals(address.SiloAddress));
 
     private void Rest(Activation grain) => restsUntilMs[grain.Id] = Environment.TickCount64 + RestMs;
 

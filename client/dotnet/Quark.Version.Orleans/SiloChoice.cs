@@ -21,7 +21,7 @@ internal sealed class SiloChoice(TrackerLink link, ILocalSiloDetails local)
         {
             return new(compatible, false);
         }
-        Registered known = registered is { } last && last.Snapshot == snapshot ? last : registered = new Registered(snapshot);
+        Registered known = RegisteredIn(snapshot);
         string actorType = GrainClasses.ActorType(grain.Type);
         if (!known.ActorTypes.Contains(actorType))
         {
@@ -45,6 +45,12 @@ internal sealed class SiloChoice(TrackerLink link, ILocalSiloDetails local)
         return new(Array.FindAll(compatible, silo => allowed.Contains(known.IdOf(silo))), isOffered || unregisteredHaveIt);
     }
 
+    public bool Drains(SiloAddress silo) =>
+        link.Snapshot is { } snapshot && RegisteredIn(snapshot).Draining is { Count: > 0 } draining && draining.Contains(silo.ToParsableString());
+
+    private Registered RegisteredIn(ClusterSnapshot snapshot) =>
+        registered is { } last && last.Snapshot == snapshot ? last : registered = new Registered(snapshot);
+
     /// <summary>A snapshot's actor types, and the ids of its silos by their addresses in Orleans.</summary>
     private sealed class Registered
     {
@@ -57,12 +63,18 @@ internal sealed class SiloChoice(TrackerLink link, ILocalSiloDetails local)
             {
                 ids[SiloRecord.AddressOf(silo) ?? ""] = silo.SiloId;
                 ActorTypes.UnionWith(silo.ActorTypeVersions.Keys);
+                if (silo is { Scheduling: Scheduling.Draining, Status: not V1.SiloStatus.Dead })
+                {
+                    Draining.Add(SiloRecord.AddressOf(silo));
+                }
             }
         }
 
         public ClusterSnapshot Snapshot { get; }
 
         public HashSet<string> ActorTypes { get; } = [];
+
+        public HashSet<string?> Draining { get; } = [];
 
         /// <summary>Null if the silo has no record.</summary>
         public string? IdOf(SiloAddress silo) => ids.GetValueOrDefault(silo.ToParsableString());
