@@ -23,6 +23,10 @@ public sealed class RolloutTests : SiloTest
             Assert.All(await a.Ask("fixed", Keys), answer => Assert.Equal(("a", calls), answer));
         }
         Assert.InRange(b.Moves("moved"), 1, Keys.Length - 1);
+
+        // A drain of the last good silo would undo the rollback.
+        await Wait.Until(async () => (await Client.CallAsync((tracker, call) => tracker.CheckStopAsync(new() { SiloIds = { "a" } }, call))).Result == StopResult.Blocked);
+        Assert.Contains("EMPTY", await Qvtctl("silo drain b --wait"));
     }
 
     [Theory]

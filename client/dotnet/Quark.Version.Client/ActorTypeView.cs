@@ -33,6 +33,9 @@ public sealed class ActorTypeView
     /// <summary>The number of the open rollout, or 0.</summary>
     public ulong Rollout => state.Rollout;
 
+    /// <summary>Whether the version was rolled back, and no rollout has brought it back since.</summary>
+    public bool IsRolledBack(ActorVersion version) => version != Current && version != Target && rolledBack.Contains(version);
+
     /// <summary>The version that the actor belongs to. Null if the type never had a rollout, or if the id is empty.</summary>
     public ActorVersion? VersionOf(string actorId)
     {
@@ -61,7 +64,7 @@ public sealed class ActorTypeView
         {
             offers = Prefer(offers, offer => offer.Version == Current);
         }
-        offers = Prefer(offers, offer => offer.Version == Current || (offer.Version != Target && !rolledBack.Contains(offer.Version)));
+        offers = Prefer(offers, offer => offer.Version != Target && !IsRolledBack(offer.Version));
         ActorVersion? best = selector == Selector.Latest ? offers.Max(offer => offer.Version) : offers.Min(offer => offer.Version);
         return Prefer(offers, offer => offer.Version == best);
     }

@@ -28,7 +28,7 @@ internal sealed class SiloLife(
         if (services.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY) is null)
         {
             logger.LogWarning("When a silo stops, Orleans' default grain directory also deactivates grains on other silos. "
-                + "To keep their memory, use UseRedisGrainDirectoryAsDefault or AddDistributedGrainDirectory");
+                + "To keep their memory, use another directory, such as UseRedisGrainDirectoryAsDefault");
         }
         await link.BecomeActiveAsync(cancel);
         moving = Task.Run(() => mover.RunAsync(stop.Token), CancellationToken.None);

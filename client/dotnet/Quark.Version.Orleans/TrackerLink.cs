@@ -67,16 +67,20 @@ internal sealed class TrackerLink(
         }
     }
 
-    /// <summary>A version that serves calls is in use. Its callers would take any version, because Orleans judges compatibility.</summary>
-    private IEnumerable<DemandCount> TakeDemand() => classes.All
-        .Select(grain => (Class: grain, Calls: grain.TakeCalls()))
-        .Where(served => served.Calls > 0)
-        .Select(served => new DemandCount
+    private IEnumerable<DemandCount> TakeDemand()
+    {
+        foreach (GrainClass grain in classes.All)
         {
-            ActorType = served.Class.ActorType,
-            Version = served.Class.Version.ToString(),
-            Finds = served.Calls,
-            Mode = CompatibilityMode.Major,
-            Caller = "orleans",
-        });
+            // A version that serves calls is in use. Its callers would take any version, because Orleans judges compatibility.
+            if (grain.TakeCalls() is > 0 and ulong calls)
+            {
+                yield return new() { ActorType = grain.ActorType, Version = $"{grain.Version}", Finds = calls, Mode = CompatibilityMode.Major, Caller = "orleans" };
+            }
+            // Without a silo of the current version, the grains would come back to this bad one. So the stop check must keep one.
+            if (Snapshot?.ActorType(grain.ActorType) is { Target: null } type && type.IsRolledBack(grain.Version))
+            {
+                yield return new() { ActorType = grain.ActorType, Version = $"{type.Current}", Finds = 1, Mode = CompatibilityMode.Strict, Caller = record.Id };
+            }
+        }
+    }
 }
