@@ -55,8 +55,9 @@ qvt_status __wrap_qvt_homed_pack(qvt_homed_actor *actor, const qvt_homed_state *
     if (bytes == NULL) {
         abort();
     }
-    for (size_t i = 0; i < size; i++) {
-        bytes[i] = i < STATE_BYTES ? state->bytes.data[i] : padding_at(i);
+    memcpy(bytes, state->bytes.data, STATE_BYTES);
+    for (size_t i = STATE_BYTES; i < size; i++) {
+        bytes[i] = padding_at(i);
     }
     qvt_status status = __real_qvt_homed_pack(actor, &(qvt_homed_state){{bytes, size}, state->etag, state->schema});
     free(bytes);

@@ -37,27 +37,37 @@ class Leases(Case):
         self.conclude()
 
     def cut_off_holder(self, **settings):
-        """Returns the old holder of ACTOR, and its closed way to the tracker. Another silo has run ACTOR since."""
-        way = Proxy(self.start_tracker().grpc)
+        """Returns the holder of all slots, and its way to the tracker, which is closed."""
+        way = Proxy(self.start_tracker(store="memory").grpc)
         self.addCleanup(way.close)
         lonely, = self.start_silos(1, environment={"QVT_ENDPOINTS": way.address}, **settings)
         way.is_open = False
         way.cut()
-        self.deliver(self.write(), among=[self.start_silo("other", **settings)])
         return lonely, way
 
-    def test_with_stop_a_silo_that_is_cut_off_handles_nothing(self):
+    @for_each({fate: fate for fate in ("expired", "unregistered", "superseded", "forgotten")})
+    def test_with_stop_the_next_holder_waits_for_a_silo_that_is_cut_off_and(self, fate):
+        """The old holder does not learn its fate, so its timer runs the actor until the lease is over."""
         lonely, way = self.cut_off_holder()
-        late = lonely.send(self.all_written())
-        lonely.expect("posted", 3)
+        lonely.post(ACTOR, "!timer 0 20 tick")
+        lonely.expect("timer")
+        if fate == "unregistered":
+            self.qvtctl("silo", "unregister", lonely.name)
+        elif fate == "forgotten":
+            self.restart_tracker()
+        self.deliver(self.write(), among=[self.start_silo(lonely.name if fate == "superseded" else "other")])
+        self.assertEqual(["again NO_HOME"] * 2, lonely.ask(self.all_written()))
         way.is_open = True
-        late.answers(2)
+        if fate == "superseded":
+            lonely.wait()
         self.settle()
+        self.deliver(self.write())
         self.conclude()
 
     def test_with_continue_storage_refuses_a_silo_that_is_cut_off(self):
         """This also shows that the check of the journal finds a real second owner."""
         lonely, way = self.cut_off_holder(continues=1)
+        self.deliver(self.write(), among=[self.start_silo("other", continues=1)])
         self.assertEqual(["again ABORTED"], lonely.ask(self.all_written()[-1:]), "the etag is old")
         self.assertEqual(["again ABORTED"], lonely.ask(self.write()), "the etag is new, but the term is old")
         self.assertEqual([(lonely.name,)] * 2, journal.query(self.database, "SELECT silo FROM journal WHERE outcome = 'refused'"))

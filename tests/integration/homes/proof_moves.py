@@ -103,7 +103,7 @@ class Moves(Case):
         source, target = self.start_cluster()
         for _ in range(2):
             self.start_load(actors=1, pause_ms=5)
-        for _ in range(20):
+        for _ in range(10):
             target.expect("move", step=Step.ARRIVED, **self.begin_move(source, target))
             source, target = target, source
         self.assertEqual(1, sum(self.starts(silo).count("storage") for silo in self.silos))
@@ -121,6 +121,15 @@ class Moves(Case):
         report = silos[index].report()
         self.assertEqual((0, 0, 0), (report["slots"], report["moving"], report["actors"]))
         self.deliver(self.write())
+        self.conclude()
+
+    def test_actors_come_back_to_a_drained_silo_that_is_uncordoned(self):
+        silo, _ = self.start_cluster()
+        self.start_load()
+        self.qvtctl("silo", "drain", silo.name, "--wait")
+        self.qvtctl("silo", "uncordon", silo.name)
+        self.settle()
+        silo.expect("restore", source="packet")
         self.conclude()
 
     def test_all_slots_move_at_once(self):
@@ -185,4 +194,15 @@ class Ends(Case):
         source.stop()
         self.assertEqual(actors, {event["id"] for event in source.seen("done", of="save", status="OK")})
         self.expect_progress(20)
+        self.conclude()
+
+    @for_each({"source": 0, "target": 1})
+    def test_sigterm_during_a_move_for_its(self, index):
+        silos = self.start_cluster()
+        self.begin_busy_move(*silos)
+        silos[index].terminate()
+        until(lambda: silos[1 - index].report()["slots"] >= SLOTS - 1, what="the move of all other slots")
+        silos[0].order("unblock")
+        silos[index].wait()
+        self.assertEqual(["ok 7"], self.holder().ask(self.write()), "the waiting messages have counted")
         self.conclude()

@@ -32,7 +32,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("pattern", nargs="?", default="", help="only the proofs whose names match this regular expression")
     parser.add_argument("--rounds", type=int, default=1, help="how often each proof runs")
-    parser.add_argument("--at-once", type=int, default=10, help="how many proofs run side by side")
+    parser.add_argument("--at-once", type=int, default=12, help="how many proofs run side by side")
     arguments = parser.parse_args()
     loader = unittest.TestLoader()
     names = [name for name in names_in(loader.discover(HERE, "proof_*.py")) if re.search(arguments.pattern, name)]
