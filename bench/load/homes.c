@@ -134,17 +134,15 @@ static void stop_oldest_silos(unsigned count)
     }
 }
 
-/* actor_id may be NULL. */
 static qvt_home find_home(const char *actor_id)
 {
-    qvt_find_request find = {.size = sizeof find, .actor_type = "Cart", .version = "1.0.0", .actor_id = actor_id};
+    qvt_find_request find = {.size = sizeof find, .actor_type = "Cart", .actor_id = actor_id};
     qvt_find_result *found;
     require(qvt_client_find(&found, qvt_silo_client(silos[oldest]), &find, NULL) == QVT_OK, "a find failed");
-    const qvt_home *home = qvt_find_result_home(found);
-    require((home != NULL) == (actor_id != NULL) && qvt_find_result_count(found) > 0, "a find has no answer");
-    qvt_home copy = home != NULL ? *home : (qvt_home){0};
+    require(qvt_find_result_home(found) != NULL, "a find has no home");
+    qvt_home home = *qvt_find_result_home(found);
     qvt_find_result_free(found);
-    return copy;
+    return home;
 }
 
 /* Starts actors on the oldest silo, and prints the number in the id of the first one. */
@@ -187,13 +185,19 @@ static void await_arrivals(unsigned count)
 static void measure_finds(unsigned count)
 {
     static char ids[IDS][ID_BYTES];
+    qvt_client *client = qvt_silo_client(silos[oldest]);
+    qvt_find_request find = {.size = sizeof find, .actor_type = "Cart", .version = "1.0.0"};
+    qvt_find_result *found;
     for (unsigned i = 0; i < IDS; i++) {
         snprintf(ids[i], sizeof ids[i], "cart-%u", i);
     }
     for (int with_id = 0; with_id <= 1; with_id++) {
         double began = thread_seconds();
         for (unsigned i = 0; i < count; i++) {
-            find_home(with_id ? ids[i % IDS] : NULL);
+            find.actor_id = with_id ? ids[i % IDS] : NULL;
+            require(qvt_client_find(&found, client, &find, NULL) == QVT_OK, "a find failed");
+            require(qvt_find_result_count(found) == (with_id ? 1 : next - oldest), "a find has a wrong answer");
+            qvt_find_result_free(found);
         }
         printf("%s=%.2f ", with_id ? "home_ns" : "find_ns", (thread_seconds() - began) * 1e9 / count);
     }
