@@ -50,10 +50,19 @@ void life_await_local_slots(struct qvt_silo *silo)
            wait_a_moment(silo, until_us)) {}
 }
 
+/* Heartbeats keep the rest of a lease above a half. Below a third the tracker is away, and the rest is needed for saving. */
+static bool is_lease_ending(struct qvt_silo *silo, const struct host_counts *counts)
+{
+    qvt_registration registration;
+    facts_read(&silo->client->facts, &registration);
+    return counts->lease_until_us - monotonic_us() < (int64_t)registration.lease_ttl_ms * 1000 / 3;
+}
+
 static bool expects_moves(struct qvt_silo *silo)
 {
+    const bool is_refused = atomic_load(&silo->answers) == silo->told && atomic_load(&silo->answered) != QVT_OK;
     const struct host_counts counts = host_count(silo->homes->host);
-    return counts.has_lease && !atomic_load(&silo->is_superseded) &&
+    return !is_refused && !is_lease_ending(silo, &counts) && !atomic_load(&silo->is_superseded) &&
            (counts.report.moving_slots > 0 || peers_have_taker(silo->homes, silo->copy));
 }
 

@@ -217,26 +217,34 @@ static void on_answer(void *data, const qvt_error *error)
     sem_post(&silo->wake);
 }
 
-/* Tells the tracker that the silo enters the phase; ENDED unregisters it. Waits for the answer, but no longer than
- * until the deadline or a second signal. Answers come in the order of the questions. */
-static bool tell_tracker(qvt_silo *silo, qvt_phase phase)
+/* Tells the tracker that the silo enters the phase; ENDED unregisters it. False: the call could not begin. */
+static bool announce(qvt_silo *silo, qvt_phase phase)
 {
-    const bool was_hurried = atomic_load(&silo->is_hurried);
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
     call.timeout_ms = left_ms(silo);
     qvt_status status = phase == QVT_PHASE_ENDED
                             ? qvt_client_unregister_async(silo->client, &call, on_answer, silo)
                             : qvt_client_enter_phase_async(silo->client, phase, &call, on_answer, silo);
-    if (status != QVT_OK) {
-        return false;
-    }
-    silo->told++;
+    silo->told += status == QVT_OK;
+    return status == QVT_OK;
+}
+
+/* Waits for the answer, but no longer than until the deadline or a second signal. Answers come in the order of the questions.
+ * was_hurried: that signal had come before the question. */
+static bool await_answer(qvt_silo *silo, bool was_hurried)
+{
     while (atomic_load(&silo->answers) < silo->told) {
         if ((!was_hurried && atomic_load(&silo->is_hurried)) || !life_rest(silo, silo->deadline_us)) {
             return false;
         }
     }
     return atomic_load(&silo->answered) == QVT_OK;
+}
+
+static bool tell_tracker(qvt_silo *silo, qvt_phase phase)
+{
+    const bool was_hurried = atomic_load(&silo->is_hurried);
+    return announce(silo, phase) && await_answer(silo, was_hurried);
 }
 
 /* Waits until the hand is free. False: the time is over, or a second signal came. */
@@ -267,9 +275,11 @@ static void leave(qvt_silo *silo)
     if (silo->drain == LIFE_WORKING) {
         life_enter(silo, QVT_PHASE_DRAINING);
     }
-    const bool is_announced = !atomic_load(&silo->is_superseded) && tell_tracker(silo, QVT_PHASE_DRAINING);
+    const bool was_hurried = atomic_load(&silo->is_hurried);
+    const bool is_announced = !atomic_load(&silo->is_superseded) && announce(silo, QVT_PHASE_DRAINING);
     /* Half of the time is kept for saving the actors that cannot move. */
     life_close_homes(silo, is_announced ? (silo->stopped_us + silo->deadline_us) / 2 : 0);
+    (void)await_answer(silo, was_hurried);
     const int64_t empty_by_us = silo->deadline_us - (int64_t)farewell_ms * 1000;
     const bool is_empty = drain(silo, empty_by_us) && life_await_homes(silo, empty_by_us);
     if (atomic_load(&silo->is_hurried)) {

@@ -189,6 +189,10 @@ static bool is_other_silo(const struct silo_copy *known, const struct silo_copy 
 /* Whether the write has to be sent; if not, *error is how it ends. */
 static bool is_due(struct registration *registration, const struct write *write, qvt_error *error)
 {
+    const struct version_set *versions = write->silo != NULL ? write->silo->versions : write->versions;
+    if (homes_check_versions(registration->client->homes, versions, error) != QVT_OK) {
+        return false;
+    }
     switch (write->kind) {
     case WRITE_REGISTER:
         if (is_other_silo(registration->silo, write->silo)) {

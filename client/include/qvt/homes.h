@@ -97,9 +97,9 @@ typedef struct qvt_returned_message {
     const char *actor_type;
     const char *actor_id;
     qvt_slice bytes;
-    void *context;                /* of qvt_silo_post */
+    void *context;                /* of qvt_silo_post; NULL for a message that came from another silo */
     const qvt_found_silo *holder; /* the silo that has the actor now; NULL: unknown, so the sender tries again later */
-    bool has_travelled;           /* it went with the actor, and the new silo handles it unless that silo dies first */
+    bool has_travelled;           /* it was put into a packet, so another silo may handle it without a repeat */
 } qvt_returned_message;
 
 /* The steps of a slot's move. */
@@ -126,7 +126,7 @@ typedef struct qvt_homes_options {
     uint32_t size;               /* sizeof this struct */
     const qvt_homed_type *types; /* none: those that the macros declare. The silo must have a version of each */
     size_t type_count;
-    /* Gets each message of qvt_silo_post that handle does not get here. Tell the sender to repeat it. May be NULL. Runs
+    /* Gets each message that handle does not get here, in order. Tell the sender to repeat it. May be NULL. Runs
      * inside qvt_silo_post or qvt_silo_work. */
     void (*on_returned)(void *data, const qvt_returned_message *message);
     /* Tells of each step of a move, before another process learns of it. May be NULL. Background thread. */
@@ -146,8 +146,8 @@ typedef struct qvt_homes_options {
     }
 
 /* Passes a message to an actor, which starts if it must. The bytes are copied. If the function returns OK, exactly one of
- * handle and on_returned gets the message with its context, possibly before the function returns. Messages of one thread
- * stay in order. While the actor moves, they wait. Any thread, also inside the functions of an actor.
+ * handle and on_returned gets the message with its context, possibly before the function returns. This silo handles the
+ * messages of one thread in order. While the actor moves, they wait. Any thread, also inside the functions of an actor.
  *   NOT_FOUND if the type has no homes in this silo, INVALID_ARGUMENT for the id, RESOURCE_EXHAUSTED if max_waiting
  *   messages wait, FAILED_PRECONDITION in a process that was forked after the start, NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_silo_post(qvt_silo *silo, const char *actor_type, const char *actor_id,

@@ -5,15 +5,21 @@
 #include "client/src/homes/state.h"
 #include "rules/validate.h"
 
+static struct actor *find_actor(const struct host_type *type, const char *actor_id)
+{
+    struct text_node *node = text_map_find(&type->actors, actor_id);
+    return node == NULL ? NULL : LIST_ENTRY(node, struct actor, node);
+}
+
 struct actor *actor_get(struct slot *slot, const char *actor_id)
 {
     struct host_type *type = slot->type;
-    struct text_node *node = text_map_find(&type->actors, actor_id);
-    if (node != NULL) {
-        return LIST_ENTRY(node, struct actor, node);
+    struct actor *actor = find_actor(type, actor_id);
+    if (actor != NULL) {
+        return actor;
     }
     const size_t id_size = strlen(actor_id) + 1;
-    struct actor *actor = calloc(1, sizeof *actor + id_size);
+    actor = calloc(1, sizeof *actor + id_size);
     if (actor == NULL || text_map_add(&type->actors, &actor->node, memcpy(actor->id, actor_id, id_size)) != QVT_OK) {
         free(actor);
         return NULL;
@@ -47,7 +53,16 @@ void actor_outdate(struct actor *actor)
     }
 }
 
-/* Messages that came in a packet have no sender here. Their senders repeat them. */
+static void queue_return(struct actor *actor, struct letter *letter)
+{
+    struct host *host = actor_host(actor);
+    letter->actor = actor;
+    actor->returning++;
+    list_push_back(&host->returns, &letter->node);
+    pthread_cond_signal(&host->has_work);
+}
+
+/* The application does not hear of messages that only pass through this silo. */
 void actor_clear(struct actor *actor)
 {
     struct host *host = actor_host(actor);
@@ -56,10 +71,8 @@ void actor_clear(struct actor *actor)
     for (struct list *node = actor->mailbox.next; node != &actor->mailbox; node = next) {
         struct letter *letter = LIST_ENTRY(node, struct letter, node);
         next = node->next;
-        if (letter->kind == LETTER_POSTED) {
-            actor->returning++;
-            list_push_back(&host->returns, node);
-            pthread_cond_signal(&host->has_work);
+        if (letter->kind == LETTER_POSTED || !letter->has_travelled) {
+            queue_return(actor, letter);
         } else {
             free(letter);
         }
@@ -140,6 +153,21 @@ void actor_return_next(struct host *host)
     actor_free_if_idle(actor);
 }
 
+/* The letter must not overtake earlier ones that are still being returned. */
+static qvt_status refuse_letter(struct slot *slot, const char *actor_id, struct letter *letter)
+{
+    struct actor *actor = find_actor(slot->type, actor_id);
+    if (actor == NULL || actor->returning == 0) {
+        give_back(slot, actor_id, letter);
+    } else if (actor->returning < slot->type->host->options.max_waiting) {
+        queue_return(actor, letter);
+    } else {
+        free(letter);
+        return QVT_RESOURCE_EXHAUSTED;
+    }
+    return QVT_OK;
+}
+
 static qvt_status accept_letter(struct slot *slot, const char *actor_id, struct letter *letter)
 {
     struct actor *actor = actor_get(slot, actor_id);
@@ -169,10 +197,10 @@ qvt_status host_post(struct host *host, const char *actor_type, const char *acto
         return QVT_NO_MEMORY;
     }
     letter->context = context;
-    qvt_status status = QVT_OK;
+    qvt_status status;
     pthread_mutex_lock(&host->lock);
     if (slot->phase == SLOT_ELSEWHERE || host->is_closing || !host_type_may_run(type)) {
-        give_back(slot, actor_id, letter);
+        status = refuse_letter(slot, actor_id, letter);
     } else {
         status = accept_letter(slot, actor_id, letter);
     }

@@ -64,6 +64,10 @@ void homes_on_closed(void *homes);
 QVT_MUST_CHECK qvt_status homes_read_options(struct homes *homes, const qvt_homes_options *given,
                                              const struct version_set *versions, qvt_error *error);
 
+/* Checks new versions of the silo. Both may be NULL. INVALID_ARGUMENT: they lack a homed type. */
+QVT_MUST_CHECK qvt_status homes_check_versions(const struct homes *homes, const struct version_set *versions,
+                                               qvt_error *error);
+
 /* --- tracker.c; loop thread --- */
 
 /* The tracker answered a registration that was sent then. NOT_FOUND: the silo must register again. FAILED_PRECONDITION: the

@@ -303,7 +303,7 @@ struct host_counts host_count(struct host *host)
 {
     pthread_mutex_lock(&host->lock);
     struct host_counts counts = host->counts;
-    counts.has_lease = host_has_lease(host);
+    counts.lease_until_us = host->lease_until_us;
     counts.is_closed = host->is_closing && counts.report.actors == 0 && counts.busy == 0;
     if (host->is_ended) {
         counts.report.slots = counts.report.moving_slots = 0;

@@ -57,7 +57,7 @@ static qvt_status write_packet(struct buf *out, struct actor *actor, int64_t now
     for (struct list *node = actor->mailbox.next; node != &actor->mailbox; node = node->next) {
         struct letter *letter = LIST_ENTRY(node, struct letter, node);
         if (letter->kind != LETTER_TIMER) {
-            letter->packed_for = actor->slot->record.target_term;
+            letter->has_travelled = true;
             QVT_TRY(wire_put_bytes(out, PACKET_MESSAGE, qvt_slice_make(letter->bytes, letter->len)));
         }
     }

@@ -46,11 +46,10 @@ static enum slot_phase phase_by(const struct home_slot *record, uint64_t incarna
     return incarnation != 0 && record->target == incarnation ? SLOT_COMING : SLOT_ELSEWHERE;
 }
 
-static void mark_travellers(struct actor *actor)
+static void keep_messages(struct actor *actor)
 {
     for (struct list *node = actor->mailbox.next; node != &actor->mailbox; node = node->next) {
-        struct letter *letter = LIST_ENTRY(node, struct letter, node);
-        letter->has_travelled = letter->packed_for == actor->slot->record.target_term;
+        LIST_ENTRY(node, struct letter, node)->has_travelled = false;
     }
 }
 
@@ -74,11 +73,13 @@ static void end_move(struct slot *slot, const struct home_slot *record, bool is_
             }
         }
     } else if (is_held) {
+        if (slot->phase != SLOT_RELEASING) {
+            slot_each_actor(slot, keep_messages);
+        }
         host->counts.report.moves_stayed++;
         slot_tell(slot, QVT_MOVE_STAYED);
     } else {
         if (is_done && slot->phase == SLOT_RELEASING) {
-            slot_each_actor(slot, mark_travellers);
             host->counts.report.actors_left += slot->move.actors;
         }
         slot_tell(slot, QVT_MOVE_LEFT);

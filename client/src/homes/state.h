@@ -52,8 +52,7 @@ struct letter {
     struct actor *actor;
     enum letter_kind { LETTER_POSTED, LETTER_ARRIVED, LETTER_TIMER } kind;
     void *context;
-    uint64_t packed_for; /* the term of the last move that had it in a packet */
-    bool has_travelled;
+    bool has_travelled;    /* it is in a packet that another silo may open */
     struct list in_timers; /* in actor.timers while the timer is set */
     struct deadline due;   /* in host.timers until it fires */
     uint32_t period_ms;

@@ -125,6 +125,15 @@ static void local_tracker_refuses_a_second_silo_with_homes(void)
     qvt_silo_free(first);
 }
 
+static void silo_cannot_drop_a_homed_type(void)
+{
+    const qvt_actor_version other = {.actor_type = "Other", .version = "1.0.0"};
+    qvt_silo *silo;
+    CU_ASSERT_EQUAL_FATAL(start(&silo, NULL, NULL), QVT_OK);
+    CU_ASSERT_EQUAL(qvt_client_set_versions(qvt_silo_client(silo), &other, 1, NULL), QVT_INVALID_ARGUMENT);
+    qvt_silo_free(silo);
+}
+
 static void expect_refusal(qvt_homed_type type, size_t count, const char *why)
 {
     const qvt_homed_type types[] = {type, type};
@@ -166,5 +175,5 @@ static void proof_holds_only_for_its_key_sender_and_target(void)
 
 SUITE_MAIN("client/homes", SUITE_CASE(pool_handles_messages_in_order_and_the_end_saves_the_actor),
            SUITE_CASE(find_says_that_the_home_is_here_if_its_version_serves),
-           SUITE_CASE(local_tracker_refuses_a_second_silo_with_homes), SUITE_CASE(bad_types_are_refused_with_the_cause),
-           SUITE_CASE(proof_holds_only_for_its_key_sender_and_target))
+           SUITE_CASE(local_tracker_refuses_a_second_silo_with_homes), SUITE_CASE(silo_cannot_drop_a_homed_type),
+           SUITE_CASE(bad_types_are_refused_with_the_cause), SUITE_CASE(proof_holds_only_for_its_key_sender_and_target))

@@ -37,7 +37,8 @@ static void target_gets_state_then_messages_then_timers_then_new_messages(void)
     post(T, "new");
     RUNS("");
     both_see(MOVED);
-    RUNS("S:travelled-a S:travelled-b S:moved-late S:end T:unpack T:a T:b T:fired T:new");
+    post(S, "later");
+    RUNS("S:travelled-a S:travelled-b S:moved-late S:moved-later S:end T:unpack T:a T:b T:fired T:new");
     CU_ASSERT_EQUAL(host_count(scene.hosts[S]).report.actors_left, 1);
     CU_ASSERT_EQUAL(host_count(scene.hosts[T]).report.actors_arrived, 1);
     scene_end();
@@ -96,7 +97,7 @@ static void slot_that_comes_back_after_the_release_starts_from_storage(void)
     RUNS("S:release");
     both_see(STAYED);
     post(S, "b");
-    RUNS("S:returned-a S:end S:load S:b");
+    RUNS("S:travelled-a S:end S:load S:b");
     scene_end();
 }
 
@@ -246,7 +247,10 @@ static void silo_that_closes_saves_each_actor_once(void)
     begin_move();
     run();
     host_close(scene.hosts[S]);
-    RUNS("S:returned-a S:end");
+    RUNS("S:travelled-a S:end");
+    see(T, MOVED);
+    host_close(scene.hosts[T]);
+    RUNS("T:returned-a");
     scene_end();
 }
 
