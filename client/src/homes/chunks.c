@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include <gnutls/gnutls.h>
 #include <zlib.h>
 
 #include "qvt/quark/peer/v1/silo_peer.methods.h"
@@ -46,6 +47,21 @@ static const char *own_type_name(const struct homes *homes, qvt_slice name)
     return NULL;
 }
 
+static bool is_proven(struct peer *peer, uint64_t own, qvt_slice proof)
+{
+    struct proof *checked = &peer->checked;
+    if (own != 0 && checked->own == own && proof.len == sizeof checked->bytes &&
+        gnutls_memcmp(proof.data, checked->bytes, proof.len) == 0) {
+        return true;
+    }
+    if (!identity_check(peer->certificate, peer->image->incarnation, own, proof)) {
+        return false;
+    }
+    checked->own = own;
+    memcpy(checked->bytes, proof.data, sizeof checked->bytes);
+    return true;
+}
+
 static qvt_status take_chunk(struct homes *homes, qvt_slice request, uint64_t *received, qvt_error *error)
 {
     struct wire_field fields[CHUNK_FIELDS];
@@ -60,9 +76,9 @@ static qvt_status take_chunk(struct homes *homes, qvt_slice request, uint64_t *r
         .offset = fields[OFFSET].value,
         .data = fields[DATA].bytes,
     };
-    const struct peer *peer = peers_find(homes, chunk.sender);
+    struct peer *peer = peers_find(homes, chunk.sender);
     const uint64_t own = homes->client->registration.held.incarnation;
-    if (peer == NULL || !identity_check(peer->certificate, chunk.sender, own, fields[PROOF].bytes)) {
+    if (peer == NULL || !is_proven(peer, own, fields[PROOF].bytes)) {
         return qvt_error_set(error, QVT_UNAUTHENTICATED, NULL, "no living silo of this cluster made the proof");
     }
     if (checksum_of(chunk.data) != fields[CHECKSUM].value) {
@@ -187,15 +203,18 @@ static qvt_status open_channel(struct homes *homes, struct peer *peer, qvt_error
     return status;
 }
 
-static qvt_status write_chunk(struct buf *out, const struct homes *homes, uint64_t target, const struct chunk *chunk)
+static qvt_status write_chunk(struct buf *out, const struct homes *homes, struct peer *peer, const struct chunk *chunk)
 {
-    uint8_t proof[IDENTITY_PROOF_BYTES];
-    QVT_TRY(identity_prove(homes->identity, chunk->sender, target, proof));
+    struct proof *proof = &peer->made;
+    if (proof->own != chunk->sender) {
+        QVT_TRY(identity_prove(homes->identity, chunk->sender, peer->image->incarnation, proof->bytes));
+        proof->own = chunk->sender;
+    }
     QVT_TRY(wire_put_text(out, ACTOR_TYPE, qvt_slice_text(chunk->move.actor_type)));
     QVT_TRY(wire_put_uint(out, SLOT, chunk->move.slot));
     QVT_TRY(wire_put_uint(out, TARGET_TERM, chunk->move.term));
     QVT_TRY(wire_put_uint(out, SENDER, chunk->sender));
-    QVT_TRY(wire_put_bytes(out, PROOF, qvt_slice_make(proof, sizeof proof)));
+    QVT_TRY(wire_put_bytes(out, PROOF, qvt_slice_make(proof->bytes, sizeof proof->bytes)));
     QVT_TRY(wire_put_uint(out, TOTAL, chunk->total));
     QVT_TRY(wire_put_uint(out, OFFSET, chunk->offset));
     QVT_TRY(wire_put_bytes(out, DATA, chunk->data));
@@ -216,7 +235,7 @@ static qvt_status start_call(struct homes *homes, uint64_t target, const struct 
         QVT_TRY(open_channel(homes, peer, error));
     }
     struct sending *sending = malloc(sizeof *sending);
-    qvt_status status = sending == NULL ? QVT_NO_MEMORY : write_chunk(&request, homes, target, chunk);
+    qvt_status status = sending == NULL ? QVT_NO_MEMORY : write_chunk(&request, homes, peer, chunk);
     if (status == QVT_OK) {
         *sending = (struct sending){homes, chunk->move, target, 0};
         options.timeout_ms = CHUNK_TIMEOUT_MS;

@@ -16,6 +16,11 @@ struct peer {
     uint32_t port;
     bool is_listed;           /* since the watch last began a walk */
     qvt_rpc_channel *channel; /* NULL: nothing was sent to it yet */
+    /* Signatures are slow, and all chunks between two incarnations have the same one. */
+    struct proof {
+        uint64_t own; /* the incarnation of this silo that it is for; 0: there is none yet */
+        uint8_t bytes[IDENTITY_PROOF_BYTES];
+    } made, checked;
     char certificate[];
 };
 

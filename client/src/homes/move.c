@@ -6,6 +6,7 @@
 #include "client/src/homes/state.h"
 
 #define CHUNK_BYTES (1u << 20)
+#define RETRY_BYTES 4096u /* a chunk after a failure is small, because it may well fail too */
 
 /* The first pause after a failed chunk is short, because mostly the target just has not seen the move yet. */
 #define CHUNK_PAUSE_FIRST_MS 2u
@@ -103,7 +104,8 @@ static void send_packets(struct slot *slot)
         slot_tell(slot, QVT_MOVE_SENT);
         return;
     }
-    const qvt_slice data = qvt_slice_make(move->packets.data + move->taken, left < CHUNK_BYTES ? left : CHUNK_BYTES);
+    const size_t most = move->pause_ms == 0 ? CHUNK_BYTES : RETRY_BYTES;
+    const qvt_slice data = qvt_slice_make(move->packets.data + move->taken, left < most ? left : most);
     const struct chunk chunk = {name_of(slot), host->incarnation, move->packets.len, move->taken, data};
     pthread_mutex_unlock(&host->lock);
     host->driver.send(host->driver.data, slot->record.target, &chunk);
