@@ -7,6 +7,14 @@
 uint32_t rollout_slot(qvt_slice actor_type, qvt_slice actor_id)
 {
     static const uint8_t separator = 0;
+    uint8_t key[256];
+    if (actor_type.len > 0 && actor_id.len > 0 && actor_type.len + actor_id.len < sizeof key) {
+        /* The hash of one piece takes half the time. */
+        memcpy(key, actor_type.data, actor_type.len);
+        key[actor_type.len] = separator;
+        memcpy(key + actor_type.len + 1, actor_id.data, actor_id.len);
+        return (uint32_t)(XXH64(key, actor_type.len + 1 + actor_id.len, 0) & (ROLLOUT_SLOTS - 1));
+    }
     XXH64_state_t state;
     (void)XXH64_reset(&state, 0);
     (void)XXH64_update(&state, actor_type.data, actor_type.len);
