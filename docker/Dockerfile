@@ -11,11 +11,12 @@ RUN apt-get update \
     | xargs apt-get install -y -q --no-install-recommends
 COPY . .
 RUN cmake -G Ninja -S . -B /build -DQVT_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr \
-    && cmake --build /build --target qvtd qvtctl hello_silo \
+    && cmake --build /build --target qvtd qvtctl hello_silo example_silo \
     && mkdir -p /image/usr/bin /silo/usr/bin /silo/usr/lib \
     && strip -o /image/usr/bin/qvtd /build/bin/qvtd \
     && strip -o /image/usr/bin/qvtctl /build/bin/qvtctl \
     && strip -o /silo/usr/bin/hello_silo /build/bin/hello_silo \
+    && strip -o /silo/usr/bin/example_silo /build/bin/example_silo \
     && strip -o /silo/usr/lib/libqvt.so.0 /build/lib/libqvt.so.0
 
 # What every image of qvt has: the libraries, a user without rights, no package lists.
@@ -38,8 +39,19 @@ LABEL org.opencontainers.image.title="qvt" \
     org.opencontainers.image.revision="${REVISION}"
 USER 10070:10070
 
-# The example: docker build --target silo
+# qvtctl, curl and jq, for scripts: docker build --target tools
+FROM run AS tools
+USER root
+RUN apt-get update \
+    && apt-get install -y -q --no-install-recommends curl jq \
+    && apt-get clean \
+    && rm -rf /var/lib/apt/lists/* /var/log/* /var/cache/*
+USER 10070:10070
+COPY --from=build /image/usr/bin/qvtctl /usr/bin/
+
+# The examples, with qvtctl for probes and hooks: docker build --target silo
 FROM run AS silo
+COPY --from=build /image/usr/bin/qvtctl /usr/bin/
 COPY --from=build /silo /
 ENTRYPOINT ["hello_silo"]
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the images, or runs the tests of images and compose files. usage: run.sh build|test
+# Builds the images, or runs the tests of images, compose files and manifests. usage: run.sh build|test
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -30,8 +30,20 @@ build() {
 build_all() {
     build server qvt
     build silo qvt-silo
+    build tools qvt-tools
     docker build -q -t "qvt-redis:$QVT_TAG" --build-arg BASE="$QVT_BASE" "${proxies[@]}" docker/redis >/dev/null
     echo "built qvt-redis:$QVT_TAG"
+}
+
+# Debian has no API server of Kubernetes, so it comes from conda-forge.
+install_kubernetes() {
+    [ ! -x build/kubernetes/bin/kube-apiserver ] || return 0
+    if ! command -v micromamba >/dev/null; then
+        echo "the tests of Compose passed, but those of kubernetes/ need micromamba" >&2
+        exit 77
+    fi
+    micromamba create -q -y -p "$root/build/kubernetes" --override-channels -c conda-forge \
+        kubernetes-server=1.34 kubernetes-client=1.34 etcd
 }
 
 case ${1-} in
@@ -48,6 +60,9 @@ test)
         echo "# ${file##*/}"
         /usr/bin/python3 -B "$file"
     done
+    install_kubernetes
+    echo "# kubernetes_test.py"
+    /usr/bin/python3 -B tests/docker/kubernetes_test.py
     ;;
 *)
     echo "usage: $0 build|test" >&2

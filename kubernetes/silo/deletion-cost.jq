@@ -1,0 +1,20 @@
+# Reads the silos, the open drains and the pods. Prints "POD PATCH" for each pod whose cost must change.
+# Kubernetes removes the pod with the lowest cost first.
+def annotation: "controller.kubernetes.io/pod-deletion-cost";
+
+# $place: among the open drains, in the order in which they were asked for.
+def cost($place):
+  if .status == "SILO_STATUS_DEAD" then -4000000
+  elif .scheduling == "SCHEDULING_DRAINING" then (if $place then -2000000 + $place else -3000000 end)
+  elif $place then -1000000 + $place
+  elif .suspect or .scheduling == "SCHEDULING_CORDONED" then -1
+  else (.activity.actors // 0) + 1 | log2 | floor # coarse, so that pods are seldom written
+  end;
+
+(input | INDEX(.silos[]; .siloId)) as $silos
+| (input | [.drains[].siloId]) as $order
+| input | .items[]?.metadata
+| .name as $name
+| ($silos[$name] // empty | cost($order | index([$name])) | tostring) as $cost
+| select(.annotations[annotation] != $cost)
+| "\($name) \({metadata: {annotations: {(annotation): $cost}}})"

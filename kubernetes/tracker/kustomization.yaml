@@ -1,0 +1,9 @@
+# Three trackers with TLS and tokens, and their Redis. docs/kubernetes.md says how to apply this.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: qvt
+resources: [namespace.yaml, redis.yaml, tracker.yaml]
+components: [../unprivileged]
+images:
+  - {name: qvt, newName: qvt, newTag: 0.1.0}
+  - {name: qvt-redis, newName: qvt-redis, newTag: 0.1.0}
