@@ -1,6 +1,6 @@
 /* A silo in C: declares its actor types, finds their hosts without the network, and saves its actors on SIGTERM and when
  * somebody drains it.
- * usage: silo SILO-ID PORT; QVT_ENDPOINTS is where the trackers are. */
+ * usage: silo SILO-ID PORT [ADDRESS]; QVT_ENDPOINTS is where the trackers are. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -61,13 +61,13 @@ int main(int argc, char **argv)
     qvt_silo *silo;
     qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
     qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
-    if (argc != 3 || qvt_activity_new(&activity, NULL) != QVT_OK) {
-        fprintf(stderr, "usage: silo SILO-ID PORT\n");
+    if (argc < 3 || argc > 4 || qvt_activity_new(&activity, NULL) != QVT_OK) {
+        fprintf(stderr, "usage: silo SILO-ID PORT [ADDRESS]\n");
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
     who.silo_id = argv[1];
-    who.address = "127.0.0.1";
+    who.address = argc > 3 ? argv[3] : "127.0.0.1";
     who.port = (uint32_t)strtoul(argv[2], NULL, 10);
     life.silo = &who;
     life.activity = activity;
