@@ -43,6 +43,8 @@ class Access(Case):
     def test_chunk_with_a_wrong_proof_is_refused(self):
         """The chunk is right in all else. If the target took it, it would miss the real packets."""
         source, target = self.start_cluster()
+        for one, other in ((source, target), (target, source)):  # the target has seen a right proof before
+            other.expect("move", step=Step.ARRIVED, **self.begin_move(one, other))
         move = self.begin_busy_move(source, target)
         target.wait_for(lambda: target.report()["moving"], "the move")
         trust = grpc.ssl_channel_credentials(self.record_of(target).peer_certificate.encode())

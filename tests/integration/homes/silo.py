@@ -39,6 +39,8 @@ class Silo:
         self.link.is_open = settings.pop("is_linked", True)
         settings = {"peer_listen": self.link.target, "peer_port": self.link.address.split(":")[1], **settings}
         environment = environment | {f"HOOK_{key.upper()}": str(value) for key, value in settings.items()}
+        # By default, ASan would keep 256 MiB of freed chunks in each silo.
+        environment["ASAN_OPTIONS"] = environment.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=16"
         self.process = subprocess.Popen([harness.BIN_DIR / "hooked_host", name, version, database], env=environment,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.events, self.printed, self.connections = [], [], []
