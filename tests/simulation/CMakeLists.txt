@@ -1,5 +1,5 @@
 qvt_library(simulation_world
-    SOURCES admin.c call.c caller.c faults.c follower.c host.c judge.c link.c operator.c server.c silo.c timeline.c
+    SOURCES admin.c call.c caller.c faults.c follower.c tracker.c judge.c link.c operator.c server.c silo.c timeline.c
         upgrade_ask.c upgrade_judge.c world.c
     LINK qvt_service qvt_store qvt_registry qvt_base)
 

@@ -44,7 +44,7 @@ static void on_end(void *data, const struct ask *ask, const struct reply *reply)
     world_trace(admin->world, "admin %d: %s %s", ask->kind, qvt_status_text(reply->status), reply->reason);
     bool unknown = reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED;
     if (unknown && now(admin) < admin->gives_up_us) {
-        admin->endpoint = dice_roll(&admin->world->dice, admin->world->host_count);
+        admin->endpoint = dice_roll(&admin->world->dice, admin->world->tracker_count);
         wait(admin, 20000, 300000);
         return;
     }
@@ -69,7 +69,7 @@ static void choose(struct admin *admin)
     struct world *world = admin->world;
     struct ask *ask = &admin->ask;
     *ask = (struct ask){.kind = kinds[dice_roll(&world->dice, sizeof kinds / sizeof kinds[0])]};
-    admin->endpoint = dice_roll(&world->dice, world->host_count);
+    admin->endpoint = dice_roll(&world->dice, world->tracker_count);
     admin->gives_up_us = now(admin) + PATIENCE_US;
     if (world->deletes && !world->calm && dice_mille(&world->dice, 60)) {
         ask->kind = ASK_DELETE_CLUSTER;
@@ -108,7 +108,7 @@ static void run_next(struct event *event)
         }
         choose(admin);
     }
-    admin->call = call_new(admin->world, &admin->world->hosts[admin->endpoint], &admin->ask, CALL_US, on_end, admin);
+    admin->call = call_new(admin->world, &admin->world->trackers[admin->endpoint], &admin->ask, CALL_US, on_end, admin);
 }
 
 void admin_init(struct admin *admin, struct world *world)
@@ -130,12 +130,12 @@ static void on_probed(void *data, const struct ask *ask, const struct reply *rep
     }
 }
 
-void admin_probe(struct admin *admin, unsigned host)
+void admin_probe(struct admin *admin, unsigned tracker)
 {
     call_cancel(admin->call);
     timeline_remove(&admin->world->timeline, &admin->next);
-    admin->endpoint = host;
-    admin->ask = (struct ask){.kind = ASK_SET_POLICY, .key = "A", .port = 5000 + host};
+    admin->endpoint = tracker;
+    admin->ask = (struct ask){.kind = ASK_SET_POLICY, .key = "A", .port = 5000 + tracker};
     world_request_id(admin->world, admin->ask.request_id);
-    admin->call = call_new(admin->world, &admin->world->hosts[host], &admin->ask, PATIENCE_US, on_probed, admin);
+    admin->call = call_new(admin->world, &admin->world->trackers[tracker], &admin->ask, PATIENCE_US, on_probed, admin);
 }

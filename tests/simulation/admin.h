@@ -19,6 +19,6 @@ struct admin {
 void admin_init(struct admin *admin, struct world *world);
 
 /* The next write goes to this replica: for the end, when each must commit. */
-void admin_probe(struct admin *admin, unsigned host);
+void admin_probe(struct admin *admin, unsigned tracker);
 
 #endif

@@ -31,7 +31,7 @@ struct call {
     struct event travel;
     struct event timeout;
     struct world *world;
-    struct host *host;
+    struct tracker *tracker;
     uint64_t boot; /* of the process that has it */
     enum place place;
     bool waited_for; /* by the client */
@@ -222,7 +222,7 @@ static void fill(struct call *call)
 
 static void handle(struct call *call)
 {
-    struct service *service = call->host->service;
+    struct service *service = call->tracker->service;
     qvt_rpc_unary *unary = &call->unary;
     switch (call->ask.kind) {
     case ASK_REGISTER: handle_register_silo(service, unary, &call->request.register_silo); break;
@@ -353,20 +353,20 @@ static void run_timeout(struct event *event)
 
 static void arrive(struct call *call)
 {
-    struct host *host = call->host;
-    if (!host->up || world_loses(call->world)) {
+    struct tracker *tracker = call->tracker;
+    if (!tracker->up || world_loses(call->world)) {
         call->owed = false;
         release(call);
         return;
     }
-    if (!host_listens(host)) {
-        timeline_set(&call->world->timeline, &call->travel, host->link.stopped_us);
+    if (!tracker_listens(tracker)) {
+        timeline_set(&call->world->timeline, &call->travel, tracker->link.stopped_us);
         return;
     }
     call->place = PLACE_SERVED;
-    call->boot = host->boot;
+    call->boot = tracker->boot;
     handle(call);
-    host_look(host);
+    tracker_look(tracker);
 }
 
 static void run_travel(struct event *event)
@@ -387,14 +387,14 @@ static void run_travel(struct event *event)
 static void answered(struct call *call)
 {
     struct world *world = call->world;
-    bool lost = !call->host->up || world_loses(world);
+    bool lost = !call->tracker->up || world_loses(world);
     if (!call->waited_for || lost) {
         call->owed = false;
         release(call);
         return;
     }
     call->place = PLACE_BACK;
-    timeline_set(&world->timeline, &call->travel, now(call) + world_delay_us(world, call->host->index));
+    timeline_set(&world->timeline, &call->travel, now(call) + world_delay_us(world, call->tracker->index));
 }
 
 static void reply(qvt_rpc_unary *unary, const qvt_slice *parts, size_t count)
@@ -434,7 +434,7 @@ static void drop_timeout(struct event *event)
     release(call);
 }
 
-struct call *call_new(struct world *world, struct host *host, const struct ask *ask, int64_t timeout_us,
+struct call *call_new(struct world *world, struct tracker *tracker, const struct ask *ask, int64_t timeout_us,
                       call_on_end on_end, void *data)
 {
     static const qvt_rpc_unary_carrier CARRIER = {reply, fail, alloc, "simulation"};
@@ -444,7 +444,7 @@ struct call *call_new(struct world *world, struct host *host, const struct ask *
     call->travel = (struct event){.index = EVENT_NONE, .run = run_travel, .drop = drop_travel};
     call->timeout = (struct event){.index = EVENT_NONE, .run = run_timeout, .drop = drop_timeout};
     call->world = world;
-    call->host = host;
+    call->tracker = tracker;
     call->ask = *ask;
     call->on_end = on_end;
     call->data = data;
@@ -453,7 +453,7 @@ struct call *call_new(struct world *world, struct host *host, const struct ask *
     arena_init(&call->arena, ARENA_MAX);
     fill(call);
     witness_init(&call->witness, world, &call->ask);
-    timeline_set(&world->timeline, &call->travel, now(call) + world_delay_us(world, host->index));
+    timeline_set(&world->timeline, &call->travel, now(call) + world_delay_us(world, tracker->index));
     timeline_set(&world->timeline, &call->timeout, now(call) + timeout_us);
     return call;
 }

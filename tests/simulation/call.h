@@ -11,7 +11,7 @@
 #include "tests/simulation/timeline.h"
 
 struct world;
-struct host;
+struct tracker;
 
 enum ask_kind {
     ASK_REGISTER,
@@ -77,7 +77,7 @@ struct reply {
 typedef void (*call_on_end)(void *data, const struct ask *ask, const struct reply *reply);
 
 /* on_end comes exactly once unless the client cancels. */
-struct call *call_new(struct world *world, struct host *host, const struct ask *ask, int64_t timeout_us,
+struct call *call_new(struct world *world, struct tracker *tracker, const struct ask *ask, int64_t timeout_us,
                       call_on_end on_end, void *data);
 
 /* on_end will not be called. NULL is fine. */

@@ -52,9 +52,9 @@ static void find(struct caller *caller)
     ask.key[0] = caller->type;
     memcpy(ask.caller, caller->name, sizeof ask.caller);
     (void)snprintf(ask.actor_id, sizeof ask.actor_id, "%u", caller->actor);
-    caller->endpoint = dice_roll(&world->dice, world->host_count);
-    caller->boot = world->hosts[caller->endpoint].boot;
-    caller->call = call_new(world, &world->hosts[caller->endpoint], &ask, CALL_US, on_found, caller);
+    caller->endpoint = dice_roll(&world->dice, world->tracker_count);
+    caller->boot = world->trackers[caller->endpoint].boot;
+    caller->call = call_new(world, &world->trackers[caller->endpoint], &ask, CALL_US, on_found, caller);
 }
 
 static void run_next(struct event *event)

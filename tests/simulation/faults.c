@@ -9,9 +9,9 @@ static void wait(struct faults *faults)
                  world->timeline.now_us + dice_between(&world->dice, 0, 2 * faults->pace_us));
 }
 
-static struct host *any_host(struct world *world)
+static struct tracker *any_tracker(struct world *world)
 {
-    return &world->hosts[dice_roll(&world->dice, world->host_count)];
+    return &world->trackers[dice_roll(&world->dice, world->tracker_count)];
 }
 
 static struct silo *any_silo(struct world *world)
@@ -21,8 +21,8 @@ static struct silo *any_silo(struct world *world)
 
 static void heal(struct world *world)
 {
-    for (unsigned i = 0; i < world->host_count; i++) {
-        world->hosts[i].link.cut = false;
+    for (unsigned i = 0; i < world->tracker_count; i++) {
+        world->trackers[i].link.cut = false;
     }
     world->server.up = true;
 }
@@ -41,9 +41,9 @@ static void cut(struct faults *faults, bool all)
         world_trace(world, "the store is out of reach");
         world->server.up = false;
     } else {
-        struct host *host = any_host(world);
-        world_trace(world, "%s is cut from the store", host->name);
-        host->link.cut = true;
+        struct tracker *tracker = any_tracker(world);
+        world_trace(world, "%s is cut from the store", tracker->name);
+        tracker->link.cut = true;
     }
     timeline_set(&world->timeline, &faults->heal, world->timeline.now_us + dice_between(&world->dice, 50000, 9000000));
 }
@@ -82,11 +82,11 @@ static void empty(struct world *world)
     judge_data_changed(&world->judge);
 }
 
-/* The host that fails may have been a replica's as well. */
+/* The machine that fails may have been a replica's as well. */
 static void take_replica_along(struct world *world)
 {
     if (dice_mille(&world->dice, 500)) {
-        host_kill(any_host(world), dice_between(&world->dice, 10000, 3000000));
+        tracker_kill(any_tracker(world), dice_between(&world->dice, 10000, 3000000));
     }
 }
 
@@ -108,10 +108,10 @@ static void harm_store(struct faults *faults)
 static void harm_replica(struct faults *faults)
 {
     struct world *world = faults->world;
-    struct host *host = any_host(world);
+    struct tracker *tracker = any_tracker(world);
     switch (dice_roll(&world->dice, 4)) {
-    case 0: host_kill(host, dice_between(&world->dice, 10000, 5000000)); break;
-    case 1: host_stop(host, world->timeline.now_us + dice_between(&world->dice, 10000, 12000000)); break;
+    case 0: tracker_kill(tracker, dice_between(&world->dice, 10000, 5000000)); break;
+    case 1: tracker_stop(tracker, world->timeline.now_us + dice_between(&world->dice, 10000, 12000000)); break;
     default: cut(faults, false); break;
     }
 }
@@ -132,7 +132,7 @@ static void harm_follower(struct world *world)
 {
     struct follower *follower = &world->followers[dice_roll(&world->dice, world->follower_count)];
     if (dice_mille(&world->dice, 600)) {
-        if (follower->host != NULL) {
+        if (follower->tracker != NULL) {
             follower_cut(follower);
         }
     } else {
@@ -177,8 +177,8 @@ void faults_end(struct faults *faults)
     heal(world);
     world->loss_mille = 0;
     world->calm = true;
-    for (unsigned i = 0; i < world->host_count; i++) {
-        world->hosts[i].link.stopped_us = 0;
+    for (unsigned i = 0; i < world->tracker_count; i++) {
+        world->trackers[i].link.stopped_us = 0;
     }
     for (unsigned i = 0; i < world->silo_count; i++) {
         world->silos[i].stopped_us = 0;

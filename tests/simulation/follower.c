@@ -49,7 +49,7 @@ static void post(struct follower *follower, const uint8_t *data, size_t len)
         memcpy(packet->data, data, len);
     }
     packet->len = len;
-    packet->at_us = now(follower) + world_delay_us(follower->world, follower->host->index);
+    packet->at_us = now(follower) + world_delay_us(follower->world, follower->tracker->index);
     packet->at_us = packet->at_us < follower->last_arrival_us ? follower->last_arrival_us : packet->at_us;
     follower->last_arrival_us = packet->at_us;
     follower->packet_count++;
@@ -100,7 +100,7 @@ void follower_cut(struct follower *follower)
 {
     struct watcher *watcher = follower->watcher;
     follower->watcher = NULL;
-    follower->host = NULL;
+    follower->tracker = NULL;
     follower->walking = false;
     forget_packets(follower);
     timeline_remove(&follower->world->timeline, &follower->tell);
@@ -121,19 +121,19 @@ static void run_connect(struct event *event)
 {
     struct follower *follower = (struct follower *)(void *)((char *)event - offsetof(struct follower, connect));
     struct world *world = follower->world;
-    struct host *host = &world->hosts[dice_roll(&world->dice, world->host_count)];
+    struct tracker *tracker = &world->trackers[dice_roll(&world->dice, world->tracker_count)];
     static const struct watch_sink sink = {NULL, is_open, send_message, send_blob, queued, on_end, NULL};
     struct watch_sink mine = sink;
     struct watch_query query = {.cluster = "", .resume_after = follower->has_position ? &follower->position : NULL};
     qvt_error error;
     mine.data = follower;
-    if (!host_listens(host)) {
+    if (!tracker_listens(tracker)) {
         follower_cut(follower);
         return;
     }
-    follower->host = host;
+    follower->tracker = tracker;
     follower->last_arrival_us = now(follower);
-    if (watcher_new(&follower->watcher, host->service, &query, &mine, &error) != QVT_OK) {
+    if (watcher_new(&follower->watcher, tracker->service, &query, &mine, &error) != QVT_OK) {
         follower->watcher = NULL;
         follower_cut(follower);
         return;
@@ -143,7 +143,7 @@ static void run_connect(struct event *event)
         watcher_acknowledge(follower->watcher, &follower->position);
         follower->told = follower->position;
     }
-    world_trace(world, "watch %s on %s from %" PRIu64, follower->name, host->name, follower->position.revision);
+    world_trace(world, "watch %s on %s from %" PRIu64, follower->name, tracker->name, follower->position.revision);
 }
 
 /* What it has applied is on its way to the tracker. */
@@ -154,15 +154,15 @@ static void tell(struct follower *follower)
     if (follower->answers_finds && follower->watcher != NULL && has_news && follower->tell.index == EVENT_NONE) {
         follower->told = follower->position;
         timeline_set(&follower->world->timeline, &follower->tell,
-                     now(follower) + world_delay_us(follower->world, follower->host->index));
+                     now(follower) + world_delay_us(follower->world, follower->tracker->index));
     }
 }
 
 static void run_tell(struct event *event)
 {
     struct follower *follower = (struct follower *)(void *)((char *)event - offsetof(struct follower, tell));
-    if (!host_listens(follower->host)) {
-        timeline_set(&follower->world->timeline, event, follower->host->link.stopped_us);
+    if (!tracker_listens(follower->tracker)) {
+        timeline_set(&follower->world->timeline, event, follower->tracker->link.stopped_us);
         return;
     }
     if (follower->watcher != NULL) {
@@ -290,7 +290,7 @@ static void run_arrival(struct event *event)
     quark__version__v1__watch_response__free_unpacked(response, NULL);
     arm(follower);
     tell(follower);
-    if (follower->watcher != NULL && host_listens(follower->host)) {
+    if (follower->watcher != NULL && tracker_listens(follower->tracker)) {
         watcher_continue(follower->watcher);
     }
 }

@@ -12,7 +12,7 @@
 #define FOLLOWER_RECORDS 256u
 
 struct world;
-struct host;
+struct tracker;
 
 /* A record as the watch told it. */
 struct seen_record {
@@ -24,7 +24,7 @@ struct seen_record {
 struct follower {
     struct world *world;
     char name[8];
-    struct host *host;       /* connected to; NULL: not */
+    struct tracker *tracker; /* connected to; NULL: not */
     struct watcher *watcher; /* NULL: the server has not begun, or has ended it */
     struct list packets;     /* on their way, in order */
     size_t packet_count;

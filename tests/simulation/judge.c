@@ -238,14 +238,14 @@ void judge_shown(struct judge *judge, const char *who, const struct position *po
     }
 }
 
-void judge_mirror(struct judge *judge, const struct host *host, const struct position *before,
+void judge_mirror(struct judge *judge, const struct tracker *tracker, const struct position *before,
                   const struct position *after)
 {
     if (before->revision > 0 && strcmp(before->store_id, after->store_id) == 0 && after->revision < before->revision) {
-        BROKEN(judge, "%s goes back from revision %" PRIu64 " to %" PRIu64 " of one store_id", host->name,
+        BROKEN(judge, "%s goes back from revision %" PRIu64 " to %" PRIu64 " of one store_id", tracker->name,
                before->revision, after->revision);
     }
-    judge_shown(judge, host->name, after);
+    judge_shown(judge, tracker->name, after);
 }
 
 /* ---- what clients are told ---- */
@@ -414,12 +414,12 @@ void judge_reply(struct judge *judge, const struct ask *ask, const struct reply 
 static unsigned mirrors_at(const struct judge *judge, const struct position *position, uint64_t *boots)
 {
     unsigned mask = 0;
-    for (unsigned i = 0; i < judge->world->host_count; i++) {
-        const struct host *host = &judge->world->hosts[i];
-        bool has = host->up && strcmp(host->head.store_id, position->store_id) == 0 &&
-                   host->head.revision >= position->revision;
+    for (unsigned i = 0; i < judge->world->tracker_count; i++) {
+        const struct tracker *tracker = &judge->world->trackers[i];
+        bool has = tracker->up && strcmp(tracker->head.store_id, position->store_id) == 0 &&
+                   tracker->head.revision >= position->revision;
         mask |= has ? 1u << i : 0u;
-        boots[i] = host->boot;
+        boots[i] = tracker->boot;
     }
     return mask;
 }
@@ -465,8 +465,8 @@ void judge_emptying(struct judge *judge)
 /* Whether one of these replicas is still the process that it was. */
 static bool has_survivor(const struct judge *judge, unsigned replicas, const uint64_t *boots)
 {
-    for (unsigned i = 0; i < judge->world->host_count; i++) {
-        if ((replicas >> i & 1u) != 0 && judge->world->hosts[i].boot == boots[i]) {
+    for (unsigned i = 0; i < judge->world->tracker_count; i++) {
+        if ((replicas >> i & 1u) != 0 && judge->world->trackers[i].boot == boots[i]) {
             return true;
         }
     }

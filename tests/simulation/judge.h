@@ -6,7 +6,7 @@
 #include "tests/simulation/call.h"
 
 struct world;
-struct host;
+struct tracker;
 
 #define JUDGE_STORES 16u
 #define JUDGE_LOG 8192u
@@ -98,7 +98,7 @@ void judge_append(struct judge *judge, const struct change *change);
 void judge_reply(struct judge *judge, const struct ask *ask, const struct reply *reply, const struct witness *witness);
 
 /* A replica's mirror moved. `before` is at revision 0 when it is a new process's. */
-void judge_mirror(struct judge *judge, const struct host *host, const struct position *before,
+void judge_mirror(struct judge *judge, const struct tracker *tracker, const struct position *before,
                   const struct position *after);
 
 /* Somebody showed this position: it must be a change of that history. */

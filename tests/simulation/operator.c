@@ -26,7 +26,7 @@ static void on_end(void *data, const struct ask *ask, const struct reply *reply)
     world_trace(world, "operator %d of %s: %s %s", ask->kind, ask->key, qvt_status_text(reply->status), reply->reason);
     bool unknown = reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED;
     if (unknown && now(operator) < operator->gives_up_us) {
-        operator->endpoint = dice_roll(&world->dice, world->host_count);
+        operator->endpoint = dice_roll(&world->dice, world->tracker_count);
         wait(operator, 20000, 300000);
         return;
     }
@@ -83,7 +83,7 @@ static void choose(struct operator* operator)
         world_request_id(world, ask->request_id);
         upgrade_judge_asked(&world->upgrades, ask);
     }
-    operator->endpoint = dice_roll(&world->dice, world->host_count);
+    operator->endpoint = dice_roll(&world->dice, world->tracker_count);
     operator->gives_up_us = now(operator) + PATIENCE_US;
     operator->is_asking = true;
 }
@@ -102,7 +102,7 @@ static void run_next(struct event *event)
         }
         choose(operator);
     }
-    operator->call = call_new(world, &world->hosts[operator->endpoint], &operator->ask, CALL_US, on_end, operator);
+    operator->call = call_new(world, &world->trackers[operator->endpoint], &operator->ask, CALL_US, on_end, operator);
 }
 
 void operator_init(struct operator* operator, struct world * world)

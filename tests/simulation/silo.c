@@ -15,14 +15,14 @@ static int64_t now(const struct silo *silo)
     return silo->world->timeline.now_us;
 }
 
-static struct host *endpoint(const struct silo *silo)
+static struct tracker *endpoint(const struct silo *silo)
 {
-    return &silo->world->hosts[silo->endpoint];
+    return &silo->world->trackers[silo->endpoint];
 }
 
 static void move_on(struct silo *silo)
 {
-    silo->endpoint = (silo->endpoint + 1) % silo->world->host_count;
+    silo->endpoint = (silo->endpoint + 1) % silo->world->tracker_count;
 }
 
 static void repeat_at(struct silo *silo, int64_t delay_us)
@@ -207,7 +207,7 @@ void silo_start(struct silo *silo)
     silo->types = dice_roll(dice, 4);
     silo->minor = dice_mille(dice, 600) || silo->world->newest == 0 ? silo->world->newest : silo->world->newest - 1;
     silo->empty_us = INT64_MAX;
-    silo->endpoint = dice_roll(dice, silo->world->host_count);
+    silo->endpoint = dice_roll(dice, silo->world->tracker_count);
     silo->stopped_us = 0;
     silo->state = SILO_REGISTERING;
     begin_write(silo, ASK_REGISTER);

@@ -217,28 +217,28 @@ static void check_actor(struct upgrade_judge *judge, const struct ask *ask, cons
 
 /* ---- questions ---- */
 
-void upgrade_judge_host_gone(struct upgrade_judge *judge, const struct host *host)
+void upgrade_judge_tracker_gone(struct upgrade_judge *judge, const struct tracker *tracker)
 {
     for (size_t i = 0; i < UPGRADE_JUDGE_TYPES * (WORLD_MINORS + 1); i++) {
         struct upgrade_question *question = &judge->questions[i / (WORLD_MINORS + 1)][i % (WORLD_MINORS + 1)];
-        bool was_told = question->last_us[host->index] < now(judge) - TOLD_US;
-        question->first_us[host->index] = 0;
-        question->last_us[host->index] = was_told ? question->last_us[host->index] : 0;
+        bool was_told = question->last_us[tracker->index] < now(judge) - TOLD_US;
+        question->first_us[tracker->index] = 0;
+        question->last_us[tracker->index] = was_told ? question->last_us[tracker->index] : 0;
     }
 }
 
-void upgrade_judge_found(struct upgrade_judge *judge, const struct ask *ask, unsigned host, uint64_t boot,
+void upgrade_judge_found(struct upgrade_judge *judge, const struct ask *ask, unsigned tracker, uint64_t boot,
                          const struct reply *reply, const Quark__Version__V1__FindCompatibleSilosResponse *answer)
 {
     size_t type = type_index(qvt_slice_text(ask->key));
     struct upgrade_question *question = &judge->questions[type][ask->has_version ? ask->minor : WORLD_MINORS];
-    const struct host *replica = &judge->world->hosts[host];
+    const struct tracker *replica = &judge->world->trackers[tracker];
     follow_epoch(judge);
     /* Finds in a cluster that nobody has created are not counted. */
     if (replica->up && replica->boot == boot && reply->position.revision > 0) {
-        question->last_us[host] = reply->sent_us;
-        question->hurried_us[host] = judge->world->server.hurried_us;
-        question->first_us[host] = question->first_us[host] == 0 ? now(judge) : question->first_us[host];
+        question->last_us[tracker] = reply->sent_us;
+        question->hurried_us[tracker] = judge->world->server.hurried_us;
+        question->first_us[tracker] = question->first_us[tracker] == 0 ? now(judge) : question->first_us[tracker];
     }
     if (strcmp(reply->position.store_id, judge->world->server.primary.head.store_id) == 0) {
         check_actor(judge, ask, reply, answer);
@@ -266,7 +266,7 @@ static bool serves(const struct registry_silo *silo, size_t type, size_t minor)
 static bool is_known(const struct upgrade_judge *judge, const struct upgrade_question *question)
 {
     int64_t kept_us = judge->forgot_us == 0 ? 0 : judge->forgot_us + CLOSED_US;
-    for (unsigned i = 0; i < judge->world->host_count; i++) {
+    for (unsigned i = 0; i < judge->world->tracker_count; i++) {
         if (question->first_us[i] == 0 || question->last_us[i] < now(judge) - COUNTED_US + WINDOW_US ||
             question->last_us[i] < kept_us) {
             return false;
@@ -402,16 +402,16 @@ void upgrade_judge_append(struct upgrade_judge *judge, const struct change *chan
 /* ---- versions ---- */
 
 /* Rule: no version is RETIRABLE that somebody asked for in the last 10 minutes, by the store's clock. */
-static void check_retirable(struct upgrade_judge *judge, unsigned host, const struct reply *reply,
+static void check_retirable(struct upgrade_judge *judge, unsigned tracker, const struct reply *reply,
                             const Quark__Version__V1__ActorTypeVersion *version)
 {
     unsigned minor = read_minor(qvt_slice_text(version->version));
     const struct upgrade_question *question =
         &judge->questions[type_index(qvt_slice_text(version->actor_type))][minor % WORLD_MINORS];
     judge->retirable++;
-    for (unsigned i = 0; i < judge->world->host_count; i++) {
+    for (unsigned i = 0; i < judge->world->tracker_count; i++) {
         int64_t last_us = question->last_us[i];
-        bool is_told = i == host || last_us < reply->sent_us - TOLD_US;
+        bool is_told = i == tracker || last_us < reply->sent_us - TOLD_US;
         int64_t hurried_us = judge->world->server.hurried_us - question->hurried_us[i];
         if (last_us != 0 && is_told && last_us > now(judge) - COUNTED_US + WINDOW_US + hurried_us) {
             BROKEN(judge, "%s of %s is called retirable, and somebody asked for it %" PRId64 " s ago", version->version,
@@ -420,14 +420,14 @@ static void check_retirable(struct upgrade_judge *judge, unsigned host, const st
     }
 }
 
-void upgrade_judge_versions(struct upgrade_judge *judge, unsigned host, const struct reply *reply)
+void upgrade_judge_versions(struct upgrade_judge *judge, unsigned tracker, const struct reply *reply)
 {
     Quark__Version__V1__ListVersionsResponse *answer =
         quark__version__v1__list_versions_response__unpack(NULL, reply->answer.len, reply->answer.data);
     QVT_ASSERT(answer != NULL);
     for (size_t i = 0; i < answer->n_versions; i++) {
         if (answer->versions[i]->state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_RETIRABLE) {
-            check_retirable(judge, host, reply, answer->versions[i]);
+            check_retirable(judge, tracker, reply, answer->versions[i]);
         }
     }
     quark__version__v1__list_versions_response__free_unpacked(answer, NULL);

@@ -6,11 +6,11 @@
 #include "tests/simulation/caller.h"
 
 struct world;
-struct host;
+struct tracker;
 
 #define WORLD_MINORS 12u /* versions are 1.0.0 to 1.11.0 */
 
-#define UPGRADE_JUDGE_HOSTS 3u
+#define UPGRADE_JUDGE_TRACKERS 3u
 #define UPGRADE_JUDGE_SILOS 8u
 #define UPGRADE_JUDGE_TYPES 2u
 #define UPGRADE_JUDGE_STATES 256u
@@ -20,9 +20,9 @@ struct host;
 /* A question that callers ask: an actor type, with the version 1.MINOR.0 or without one. */
 struct upgrade_question {
     /* When a replica answered it last, and first since it started. 0: never. */
-    int64_t last_us[UPGRADE_JUDGE_HOSTS];
-    int64_t hurried_us[UPGRADE_JUDGE_HOSTS]; /* of the store's clock, at last_us */
-    int64_t first_us[UPGRADE_JUDGE_HOSTS];
+    int64_t last_us[UPGRADE_JUDGE_TRACKERS];
+    int64_t hurried_us[UPGRADE_JUDGE_TRACKERS]; /* of the store's clock, at last_us */
+    int64_t first_us[UPGRADE_JUDGE_TRACKERS];
 };
 
 /* The last drain of a silo. */
@@ -77,16 +77,16 @@ void upgrade_judge_asked(struct upgrade_judge *judge, const struct ask *ask);
 void upgrade_judge_append(struct upgrade_judge *judge, const struct change *change);
 
 /* The replica's process is gone, and with it what it had not told the others. */
-void upgrade_judge_host_gone(struct upgrade_judge *judge, const struct host *host);
+void upgrade_judge_tracker_gone(struct upgrade_judge *judge, const struct tracker *tracker);
 
 /* A caller was answered by this process of a replica. */
-void upgrade_judge_found(struct upgrade_judge *judge, const struct ask *ask, unsigned host, uint64_t boot,
+void upgrade_judge_found(struct upgrade_judge *judge, const struct ask *ask, unsigned tracker, uint64_t boot,
                          const struct reply *reply, const Quark__Version__V1__FindCompatibleSilosResponse *answer);
 
 /* A caller calls the silo that it found. */
 void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const struct caller_place *place);
 
 /* An operator was told which versions are needed. */
-void upgrade_judge_versions(struct upgrade_judge *judge, unsigned host, const struct reply *reply);
+void upgrade_judge_versions(struct upgrade_judge *judge, unsigned tracker, const struct reply *reply);
 
 #endif

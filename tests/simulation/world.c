@@ -22,9 +22,9 @@ enum { ETAG_FIELD = 20 };
 
 /* ---- what everybody asks the world ---- */
 
-int64_t world_delay_us(struct world *world, unsigned host)
+int64_t world_delay_us(struct world *world, unsigned tracker)
 {
-    int64_t usual_us = world->delay_us[host];
+    int64_t usual_us = world->delay_us[tracker];
     if (!world->calm && dice_mille(&world->dice, 10)) {
         return dice_between(&world->dice, usual_us, usual_us + 500000);
     }
@@ -64,11 +64,11 @@ void world_broken(struct world *world, const char *format, ...)
     }
 }
 
-void world_host_gone(struct world *world, struct host *host)
+void world_tracker_gone(struct world *world, struct tracker *tracker)
 {
-    upgrade_judge_host_gone(&world->upgrades, host);
+    upgrade_judge_tracker_gone(&world->upgrades, tracker);
     for (unsigned i = 0; i < world->follower_count; i++) {
-        if (world->followers[i].host == host) {
+        if (world->followers[i].tracker == tracker) {
             follower_cut(&world->followers[i]);
         }
     }
@@ -108,8 +108,8 @@ uint64_t world_request_number(qvt_slice request_id)
 static void on_changed(void *data)
 {
     struct world *world = data;
-    for (unsigned i = 0; i < world->host_count; i++) {
-        link_news(&world->hosts[i].link);
+    for (unsigned i = 0; i < world->tracker_count; i++) {
+        link_news(&world->trackers[i].link);
     }
 }
 
@@ -149,7 +149,7 @@ static void set_network(struct world *world)
 {
     static const int64_t usual_us[] = {50, 200, 1000, 5000, 20000};
     int64_t delay_us = usual_us[dice_roll(&world->dice, 5)];
-    for (unsigned i = 0; i < WORLD_HOSTS; i++) {
+    for (unsigned i = 0; i < WORLD_TRACKERS; i++) {
         world->delay_us[i] = delay_us;
     }
     if (dice_mille(&world->dice, 400)) {
@@ -180,16 +180,16 @@ static void begin(struct world *world, uint64_t seed, bool tracing)
     set_network(world);
     world->loses_data = dice_mille(&world->dice, 300);
     world->deletes = seed % 4 == 0;
-    world->host_count = 1 + dice_roll(&world->dice, WORLD_HOSTS);
+    world->tracker_count = 1 + dice_roll(&world->dice, WORLD_TRACKERS);
     world->silo_count = 2 + dice_roll(&world->dice, WORLD_SILOS - 1);
     world->follower_count = 1 + dice_roll(&world->dice, WORLD_FOLLOWERS);
     world->admin_count = 1 + dice_roll(&world->dice, WORLD_ADMINS);
     world->operator_count = world->slowness > 1 ? WORLD_OPERATORS : dice_roll(&world->dice, WORLD_OPERATORS + 1);
     world->caller_count = 1 + dice_roll(&world->dice, WORLD_CALLERS);
     world->cache_ttl_ms = dice_mille(&world->dice, 500) ? 10000 : 3000;
-    for (unsigned i = 0; i < world->host_count; i++) {
-        host_init(&world->hosts[i], world, i);
-        host_start(&world->hosts[i]);
+    for (unsigned i = 0; i < world->tracker_count; i++) {
+        tracker_init(&world->trackers[i], world, i);
+        tracker_start(&world->trackers[i]);
     }
     for (unsigned i = 0; i < world->silo_count; i++) {
         silo_init(&world->silos[i], world, i);
@@ -227,7 +227,7 @@ static void run_acting(struct world *world, int64_t until_us)
 static void probe(struct world *world)
 {
     world->ending = true;
-    for (unsigned i = 0; i < world->host_count && world->broken[0] == '\0'; i++) {
+    for (unsigned i = 0; i < world->tracker_count && world->broken[0] == '\0'; i++) {
         admin_probe(&world->admins[0], i);
         run_until(world, world->timeline.now_us + PROBE_US);
     }
@@ -236,10 +236,10 @@ static void probe(struct world *world)
 static void check_end(struct world *world)
 {
     judge_end(&world->judge);
-    for (unsigned i = 0; i < world->host_count; i++) {
-        if (!position_equal(&world->hosts[i].head, &world->server.primary.head)) {
-            world_broken(world, "%s stays at revision %" PRIu64 " when nothing is wrong", world->hosts[i].name,
-                         world->hosts[i].head.revision);
+    for (unsigned i = 0; i < world->tracker_count; i++) {
+        if (!position_equal(&world->trackers[i].head, &world->server.primary.head)) {
+            world_broken(world, "%s stays at revision %" PRIu64 " when nothing is wrong", world->trackers[i].name,
+                         world->trackers[i].head.revision);
         }
     }
     for (unsigned i = 0; i < world->follower_count; i++) {
@@ -249,8 +249,8 @@ static void check_end(struct world *world)
 
 static void end(struct world *world)
 {
-    for (unsigned i = 0; i < world->host_count; i++) {
-        host_deinit(&world->hosts[i]);
+    for (unsigned i = 0; i < world->tracker_count; i++) {
+        tracker_deinit(&world->trackers[i]);
     }
     for (unsigned i = 0; i < world->follower_count; i++) {
         follower_deinit(&world->followers[i]);

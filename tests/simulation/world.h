@@ -6,7 +6,7 @@
 #include "tests/simulation/dice.h"
 #include "tests/simulation/faults.h"
 #include "tests/simulation/follower.h"
-#include "tests/simulation/host.h"
+#include "tests/simulation/tracker.h"
 #include "tests/simulation/judge.h"
 #include "tests/simulation/admin.h"
 #include "tests/simulation/caller.h"
@@ -14,7 +14,7 @@
 #include "tests/simulation/silo.h"
 #include "tests/simulation/upgrade_judge.h"
 
-#define WORLD_HOSTS 3u
+#define WORLD_TRACKERS 3u
 #define WORLD_SILOS 8u
 #define WORLD_FOLLOWERS 4u
 #define WORLD_ADMINS 3u
@@ -29,13 +29,13 @@ struct world {
     struct judge judge;
     struct upgrade_judge upgrades;
     struct registry_limits limits;
-    unsigned host_count;
+    unsigned tracker_count;
     unsigned silo_count;
     unsigned follower_count;
     unsigned admin_count;
     unsigned operator_count;
     unsigned caller_count;
-    struct host hosts[WORLD_HOSTS];
+    struct tracker trackers[WORLD_TRACKERS];
     struct silo silos[WORLD_SILOS];
     struct follower followers[WORLD_FOLLOWERS];
     struct admin admins[WORLD_ADMINS];
@@ -43,8 +43,8 @@ struct world {
     struct caller callers[WORLD_CALLERS];
     struct faults faults;
     int64_t begin_us;
-    int64_t quiet_until_us;        /* silos and admins rest before */
-    int64_t delay_us[WORLD_HOSTS]; /* usual one-way delays of each replica */
+    int64_t quiet_until_us;           /* silos and admins rest before */
+    int64_t delay_us[WORLD_TRACKERS]; /* usual one-way delays of each replica */
     uint32_t loss_mille;
     uint32_t cache_ttl_ms; /* how long callers may keep an answer */
     unsigned newest;       /* silos may offer 1.0.0 to 1.NEWEST.0 */
@@ -62,7 +62,7 @@ struct world {
 void world_run(struct world *world, uint64_t seed, bool tracing);
 
 /* A one-way delay now, of a message to or from the replica. */
-int64_t world_delay_us(struct world *world, unsigned host);
+int64_t world_delay_us(struct world *world, unsigned tracker);
 
 /* Whether the message at hand is lost. */
 bool world_loses(struct world *world);
@@ -72,7 +72,7 @@ void world_broken(struct world *world, const char *format, ...) QVT_PRINTF(2, 3)
 void world_trace(struct world *world, const char *format, ...) QVT_PRINTF(2, 3);
 
 /* A replica's process is about to be gone: whoever is connected to it loses the connection. */
-void world_host_gone(struct world *world, struct host *host);
+void world_tracker_gone(struct world *world, struct tracker *tracker);
 
 /* The etag of a record's image; "" for none. */
 void world_etag(struct world *world, const struct image *image, char etag[POSITION_TEXT_MAX]);

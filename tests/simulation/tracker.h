@@ -1,14 +1,14 @@
 /* A replica process: the real service over a link to the shared store, with a loop of its own. It is killed, stopped and
  * started again. */
-#ifndef QVT_TESTS_SIMULATION_HOST_H
-#define QVT_TESTS_SIMULATION_HOST_H
+#ifndef QVT_TESTS_SIMULATION_TRACKER_H
+#define QVT_TESTS_SIMULATION_TRACKER_H
 
 #include "server/service/service.h"
 #include "tests/simulation/link.h"
 
 struct world;
 
-struct host {
+struct tracker {
     struct world *world;
     unsigned index;
     char name[8];
@@ -23,22 +23,22 @@ struct host {
     struct event restart;
 };
 
-void host_init(struct host *host, struct world *world, unsigned index);
-void host_deinit(struct host *host);
+void tracker_init(struct tracker *tracker, struct world *world, unsigned index);
+void tracker_deinit(struct tracker *tracker);
 
 /* Starts a process. It must be down. */
-void host_start(struct host *host);
+void tracker_start(struct tracker *tracker);
 
 /* kill -9; it starts again after a while. Nothing if it is down. */
-void host_kill(struct host *host, int64_t down_us);
+void tracker_kill(struct tracker *tracker, int64_t down_us);
 
 /* SIGSTOP until then. */
-void host_stop(struct host *host, int64_t until_us);
+void tracker_stop(struct tracker *tracker, int64_t until_us);
 
 /* Whether it takes in messages now. */
-bool host_listens(const struct host *host);
+bool tracker_listens(const struct tracker *tracker);
 
 /* After anything that may have moved its mirror: the rules about it. */
-void host_look(struct host *host);
+void tracker_look(struct tracker *tracker);
 
 #endif

@@ -1,0 +1,187 @@
+#include "tests/simulation/tracker.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "server/service/service_impl.h"
+#include "tests/simulation/world.h"
+
+static int64_t now(const struct tracker *tracker)
+{
+    return tracker->world->timeline.now_us;
+}
+
+static void on_wake(void *data)
+{
+    struct tracker *tracker = data;
+    if (tracker->up) {
+        timeline_set(&tracker->world->timeline, &tracker->turn,
+                     now(tracker) + dice_between(&tracker->world->dice, 0, 300));
+    }
+}
+
+static bool is_stopped(struct tracker *tracker, struct event *event)
+{
+    if (tracker->link.stopped_us > now(tracker)) {
+        timeline_set(&tracker->world->timeline, event, tracker->link.stopped_us);
+        return true;
+    }
+    return false;
+}
+
+static void arm(struct tracker *tracker)
+{
+    int64_t deadline_us = service_deadline_us(tracker->service);
+    if (deadline_us == INT64_MAX) {
+        timeline_remove(&tracker->world->timeline, &tracker->deadline);
+    } else {
+        int64_t at_us = deadline_us - tracker->link.boot_us;
+        timeline_set(&tracker->world->timeline, &tracker->deadline,
+                     at_us <= now(tracker) ? now(tracker) + 1000 : at_us);
+    }
+}
+
+static void turn(struct tracker *tracker)
+{
+    service_turn(tracker->service);
+    arm(tracker);
+    tracker_look(tracker);
+}
+
+static void run_turn(struct event *event)
+{
+    struct tracker *tracker = (struct tracker *)(void *)((char *)event - offsetof(struct tracker, turn));
+    if (!is_stopped(tracker, event)) {
+        turn(tracker);
+    }
+}
+
+static void run_deadline(struct event *event)
+{
+    struct tracker *tracker = (struct tracker *)(void *)((char *)event - offsetof(struct tracker, deadline));
+    if (!is_stopped(tracker, event)) {
+        turn(tracker);
+    }
+}
+
+static void run_restart(struct event *event)
+{
+    struct tracker *tracker = (struct tracker *)(void *)((char *)event - offsetof(struct tracker, restart));
+    tracker_start(tracker);
+}
+
+static void on_closed(void *data)
+{
+    struct tracker *tracker = data;
+    tracker->closed = true;
+}
+
+/* A server that cannot load what is stored ends; its supervisor starts it again. */
+static void on_ready(void *data, const qvt_error *error)
+{
+    struct tracker *tracker = data;
+    if (error->status != QVT_OK) {
+        world_trace(tracker->world, "%s cannot load: %s", tracker->name, error->message);
+        timeline_set(&tracker->world->timeline, &tracker->restart, now(tracker) + 100000);
+    }
+}
+
+void tracker_start(struct tracker *tracker)
+{
+    struct world *world = tracker->world;
+    if (tracker->up) {
+        tracker_kill(tracker, 500000);
+        return;
+    }
+    tracker->boot++;
+    tracker->up = true;
+    tracker->head = (struct position){.revision = 0};
+    link_init(&tracker->link, world, tracker->index);
+    const struct service_options options = {
+        .store = &tracker->link.base,
+        .entropy = &world->tokens.entropy,
+        .limits = world->limits,
+        .clusters_max = 3,
+        .page_size_max = 1000,
+        .message_bytes_max = 4 << 20,
+        .cache_ttl_ms = world->cache_ttl_ms,
+        .progress_interval_ms = 4000,
+        .watch_stall_ms = 60000,
+        .find_cache_bytes = 1 << 16,
+        .observer = {on_wake, on_ready, tracker},
+    };
+    world_trace(world, "%s starts", tracker->name);
+    qvt_status status = service_new(&tracker->service, &options);
+    QVT_ASSERT(status == QVT_OK);
+    on_wake(tracker);
+}
+
+static void end_process(struct tracker *tracker)
+{
+    struct timeline *timeline = &tracker->world->timeline;
+    tracker->up = false;
+    tracker->closed = false;
+    timeline_remove(timeline, &tracker->turn);
+    timeline_remove(timeline, &tracker->deadline);
+    timeline_remove(timeline, &tracker->restart);
+    world_tracker_gone(tracker->world, tracker);
+    link_die(&tracker->link);
+    service_close(tracker->service, on_closed, tracker);
+    link_fail_all(&tracker->link);
+    QVT_ASSERT(tracker->closed);
+    tracker->service = NULL;
+}
+
+void tracker_kill(struct tracker *tracker, int64_t down_us)
+{
+    if (tracker->up) {
+        world_trace(tracker->world, "%s is killed", tracker->name);
+        end_process(tracker);
+        timeline_set(&tracker->world->timeline, &tracker->restart, now(tracker) + down_us);
+    }
+}
+
+void tracker_stop(struct tracker *tracker, int64_t until_us)
+{
+    if (tracker->up && until_us > tracker->link.stopped_us) {
+        world_trace(tracker->world, "%s is stopped for %lld ms", tracker->name,
+                    (long long)(until_us - now(tracker)) / 1000);
+        tracker->link.stopped_us = until_us;
+    }
+}
+
+bool tracker_listens(const struct tracker *tracker)
+{
+    return tracker->up && tracker->link.stopped_us <= now(tracker);
+}
+
+void tracker_look(struct tracker *tracker)
+{
+    if (!tracker->up || service_cluster_count(tracker->service) == 0) {
+        return;
+    }
+    struct replica *replica = tracker->service->clusters[0]->replica;
+    const struct position *head = registry_head(replica_registry(replica));
+    if (!position_equal(head, &tracker->head) && replica_ready(replica, NULL) == QVT_OK) {
+        judge_mirror(&tracker->world->judge, tracker, &tracker->head, head);
+        tracker->head = *head;
+    }
+}
+
+void tracker_init(struct tracker *tracker, struct world *world, unsigned index)
+{
+    *tracker = (struct tracker){.world = world, .index = index};
+    list_init(&tracker->link.logs);
+    snprintf(tracker->name, sizeof tracker->name, "r%u", index);
+    tracker->turn = (struct event){.index = EVENT_NONE, .run = run_turn};
+    tracker->deadline = (struct event){.index = EVENT_NONE, .run = run_deadline};
+    tracker->restart = (struct event){.index = EVENT_NONE, .run = run_restart};
+}
+
+void tracker_deinit(struct tracker *tracker)
+{
+    if (tracker->up) {
+        end_process(tracker);
+    }
+}
