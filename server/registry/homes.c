@@ -102,6 +102,12 @@ qvt_status registry_home(const struct registry *registry, qvt_slice actor_type, 
     return QVT_OK;
 }
 
+bool registry_type_has_homes(const struct registry *registry, qvt_slice actor_type)
+{
+    struct home_slot slot;
+    return registry_home(registry, actor_type, 0, &slot) != QVT_NOT_FOUND;
+}
+
 /* ---- the scene ---- */
 
 static int compare_silos(const void *a, const void *b)

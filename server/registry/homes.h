@@ -28,6 +28,9 @@ bool registry_is_end_of_hold(const struct image *record);
 /* The next type with homes, in order of names; false: no more. Start with *cursor NULL. Borrowed until the next apply. */
 bool registry_next_homed_type(const struct registry *registry, const struct image **cursor, qvt_slice *actor_type);
 
+/* Also true if there is no memory to find out. */
+bool registry_type_has_homes(const struct registry *registry, qvt_slice actor_type);
+
 /* Reads one slot. NOT_FOUND: the type has no homes. NO_MEMORY, DATA_LOSS. */
 QVT_MUST_CHECK qvt_status registry_home(const struct registry *registry, qvt_slice actor_type, uint32_t slot,
                                         struct home_slot *out);

@@ -49,6 +49,12 @@ static qvt_status check_renewed(const struct beat *beat, const struct registry_s
         return qvt_error_set(error, QVT_NOT_FOUND, "LEASE_EXPIRED",
                              "the lease of silo \"%.*s\" is over: register again", (int)beat->id_len, beat->silo_id);
     }
+    /* The answer would name the lost history, and the lease would outlast the hold of the new one. */
+    if (registry_silo_homed(silo) != HOMED_NOT &&
+        store_renewed_elsewhere(beat->replica->log, registry_head(beat->replica->registry)->store_id)) {
+        replica_refusal(error, "BEHIND", "the store lost data, and this replica has not loaded it again yet");
+        return QVT_UNAVAILABLE;
+    }
     return QVT_OK;
 }
 

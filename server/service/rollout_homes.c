@@ -64,9 +64,7 @@ static qvt_status check_type(const struct cluster *cluster, qvt_slice actor_type
 {
     const struct registry *registry = replica_registry(cluster->replica);
     const struct registry_type_state *state = registry_type_state(registry, actor_type);
-    struct home_slot slot;
-    if (registry_home(registry, actor_type, 0, &slot) == QVT_NOT_FOUND ||
-        (state != NULL && state->placement.rollout != 0)) {
+    if (!registry_type_has_homes(registry, actor_type) || (state != NULL && state->placement.rollout != 0)) {
         return QVT_OK;
     }
     struct outlook outlook = {

@@ -69,9 +69,14 @@ static const char *explain(qvt_status status)
 
 void watcher_take_counts(struct watcher *watcher, Quark__Version__V1__DemandCount *const *counts, size_t count)
 {
-    watcher->is_blind |= count > 0 && !watch_filter_knows(watcher->filter, RECORD_ACTOR_TYPE);
+    bool knows_states = watch_filter_knows(watcher->filter, RECORD_ACTOR_TYPE);
+    bool knows_homes = watch_filter_knows(watcher->filter, RECORD_HOMES);
+    watcher->is_blind |= count > 0 && !(knows_states && knows_homes);
     for (size_t i = 0; watcher->is_blind && i < count; i++) {
-        if (registry_type_state(watcher_registry(watcher), qvt_slice_text(counts[i]->actor_type)) != NULL) {
+        const struct registry *registry = watcher_registry(watcher);
+        qvt_slice actor_type = qvt_slice_text(counts[i]->actor_type);
+        if ((!knows_states && registry_type_state(registry, actor_type) != NULL) ||
+            (!knows_homes && registry_type_has_homes(registry, actor_type))) {
             end(watcher, QVT_UNIMPLEMENTED, explain(QVT_UNIMPLEMENTED));
             return;
         }

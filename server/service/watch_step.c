@@ -49,9 +49,14 @@ static qvt_status begin_walk(struct watcher *watcher)
 /* UNIMPLEMENTED: the client answers finds, and does not know this state of an actor type that it watches. */
 static qvt_status check_sight(const struct watcher *watcher, const struct image *image)
 {
-    bool is_needed = watcher->is_blind && image_kind(image) == RECORD_ACTOR_TYPE &&
-                     watch_filter_takes_type(watcher->filter, image_key(image));
-    return is_needed ? QVT_UNIMPLEMENTED : QVT_OK;
+    if (!watcher->is_blind || watch_filter_knows(watcher->filter, image_kind(image))) {
+        return QVT_OK;
+    }
+    qvt_slice actor_type = image_key(image);
+    uint32_t block;
+    bool is_state = image_kind(image) == RECORD_ACTOR_TYPE ||
+                    (image_kind(image) == RECORD_HOMES && home_key_read(actor_type, &actor_type, &block));
+    return is_state && watch_filter_takes_type(watcher->filter, actor_type) ? QVT_UNIMPLEMENTED : QVT_OK;
 }
 
 static qvt_status send_step(struct watcher *watcher, const struct registry_step *step)

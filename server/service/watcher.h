@@ -24,7 +24,7 @@ struct watcher {
     int64_t taken;    /* of them by the peer, at the last tick */
     size_t queued;    /* in the sink at the last tick */
     bool has_seen;
-    bool is_blind; /* the client answers finds, and does not know the states of actor types */
+    bool is_blind; /* the client answers finds, and does not know the states or the homes of actor types */
     bool answers_finds;
     uint64_t told;         /* the last change that it was sent, or the end of the last walk */
     uint64_t acknowledged; /* the last change that it has applied */

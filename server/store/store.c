@@ -114,6 +114,11 @@ void store_reset(struct store_log *log, const struct position *seen, const char 
     log->store->ops->reset(log, seen, store_id, on_head, data);
 }
 
+bool store_renewed_elsewhere(const struct store_log *log, const char *store_id)
+{
+    return log->renewed_at.revision > 0 && strcmp(log->renewed_at.store_id, store_id) != 0;
+}
+
 bool store_lacks_upgrades(const struct store_log *log)
 {
     return log->lacks_upgrades;

@@ -126,6 +126,9 @@ bool store_lacks_upgrades(const struct store_log *log);
 typedef void (*store_on_renew)(void *data, qvt_status status, uint32_t remaining_ms);
 void store_renew(struct store_log *log, const struct store_lease *lease, store_on_renew on_renew, void *data);
 
+/* Within on_renew: whether the renewal was made in another history than the one with this id. */
+bool store_renewed_elsewhere(const struct store_log *log, const char *store_id);
+
 /* Ends leases of incarnations that are gone; unknown ones are ignored. */
 void store_drop(struct store_log *log, const uint64_t *incarnations, size_t count);
 

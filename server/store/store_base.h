@@ -55,9 +55,10 @@ struct store_log {
     void *on_append_data;
     int64_t append_began_us;
     size_t append_changes;
-    int64_t turn_us;     /* as store_turn_us */
-    int64_t renewed_us;  /* as store_renewed_us */
-    bool lacks_upgrades; /* as store_lacks_upgrades */
+    int64_t turn_us;            /* as store_turn_us */
+    int64_t renewed_us;         /* as store_renewed_us */
+    struct position renewed_at; /* the head when the last renewal was made; revision 0: the store does not say */
+    bool lacks_upgrades;        /* as store_lacks_upgrades */
 };
 
 /* The store said for how long it is another replica's turn. 0, also after news: it is not. */

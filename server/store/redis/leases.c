@@ -32,7 +32,8 @@ static void on_renewed(struct redis_call *call, enum redis_result result, const 
     struct redis_log *log = call->log;
     const redisReply *found =
         result == REDIS_ANSWERED && reply->elements > ANSWER_MORE ? reply->element[ANSWER_MORE] : NULL;
-    bool answered = found != NULL && found->len == renewals->count;
+    bool answered = found != NULL && found->len == renewals->count &&
+                    redis_head_parse(&log->base.renewed_at, redis_reply_slice(reply->element[ANSWER_HEAD])) == QVT_OK;
     (void)why;
     log->renewing = false;
     if (log->renewals != NULL && !log->closing) {
