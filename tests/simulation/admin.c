@@ -31,7 +31,7 @@ static void leave_alone(struct world *world)
 {
     int64_t quiet_us = dice_between(&world->dice, 8000000, 18000000);
     world->quiet_until_us = world->timeline.now_us + quiet_us;
-    for (unsigned i = 0; i < world->silo_count; i++) {
+    for (unsigned i = 0; !world->has_homes && i < world->silo_count; i++) {
         silo_kill(&world->silos[i], quiet_us + dice_between(&world->dice, 0, 100000));
     }
 }
@@ -76,7 +76,7 @@ static void choose(struct admin *admin)
         return;
     }
     if (ask->kind == ASK_GET_SILO) {
-        memcpy(ask->key, world->silos[dice_roll(&world->dice, world->silo_count)].id, sizeof ask->key);
+        world_pick_silo(world, ask->key);
     } else if (dice_mille(&world->dice, 500)) {
         ask->key[0] = 'A';
     }

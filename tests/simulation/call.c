@@ -22,6 +22,8 @@ union request {
     Quark__Version__V1__DeleteClusterRequest delete_cluster;
     Quark__Version__V1__GetSiloRequest get_silo;
     Quark__Version__V1__GetPolicyRequest get_policy;
+    Quark__Version__V1__EndMovesRequest end_moves;
+    Quark__Version__V1__MoveActorRequest move_actor;
 };
 
 enum place { PLACE_AWAY, PLACE_SERVED, PLACE_BACK };
@@ -45,6 +47,7 @@ struct call {
     struct buf answer;
     qvt_error error;
     union request request;
+    ProtobufCMessage *decoded; /* of ask.encoded; may be NULL */
     struct upgrade_ask upgrade;
     char version[16];
     Quark__Version__V1__SiloInfo silo;
@@ -84,6 +87,7 @@ static void fill_versions(struct call *call)
         quark__version__v1__silo_info__actor_type_versions_entry__init(&call->entry[i]);
         quark__version__v1__register_silo_versions_request__actor_type_versions_entry__init(&call->versions_entry[i]);
         call->info[i].version = call->version;
+        call->info[i].homed = (Quark__Version__V1__Homed)call->ask.homed;
         call->entry[i].key = call->versions_entry[i].key = names[i];
         call->entry[i].value = call->versions_entry[i].value = &call->info[i];
         call->entries[count] = &call->entry[i];
@@ -93,6 +97,33 @@ static void fill_versions(struct call *call)
     call->silo.n_actor_type_versions = count;
 }
 
+static const void *decode(struct call *call, const ProtobufCMessageDescriptor *type)
+{
+    call->decoded = protobuf_c_message_unpack(type, NULL, call->ask.encoded.len, call->ask.encoded.data);
+    QVT_ASSERT(call->decoded != NULL);
+    return call->decoded;
+}
+
+static void fill_move(struct call *call)
+{
+    static char actor_type[] = HOMED_TYPE;
+    if (call->ask.kind == ASK_END_MOVES) {
+        Quark__Version__V1__EndMovesRequest *request = &call->request.end_moves;
+        memcpy(request, decode(call, &quark__version__v1__end_moves_request__descriptor), sizeof *request);
+        request->actor_type = actor_type;
+        request->silo_id = call->ask.key;
+        request->incarnation = call->ask.incarnation;
+    } else {
+        Quark__Version__V1__MoveActorRequest *request = &call->request.move_actor;
+        quark__version__v1__move_actor_request__init(request);
+        request->actor_type = actor_type;
+        request->actor_id = call->ask.actor_id;
+        request->to_silo_id = call->ask.key;
+        request->cancel = call->ask.key[0] == '\0';
+        request->request_id = call->ask.request_id;
+    }
+}
+
 static void fill_register(struct call *call)
 {
     static char address[] = "10.0.0.1";
@@ -100,6 +131,12 @@ static void fill_register(struct call *call)
     quark__version__v1__register_silo_request__init(request);
     quark__version__v1__held_incarnation__init(&call->held);
     google__protobuf__duration__init(&call->lease);
+    if (call->ask.homed != 0) {
+        memcpy(request, decode(call, request->base.descriptor), sizeof *request);
+        call->silo.peer_port = call->ask.port;
+        call->silo.peer_certificate = call->ask.key;
+        call->held.lapsed = call->ask.has_lapsed;
+    }
     fill_versions(call);
     call->lease.seconds = call->ask.ttl_ms / 1000;
     call->lease.nanos = (int32_t)(call->ask.ttl_ms % 1000) * 1000000;
@@ -140,6 +177,7 @@ static void fill_silo_write(struct call *call)
     } else {
         Quark__Version__V1__UnregisterSiloRequest *request = &call->request.unregister;
         quark__version__v1__unregister_silo_request__init(request);
+        request->homes_ended = call->ask.homed != 0 && call->ask.is_empty;
         request->silo_id = call->ask.key;
         request->incarnation = call->ask.incarnation;
         request->request_id = call->ask.request_id;
@@ -214,6 +252,8 @@ static void fill(struct call *call)
     case ASK_SET_POLICY:
     case ASK_DELETE_POLICY: fill_policy_write(call); break;
     case ASK_DELETE_CLUSTER: fill_deletion(call); break;
+    case ASK_END_MOVES:
+    case ASK_MOVE_ACTOR: fill_move(call); break;
     case ASK_GET_SILO:
     case ASK_GET_POLICY: fill_read(call); break;
     default: upgrade_ask_fill(&call->upgrade, &call->ask); break;
@@ -233,6 +273,8 @@ static void handle(struct call *call)
     case ASK_SET_POLICY: handle_set_policy(service, unary, &call->request.set_policy); break;
     case ASK_DELETE_POLICY: handle_delete_policy(service, unary, &call->request.delete_policy); break;
     case ASK_DELETE_CLUSTER: handle_delete_cluster(service, unary, &call->request.delete_cluster); break;
+    case ASK_END_MOVES: handle_end_moves(service, unary, &call->request.end_moves); break;
+    case ASK_MOVE_ACTOR: handle_move_actor(service, unary, &call->request.move_actor); break;
     case ASK_GET_SILO: handle_get_silo(service, unary, &call->request.get_silo); break;
     case ASK_GET_POLICY: handle_get_policy(service, unary, &call->request.get_policy); break;
     default: upgrade_ask_handle(&call->upgrade, call->ask.kind, service, unary); break;
@@ -251,6 +293,7 @@ static void free_call(struct call *call)
     timeline_remove(&call->world->timeline, &call->travel);
     timeline_remove(&call->world->timeline, &call->timeout);
     witness_deinit(&call->witness);
+    protobuf_c_message_free_unpacked(call->decoded, NULL);
     arena_deinit(&call->arena);
     buf_deinit(&call->answer);
     free(call);
@@ -294,7 +337,8 @@ static void read_answer(const struct call *call, struct reply *reply)
         reply->stale = answer->age != NULL;
         reply->drain_phase = (int)answer->drain_phase;
         quark__version__v1__heartbeat_response__free_unpacked(answer, NULL);
-    } else if (call->ask.kind == ASK_DELETE_CLUSTER || upgrade_ask_is(call->ask.kind)) {
+    } else if (call->ask.kind == ASK_DELETE_CLUSTER || call->ask.kind == ASK_MOVE_ACTOR ||
+               upgrade_ask_is(call->ask.kind)) {
         /* This message has the fields that all answers have. */
         Quark__Version__V1__CheckSiloReadyResponse *answer =
             quark__version__v1__check_silo_ready_response__unpack(NULL, len, data);
@@ -322,6 +366,8 @@ static void read_answer(const struct call *call, struct reply *reply)
         if (answer->silo != NULL) {
             copy_etag(reply, answer->silo->etag);
             reply->incarnation = answer->silo->incarnation;
+            reply->remaining_ms =
+                (uint32_t)(answer->silo->lease_ttl->seconds * 1000 + answer->silo->lease_ttl->nanos / 1000000);
         }
         quark__version__v1__register_silo_response__free_unpacked(answer, NULL);
     }
@@ -453,7 +499,7 @@ struct call *call_new(struct world *world, struct tracker *tracker, const struct
     arena_init(&call->arena, ARENA_MAX);
     fill(call);
     witness_init(&call->witness, world, &call->ask);
-    timeline_set(&world->timeline, &call->travel, now(call) + world_delay_us(world, tracker->index));
+    timeline_set(&world->timeline, &call->travel, now(call) + ask->late_us + world_delay_us(world, tracker->index));
     timeline_set(&world->timeline, &call->timeout, now(call) + timeout_us);
     return call;
 }

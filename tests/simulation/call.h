@@ -22,6 +22,8 @@ enum ask_kind {
     ASK_SET_POLICY,
     ASK_DELETE_POLICY,
     ASK_DELETE_CLUSTER,
+    ASK_END_MOVES,
+    ASK_MOVE_ACTOR,
     ASK_START_ROLLOUT,
     ASK_CONTROL_ROLLOUT,
     ASK_DRAIN,
@@ -50,6 +52,12 @@ struct ask {
     struct position min_position; /* revision 0: none */
     bool linearizable;
     bool is_empty; /* the silo has no actors left */
+    /* Homes. ASK_MOVE_ACTOR moves actor_id to the silo, or cancels its move if the key is empty. */
+    int homed; /* Homed, for all its types */
+    bool has_lapsed;
+    int64_t late_us;   /* the request arrives so much later than usual */
+    qvt_slice encoded; /* a request with only its claims or its moves; borrowed until call_new returns */
+
     /* Upgrades; see upgrade_ask.h. */
     bool is_careful;
     bool is_forced;

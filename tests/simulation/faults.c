@@ -52,8 +52,8 @@ static void cut(struct faults *faults, bool all)
  * no tick has seen must not add up to one. */
 static void step_clock(struct world *world)
 {
-    /* Incarnations do not repeat as long as the clocks of the store's hosts agree. */
-    if (world->server.stepped || world->loses_data) {
+    /* Incarnations and terms do not repeat as long as the clocks of the store's hosts agree. */
+    if (world->server.stepped || world->loses_data || (world->has_homes && world->deletes)) {
         return;
     }
     int64_t step_us = dice_mille(&world->dice, 500) ? dice_between(&world->dice, -20000000, -1000)
@@ -69,6 +69,8 @@ static void fail_over(struct world *world)
 {
     uint64_t before = world->server.primary.head.revision;
     server_fail_over(&world->server, world->timeline.now_us);
+    world->homes.is_loss_unnoticed |= world->server.primary.head.revision < before;
+    world->homes.failed_over_us = world->timeline.now_us;
     world_trace(world, "the store fails over: %llu changes are lost",
                 (unsigned long long)(before - world->server.primary.head.revision));
     judge_data_changed(&world->judge);
@@ -79,6 +81,7 @@ static void empty(struct world *world)
     world_trace(world, "the store is emptied");
     judge_emptying(&world->judge);
     server_empty(&world->server);
+    world->homes.is_loss_unnoticed = false;
     judge_data_changed(&world->judge);
 }
 
@@ -118,6 +121,10 @@ static void harm_replica(struct faults *faults)
 
 static void harm_silo(struct world *world)
 {
+    if (world->has_homes) {
+        homed_silo_harm(&world->homed_silos[dice_roll(&world->dice, world->silo_count)]);
+        return;
+    }
     struct silo *silo = any_silo(world);
     switch (dice_roll(&world->dice, 3)) {
     case 0: silo_kill(silo, dice_between(&world->dice, 10000, 9000000)); break;
@@ -146,7 +153,13 @@ static void run_next(struct event *event)
     struct world *world = faults->world;
     switch (dice_roll(&world->dice, 12)) {
     case 0: harm_store(faults); break;
-    case 1: step_clock(world); break;
+    case 1:
+        if (world->has_homes && world->loses_data) {
+            take_replica_along(world);
+            fail_over(world);
+        }
+        step_clock(world);
+        break;
     case 2:
     case 3:
     case 4: harm_replica(faults); break;

@@ -111,6 +111,13 @@ void follower_cut(struct follower *follower)
                  now(follower) + dice_between(&follower->world->dice, 5000, 1500000));
 }
 
+void follower_walk_again(struct follower *follower, int64_t pause_us)
+{
+    follower_cut(follower);
+    follower->has_position = false;
+    timeline_set(&follower->world->timeline, &follower->connect, now(follower) + pause_us);
+}
+
 void follower_slow(struct follower *follower, int64_t until_us)
 {
     follower->slow_until_us = until_us;
@@ -125,8 +132,11 @@ static void run_connect(struct event *event)
     static const struct watch_sink sink = {NULL, is_open, send_message, send_blob, queued, on_end, NULL};
     struct watch_sink mine = sink;
     struct watch_query query = {.cluster = "", .resume_after = follower->has_position ? &follower->position : NULL};
+    static const Quark__Version__V1__RecordKind homes = QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_HOMES;
     qvt_error error;
     mine.data = follower;
+    query.record_kinds = &homes;
+    query.record_kind_count = follower->on_record != NULL ? 1 : 0;
     if (!tracker_listens(tracker)) {
         follower_cut(follower);
         return;
@@ -185,6 +195,12 @@ static void forget_record(struct follower *follower, uint32_t kind, const char *
 
 static void keep_record(struct follower *follower, const Quark__Version__V1__Record *record)
 {
+    if (follower->on_record != NULL) {
+        follower->on_record(follower->data, follower->store_id, record);
+    }
+    if (record_is_for_upgrades((uint32_t)record->kind)) {
+        return;
+    }
     forget_record(follower, (uint32_t)record->kind, record->key);
     QVT_ASSERT(follower->record_count < FOLLOWER_RECORDS && strlen(record->key) < sizeof follower->records[0].key);
     struct seen_record *seen = &follower->records[follower->record_count++];
@@ -222,6 +238,7 @@ static void take_change(struct follower *follower, const Quark__Version__V1__Cha
                      last->revision, position.revision, follower->walking ? " within a walk" : "");
     }
     judge_shown(&follower->world->judge, follower->name, &position);
+    memcpy(follower->store_id, position.store_id, sizeof follower->store_id);
     for (size_t i = 0; i < change->n_puts; i++) {
         keep_record(follower, change->puts[i]);
     }
@@ -251,6 +268,7 @@ static void take(struct follower *follower, const Quark__Version__V1__WatchRespo
     world_trace(follower->world, "watch %s gets %d", follower->name, (int)response->event_case);
     switch (response->event_case) {
     case QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_RESET:
+        memcpy(follower->store_id, read_position(response->reset->position).store_id, sizeof follower->store_id);
         follower->walking = true;
         follower->has_position = false;
         follower->record_count = 0;
@@ -295,7 +313,7 @@ static void run_arrival(struct event *event)
     }
 }
 
-/* The watches name no kinds, so they get no records of upgrades. */
+/* A view has no records of upgrades. */
 static size_t count_watched(const struct truth *truth)
 {
     size_t count = 0;

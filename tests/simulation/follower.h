@@ -34,9 +34,13 @@ struct follower {
     struct position position; /* applied up to here */
     struct seen_record records[FOLLOWER_RECORDS];
     size_t record_count;
-    int64_t slow_until_us; /* takes in nothing before */
-    bool answers_finds;    /* from its view; drains wait for it */
-    struct position told;  /* it tells the tracker that it has applied this */
+    int64_t slow_until_us;            /* takes in nothing before */
+    bool answers_finds;               /* from its view; drains wait for it */
+    struct position told;             /* it tells the tracker that it has applied this */
+    char store_id[STORE_ID_LEN + 1u]; /* of the records that arrive */
+    /* Gets each record, also those of homes. May be NULL. */
+    void (*on_record)(void *data, const char *store_id, const Quark__Version__V1__Record *record);
+    void *data;
     struct event tell;
     struct event connect;
     struct event arrival;
@@ -47,6 +51,9 @@ void follower_deinit(struct follower *follower);
 
 /* The connection is gone; what was on its way too. It connects again by itself. */
 void follower_cut(struct follower *follower);
+
+/* Opens a new watch after the pause, which begins with all records. */
+void follower_walk_again(struct follower *follower, int64_t pause_us);
 
 /* Takes in nothing for a while. */
 void follower_slow(struct follower *follower, int64_t until_us);

@@ -448,6 +448,13 @@ void judge_emptying(struct judge *judge)
     const struct truth *truth = &judge->world->server.primary;
     /* What was made for the requests is gone: they may be carried out again. */
     memset(judge->made, 0, sizeof judge->made);
+    /* A replica that missed a whole history cannot tell whether operators emptied the store on purpose. */
+    for (size_t i = 0; truth->head.revision > 0 && i < judge->policy_count; i++) {
+        struct position first = truth->head;
+        uint64_t boots[WORLD_TRACKERS];
+        first.revision = 0;
+        judge->policies[i].known_by &= mirrors_at(judge, &first, boots);
+    }
     for (size_t i = 0; i < truth->record_count; i++) {
         qvt_slice key = image_key(truth->records[i]);
         if (image_kind(truth->records[i]) != RECORD_POLICY) {

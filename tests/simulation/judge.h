@@ -8,7 +8,7 @@
 struct world;
 struct tracker;
 
-#define JUDGE_STORES 16u
+#define JUDGE_STORES 32u
 #define JUDGE_LOG 8192u
 #define JUDGE_LOST 1024u
 #define JUDGE_LEASES 512u

@@ -152,7 +152,10 @@ static void serve(struct request *request)
     case REQUEST_APPEND:
         server_append(server, request->append, link->replica, link->losses, at_us, now(link), &request->answer);
         break;
-    case REQUEST_RENEW: request->remaining_ms = server_renew(server, &request->leases[0], at_us, now(link)); break;
+    case REQUEST_RENEW:
+        request->head = server->primary.head;
+        request->remaining_ms = server_renew(server, &request->leases[0], at_us, now(link));
+        break;
     case REQUEST_LAPSED: request->count = server_lapsed(server, at_us, request->lapsed, request->max); break;
     case REQUEST_DROP: server_drop(server, &request->head, request->lapsed, request->count, at_us, now(link)); break;
     case REQUEST_LOOK:
@@ -274,6 +277,7 @@ static void tell_renew(struct request *request, bool answered)
         lease_views_move(&request->log->views, request->leases[0].incarnation,
                          wall_us(request->link) + (int64_t)remaining_ms * 1000);
     }
+    request->log->base.renewed_at = request->head;
     request->on_renew(request->data, answered ? QVT_OK : QVT_UNAVAILABLE, remaining_ms);
 }
 

@@ -1,4 +1,4 @@
-/* simulation [--seed N | --from N --count N] [--trace]: one story a seed; a rule that does not hold is printed with what
+/* simulation [--seed N | --from N --count N] [--homes] [--trace]: one story a seed; a rule that does not hold is printed with what
  * repeats it. */
 #include <errno.h>
 #include <inttypes.h>
@@ -12,12 +12,13 @@ struct plan {
     uint64_t from;
     uint64_t count;
     bool tracing;
+    bool has_homes;
     bool expects_broken; /* a mutant is planted: a rule must not hold */
 };
 
 static struct {
     uint64_t changes, acknowledged, refused, uncertain, expired, watched, resets, reads, steps, drained, called,
-        retirable;
+        retirable, homed_calls, arrivals, blamed;
 } total;
 
 static bool read_number(const char *text, uint64_t *out)
@@ -35,6 +36,8 @@ static bool read_plan(struct plan *plan, int argc, char **argv)
         bool has_value = i + 1 < argc;
         if (strcmp(argv[i], "--trace") == 0) {
             plan->tracing = true;
+        } else if (strcmp(argv[i], "--homes") == 0) {
+            plan->has_homes = true;
         } else if (strcmp(argv[i], "--expect-broken") == 0) {
             plan->expects_broken = true;
         } else if (strcmp(argv[i], "--seed") == 0 && has_value && read_number(argv[++i], &plan->from)) {
@@ -69,13 +72,19 @@ static void add(const struct judge *judge, const struct upgrade_judge *upgrades)
 static int tell(const struct plan *plan, uint64_t seed, const char *broken, const char *program)
 {
     if (broken != NULL) {
-        printf("seed %" PRIu64 ": %s\nreplay: %s --seed %" PRIu64 " --trace\n", seed, broken, program, seed);
+        printf("seed %" PRIu64 ": %s\nreplay: %s --seed %" PRIu64 "%s --trace\n", seed, broken, program, seed,
+               plan->has_homes ? " --homes" : "");
     }
     printf("%" PRIu64 " changes, %" PRIu64 " writes acknowledged, %" PRIu64 " refused, %" PRIu64 " in doubt, %" PRIu64
            " reads, %" PRIu64 " silos expired, %" PRIu64 " changes watched, %" PRIu64 " resets, %" PRIu64
            " changes of rollouts, %" PRIu64 " silos drained, %" PRIu64 " calls, %" PRIu64 " retirable versions\n",
            total.changes, total.acknowledged, total.refused, total.uncertain, total.reads, total.expired, total.watched,
            total.resets, total.steps, total.drained, total.called, total.retirable);
+    if (plan->has_homes) {
+        printf("%" PRIu64 " calls of actors with homes, %" PRIu64 " actors moved, %" PRIu64
+               " stories in which trackers acted on an unnoticed loss\n",
+               total.homed_calls, total.arrivals, total.blamed);
+    }
     return (broken != NULL) == plan->expects_broken ? 0 : 1;
 }
 
@@ -84,13 +93,16 @@ int main(int argc, char **argv)
     static struct world world;
     struct plan plan;
     if (!read_plan(&plan, argc, argv)) {
-        fprintf(stderr, "usage: %s [--seed N | --from N --count N] [--trace]\n", argv[0]);
+        fprintf(stderr, "usage: %s [--seed N | --from N --count N] [--homes] [--trace]\n", argv[0]);
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
     for (uint64_t seed = plan.from; seed < plan.from + plan.count; seed++) {
-        world_run(&world, seed, plan.tracing);
+        world_run(&world, seed, plan.has_homes, plan.tracing);
         add(&world.judge, &world.upgrades);
+        total.homed_calls += world.homes.calls;
+        total.arrivals += world.homes.arrivals;
+        total.blamed += world.homes.is_store_to_blame;
         if (world.broken[0] != '\0') {
             return tell(&plan, seed, world.broken, argv[0]);
         }

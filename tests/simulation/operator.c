@@ -1,5 +1,6 @@
 #include "tests/simulation/operator.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "tests/simulation/world.h"
@@ -58,11 +59,21 @@ static void choose_drain(struct operator* operator)
 {
     struct world *world = operator->world;
     struct ask *ask = &operator->ask;
-    memcpy(ask->key, world->silos[dice_roll(&world->dice, world->silo_count)].id, sizeof ask->key);
+    world_pick_silo(world, ask->key);
     ask->kind = dice_mille(&world->dice, 850) ? ASK_DRAIN : ASK_CANCEL_DRAIN;
     ask->is_careful = dice_mille(&world->dice, 750);
     ask->is_forced = dice_mille(&world->dice, 100);
-    ask->step_ms = 8000 + dice_roll(&world->dice, 30000);
+    ask->step_ms = world->has_homes ? 1000 + dice_roll(&world->dice, 6000) : 8000 + dice_roll(&world->dice, 30000);
+}
+
+/* Mostly moves one of a few actors, so that moves of a slot follow each other. A silo that is unregistered goes on running. */
+static void choose_for_homes(struct world *world, struct ask *ask)
+{
+    ask->kind = !world->calm && dice_mille(&world->dice, 80) ? ASK_UNREGISTER : ASK_MOVE_ACTOR;
+    (void)snprintf(ask->actor_id, sizeof ask->actor_id, "%u", dice_roll(&world->dice, 2));
+    if (ask->kind == ASK_UNREGISTER || dice_mille(&world->dice, 800)) {
+        world_pick_silo(world, ask->key);
+    }
 }
 
 static void choose(struct operator* operator)
@@ -71,12 +82,14 @@ static void choose(struct operator* operator)
     struct ask *ask = &operator->ask;
     uint32_t roll = dice_roll(&world->dice, world->slowness > 1 ? 15 : 10);
     *ask = (struct ask){.kind = ASK_LIST_VERSIONS};
-    if (roll < 4) {
+    if (world->has_homes && dice_mille(&world->dice, 750)) {
+        choose_for_homes(world, ask);
+    } else if (roll < 4) {
         choose_rollout(operator);
     } else if (roll < 8) {
         choose_drain(operator);
     } else if (roll < 9) {
-        memcpy(ask->key, world->silos[dice_roll(&world->dice, world->silo_count)].id, sizeof ask->key);
+        world_pick_silo(world, ask->key);
         ask->kind = ASK_CHECK_STOP;
     }
     if (ask_is_write(ask)) {

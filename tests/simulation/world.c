@@ -18,6 +18,8 @@
 #define SLOW_SEEDS 50u
 #define SLOWNESS 26u
 
+#define PEACEFUL_SEEDS 8u /* one of so many stories with homes has no faults */
+
 enum { ETAG_FIELD = 20 };
 
 /* ---- what everybody asks the world ---- */
@@ -29,6 +31,12 @@ int64_t world_delay_us(struct world *world, unsigned tracker)
         return dice_between(&world->dice, usual_us, usual_us + 500000);
     }
     return dice_between(&world->dice, usual_us / 2, usual_us * 2);
+}
+
+void world_pick_silo(struct world *world, char out[16])
+{
+    uint32_t index = dice_roll(&world->dice, world->silo_count);
+    memcpy(out, world->has_homes ? world->homed_silos[index].self.key : world->silos[index].id, 16);
 }
 
 bool world_loses(struct world *world)
@@ -118,6 +126,9 @@ static bool on_append(void *data, struct change *change)
     struct world *world = data;
     judge_append(&world->judge, change);
     upgrade_judge_append(&world->upgrades, change);
+    if (world->has_homes) {
+        homes_judge_append(&world->homes, change);
+    }
     return world->broken[0] == '\0';
 }
 
@@ -131,6 +142,7 @@ static void on_reset(void *data)
 {
     struct world *world = data;
     judge_reset(&world->judge);
+    world->homes.is_loss_unnoticed = false;
 }
 
 /* ---- the story ---- */
@@ -158,15 +170,16 @@ static void set_network(struct world *world)
     world->loss_mille = dice_mille(&world->dice, 600) ? dice_roll(&world->dice, 30) : 0;
 }
 
-static void begin(struct world *world, uint64_t seed, bool tracing)
+static void begin(struct world *world, uint64_t seed, bool has_homes, bool tracing)
 {
     memset(world, 0, sizeof *world);
     world->tracing = tracing;
+    world->has_homes = has_homes;
     dice_init(&world->dice, seed);
     dice_init(&world->tokens, ~seed);
     judge_init(&world->judge, world);
     upgrade_judge_init(&world->upgrades, world);
-    world->slowness = seed % SLOW_SEEDS == 0 ? SLOWNESS : 1;
+    world->slowness = seed % SLOW_SEEDS == 0 && !has_homes ? SLOWNESS : 1;
     world->timeline.now_us = world->begin_us = BEGIN_US;
     server_init(&world->server);
     world->server.on_changed = on_changed;
@@ -187,15 +200,39 @@ static void begin(struct world *world, uint64_t seed, bool tracing)
     world->operator_count = world->slowness > 1 ? WORLD_OPERATORS : dice_roll(&world->dice, WORLD_OPERATORS + 1);
     world->caller_count = 1 + dice_roll(&world->dice, WORLD_CALLERS);
     world->cache_ttl_ms = dice_mille(&world->dice, 500) ? 10000 : 3000;
+}
+
+/* In a peaceful story only operators act, so no message may get lost. */
+static void plan_homes(struct world *world, bool is_peaceful)
+{
+    world->limits.home_lease_ms = 3000;
+    world->limits.move_overdue_us = 4000000;
+    world->limits.moves_from = world->limits.moves_to = dice_mille(&world->dice, 300) ? 128 : HOME_SLOTS;
+    world->silo_count = world->follower_count = 2 + dice_roll(&world->dice, WORLD_FOLLOWERS - 1);
+    world->operator_count = WORLD_OPERATORS;
+    world->admin_count = 1;
+    world->caller_count = 0;
+    world->loses_data = dice_mille(&world->dice, 500);
+    world->deletes &= !is_peaceful;
+    world->server.lag_us *= 10; /* so that a fail-over loses whole moves */
+    world->homes.may_lose_messages = !is_peaceful;
+    homes_judge_init(&world->homes, world);
+}
+
+static void populate(struct world *world)
+{
     for (unsigned i = 0; i < world->tracker_count; i++) {
         tracker_init(&world->trackers[i], world, i);
         tracker_start(&world->trackers[i]);
     }
-    for (unsigned i = 0; i < world->silo_count; i++) {
+    for (unsigned i = 0; !world->has_homes && i < world->silo_count; i++) {
         silo_init(&world->silos[i], world, i);
     }
     for (unsigned i = 0; i < world->follower_count; i++) {
         follower_init(&world->followers[i], world, i);
+        if (world->has_homes) {
+            homed_silo_init(&world->homed_silos[i], world, i);
+        }
     }
     for (unsigned i = 0; i < world->admin_count; i++) {
         admin_init(&world->admins[i], world);
@@ -235,6 +272,9 @@ static void probe(struct world *world)
 
 static void check_end(struct world *world)
 {
+    if (world->has_homes) {
+        homes_judge_end(&world->homes);
+    }
     judge_end(&world->judge);
     for (unsigned i = 0; i < world->tracker_count; i++) {
         if (!position_equal(&world->trackers[i].head, &world->server.primary.head)) {
@@ -249,6 +289,9 @@ static void check_end(struct world *world)
 
 static void end(struct world *world)
 {
+    for (unsigned i = 0; world->has_homes && i < world->silo_count; i++) {
+        homed_silo_kill(&world->homed_silos[i], 0);
+    }
     for (unsigned i = 0; i < world->tracker_count; i++) {
         tracker_deinit(&world->trackers[i]);
     }
@@ -259,12 +302,30 @@ static void end(struct world *world)
     server_deinit(&world->server);
 }
 
-void world_run(struct world *world, uint64_t seed, bool tracing)
+static void tell_of_homes(struct world *world, bool is_peaceful)
 {
-    begin(world, seed, tracing);
-    run_acting(world, world->begin_us + STORY_US * world->slowness);
+    plan_homes(world, is_peaceful);
+    populate(world);
+    if (is_peaceful) {
+        faults_end(&world->faults);
+    }
+    run_until(world, world->begin_us + STORY_US);
     faults_end(&world->faults);
-    run_acting(world, world->timeline.now_us + CALM_US * world->slowness);
+    world->ending = true;
+    run_until(world, world->timeline.now_us + CALM_US);
+}
+
+void world_run(struct world *world, uint64_t seed, bool has_homes, bool tracing)
+{
+    begin(world, seed, has_homes, tracing);
+    if (has_homes) {
+        tell_of_homes(world, seed % PEACEFUL_SEEDS == 0);
+    } else {
+        populate(world);
+        run_acting(world, world->begin_us + STORY_US * world->slowness);
+        faults_end(&world->faults);
+        run_acting(world, world->timeline.now_us + CALM_US * world->slowness);
+    }
     probe(world);
     for (int i = 0; i < 20 && world->timeline.now_us - world->judge.appended_us < QUIET_US; i++) {
         run_until(world, world->judge.appended_us + QUIET_US);

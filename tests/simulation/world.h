@@ -6,6 +6,7 @@
 #include "tests/simulation/dice.h"
 #include "tests/simulation/faults.h"
 #include "tests/simulation/follower.h"
+#include "tests/simulation/homes_judge.h"
 #include "tests/simulation/tracker.h"
 #include "tests/simulation/judge.h"
 #include "tests/simulation/admin.h"
@@ -28,6 +29,7 @@ struct world {
     struct server server;
     struct judge judge;
     struct upgrade_judge upgrades;
+    struct homes_judge homes;
     struct registry_limits limits;
     unsigned tracker_count;
     unsigned silo_count;
@@ -37,6 +39,7 @@ struct world {
     unsigned caller_count;
     struct tracker trackers[WORLD_TRACKERS];
     struct silo silos[WORLD_SILOS];
+    struct homed_silo homed_silos[WORLD_FOLLOWERS]; /* each has the follower of its index */
     struct follower followers[WORLD_FOLLOWERS];
     struct admin admins[WORLD_ADMINS];
     struct operator operators[WORLD_OPERATORS];
@@ -50,6 +53,7 @@ struct world {
     unsigned newest;       /* silos may offer 1.0.0 to 1.NEWEST.0 */
     uint32_t slowness;     /* how many times longer the story lasts; everybody takes as much more time */
     uint64_t requests;
+    bool has_homes;  /* the story has homed_silos instead of silos */
     bool loses_data; /* the store fails over and is emptied */
     bool deletes;    /* admins delete the cluster */
     bool calm;       /* nothing goes wrong any more */
@@ -59,7 +63,10 @@ struct world {
 };
 
 /* Runs the whole story of the seed. The world may be anywhere; it is large. */
-void world_run(struct world *world, uint64_t seed, bool tracing);
+void world_run(struct world *world, uint64_t seed, bool has_homes, bool tracing);
+
+/* The id of any silo. */
+void world_pick_silo(struct world *world, char out[16]);
 
 /* A one-way delay now, of a message to or from the replica. */
 int64_t world_delay_us(struct world *world, unsigned tracker);

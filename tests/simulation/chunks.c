@@ -1,0 +1,73 @@
+/* The network between silos with homes. */
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "tests/simulation/world.h"
+
+/* A chunk on its way to the target, and then the answer on its way back. */
+struct parcel {
+    struct event event; /* first */
+    struct homed_silo *from;
+    uint64_t process; /* that waits for the answer; 0: none */
+    uint64_t target;
+    struct chunk chunk;
+    bool is_taken;
+    uint64_t received;
+    uint8_t data[];
+};
+
+static void drop_parcel(struct event *event)
+{
+    free(event);
+}
+
+static void run_answer(struct event *event)
+{
+    struct parcel *parcel = (struct parcel *)event;
+    struct host *host = parcel->from->process == parcel->process ? parcel->from->host : NULL;
+    if (host != NULL && parcel->is_taken) {
+        host_chunk_taken(host, &parcel->chunk.move, parcel->received);
+    } else if (host != NULL) {
+        (void)host_chunk_failed(host, &parcel->chunk.move);
+    }
+    free(parcel);
+}
+
+static void run_arrival(struct event *event)
+{
+    struct parcel *parcel = (struct parcel *)event;
+    struct world *world = parcel->from->world;
+    int64_t now_us = world->timeline.now_us;
+    for (struct homed_silo *to = world->homed_silos; to < world->homed_silos + world->silo_count; to++) {
+        bool is_linked = to->isolated_us <= now_us && parcel->from->isolated_us <= now_us;
+        if (to->self.incarnation == parcel->target && homed_silo_listens(to) && is_linked && !world_loses(world)) {
+            parcel->is_taken =
+                host_receive(to->host, &parcel->chunk, &parcel->received, NULL) == QVT_OK && !world_loses(world);
+        }
+    }
+    event->run = run_answer;
+    timeline_set(&world->timeline, event, now_us + world_delay_us(world, 0));
+}
+
+static struct parcel *post(struct homed_silo *from, uint64_t target, const struct chunk *chunk, int64_t delay_us)
+{
+    struct parcel *parcel = malloc(sizeof *parcel + chunk->data.len);
+    QVT_ASSERT(parcel != NULL);
+    *parcel = (struct parcel){.event = {.index = EVENT_NONE, .run = run_arrival, .drop = drop_parcel},
+                              .from = from,
+                              .target = target,
+                              .chunk = *chunk};
+    parcel->chunk.data.data = memcpy(parcel->data, chunk->data.data, chunk->data.len);
+    timeline_set(&from->world->timeline, &parcel->event, from->world->timeline.now_us + delay_us);
+    return parcel;
+}
+
+void homed_silo_send(void *silo, uint64_t target, const struct chunk *chunk)
+{
+    struct homed_silo *from = silo;
+    struct world *world = from->world;
+    post(from, target, chunk, world_delay_us(world, 0))->process = from->process;
+    while (dice_mille(&world->dice, 600)) {
+        (void)post(from, target, chunk, dice_between(&world->dice, 0, 6000000));
+    }
+}

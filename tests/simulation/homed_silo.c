@@ -1,0 +1,275 @@
+#include "tests/simulation/homed_silo.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/check.h"
+#include "base/wire.h"
+#include "tests/simulation/world.h"
+
+enum { CALL_US = 900000 };
+
+/* Fields of RegisterSiloRequest, EndMovesRequest and MoveEnd. */
+enum { REQUEST_HOMES = 5, REQUEST_MOVES = 4, END_SLOT = 1, END_TARGET_TERM, END_GIVEN_UP };
+
+static int64_t now_us(void *silo)
+{
+    return ((struct homed_silo *)silo)->world->timeline.now_us;
+}
+
+static void set_in(struct homed_silo *silo, struct event *event, int64_t least_us, int64_t most_us)
+{
+    timeline_set(&silo->world->timeline, event, now_us(silo) + dice_between(&silo->world->dice, least_us, most_us));
+}
+
+bool homed_silo_listens(const struct homed_silo *silo)
+{
+    return silo->host != NULL && silo->stopped_us <= silo->world->timeline.now_us;
+}
+
+static bool waits_while_stopped(struct homed_silo *silo, struct event *event)
+{
+    int64_t left_us = silo->stopped_us - now_us(silo);
+    if (left_us > 0) {
+        set_in(silo, event, left_us, left_us + 1000);
+    }
+    return left_us > 0;
+}
+
+static struct call *call_tracker(struct homed_silo *silo, const struct ask *ask, call_on_end on_end)
+{
+    return call_new(silo->world, &silo->world->trackers[silo->endpoint], ask, CALL_US, on_end, silo);
+}
+
+/* ---- the host's driver ---- */
+
+/* The threads of the application are slow, so messages wait when a move begins. */
+void homed_silo_wake(void *data)
+{
+    enum { LATEST_US = 20000 };
+    struct homed_silo *silo = data;
+    if (silo->work.index == EVENT_NONE || silo->work.at_us > now_us(silo) + LATEST_US) {
+        set_in(silo, &silo->work, 0, LATEST_US);
+    }
+}
+
+static void end_move(void *data, const struct move_name *move, bool is_given_up)
+{
+    struct buf *ends = &((struct homed_silo *)data)->ends;
+    size_t mark;
+    bool is_written = wire_open(ends, REQUEST_MOVES, &mark) == QVT_OK &&
+                      wire_put_uint(ends, END_SLOT, move->slot) == QVT_OK &&
+                      wire_put_uint(ends, END_TARGET_TERM, move->term) == QVT_OK &&
+                      wire_put_uint(ends, END_GIVEN_UP, is_given_up) == QVT_OK && wire_close(ends, mark) == QVT_OK;
+    QVT_ASSERT(is_written);
+}
+
+static void note_call(void *data, const char *actor_type, uint64_t latency_us, bool failed)
+{
+    (void)actor_type;
+    (void)latency_us;
+    ((struct homed_silo *)data)->world->homes.calls += !failed;
+}
+
+/* Only the watch tells the result. Now and then the watch breaks just now, so that the silo misses what happens next. */
+static void send_ends(struct homed_silo *silo)
+{
+    struct world *world = silo->world;
+    struct ask ask = silo->self;
+    ask.kind = ASK_END_MOVES;
+    ask.encoded = buf_slice(&silo->ends);
+    do {
+        call_cancel(call_tracker(silo, &ask, NULL));
+        ask.late_us = dice_between(&world->dice, 0, 8000000);
+    } while (dice_mille(&world->dice, 400));
+    if (!world->calm && silo->watch->tracker != NULL && dice_mille(&world->dice, 60)) {
+        follower_walk_again(silo->watch, dice_between(&world->dice, 0, 12000000));
+    }
+}
+
+static void run_work(struct event *event)
+{
+    struct homed_silo *silo = LIST_ENTRY(event, struct homed_silo, work);
+    if (waits_while_stopped(silo, event)) {
+        return;
+    }
+    while (host_work(silo->host, false)) {}
+    int64_t next_us = host_advance(silo->host);
+    if (next_us != INT64_MAX) {
+        timeline_set(&silo->world->timeline, event, next_us);
+    }
+    if (host_work(silo->host, false)) {
+        homed_silo_wake(silo);
+    }
+    if (silo->ends.len > 0 && silo->is_registered) {
+        send_ends(silo);
+    }
+    buf_deinit(&silo->ends);
+}
+
+/* ---- the watch ---- */
+
+static void on_record(void *data, const char *store_id, const Quark__Version__V1__Record *record)
+{
+    struct homed_silo *silo = data;
+    struct home_slot slots[HOME_BLOCK_SLOTS];
+    uint8_t bytes[4096];
+    qvt_slice actor_type;
+    uint32_t block;
+    if (silo->host == NULL || record->value_case != QUARK__VERSION__V1__RECORD__VALUE_HOMES) {
+        return;
+    }
+    size_t len = protobuf_c_message_pack(&record->homes->base, bytes);
+    bool is_read = home_key_read(qvt_slice_text(record->key), &actor_type, &block) &&
+                   home_block_read(qvt_slice_make(bytes, len), slots);
+    QVT_ASSERT(is_read);
+    host_see(silo->host, store_id, HOMED_TYPE, block, slots);
+    homed_silo_wake(silo);
+}
+
+/* ---- the lease ---- */
+
+static void take_registration(struct homed_silo *silo, const struct reply *reply)
+{
+    world_trace(silo->world, "%s has incarnation %" PRIu64 " in %.4s", silo->self.key, reply->incarnation,
+                reply->position.store_id);
+    silo->self.held = silo->self.incarnation = reply->incarnation;
+    memcpy(silo->self.held_store_id, reply->position.store_id, sizeof silo->self.held_store_id);
+    silo->is_registered = host_registered(silo->host, reply->incarnation, reply->position.store_id,
+                                          reply->sent_us + (int64_t)reply->remaining_ms * 1000);
+    follower_walk_again(silo->watch, 0);
+}
+
+/* A drained silo leaves when its slots are gone, or when its time is over. */
+static void take_heartbeat(struct homed_silo *silo, const struct reply *reply)
+{
+    silo->is_registered =
+        host_renewed(silo->host, reply->position.store_id, reply->sent_us + (int64_t)reply->remaining_ms * 1000);
+    const qvt_homes_report report = host_count(silo->host).report;
+    bool is_empty = drain_runs((enum drain_phase)reply->drain_phase) && report.slots + report.moving_slots == 0;
+    if (is_empty || reply->drain_phase == DRAIN_TIMED_OUT) {
+        world_trace(silo->world, "%s leaves with %" PRIu32 " slots", silo->self.key, report.slots);
+        silo->world->homes.may_lose_messages |= !is_empty;
+        silo->is_leaving = true;
+        host_close(silo->host);
+    }
+}
+
+static void on_answer(void *data, const struct ask *ask, const struct reply *reply)
+{
+    struct homed_silo *silo = data;
+    silo->call = NULL;
+    if (reply->status == QVT_ABORTED || ask->kind == ASK_UNREGISTER) {
+        homed_silo_kill(silo, dice_between(&silo->world->dice, 1000, 2000000));
+        return;
+    }
+    if (reply->status == QVT_NOT_FOUND) {
+        silo->is_registered = false;
+    } else if (reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED) {
+        silo->endpoint = dice_roll(&silo->world->dice, silo->world->tracker_count);
+    } else if (reply->status != QVT_OK) {
+        world_broken(silo->world, "%s is refused: %s %s", ask->key, qvt_status_text(reply->status), reply->reason);
+    } else if (ask->kind == ASK_REGISTER) {
+        take_registration(silo, reply);
+    } else {
+        take_heartbeat(silo, reply);
+    }
+    bool is_well = reply->status == QVT_OK && silo->is_registered && !silo->is_leaving;
+    int64_t pause_us = is_well ? (int64_t)reply->remaining_ms * 1000 / 3 : 100000;
+    set_in(silo, &silo->pulse, pause_us / 2, pause_us);
+    homed_silo_wake(silo);
+}
+
+/* ---- processes ---- */
+
+static void start_process(struct homed_silo *silo)
+{
+    struct world *world = silo->world;
+    const struct host_driver driver = {
+        &silo->clock, homed_silo_wake, homed_silo_send, end_move, homes_judge_returned, note_call, silo};
+    qvt_homes_options options = QVT_HOMES_OPTIONS_INIT;
+    options.types = &world->homes.type;
+    options.type_count = 1;
+    options.data = silo;
+    qvt_status status = host_new(&silo->host, &options, &driver);
+    QVT_ASSERT(status == QVT_OK);
+    silo->process = ++world->homes.processes;
+    silo->is_registered = silo->is_leaving = false;
+    silo->self.held = silo->self.incarnation = 0;
+    silo->self.minor = world->newest;
+    silo->self.ttl_ms = dice_mille(&world->dice, 700) ? 60000 : 2000;
+    entropy_fill(&world->dice.entropy, silo->self.instance, sizeof silo->self.instance);
+    world_trace(world, "%s starts", silo->self.key);
+}
+
+static void run_pulse(struct event *event)
+{
+    struct homed_silo *silo = LIST_ENTRY(event, struct homed_silo, pulse);
+    struct buf claims = BUF_INIT;
+    if (waits_while_stopped(silo, event)) {
+        return;
+    }
+    if (silo->host == NULL) {
+        start_process(silo);
+    }
+    enum ask_kind kind = silo->is_leaving ? ASK_UNREGISTER : silo->is_registered ? ASK_HEARTBEAT : ASK_REGISTER;
+    if (kind == ASK_REGISTER) {
+        silo->self.has_lapsed = host_registers(silo->host);
+        qvt_status status = host_write_claims(silo->host, REQUEST_HOMES, &claims);
+        QVT_ASSERT(status == QVT_OK);
+    }
+    silo->self.is_empty = host_count(silo->host).is_closed;
+    struct ask ask = silo->self;
+    ask.kind = kind;
+    ask.encoded = buf_slice(&claims);
+    silo->call = call_tracker(silo, &ask, on_answer);
+    buf_deinit(&claims);
+}
+
+void homed_silo_kill(struct homed_silo *silo, int64_t down_us)
+{
+    world_trace(silo->world, "%s ends", silo->self.key);
+    host_free(silo->host);
+    call_cancel(silo->call);
+    silo->host = NULL;
+    silo->call = NULL;
+    silo->stopped_us = 0;
+    timeline_remove(&silo->world->timeline, &silo->work);
+    set_in(silo, &silo->pulse, down_us, down_us);
+}
+
+void homed_silo_harm(struct homed_silo *silo)
+{
+    struct world *world = silo->world;
+    int64_t for_us = dice_between(&world->dice, 100000, 9000000);
+    switch (dice_roll(&world->dice, 5)) {
+    case 0: homed_silo_kill(silo, for_us); break;
+    case 1: homed_silo_kill(silo, 1000); break;
+    case 2:
+        world_trace(world, "%s is cut from other silos for %" PRId64 " ms", silo->self.key, for_us / 1000);
+        silo->isolated_us = now_us(silo) + for_us;
+        break;
+    default:
+        world_trace(world, "%s is stopped for %" PRId64 " ms", silo->self.key, for_us / 1000);
+        silo->stopped_us = now_us(silo) + for_us;
+        follower_slow(silo->watch, silo->stopped_us);
+        break;
+    }
+}
+
+void homed_silo_init(struct homed_silo *silo, struct world *world, unsigned index)
+{
+    *silo = (struct homed_silo){
+        .world = world,
+        .watch = &world->followers[index],
+        .clock = {now_us, now_us, silo},
+        .self = {.types = 1, .port = 1 + index, .homed = (int)world->homes.type.without_lease},
+        .endpoint = index % world->tracker_count,
+        .pulse = {.index = EVENT_NONE, .run = run_pulse},
+        .work = {.index = EVENT_NONE, .run = run_work},
+    };
+    (void)snprintf(silo->self.key, sizeof silo->self.key, "s%u", index);
+    silo->watch->on_record = on_record;
+    silo->watch->data = silo;
+    set_in(silo, &silo->pulse, 0, 6000000);
+}

@@ -1,0 +1,247 @@
+#include "tests/simulation/homes_judge.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/check.h"
+#include "client/src/homes/state.h"
+#include "tests/simulation/world.h"
+
+#define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
+
+enum { SEND_EVERY_US = 100000, ACTORS_A_ROUND = 8, TIMER_MS = 1000, RECENT_US = 2500000 };
+
+static int64_t now_us(const struct homes_judge *judge)
+{
+    return judge->world->timeline.now_us;
+}
+
+/* Whether the trackers can keep their promise that no two silos with leases hold a slot. Call it when a rule is at stake. */
+static bool is_store_sound(struct homes_judge *judge)
+{
+    judge->is_store_to_blame |= judge->is_loss_unnoticed;
+    return !judge->is_store_to_blame;
+}
+
+static bool promises_one_owner(struct homes_judge *judge)
+{
+    return judge->type.without_lease == QVT_WITHOUT_LEASE_STOP && is_store_sound(judge);
+}
+
+/* ---- the actors; the object of each is the etag that it last read ---- */
+
+static struct homes_judge *judge_of(const qvt_homed_actor *actor)
+{
+    return &((struct homed_silo *)actor->data)->world->homes;
+}
+
+static struct stored_actor *stored_of(const qvt_homed_actor *actor)
+{
+    return &judge_of(actor)->actors[strtoul(actor->actor_id, NULL, 10)];
+}
+
+static qvt_status restore_actor(qvt_homed_actor *actor, const qvt_homed_state *state)
+{
+    actor->object = malloc(sizeof(uint64_t));
+    QVT_ASSERT(actor->object != NULL);
+    memcpy(actor->object, state != NULL ? (const void *)state->bytes.data : &stored_of(actor)->etag, sizeof(uint64_t));
+    judge_of(actor)->arrivals += state != NULL;
+    return state != NULL ? QVT_OK : qvt_homed_set_timer(actor, "tick", TIMER_MS, TIMER_MS);
+}
+
+/* Rules: an actor has every acknowledged effect. A new owner has a higher term. */
+static qvt_status write_effect(const qvt_homed_actor *actor)
+{
+    const struct homed_silo *silo = actor->data;
+    struct homes_judge *judge = judge_of(actor);
+    struct stored_actor *stored = stored_of(actor);
+    uint64_t *etag = actor->object;
+    if (*etag != stored->etag) {
+        if (promises_one_owner(judge)) {
+            BROKEN(judge, "actor %s runs on %s without an acknowledged effect", actor->actor_id, silo->self.key);
+        }
+        return QVT_ABORTED;
+    }
+    if (actor->term < stored->term + (silo->process != stored->process) && promises_one_owner(judge)) {
+        BROKEN(judge, "actor %s runs on %s under the term %" PRIu64 ", after %" PRIu64, actor->actor_id, silo->self.key,
+               actor->term, stored->term);
+    }
+    *etag = ++stored->etag;
+    stored->term = actor->term;
+    stored->process = silo->process;
+    return QVT_OK;
+}
+
+/* Rule: the application gets the context of a message once. */
+static void answer_message(struct homes_judge *judge, struct sent_message *sent)
+{
+    if (sent->is_answered) {
+        BROKEN(judge, "message %td is answered twice", sent - judge->messages);
+    }
+    sent->is_answered = true;
+}
+
+/* Rules: no message is handled twice. The messages that one process got for an actor keep their order. */
+static qvt_status handle_message(qvt_homed_actor *actor, const qvt_homed_message *message)
+{
+    struct homes_judge *judge = judge_of(actor);
+    struct stored_actor *stored = stored_of(actor);
+    uint32_t number;
+    if (message->context != NULL) {
+        answer_message(judge, message->context);
+    }
+    QVT_TRY(write_effect(actor));
+    if (message->timer != NULL) {
+        stored->ticked_us = now_us(judge);
+        return QVT_OK;
+    }
+    memcpy(&number, message->bytes.data, sizeof number);
+    struct sent_message *sent = &judge->messages[number];
+    if ((sent->is_handled || number < stored->last_message[sent->process]) && promises_one_owner(judge)) {
+        BROKEN(judge, "actor %s handles message %" PRIu32 " %s", actor->actor_id, number,
+               sent->is_handled ? "twice" : "out of order");
+    }
+    sent->is_handled = true;
+    stored->last_message[sent->process] = number;
+    stored->handled_us = now_us(judge);
+    return QVT_OK;
+}
+
+/* Now and then the storage fails, and the holder gives its move up. */
+static qvt_status save_actor(qvt_homed_actor *actor)
+{
+    struct world *world = judge_of(actor)->world;
+    if (!world->calm && dice_mille(&world->dice, 50)) {
+        return QVT_UNAVAILABLE;
+    }
+    QVT_TRY(write_effect(actor));
+    return qvt_homed_pack(actor, &(qvt_homed_state){.bytes = qvt_slice_make(actor->object, sizeof(uint64_t))});
+}
+
+static void end_actor(qvt_homed_actor *actor)
+{
+    free(actor->object);
+}
+
+void homes_judge_returned(void *silo, const qvt_returned_message *message, uint64_t holder)
+{
+    struct sent_message *sent = message->context;
+    (void)holder;
+    answer_message(&((struct homed_silo *)silo)->world->homes, sent);
+    sent->has_travelled = message->has_travelled;
+}
+
+/* ---- slots ---- */
+
+/* Rule: no two silos with leases would run the actors of a slot. Returns how many slots have such a silo. */
+static uint32_t check_owners(struct homes_judge *judge, bool is_end)
+{
+    const struct world *world = judge->world;
+    const struct homed_silo *owners[HOME_SLOTS] = {NULL};
+    uint32_t owned = 0;
+    for (const struct homed_silo *silo = world->homed_silos; silo < world->homed_silos + world->silo_count; silo++) {
+        if (silo->host == NULL || silo->is_leaving || !host_has_lease(silo->host)) {
+            continue;
+        }
+        const struct slot *slots = silo->host->types[0].slots;
+        for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+            if (slots[i].phase != SLOT_HELD) {
+                continue;
+            }
+            if (owners[i] != NULL && (is_end || is_store_sound(judge))) {
+                BROKEN(judge, "%s and %s both hold slot %" PRIu32, owners[i]->self.key, silo->self.key, i);
+            }
+            owned += owners[i] == NULL;
+            owners[i] = silo;
+        }
+    }
+    return owned;
+}
+
+/* Rule: the terms of a slot only grow, and its silos change only with its terms. */
+static void check_block(struct homes_judge *judge, const struct image *image)
+{
+    const struct image *old = server_record(&judge->world->server, RECORD_HOMES, image_key(image));
+    struct home_slot before[HOME_BLOCK_SLOTS], now[HOME_BLOCK_SLOTS];
+    bool is_read = home_block_read(old == NULL ? qvt_slice_make(NULL, 0) : image_value(old), before) &&
+                   home_block_read(image_value(image), now);
+    QVT_ASSERT(is_read);
+    for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
+        bool has_other_silos = now[i].holder != before[i].holder || now[i].target != before[i].target;
+        if (has_other_silos ? !home_slot_is_newer(&now[i], &before[i]) : home_slot_is_newer(&before[i], &now[i])) {
+            BROKEN(judge, "slot %" PRIu32 " of block %s changes without a higher term", i,
+                   (const char *)image_key(image).data);
+        }
+    }
+}
+
+void homes_judge_append(struct homes_judge *judge, const struct change *change)
+{
+    bool may_lack_renewals = now_us(judge) < judge->failed_over_us + (int64_t)judge->world->limits.home_lease_ms * 1000;
+    judge->is_store_to_blame |= judge->is_loss_unnoticed || (change->event == CHANGE_SILO_EXPIRED && may_lack_renewals);
+    for (size_t i = 0; i < change->put_count; i++) {
+        if (image_kind(change->puts[i]) == RECORD_HOMES) {
+            check_block(judge, change->puts[i]);
+        }
+    }
+}
+
+/* ---- the sender ---- */
+
+static void send_message(struct homes_judge *judge, struct homed_silo *silo, uint32_t actor)
+{
+    char actor_id[12];
+    uint32_t number = judge->message_count++;
+    QVT_ASSERT(number < HOMES_MESSAGES && silo->process < HOMES_PROCESSES);
+    (void)snprintf(actor_id, sizeof actor_id, "%" PRIu32, actor);
+    judge->messages[number].process = (uint8_t)silo->process;
+    qvt_status status =
+        host_post(silo->host, HOMED_TYPE, actor_id, qvt_slice_make(&number, sizeof number), &judge->messages[number]);
+    QVT_ASSERT(status == QVT_OK);
+    homed_silo_wake(silo);
+}
+
+static void run_next(struct event *event)
+{
+    struct homes_judge *judge = LIST_ENTRY(event, struct homes_judge, next);
+    struct world *world = judge->world;
+    uint32_t first = (uint32_t)(now_us(judge) / SEND_EVERY_US * ACTORS_A_ROUND % HOMES_ACTORS);
+    (void)check_owners(judge, false);
+    for (unsigned i = 0; i < world->silo_count; i++) {
+        for (uint32_t k = 0; k < ACTORS_A_ROUND && homed_silo_listens(&world->homed_silos[i]); k++) {
+            send_message(judge, &world->homed_silos[i], first + k);
+        }
+    }
+    timeline_set(&world->timeline, event, now_us(judge) + SEND_EVERY_US);
+}
+
+void homes_judge_init(struct homes_judge *judge, struct world *world)
+{
+    qvt_without_lease without_lease =
+        dice_mille(&world->dice, 850) ? QVT_WITHOUT_LEASE_STOP : QVT_WITHOUT_LEASE_CONTINUE;
+    judge->world = world;
+    judge->type = (qvt_homed_type){HOMED_TYPE, without_lease, restore_actor, handle_message, save_actor, end_actor};
+    judge->next = (struct event){.index = EVENT_NONE, .run = run_next};
+    timeline_set(&world->timeline, &judge->next, now_us(judge));
+}
+
+/* Rules: in the end every slot has one owner, every actor gets messages and its timer, and no move has lost a message. */
+void homes_judge_end(struct homes_judge *judge)
+{
+    uint32_t owned = check_owners(judge, true);
+    if (owned < HOME_SLOTS) {
+        BROKEN(judge, "only %" PRIu32 " slots have an owner when nothing is wrong", owned);
+    }
+    for (uint32_t i = 0; i < HOMES_ACTORS; i++) {
+        const struct stored_actor *stored = &judge->actors[i];
+        if (stored->handled_us < now_us(judge) - RECENT_US || stored->ticked_us < now_us(judge) - RECENT_US) {
+            BROKEN(judge, "actor %" PRIu32 " gets no messages or has lost its timer when nothing is wrong", i);
+        }
+    }
+    for (uint32_t i = 0; i + ACTORS_A_ROUND * WORLD_FOLLOWERS < judge->message_count; i++) {
+        const struct sent_message *sent = &judge->messages[i];
+        if (!sent->is_answered || (sent->has_travelled && !sent->is_handled && !judge->may_lose_messages)) {
+            BROKEN(judge, "message %" PRIu32 " is lost", i);
+        }
+    }
+}
