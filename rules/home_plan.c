@@ -11,6 +11,7 @@ struct tally {
     uint32_t load;    /* that it will hold in the end */
     uint32_t spare;   /* that it may give away for the sake of balance */
     uint32_t resting; /* that it would have given away, but for a move that it gave up */
+    uint32_t blocks;  /* a bit for each block that may have one of its spare slots */
     uint32_t leaving;
     uint32_t arriving;
 };
@@ -26,6 +27,7 @@ struct plan {
     uint64_t gifts[HOME_SLOTS]; /* giver << 32 | taker */
     uint32_t takers[(HOME_RANKS + 2) * HOME_SLOTS];
     uint32_t taker_count;
+    uint32_t blocks; /* a bit for each block that the plan changes for the sake of balance */
     struct tally tallies[];
 };
 
@@ -211,13 +213,34 @@ static bool is_spare(const struct plan *plan, uint32_t slot)
     return plan->goals[slot] == plan->holders[slot] && plan->goals[slot] != NOBODY && !plan->slots[slot].is_pinned;
 }
 
+/* Of equally full silos, one with a slot in a block that changes anyway, because watchers get each changed block whole. */
 static uint32_t fullest_giver(const struct plan *plan)
 {
-    uint32_t best = NOBODY;
+    uint32_t best = NOBODY, best_score = 0;
     for (uint32_t i = 0; i < plan->taker_count; i++) {
         const struct tally *tally = &plan->tallies[plan->takers[i]];
-        if (tally->spare > 0 && tally->load > (best == NOBODY ? 1 : plan->tallies[best].load)) {
+        uint32_t score = 2 * tally->load + ((tally->blocks & plan->blocks) != 0);
+        if (tally->spare > 0 && tally->load > 1 && score > best_score) {
             best = plan->takers[i];
+            best_score = score;
+        }
+    }
+    return best;
+}
+
+/* The bit of the unchanged block in which most silos with this load have a spare slot. */
+static uint32_t richest_block(const struct plan *plan, uint32_t load)
+{
+    uint32_t best = 0, most = 0;
+    for (uint32_t bit = 1; bit != 0; bit <<= 1) {
+        uint32_t count = 0;
+        for (uint32_t i = 0; i < plan->taker_count; i++) {
+            const struct tally *tally = &plan->tallies[plan->takers[i]];
+            count += tally->spare > 0 && tally->load == load && (tally->blocks & bit & ~plan->blocks) != 0;
+        }
+        if (count > most) {
+            best = bit;
+            most = count;
         }
     }
     return best;
@@ -252,6 +275,10 @@ static uint32_t list_gifts(struct plan *plan)
             tally->spare = 0;
             continue;
         }
+        if ((tally->blocks & plan->blocks) == 0) {
+            plan->blocks |= richest_block(plan, tally->load);
+            continue;
+        }
         tally->spare--;
         tally->load--;
         plan->tallies[taker].load++;
@@ -264,20 +291,39 @@ static uint32_t list_gifts(struct plan *plan)
     return count;
 }
 
+/* The giver has a spare slot that does not rest. */
+static uint32_t pick_spare(struct plan *plan, uint32_t giver)
+{
+    struct tally *tally = &plan->tallies[giver];
+    for (;;) {
+        uint32_t choice = (tally->blocks & plan->blocks) != 0 ? tally->blocks & plan->blocks : tally->blocks;
+        uint32_t block = 0;
+        while (block + 1 < HOME_BLOCKS && (choice >> block & 1u) == 0) {
+            block++;
+        }
+        for (uint32_t slot = block * HOME_BLOCK_SLOTS; slot < (block + 1) * HOME_BLOCK_SLOTS; slot++) {
+            if (plan->holders[slot] == giver && is_spare(plan, slot) && !plan->scene->rests[slot]) {
+                plan->blocks |= 1u << block;
+                return slot;
+            }
+        }
+        tally->blocks &= ~(1u << block);
+    }
+}
+
 static void balance(struct plan *plan)
 {
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
         if (is_spare(plan, slot)) {
             plan->tallies[plan->holders[slot]].spare++;
+            plan->tallies[plan->holders[slot]].blocks |= 1u << slot / HOME_BLOCK_SLOTS;
             plan->tallies[plan->holders[slot]].resting += plan->scene->rests[slot];
         }
     }
     uint32_t count = list_gifts(plan);
     qsort(plan->gifts, count, sizeof plan->gifts[0], compare_gifts);
-    for (uint32_t i = 0, slot = 0; i < count; slot = (slot + 1) % HOME_SLOTS) {
-        if (plan->holders[slot] == plan->gifts[i] >> 32 && is_spare(plan, slot) && !plan->scene->rests[slot]) {
-            plan->goals[slot] = (uint32_t)plan->gifts[i++];
-        }
+    for (uint32_t i = 0; i < count; i++) {
+        plan->goals[pick_spare(plan, (uint32_t)(plan->gifts[i] >> 32))] = (uint32_t)plan->gifts[i];
     }
 }
 

@@ -12,6 +12,7 @@ static struct home_silo silos[SILOS_MAX];
 static struct home_slot slots[HOME_SLOTS];
 static struct home_scene scene;
 static uint64_t last_term;
+static size_t put_bytes; /* of the groups in all blocks that plans have changed */
 
 static struct home_silo *add_silo(enum home_rank rank)
 {
@@ -53,6 +54,16 @@ static bool is_safe(const struct home_slot *before, const struct home_slot *now)
     return may_leave && now->term == before->term && now->target != now->holder && role_of(now->target) == HOME_TAKES;
 }
 
+static void count_bytes(const struct home_slot *before, const struct home_slot *now)
+{
+    struct buf block = BUF_INIT;
+    for (uint32_t i = 0; i < HOME_BLOCK_SLOTS && block.len == 0; i++) {
+        CU_ASSERT(home_slot_equal(&before[i], &now[i]) || home_block_write(&block, now) == QVT_OK);
+    }
+    put_bytes += block.len;
+    buf_deinit(&block);
+}
+
 /* Plans once, and returns how many slots changed. */
 static uint32_t plan(void)
 {
@@ -72,6 +83,9 @@ static uint32_t plan(void)
         if (slot->target != 0) {
             CU_ASSERT_FATAL(++leaving[slot->holder] <= scene.moves_from && ++arriving[slot->target] <= scene.moves_to);
         }
+    }
+    for (uint32_t first = 0; first < HOME_SLOTS; first += HOME_BLOCK_SLOTS) {
+        count_bytes(&before[first], &slots[first]);
     }
     return changed;
 }
@@ -133,6 +147,26 @@ static void only_the_share_of_a_silo_moves_when_it_comes_or_goes(void)
     }
     silos[39].role = HOME_LEAVES;
     CU_ASSERT(plan() == 0);
+}
+
+/* Real incarnations and terms are longer, and the releases put the blocks again. A watcher gets several times as much. */
+static void replacing_one_of_100_silos_changes_few_blocks(void)
+{
+    for (uint32_t first = 1; first <= 100; first += 99) {
+        begin_with(first);
+        while (scene.silo_count < 100) {
+            (void)add_silo(HOME_CURRENT);
+            (void)settle();
+        }
+        for (uint32_t oldest = 0; oldest < 100; oldest++) {
+            put_bytes = 0;
+            (void)add_silo(HOME_CURRENT);
+            (void)settle();
+            silos[oldest].role = HOME_LEAVES;
+            (void)settle();
+            CU_ASSERT(put_bytes < 2048);
+        }
+    }
 }
 
 static void slots_wait_for_the_leases_of_holder_and_target(void)
@@ -243,6 +277,7 @@ static void random_stories_are_safe_and_come_to_an_even_end(void)
 
 SUITE_MAIN("rules/home_plan", SUITE_CASE(first_holders_get_even_runs_of_slots),
            SUITE_CASE(only_the_share_of_a_silo_moves_when_it_comes_or_goes),
+           SUITE_CASE(replacing_one_of_100_silos_changes_few_blocks),
            SUITE_CASE(slots_wait_for_the_leases_of_holder_and_target),
            SUITE_CASE(pinned_and_resting_slots_do_not_move_for_balance),
            SUITE_CASE(slots_follow_a_rollout_and_its_rollback),

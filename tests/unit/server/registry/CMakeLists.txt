@@ -6,6 +6,7 @@ set(modules
     conflict
     drain
     history
+    homes
     many
     memory
     parts

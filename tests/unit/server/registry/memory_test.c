@@ -66,6 +66,22 @@ static void registering_survives_every_failing_allocation(void)
     scene_deinit(&scene);
 }
 
+static void homes_come_and_go_with_every_failing_allocation(void)
+{
+    struct scene scene;
+    struct given_silo given;
+    scene_init(&scene);
+    given_homed(&given, "a");
+    const struct command command = command_register(&given);
+    sweep(&scene, &command);
+    CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
+    given_silo(&given, "b");
+    given_types(&given, "A=1");
+    sweep(&scene, &command);
+    CU_ASSERT_PTR_NULL(registry_record_after(scene.registry, RECORD_HOMES, qvt_slice_text("")));
+    scene_deinit(&scene);
+}
+
 static void bulk_commands_survive_every_failing_allocation(void)
 {
     struct scene scene;
@@ -154,6 +170,7 @@ static void reading_a_change_survives_every_failing_allocation(void)
 }
 
 SUITE_MAIN("server/registry/memory", SUITE_CASE(registering_survives_every_failing_allocation),
+           SUITE_CASE(homes_come_and_go_with_every_failing_allocation),
            SUITE_CASE(bulk_commands_survive_every_failing_allocation),
            SUITE_CASE(rollouts_survive_every_failing_allocation),
            SUITE_CASE(a_cordoned_newcomer_survives_every_failing_allocation),

@@ -92,6 +92,16 @@ void given_types(struct given_silo *given, const char *types)
     given->silo.n_actor_type_versions = given->versions.count;
 }
 
+void given_homed(struct given_silo *given, const char *silo_id)
+{
+    given_silo(given, silo_id);
+    given_instance(given, 1);
+    given_types(given, "A=1");
+    given->versions.info[0].homed = QUARK__VERSION__V1__HOMED__HOMED_STOP;
+    given->silo.peer_port = 1;
+    given->silo.peer_certificate = text("pem");
+}
+
 void given_versions(Quark__Version__V1__RegisterSiloVersionsRequest *request, struct given_versions *versions,
                     const char *silo_id, const char *types)
 {

@@ -44,6 +44,9 @@ void given_label(struct given_silo *given, const char *key, const char *value);
 /* `Order=1.0.0 Cart=2.1`: each actor type with its version. */
 void given_types(struct given_silo *given, const char *types);
 
+/* A whole registration of the process 1, which asks for homes for the type `A`. */
+void given_homed(struct given_silo *given, const char *silo_id);
+
 /* A RegisterSiloVersions request for the silo. */
 void given_versions(Quark__Version__V1__RegisterSiloVersionsRequest *request, struct given_versions *versions,
                     const char *silo_id, const char *types);
