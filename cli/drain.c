@@ -144,6 +144,9 @@ static enum exit_code drain_at_once(struct session *session, const struct invoca
     if (session_call(session, UPDATE.method, &request->base, UPDATE.answer->descriptor, &answer, &error) != QVT_OK) {
         return report_error(&error);
     }
+    if (is_checked) {
+        report_warnings(check->warnings, check->n_warnings);
+    }
     if (session->settings->json) {
         return json_output(UPDATE.answer, answer);
     }
@@ -253,7 +256,9 @@ static enum exit_code drain_and_wait(struct session *session, const struct invoc
                      &answer, &error) != QVT_OK) {
         return refuse(session, invocation, &error);
     }
-    return wait_for_end(session, invocation, *((const Quark__Version__V1__DrainSiloResponse *)answer)->drain);
+    const Quark__Version__V1__DrainSiloResponse *begun = (const Quark__Version__V1__DrainSiloResponse *)answer;
+    report_warnings(begun->warnings, begun->n_warnings);
+    return wait_for_end(session, invocation, *begun->drain);
 }
 
 static enum exit_code drain(const struct invocation *invocation)

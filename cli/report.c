@@ -61,3 +61,10 @@ enum exit_code report(enum exit_code code, const char *format, ...)
     fprintf(stderr, "qvtctl: %s\n", line);
     return code;
 }
+
+void report_warnings(char *const *warnings, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        (void)report(EXIT_DONE, "warning: %s", warnings[i]);
+    }
+}

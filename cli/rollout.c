@@ -93,9 +93,7 @@ static enum exit_code start(const struct invocation *invocation)
 static enum exit_code show_started(const void *message)
 {
     const Quark__Version__V1__StartRolloutResponse *answer = message;
-    for (size_t i = 0; i < answer->n_warnings; i++) {
-        (void)report(EXIT_DONE, "warning: %s", answer->warnings[i]);
-    }
+    report_warnings(answer->warnings, answer->n_warnings);
     return rollout_show_list(&answer->rollout, answer->rollout != NULL ? 1 : 0);
 }
 
@@ -111,9 +109,8 @@ static const struct flag start_flags[] = {
      .field = "rollout.require_comparison"},
     {"--on-bad-version", "freeze|roll_back", "what to do if the new version fails more often or is slower (freeze)",
      .field = "rollout.on_bad_version"},
-    {"--who", "NAME", "who makes this change; kept in the audit log", .field = "who"},
-    {"--why", "TEXT", "why; kept in the audit log", .field = "why"},
-    {"--request-id", "ID", "makes it safe to repeat the command with the same id", .field = "request_id"},
+    WHO_FLAGS,
+    REQUEST_ID_FLAG,
     {.name = NULL},
 };
 

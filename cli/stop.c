@@ -108,6 +108,7 @@ static enum exit_code ask_can_stop(struct session *session, const struct questio
         enum exit_code code = json_output(question->answer, message);
         return code == EXIT_DONE ? stop_code((int)answer->result) : code;
     }
+    report_warnings(answer->warnings, answer->n_warnings);
     stop_show((int)answer->result, answer->rows, answer->n_rows);
     return stop_code((int)answer->result);
 }

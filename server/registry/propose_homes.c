@@ -72,9 +72,11 @@ static void end_move(struct home_edit *edit, uint64_t holder, const Quark__Versi
 
 qvt_status propose_end_moves(struct draft *draft, const end_request *request, struct proposal *out)
 {
+    const struct write_meta meta = {&request->base, "", "", request->who, ""};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     struct home_edit *edit;
     QVT_TRY(validate_ends_of_moves(request, draft->error));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_HOMES, qvt_slice_make(NULL, 0), out));
     QVT_TRY(incarnation_check(registry_incarnation(batch_silo(draft->batch, silo_id)), silo_id, request->incarnation,
                               true, draft->error));
     QVT_TRY(home_edit_begin(&edit, draft, qvt_slice_text(request->actor_type)));

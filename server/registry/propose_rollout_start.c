@@ -1,5 +1,6 @@
 #include <inttypes.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
@@ -120,6 +121,25 @@ static bool is_same_version(const char *a, const char *b)
            semver_parse(&right, qvt_slice_text(b), &why) == QVT_OK && semver_compare(&left, &right) == 0;
 }
 
+/* Suggests a type that begins like the unknown one, in upper or lower case. */
+static qvt_status refuse_unknown(const struct registry *registry, const char *actor_type, size_t index,
+                                 qvt_error *error)
+{
+    struct rollout_path path = rollout_path("actor_types", index, "actor_type");
+    size_t cursor = 0, len = strlen(actor_type);
+    qvt_slice known;
+    while (registry_next_type(registry, &cursor, &known)) {
+        if (strncasecmp(actor_type, (const char *)known.data, len < known.len ? len : known.len) == 0) {
+            return qvt_error_field(error, path.text, "no silo has the actor type \"%s\"; did you mean \"%s\"?",
+                                   UTF8_SHORT_TEXT(actor_type), UTF8_SHORT(known));
+        }
+    }
+    return qvt_error_field(error, path.text,
+                           "no silo has the actor type \"%s\"; `qvtctl versions` lists the types. If its silos start "
+                           "later, give from_version (--from)",
+                           UTF8_SHORT_TEXT(actor_type));
+}
+
 static qvt_status find_from_version(struct rollout_edit *edit, size_t i, const struct semver *target, qvt_error *error)
 {
     type_message *type = edit->rollout->actor_types[i];
@@ -133,8 +153,12 @@ static qvt_status find_from_version(struct rollout_edit *edit, size_t i, const s
         type->from_version = edit->states[i].current_version;
     }
     if (type->from_version[0] == '\0') {
-        qvt_slice found = registry_pick_version(edit->draft->batch->registry, qvt_slice_text(type->actor_type),
-                                                REGISTRY_PICK_MOST_OFFERED, differs, target);
+        const struct registry *registry = edit->draft->batch->registry;
+        if (registry_candidate_count(registry, qvt_slice_text(type->actor_type)) == 0) {
+            return refuse_unknown(registry, type->actor_type, i, error);
+        }
+        qvt_slice found = registry_pick_version(registry, qvt_slice_text(type->actor_type), REGISTRY_PICK_MOST_OFFERED,
+                                                differs, target);
         if (found.len == 0) {
             return qvt_error_field(error, path.text,
                                    "missing: actor type \"%s\" has no current version, and no silo offers another "

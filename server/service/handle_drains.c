@@ -11,7 +11,7 @@
 enum { SILO_ID_MAX = 128 };
 
 /* Of DrainSiloResponse (proto/quark/version/v1/version_tracker.proto). */
-enum { DRAIN_RESULT = 5, DRAIN_ROWS = 6 };
+enum { DRAIN_RESULT = 5, DRAIN_ROWS = 6, DRAIN_WARNINGS = 7 };
 
 /* ---- reads ---- */
 
@@ -140,6 +140,7 @@ static qvt_status keep_check(struct service *service, qvt_rpc_unary *unary, cons
     buf_clear(encoder.out);
     encode_uint(&encoder, DRAIN_RESULT, check->result);
     stop_encode_rows(&encoder, DRAIN_ROWS, check);
+    stop_encode_warnings(&encoder, DRAIN_WARNINGS, check);
     uint8_t *copy = encoder.status == QVT_OK ? qvt_rpc_unary_alloc(unary, encoder.out->len + 1) : NULL;
     if (copy == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the stop check");

@@ -11,7 +11,7 @@
 typedef Quark__Version__V1__CheckStopRequest stop_request;
 
 /* Fields of CheckStopResponse (proto/quark/version/v1/version_tracker.proto). */
-enum { STOP_RESULT = 4, STOP_ROWS = 5, STOP_COUNTED_SINCE = 6 };
+enum { STOP_RESULT = 4, STOP_ROWS = 5, STOP_COUNTED_SINCE = 6, STOP_WARNINGS = 7 };
 
 /* ---- what is asked ---- */
 
@@ -180,6 +180,7 @@ static qvt_status judge(struct read *read, struct stop_plan *plan, qvt_error *er
     encode_uint(encoder, STOP_RESULT, check.result);
     stop_encode_rows(encoder, STOP_ROWS, &check);
     encode_time_us(encoder, STOP_COUNTED_SINCE, check.counted_since_us);
+    stop_encode_warnings(encoder, STOP_WARNINGS, &check);
     stop_check_deinit(&check);
     return QVT_OK;
 }

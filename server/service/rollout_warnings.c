@@ -40,12 +40,17 @@ static bool lets_through(const struct barrier *barrier, const struct semver *ask
     return chosen > 0;
 }
 
+static bool follows_policy(const struct demand_question *question)
+{
+    return question->mode == PLACEMENT_MODE_UNSPECIFIED && question->range.len == 0;
+}
+
 static bool is_kept_out(const struct barrier *barrier, const struct demand_question *question)
 {
     struct semver asked;
     const char *why;
-    return question->mode == PLACEMENT_MODE_UNSPECIFIED && question->range.len == 0 &&
-           semver_parse(&asked, question->version, &why) == QVT_OK && !lets_through(barrier, &asked);
+    return follows_policy(question) && semver_parse(&asked, question->version, &why) == QVT_OK &&
+           !lets_through(barrier, &asked);
 }
 
 /* The questions of the last 10 minutes. */
@@ -53,6 +58,18 @@ struct demanded {
     struct questions questions;
     int64_t now_us;
 };
+
+/* Whether callers asked for the type, and each of them named a mode or a range. */
+static bool is_policy_unused(const struct barrier *barrier, const struct demanded *demanded)
+{
+    struct questions asked = questions_about(&demanded->questions, barrier->actor_type);
+    for (size_t i = 0; i < asked.count; i++) {
+        if (follows_policy(&asked.list[i]->question)) {
+            return false;
+        }
+    }
+    return asked.count > 0;
+}
 
 /* Those with a name who asked. */
 static size_t read_callers(const struct barrier *barrier, const struct demanded *demanded,
@@ -98,14 +115,15 @@ static void warn(struct encoder *encoder, uint32_t field, const struct registry 
     (void)registry_policy_for(registry, barrier.actor_type, &barrier.rules);
     if (semver_parse(&from, qvt_slice_text(type->from_version), &why) != QVT_OK ||
         semver_parse(&barrier.target, qvt_slice_text(rollout->target_version), &why) != QVT_OK ||
-        lets_through(&barrier, &from)) {
+        lets_through(&barrier, &from) || is_policy_unused(&barrier, demanded)) {
         return;
     }
-    encode_note(encoder,
-                buf_printf(&text,
-                           "callers that ask for version %s of \"%s\" do not get version %s: the mode of its "
-                           "policy is %s",
-                           type->from_version, type->actor_type, rollout->target_version, MODES[barrier.rules.mode]));
+    encode_note(
+        encoder,
+        buf_printf(&text,
+                   "callers that ask for version %s of \"%s\" and name no mode do not get version %s: the mode of its "
+                   "policy is %s",
+                   type->from_version, type->actor_type, rollout->target_version, MODES[barrier.rules.mode]));
     name_callers(encoder, &barrier, demanded, &text);
     encode_bytes(encoder, field, buf_slice(&text));
     buf_deinit(&text);

@@ -1,6 +1,7 @@
 #include "server/service/stop.h"
 
 #include "base/check.h"
+#include "base/utf8.h"
 #include "server/service/finds.h"
 
 /* Fields of StopCheckRow and Caller (proto/quark/version/v1/version_tracker.proto). */
@@ -54,6 +55,19 @@ void stop_encode_rows(struct encoder *encoder, uint32_t field, const struct stop
     for (size_t i = 0; i < check->row_count; i++) {
         size_t mark = encode_begin(encoder);
         encode_row(encoder, check, &check->rows[i]);
+        encode_end(encoder, field, mark);
+    }
+}
+
+void stop_encode_warnings(struct encoder *encoder, uint32_t field, const struct stop_check *check)
+{
+    for (size_t i = 0; i < check->rolled_back_count; i++) {
+        size_t mark = encode_begin(encoder);
+        encode_note(
+            encoder,
+            buf_printf(encoder->out,
+                       "the silos of \"%s\" that remain have a version that was rolled back, and its actors go to them",
+                       UTF8_SHORT(check->rolled_back[i])));
         encode_end(encoder, field, mark);
     }
 }

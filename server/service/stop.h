@@ -16,4 +16,7 @@ void stop_encode_rows(struct encoder *encoder, uint32_t field, const struct stop
 /* A Caller. */
 void stop_encode_caller(struct encoder *encoder, uint32_t field, const struct question_caller *caller);
 
+/* One text for each of check->rolled_back. */
+void stop_encode_warnings(struct encoder *encoder, uint32_t field, const struct stop_check *check);
+
 #endif

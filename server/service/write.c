@@ -7,6 +7,7 @@
 #include "server/registry/propose.h"
 #include "server/service/answer.h"
 #include "server/service/find_home.h"
+#include "server/service/finds.h"
 #include "server/service/rollout_words.h"
 
 enum { ANSWER_WARNINGS = 5 }; /* of StartRolloutResponse */
@@ -47,8 +48,8 @@ static void reply(const struct write *write, const struct replica_outcome *outco
         encode_note(&encoder, buf_append_slice(encoder.out, write->command.drain_silo.checked));
     }
     if (write->command.kind == COMMAND_START_ROLLOUT && outcome->image != NULL) {
-        rollout_encode_warnings(&encoder, ANSWER_WARNINGS, replica_registry(replica),
-                                upgrade_demand(write->cluster->upgrade), outcome->image);
+        rollout_encode_warnings(&encoder, ANSWER_WARNINGS, replica_registry(replica), finds_demand(write->cluster),
+                                outcome->image);
     }
     answer_end(&encoder, write->unary);
 }

@@ -224,11 +224,41 @@ static qvt_status assume_type(struct judge *judge, qvt_slice actor_type)
     return type_silos_left(&judge->silos, &question, &judge->then).all > 0 ? QVT_OK : judge_assumed(judge, &question);
 }
 
+/* Whether the last silos of a good version stop, and callers then get a version that was rolled back. */
+static bool undoes_rollback(const struct type_silos *silos)
+{
+    bool loses_good = false, keeps_good = false, keeps_bad = false;
+    for (uint32_t i = 0; silos->state != NULL && i < silos->stopping + silos->staying + silos->added; i++) {
+        const struct placement_candidate *silo = &silos->candidates[i];
+        if (silo->status == PLACEMENT_ACTIVE && silo->scheduling <= PLACEMENT_SCHEDULABLE) {
+            bool is_bad = placement_was_rolled_back(silos->state, silo->version);
+            loses_good |= i < silos->stopping && !is_bad;
+            keeps_good |= i >= silos->stopping && !is_bad;
+            keeps_bad |= i >= silos->stopping && is_bad;
+        }
+    }
+    return loses_good && keeps_bad && !keeps_good;
+}
+
+static qvt_status add_rolled_back(struct stop_check *out, qvt_slice actor_type)
+{
+    qvt_slice *types = array_grow(out->rolled_back, out->rolled_back_count, sizeof(*types));
+    if (types == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    out->rolled_back = types;
+    types[out->rolled_back_count++] = actor_type;
+    return QVT_OK;
+}
+
 static qvt_status judge_type(struct judge *judge, qvt_slice actor_type, struct questions asked)
 {
     judge->first = judge->out->row_count;
     read_rules(judge, actor_type);
     QVT_TRY(type_silos_read(&judge->silos, actor_type));
+    if (undoes_rollback(&judge->silos)) {
+        QVT_TRY(add_rolled_back(judge->out, actor_type));
+    }
     for (size_t i = 0; i < asked.count; i++) {
         QVT_TRY(judge_asked(judge, asked.list[i]));
     }
@@ -304,5 +334,6 @@ void stop_check_deinit(struct stop_check *check)
 {
     free(check->rows);
     free(check->callers);
+    free(check->rolled_back);
     *check = (struct stop_check){.result = STOP_UNSPECIFIED};
 }

@@ -68,6 +68,8 @@ struct stop_check {
     struct question_caller
         *callers; /* of all rows; those of a row begin at first_caller, the one who asks most first */
     size_t caller_count;
+    qvt_slice *rolled_back; /* the actor types that keep only silos of versions that were rolled back */
+    size_t rolled_back_count;
     int64_t counted_since_us; /* wall clock */
 };
 

@@ -66,10 +66,10 @@ qvt_mutant(stay_under_old_term rules/home_scene.c 1000
     ".term = slot->term" --homes)
 qvt_mutant(release_of_any_move server/registry/propose_homes.c 1000
     " || slot->target_term != end->target_term"
-    "" --homes --from 55)
+    "" --homes --from 58)
 qvt_mutant(no_hold server/replica/last_leases.c 1000
     "(int64_t)longest_ms * 1000"
-    "(int64_t)longest_ms" --homes --from 21)
+    "(int64_t)longest_ms" --homes --from 33)
 qvt_mutant(claims_ignored server/registry/draft_homes.c 1000
     "registration->n_homes > 0"
     "registration->n_homes > 1" --homes --from 98)

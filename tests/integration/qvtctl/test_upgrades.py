@@ -48,6 +48,24 @@ class Rollouts(UpgradeCase):
         rollout = self.run_json("rollout", "status", "Order")["rollout"]
         self.assertEqual([{"basisPoints": 1250, "time": "600s"}, {"basisPoints": 10000, "time": "3600s"}], rollout["steps"])
 
+    def test_start_suggests_a_type_and_does_not_warn_of_a_policy_that_nobody_uses(self):
+        self.assertIn('did you mean "Order"?', self.fails(REFUSED, "rollout", "start", "orderGrain", "2.0.0"))
+        self.run_ok("find", "Order", "--version", "1.0.0", "--mode", "major")
+        self.assertEqual("", self.start()[1])
+
+    def test_a_drain_warns_if_only_a_version_that_was_rolled_back_remains(self):
+        warning = 'warning: the silos of "Order" that remain have a version that was rolled back'
+        self.register("new", "Order=2.0.0", port="9999")
+        self.start()
+        self.run_ok("rollout", "rollback", "Order")
+        self.assertIn(warning, self.ends(DEGRADED, "silo", "can-stop", "a", "b", "c")[1])
+        self.run_ok("silo", "cordon", "a")
+        self.assertEqual("", self.ends(DONE, "silo", "drain", "b")[1])
+        self.run_ok("silo", "cordon", "b")
+        self.assertIn(warning, self.ends(DONE, "silo", "drain", "c")[1])
+        self.run_ok("drain", "cancel", "c")
+        self.assertIn(warning, self.ends(REFUSED, "silo", "drain", "c", "--wait", "--drain-time", "1s")[1])
+
     def test_several_types_go_together(self):
         self.run_ok("policy", "set", "--mode", "major")
         self.register("d", "Cart=1.0.0", port="9999")
@@ -122,7 +140,7 @@ class Rollouts(UpgradeCase):
             (["2.0.0", "Order"], "(field rollout.target_version)"),
             (["Order", "2.0.0", "--steps", "5%,50%"], "100 %"),
             (["Order", "2.0.0", "--steps", "50%,5%,100%"], "must be more than in the step before"),
-            (["Nobody", "2.0.0"], "no current version"),
+            (["Nobody", "2.0.0"], "no silo has the actor type"),
         ]:
             with self.subTest(words):
                 self.assertIn(part, self.fails(REFUSED, *start, *words))

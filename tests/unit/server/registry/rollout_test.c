@@ -20,6 +20,9 @@ static void current_version_is_that_of_most_silos_unless_it_is_named(void)
     EXPECT_TEXT(scene.error.reason, "ROLLOUT_OPEN");
     given_start(&start, "2.0.0", "Cart");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
+    EXPECT_TEXT(scene.error.field, "rollout.actor_types[0].actor_type");
+    scene_register_many(&scene, "cart", 1, "Cart=2.0.0");
+    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "rollout.actor_types[0].from_version");
     start.type[0].from_version = text("1.5");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
@@ -75,7 +78,7 @@ static void one_refused_type_refuses_the_whole_rollout(void)
     start.rollout.n_actor_types = 2;
     start.type[1].actor_type = text("Unknown");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
-    EXPECT_TEXT(scene.error.field, "rollout.actor_types[1].from_version");
+    EXPECT_TEXT(scene.error.field, "rollout.actor_types[1].actor_type");
     start.type[1].actor_type = text("Order");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "rollout.actor_types[1].actor_type");

@@ -88,6 +88,7 @@ static void every_field_is_written_as_protobuf_c_does(void)
         QUARK__VERSION__V1__ASSEMBLY_VERSION_INFO___CONTRACT_FINGERPRINT_CONTRACT_FINGERPRINT;
     full.contract_fingerprint = 0x0123456789abcdef;
     full.state_schema = &schema;
+    full.homed = QUARK__VERSION__V1__HOMED__HOMED_CONTINUE;
     plain.version = text("1");
     for (size_t i = 0; i < 2; i++) {
         quark__version__v1__silo_info__actor_type_versions_entry__init(&entries[i]);
@@ -111,6 +112,8 @@ static void every_field_is_written_as_protobuf_c_does(void)
     asked.n_actor_type_versions = 2;
     asked.build_id = text("build");
     asked.deploy_epoch = UINT64_MAX;
+    asked.peer_port = 65534;
+    asked.peer_certificate = long_text;
 
     encode(&asked, &bytes);
     repack(&bytes, &read);
@@ -126,6 +129,9 @@ static void every_field_is_written_as_protobuf_c_does(void)
     CU_ASSERT_EQUAL_FATAL(read->n_actor_type_versions, 2);
     CU_ASSERT_EQUAL(read->actor_type_versions[0]->value->contract_fingerprint, 0x0123456789abcdef);
     CU_ASSERT_EQUAL(read->actor_type_versions[0]->value->state_schema->reads_max, 300);
+    CU_ASSERT_EQUAL(read->actor_type_versions[0]->value->homed, full.homed);
+    CU_ASSERT_EQUAL(read->peer_port, 65534);
+    EXPECT_TEXT(read->peer_certificate, long_text);
     quark__version__v1__silo_info__free_unpacked(read, NULL);
     buf_deinit(&bytes);
 }
@@ -210,8 +216,8 @@ static void a_patch_has_room_for_fields_that_the_record_did_not_have(void)
 /* Who adds a field to the contract adds it to the encoder, or here, where it is volatile. */
 static void the_contract_has_no_field_that_the_encoder_does_not_know(void)
 {
-    CU_ASSERT_EQUAL(quark__version__v1__silo_info__descriptor.n_fields, 29);
-    CU_ASSERT_EQUAL(quark__version__v1__assembly_version_info__descriptor.n_fields, 6);
+    CU_ASSERT_EQUAL(quark__version__v1__silo_info__descriptor.n_fields, 32);
+    CU_ASSERT_EQUAL(quark__version__v1__assembly_version_info__descriptor.n_fields, 7);
     CU_ASSERT_EQUAL(quark__version__v1__state_schema__descriptor.n_fields, 3);
 }
 

@@ -30,6 +30,7 @@ static void expect_same_versions(const struct registry_silo *view, const struct 
         CU_ASSERT_EQUAL(a.schema.reads_max, b.schema.reads_max);
         CU_ASSERT_EQUAL(a.schema.writes, b.schema.writes);
         CU_ASSERT_EQUAL(a.has_schema, b.has_schema);
+        CU_ASSERT_EQUAL(a.homed, b.homed);
     }
     CU_ASSERT_FALSE(silo_versions_next(&known, &a));
 }
@@ -60,6 +61,8 @@ void expect_as_parsed(const struct registry_silo *view)
     CU_ASSERT_EQUAL(view->suspect, parsed.suspect);
     CU_ASSERT_EQUAL(view->unhealthy, parsed.unhealthy);
     CU_ASSERT_EQUAL(view->was_ready, parsed.was_ready);
+    CU_ASSERT_EQUAL(view->peer_port, parsed.peer_port);
+    CU_ASSERT_EQUAL(view->is_lease_over, parsed.is_lease_over);
     CU_ASSERT_EQUAL(view->type_count, parsed.type_count);
     expect_same_versions(view, &parsed);
 }

@@ -1003,6 +1003,8 @@ typedef struct _quark_version_v1_CheckStopResponse {
     /* Since when the tracker counts finds without a gap. */
     bool has_counted_since;
     google_protobuf_Timestamp counted_since;
+    /* For people: the actor types that would keep only silos of versions that were rolled back. */
+    pb_callback_t warnings;
 } quark_version_v1_CheckStopResponse;
 
 typedef struct _quark_version_v1_DrainSiloRequest {
@@ -1038,6 +1040,8 @@ typedef struct _quark_version_v1_DrainSiloResponse {
     /* As it was before the silo began to drain. */
     quark_version_v1_StopResult result;
     pb_callback_t rows;
+    /* As in CheckStopResponse. */
+    pb_callback_t warnings;
 } quark_version_v1_DrainSiloResponse;
 
 typedef struct _quark_version_v1_GetDrainRequest {
@@ -1153,6 +1157,7 @@ typedef struct _quark_version_v1_EndMovesRequest {
     pb_callback_t moves;
     /* Required: the incarnation that holds the slots. */
     uint64_t incarnation;
+    pb_callback_t who;
 } quark_version_v1_EndMovesRequest;
 
 typedef struct _quark_version_v1_EndMovesResponse {
@@ -1585,9 +1590,9 @@ extern "C" {
 #define quark_version_v1_AssumedShare_init_default {{{NULL}, NULL}, 0}
 #define quark_version_v1_CheckStopRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_StopCheckRow_init_default {_quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, 0, 0, 0}
-#define quark_version_v1_CheckStopResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
+#define quark_version_v1_CheckStopResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_DrainSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Drain_init_default, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}}
+#define quark_version_v1_DrainSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Drain_init_default, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetDrainRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetDrainResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Drain_init_default}
 #define quark_version_v1_ListDrainsRequest_init_default {{{NULL}, NULL}, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
@@ -1598,7 +1603,7 @@ extern "C" {
 #define quark_version_v1_GetActorTypeStateResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_ActorTypeState_init_default}
 #define quark_version_v1_SetStateFloorRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SetStateFloorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_ActorTypeState_init_default}
-#define quark_version_v1_EndMovesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_EndMovesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_EndMovesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_GetHomesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_SiloSlots_init_default  {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_default}
@@ -1688,9 +1693,9 @@ extern "C" {
 #define quark_version_v1_AssumedShare_init_zero  {{{NULL}, NULL}, 0}
 #define quark_version_v1_CheckStopRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_StopCheckRow_init_zero  {_quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, 0, 0, 0}
-#define quark_version_v1_CheckStopResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
+#define quark_version_v1_CheckStopResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_DrainSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Drain_init_zero, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}}
+#define quark_version_v1_DrainSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Drain_init_zero, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetDrainRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetDrainResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Drain_init_zero}
 #define quark_version_v1_ListDrainsRequest_init_zero {{{NULL}, NULL}, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
@@ -1701,7 +1706,7 @@ extern "C" {
 #define quark_version_v1_GetActorTypeStateResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_ActorTypeState_init_zero}
 #define quark_version_v1_SetStateFloorRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SetStateFloorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_ActorTypeState_init_zero}
-#define quark_version_v1_EndMovesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_EndMovesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_EndMovesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_GetHomesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_SiloSlots_init_zero     {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_zero}
@@ -2091,6 +2096,7 @@ extern "C" {
 #define quark_version_v1_CheckStopResponse_result_tag 4
 #define quark_version_v1_CheckStopResponse_rows_tag 5
 #define quark_version_v1_CheckStopResponse_counted_since_tag 6
+#define quark_version_v1_CheckStopResponse_warnings_tag 7
 #define quark_version_v1_DrainSiloRequest_cluster_tag 1
 #define quark_version_v1_DrainSiloRequest_silo_id_tag 2
 #define quark_version_v1_DrainSiloRequest_careful_tag 3
@@ -2107,6 +2113,7 @@ extern "C" {
 #define quark_version_v1_DrainSiloResponse_drain_tag 4
 #define quark_version_v1_DrainSiloResponse_result_tag 5
 #define quark_version_v1_DrainSiloResponse_rows_tag 6
+#define quark_version_v1_DrainSiloResponse_warnings_tag 7
 #define quark_version_v1_GetDrainRequest_cluster_tag 1
 #define quark_version_v1_GetDrainRequest_silo_id_tag 2
 #define quark_version_v1_GetDrainRequest_min_position_tag 15
@@ -2159,6 +2166,7 @@ extern "C" {
 #define quark_version_v1_EndMovesRequest_actor_type_tag 3
 #define quark_version_v1_EndMovesRequest_moves_tag 4
 #define quark_version_v1_EndMovesRequest_incarnation_tag 5
+#define quark_version_v1_EndMovesRequest_who_tag 13
 #define quark_version_v1_EndMovesResponse_position_tag 1
 #define quark_version_v1_EndMovesResponse_cache_ttl_tag 2
 #define quark_version_v1_EndMovesResponse_age_tag 3
@@ -3065,7 +3073,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
 X(a, STATIC,   SINGULAR, UENUM,    result,            4) \
 X(a, CALLBACK, REPEATED, MESSAGE,  rows,              5) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  counted_since,     6)
+X(a, STATIC,   OPTIONAL, MESSAGE,  counted_since,     6) \
+X(a, CALLBACK, REPEATED, STRING,   warnings,          7)
 #define quark_version_v1_CheckStopResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_CheckStopResponse_DEFAULT NULL
 #define quark_version_v1_CheckStopResponse_position_MSGTYPE quark_version_v1_Position
@@ -3095,7 +3104,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  drain,             4) \
 X(a, STATIC,   SINGULAR, UENUM,    result,            5) \
-X(a, CALLBACK, REPEATED, MESSAGE,  rows,              6)
+X(a, CALLBACK, REPEATED, MESSAGE,  rows,              6) \
+X(a, CALLBACK, REPEATED, STRING,   warnings,          7)
 #define quark_version_v1_DrainSiloResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_DrainSiloResponse_DEFAULT NULL
 #define quark_version_v1_DrainSiloResponse_position_MSGTYPE quark_version_v1_Position
@@ -3219,7 +3229,8 @@ X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           2) \
 X(a, CALLBACK, SINGULAR, STRING,   actor_type,        3) \
 X(a, CALLBACK, REPEATED, MESSAGE,  moves,             4) \
-X(a, STATIC,   SINGULAR, UINT64,   incarnation,       5)
+X(a, STATIC,   SINGULAR, UINT64,   incarnation,       5) \
+X(a, CALLBACK, SINGULAR, STRING,   who,              13)
 #define quark_version_v1_EndMovesRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_EndMovesRequest_DEFAULT NULL
 #define quark_version_v1_EndMovesRequest_moves_MSGTYPE quark_version_v1_MoveEnd

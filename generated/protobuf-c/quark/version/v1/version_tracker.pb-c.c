@@ -11204,7 +11204,7 @@ const ProtobufCMessageDescriptor quark__version__v1__stop_check_row__descriptor 
   (ProtobufCMessageInit) quark__version__v1__stop_check_row__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__check_stop_response__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__check_stop_response__field_descriptors[7] =
 {
   {
     "position",
@@ -11278,6 +11278,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__check_stop_response__f
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "warnings",
+    7,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__CheckStopResponse, n_warnings),
+    offsetof(Quark__Version__V1__CheckStopResponse, warnings),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__check_stop_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
@@ -11286,11 +11298,12 @@ static const unsigned quark__version__v1__check_stop_response__field_indices_by_
   0,   /* field[0] = position */
   3,   /* field[3] = result */
   4,   /* field[4] = rows */
+  6,   /* field[6] = warnings */
 };
 static const ProtobufCIntRange quark__version__v1__check_stop_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__check_stop_response__descriptor =
 {
@@ -11300,7 +11313,7 @@ const ProtobufCMessageDescriptor quark__version__v1__check_stop_response__descri
   "Quark__Version__V1__CheckStopResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__CheckStopResponse),
-  6,
+  7,
   quark__version__v1__check_stop_response__field_descriptors,
   quark__version__v1__check_stop_response__field_indices_by_name,
   1,  quark__version__v1__check_stop_response__number_ranges,
@@ -11463,7 +11476,7 @@ const ProtobufCMessageDescriptor quark__version__v1__drain_silo_request__descrip
   (ProtobufCMessageInit) quark__version__v1__drain_silo_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__drain_silo_response__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__drain_silo_response__field_descriptors[7] =
 {
   {
     "position",
@@ -11537,6 +11550,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__drain_silo_response__f
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "warnings",
+    7,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__DrainSiloResponse, n_warnings),
+    offsetof(Quark__Version__V1__DrainSiloResponse, warnings),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__drain_silo_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
@@ -11545,11 +11570,12 @@ static const unsigned quark__version__v1__drain_silo_response__field_indices_by_
   0,   /* field[0] = position */
   4,   /* field[4] = result */
   5,   /* field[5] = rows */
+  6,   /* field[6] = warnings */
 };
 static const ProtobufCIntRange quark__version__v1__drain_silo_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__drain_silo_response__descriptor =
 {
@@ -11559,7 +11585,7 @@ const ProtobufCMessageDescriptor quark__version__v1__drain_silo_response__descri
   "Quark__Version__V1__DrainSiloResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__DrainSiloResponse),
-  6,
+  7,
   quark__version__v1__drain_silo_response__field_descriptors,
   quark__version__v1__drain_silo_response__field_indices_by_name,
   1,  quark__version__v1__drain_silo_response__number_ranges,
@@ -12433,7 +12459,7 @@ const ProtobufCMessageDescriptor quark__version__v1__set_state_floor_response__d
   (ProtobufCMessageInit) quark__version__v1__set_state_floor_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__end_moves_request__field_descriptors[5] =
+static const ProtobufCFieldDescriptor quark__version__v1__end_moves_request__field_descriptors[6] =
 {
   {
     "cluster",
@@ -12495,6 +12521,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__end_moves_request__fie
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "who",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndMovesRequest, who),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__end_moves_request__field_indices_by_name[] = {
   2,   /* field[2] = actor_type */
@@ -12502,11 +12540,13 @@ static const unsigned quark__version__v1__end_moves_request__field_indices_by_na
   4,   /* field[4] = incarnation */
   3,   /* field[3] = moves */
   1,   /* field[1] = silo_id */
+  5,   /* field[5] = who */
 };
-static const ProtobufCIntRange quark__version__v1__end_moves_request__number_ranges[1 + 1] =
+static const ProtobufCIntRange quark__version__v1__end_moves_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 13, 5 },
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__end_moves_request__descriptor =
 {
@@ -12516,10 +12556,10 @@ const ProtobufCMessageDescriptor quark__version__v1__end_moves_request__descript
   "Quark__Version__V1__EndMovesRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__EndMovesRequest),
-  5,
+  6,
   quark__version__v1__end_moves_request__field_descriptors,
   quark__version__v1__end_moves_request__field_indices_by_name,
-  1,  quark__version__v1__end_moves_request__number_ranges,
+  2,  quark__version__v1__end_moves_request__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__end_moves_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -1803,10 +1803,15 @@ struct  Quark__Version__V1__CheckStopResponse
    * Since when the tracker counts finds without a gap.
    */
   Google__Protobuf__Timestamp *counted_since;
+  /*
+   * For people: the actor types that would keep only silos of versions that were rolled back.
+   */
+  size_t n_warnings;
+  char **warnings;
 };
 #define QUARK__VERSION__V1__CHECK_STOP_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__check_stop_response__descriptor) \
-    , NULL, NULL, NULL, QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_UNSPECIFIED, 0,NULL, NULL }
+    , NULL, NULL, NULL, QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_UNSPECIFIED, 0,NULL, NULL, 0,NULL }
 
 
 struct  Quark__Version__V1__DrainSiloRequest
@@ -1858,10 +1863,15 @@ struct  Quark__Version__V1__DrainSiloResponse
   Quark__Version__V1__StopResult result;
   size_t n_rows;
   Quark__Version__V1__StopCheckRow **rows;
+  /*
+   * As in CheckStopResponse.
+   */
+  size_t n_warnings;
+  char **warnings;
 };
 #define QUARK__VERSION__V1__DRAIN_SILO_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__drain_silo_response__descriptor) \
-    , NULL, NULL, NULL, NULL, QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_UNSPECIFIED, 0,NULL }
+    , NULL, NULL, NULL, NULL, QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_UNSPECIFIED, 0,NULL, 0,NULL }
 
 
 struct  Quark__Version__V1__GetDrainRequest
@@ -2035,10 +2045,11 @@ struct  Quark__Version__V1__EndMovesRequest
    * Required: the incarnation that holds the slots.
    */
   uint64_t incarnation;
+  char *who;
 };
 #define QUARK__VERSION__V1__END_MOVES_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__end_moves_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__EndMovesResponse

@@ -737,6 +737,7 @@ static const struct json_field quark_version_v1_check_stop_response_fields[] = {
     {"result", ",\"result\":", NULL, NULL},
     {"rows", ",\"rows\":", &quark_version_v1_stop_check_row_json_type, NULL},
     {"countedSince", ",\"countedSince\":", &google_protobuf_timestamp_json_type, NULL},
+    {"warnings", ",\"warnings\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_check_stop_response_json_type = {
     &quark__version__v1__check_stop_response__descriptor, quark_version_v1_check_stop_response_fields, false, NULL, NULL};
@@ -763,6 +764,7 @@ static const struct json_field quark_version_v1_drain_silo_response_fields[] = {
     {"drain", ",\"drain\":", &quark_version_v1_drain_json_type, NULL},
     {"result", ",\"result\":", NULL, NULL},
     {"rows", ",\"rows\":", &quark_version_v1_stop_check_row_json_type, NULL},
+    {"warnings", ",\"warnings\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_drain_silo_response_json_type = {
     &quark__version__v1__drain_silo_response__descriptor, quark_version_v1_drain_silo_response_fields, false, NULL, NULL};
@@ -870,6 +872,7 @@ static const struct json_field quark_version_v1_end_moves_request_fields[] = {
     {"actorType", ",\"actorType\":", NULL, NULL},
     {"moves", ",\"moves\":", &quark_version_v1_move_end_json_type, NULL},
     {"incarnation", ",\"incarnation\":", NULL, NULL},
+    {"who", ",\"who\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_end_moves_request_json_type = {
     &quark__version__v1__end_moves_request__descriptor, quark_version_v1_end_moves_request_fields, false, NULL, NULL};
