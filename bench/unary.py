@@ -2,9 +2,7 @@
 
 import shutil
 import statistics
-import time
 from dataclasses import dataclass, field
-from pathlib import Path
 
 import h2load
 import peers
@@ -17,7 +15,7 @@ VERSION = "2.1.0"
 SILOS = 3
 REQUEST_BYTES = 36
 ASPNET = "ASP.NET Core"
-JIT_SECONDS = 20
+JIT_CALLS = 500000  # .NET optimizes its code during the first calls, which must not count
 
 
 @dataclass
@@ -116,13 +114,6 @@ def measure_once(server, shape, request_file, calls, answer_bytes):
     return cpu_us, load.rate
 
 
-def warm_up_jit(server: Server, request_file: Path, answer_bytes: int) -> None:
-    """.NET optimizes a method only after it has run for a while. The figures must not include this work."""
-    until = time.monotonic() + JIT_SECONDS
-    while time.monotonic() < until:
-        measure_once(server, SHAPES[0], request_file, 20000, answer_bytes)
-
-
 def measure_shape(servers, shape, request_file, rounds, seconds, answer_bytes):
     """Figures by server: a warm-up that also sets the number of calls, then the rounds, servers taking turns."""
     figures = {server.name: Figures() for server in servers}
@@ -169,7 +160,7 @@ def run(bench):
         print(f"request {REQUEST_BYTES} bytes, answer {len(answer)} bytes with {SILOS} silos")
         for server in servers:
             if server.name == ASPNET:
-                warm_up_jit(server, request_file, len(framed(answer)))
+                measure_once(server, SHAPES[0], request_file, JIT_CALLS, len(framed(answer)))
         for shape in SHAPES:
             rounds, seconds = (1, 0.3) if bench.quick else (3, 2.0)
             everyone = [finder.server, *servers]
