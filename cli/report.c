@@ -2,6 +2,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/secrets.h"
 #include "base/utf8.h"
@@ -32,6 +33,18 @@ static void print_message(const char *text)
     fprintf(stderr, ": %s", lines);
 }
 
+/* The tracker does not know the flags of qvtctl. */
+static const char *advice_for(const qvt_error *error)
+{
+    if (error->reason != NULL && strcmp(error->reason, "TOKEN_MISSING") == 0) {
+        return "; name a file with a token by --token-file or QVT_TOKEN_FILE";
+    }
+    if (error->status == QVT_UNAVAILABLE && strstr(error->message, "seems to speak TLS") != NULL) {
+        return "; name its authority by --tls-ca or QVT_CLIENT_TLS_CA";
+    }
+    return "";
+}
+
 enum exit_code report_error(const qvt_error *error)
 {
     fprintf(stderr, "qvtctl: %s", qvt_status_name(error->status));
@@ -46,7 +59,7 @@ enum exit_code report_error(const qvt_error *error)
         print_escaped("; ", error->facts[i].name, "=");
         print_escaped("", error->facts[i].value, "");
     }
-    fputc('\n', stderr);
+    fprintf(stderr, "%s\n", advice_for(error));
     return code_of(error->status);
 }
 

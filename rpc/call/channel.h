@@ -23,6 +23,9 @@
 #include "rpc/wire/metadata.h"
 #include "rpc/net/timer.h"
 
+/* Why an attempt failed if nothing listens at the address. */
+#define CHANNEL_REFUSED "refused or unreachable"
+
 enum { CHANNEL_HOST_MAX = 254, CHANNEL_ENDPOINT_MAX = 264, CHANNEL_ADDRESSES_MAX = 16 };
 
 /* "HOST:PORT" with a name, an IPv4 address, or an IPv6 address in brackets. */

@@ -126,7 +126,7 @@ static const struct http2_events http2_events = {
 static void on_connected(struct net_conn *net, qvt_status status)
 {
     if (status != QVT_OK) {
-        give_up(conn_of(net), status == QVT_UNAVAILABLE ? "refused or unreachable" : qvt_status_text(status));
+        give_up(conn_of(net), status == QVT_UNAVAILABLE ? CHANNEL_REFUSED : qvt_status_text(status));
     }
 }
 

@@ -46,7 +46,9 @@ void channel_attempt_failed(qvt_rpc_channel *channel, const char *why)
 {
     (void)snprintf(channel->failure, sizeof(channel->failure), "cannot connect to %s: %s",
                    channel->endpoints[channel->endpoint].text, why);
-    log_write(&channel->runtime->log, LOG_WARN, "connection attempt failed",
+    /* A server often listens on only one address of its name, such as localhost without IPv6. */
+    const bool is_ordinary = channel->round.address < channel->round.address_count && strcmp(why, CHANNEL_REFUSED) == 0;
+    log_write(&channel->runtime->log, is_ordinary ? LOG_DEBUG : LOG_WARN, "connection attempt failed",
               log_text("endpoint", channel->endpoints[channel->endpoint].text), log_text("reason", why));
     stop_timer(channel);
     channel_step_soon(channel);

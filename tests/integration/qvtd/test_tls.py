@@ -278,7 +278,7 @@ class Tls(harness.TestCase):
             self.assertEqual(self.qvtctl(server, "--tls-ca", ca, *own).returncode, 0)
             self.assertEqual(self.qvtctl(server, environment={"QVT_CLIENT_TLS_CA": ca}).returncode, 0)
             for args, line in (
-                ([], "closed by the peer, which seems to speak TLS"),
+                ([], "closed by the peer, which seems to speak TLS; name its authority by --tls-ca or QVT_CLIENT_TLS_CA"),
                 (["--tls"], "the server's certificate was not signed by an authority that is trusted here (its issuer is CN=Test authority)"),
                 (["--tls-ca", other], "the server's certificate was not signed by an authority that is trusted here (its issuer is CN=Test authority)"),
                 (["--tls-ca", ca, "--tls-server-name", "elsewhere"], 'the server\'s certificate is not for "elsewhere" (it is for localhost)'),
