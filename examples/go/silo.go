@@ -100,12 +100,16 @@ func (s *silo) beat(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	request := &tracker.HeartbeatRequest{SiloId: s.info.SiloId, Incarnation: s.held.Incarnation}
 	for {
-		request := &tracker.HeartbeatRequest{SiloId: s.info.SiloId, Incarnation: s.held.Incarnation}
 		_ = stream.Send(request) // Recv has the reason if it fails
-		if _, err := stream.Recv(); err != nil {
+		answer, err := stream.Recv()
+		if err != nil {
 			return err
 		}
+		// A real silo saves its actors first.
+		phase := answer.DrainPhase
+		request.Empty = phase >= tracker.DrainPhase_DRAIN_PHASE_UNREACHABLE && phase <= tracker.DrainPhase_DRAIN_PHASE_TIMED_OUT
 		select {
 		case <-ctx.Done():
 			return nil

@@ -80,9 +80,12 @@ async function register() {
 // One long stream; a lease that is gone is asked for again, unless another process took the silo id.
 function keepLease() {
   const stream = tracker.HeartbeatStream();
-  const beat = () => stream.write({ silo_id: siloId, incarnation: held.incarnation });
+  let empty = false;
+  const beat = () => stream.write({ silo_id: siloId, incarnation: held.incarnation, empty });
   timer = setInterval(beat, ttlMs / 3);
-  stream.on('data', () => {});
+  stream.on('data', (answer) => {
+    empty = /UNREACHABLE|EMPTY|TIMED_OUT/.test(answer.drain_phase); // a real silo saves its actors first
+  });
   stream.on('error', (error) => {
     clearInterval(timer);
     if (error.code === grpc.status.ABORTED) {

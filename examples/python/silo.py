@@ -14,6 +14,7 @@ the repository, beside a running qvtd:
 QVT_CLIENT_TLS_CA names the authority of the tracker's certificate, and QVT_TOKEN_FILE the file with the silo's token.
 """
 
+import contextlib
 import os
 import queue
 import signal
@@ -23,10 +24,11 @@ from pathlib import Path
 
 import grpc
 from google.rpc import error_details_pb2, status_pb2
-from quark.version.v1 import silo_pb2, version_tracker_pb2 as tracker
+from quark.version.v1 import silo_pb2, upgrade_pb2, version_tracker_pb2 as tracker
 from quark.version.v1 import version_tracker_pb2_grpc as rpc
 
 TYPE, VERSION = "OrderActor", "2.1.0"
+MUST_BE_EMPTY = range(upgrade_pb2.DRAIN_PHASE_UNREACHABLE, upgrade_pb2.DRAIN_PHASE_TIMED_OUT + 1)
 
 
 def connect(endpoint):
@@ -58,6 +60,7 @@ class Silo:
         self.instance_id = os.urandom(16)  # picked once a process: makes retries harmless
         self.held = None
         self.is_superseded = False
+        self.is_empty = False
         self.stopping = threading.Event()
 
     def register(self):
@@ -72,24 +75,25 @@ class Silo:
 
     def beats(self):
         while not self.stopping.is_set():
-            yield tracker.HeartbeatRequest(silo_id=self.silo_id, incarnation=self.held.incarnation)
+            yield tracker.HeartbeatRequest(silo_id=self.silo_id, incarnation=self.held.incarnation, empty=self.is_empty)
             self.stopping.wait(self.ttl / 3)
 
     def keep_lease(self):
         """One long stream; a lease that is gone is asked for again, unless another process took the silo id."""
         while not self.stopping.is_set():
             try:
-                for _ in self.stub.HeartbeatStream(self.beats(), wait_for_ready=True):
-                    pass
+                for answer in self.stub.HeartbeatStream(self.beats(), wait_for_ready=True):
+                    # A real silo saves its actors first.
+                    self.is_empty = answer.drain_phase in MUST_BE_EMPTY
             except grpc.RpcError as error:
                 if error.code() == grpc.StatusCode.ABORTED:
                     print("superseded", flush=True)
                     self.is_superseded = True
                     self.stopping.set()
                 elif error.code() == grpc.StatusCode.NOT_FOUND:
-                    self.register()
-                else:
-                    self.stopping.wait(self.ttl / 6)
+                    with contextlib.suppress(grpc.RpcError):  # the next heartbeat leads here again
+                        self.register()
+                self.stopping.wait(self.ttl / 6)
 
     def watch(self):
         """Follows who serves the type, and goes on elsewhere when a tracker stops; what has been applied is acknowledged."""
@@ -115,7 +119,10 @@ class Silo:
 
     def leave(self):
         request = tracker.UnregisterSiloRequest(silo_id=self.silo_id, incarnation=self.held.incarnation)
-        self.stub.UnregisterSilo(request, timeout=5)
+        try:
+            self.stub.UnregisterSilo(request, timeout=5, wait_for_ready=True)
+        except grpc.RpcError as error:
+            sys.exit(f"not unregistered, so the lease ends by itself: {error.details()}")
 
 
 def main():
@@ -128,6 +135,8 @@ def main():
     try:
         silo.register()
     except grpc.RpcError as error:
+        if error.code() == grpc.StatusCode.DEADLINE_EXCEEDED:
+            sys.exit(f"no tracker answers at {sys.argv[1]}")
         sys.exit(f"refused: {reason(error)} {error.details()}")
     for body in (silo.keep_lease, silo.watch):
         threading.Thread(target=body, daemon=True).start()

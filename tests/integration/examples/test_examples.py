@@ -124,6 +124,12 @@ class Silos(harness.TestCase):
         server = self.serve()
         self.leave(server, self.start_python(server), "py-1")
 
+    def test_python_silo_becomes_empty_when_it_is_drained(self):
+        server = self.serve("--lease-ttl", "6s", "--cache-ttl", "1s")
+        self.start_python(server)
+        drain = ["silo", "drain", "py-1", "--wait", "--force", "--endpoint", server.grpc]
+        subprocess.run([harness.BIN_DIR / "qvtctl", *drain], check=True, capture_output=True)
+
     def test_python_silo_ends_when_another_process_takes_its_id(self):
         server = self.serve()
         silo = self.start_python(server)
