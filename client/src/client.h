@@ -95,6 +95,9 @@ void log_silo_taken(qvt_client *client, const char *silo_id, const char *address
 /* Logs that the silo waits until another process with its id has stopped. Any thread. */
 void log_predecessor(qvt_client *client, const char *silo_id, uint32_t wait_ms);
 
+/* Logs that a slot stays with this silo. Loop thread. */
+void log_move_given_up(qvt_client *client, const char *actor_type, uint32_t slot, const char *why);
+
 /* The notice of who took the silo id is written: a client that is being freed has waited for it. Loop thread. */
 void client_on_notice(qvt_client *client);
 

@@ -134,6 +134,13 @@ void log_predecessor(qvt_client *client, const char *silo_id, uint32_t wait_ms)
         log_text("message", "another process may have this silo id; this one delivers when the other's lease is over"));
 }
 
+void log_move_given_up(qvt_client *client, const char *actor_type, uint32_t slot, const char *why)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_WARN, "move given up", log_text("actor_type", actor_type), log_uint("slot", slot),
+              log_text("message", why));
+}
+
 void log_attempt(qvt_client *client, const char *event, const qvt_error *error, uint32_t retry_ms)
 {
     const struct log log = log_of(client);

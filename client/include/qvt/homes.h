@@ -31,7 +31,7 @@ typedef struct qvt_homed_actor {
     void *object;  /* yours: restore sets it, and end frees it */
 } qvt_homed_actor;
 
-/* The state that travels with an actor. Its layout is final. */
+/* The state that travels with an actor. The library passes it from save to restore, and reads none of it. Its layout is final. */
 typedef struct qvt_homed_state {
     qvt_slice bytes;  /* not aligned: copy numbers out with memcpy */
     const char *etag; /* the version of the state in your storage; NULL travels as "" */
@@ -126,7 +126,7 @@ typedef struct qvt_homes_options {
     uint32_t size;               /* sizeof this struct */
     const qvt_homed_type *types; /* none: those that the macros declare. The silo must have a version of each */
     size_t type_count;
-    /* Gets each message that handle does not get here, in order. Tell the sender to repeat it. May be NULL. Runs
+    /* Gets each message that handle does not get here, in order. If it has travelled, a repeat may double it. May be NULL. Runs
      * inside qvt_silo_post or qvt_silo_work. */
     void (*on_returned)(void *data, const qvt_returned_message *message);
     /* Tells of each step of a move, before another process learns of it. May be NULL. Background thread. */
@@ -161,8 +161,8 @@ QVT_API void qvt_silo_work(qvt_silo *silo);
 QVT_API QVT_MUST_CHECK qvt_status qvt_homed_pack(qvt_homed_actor *actor, const qvt_homed_state *state);
 
 /* Sets the actor's timer of this name, or replaces it. handle gets it after delay_ms, and then every period_ms unless that
- * is 0. A timer travels with the time that it has left. It is lost when the actor ends, so restore sets it again if it
- * starts the actor from storage. INVALID_ARGUMENT if the name is empty or not UTF-8, NO_MEMORY. */
+ * is 0. A timer travels with the time that it has left. It is lost when the actor ends or its silo dies. Only
+ * a message starts the actor again, and restore can then set the timer anew. INVALID_ARGUMENT if the name is empty or not UTF-8, NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_homed_set_timer(qvt_homed_actor *actor, const char *name, uint32_t delay_ms,
                                                       uint32_t period_ms);
 

@@ -20,7 +20,6 @@ enum { RECEIVED = 1, TAKEN_FIELDS };
 #define CHUNK_TIMEOUT_MS 20000
 #define RECONNECT_FIRST_MS 50
 #define IDLE_MS 60000
-#define LOG_PAUSE_US 5000000
 
 static uint64_t checksum_of(qvt_slice data)
 {
@@ -152,8 +151,7 @@ struct sending {
 static void note_failure(struct homes *homes, const struct move_name *move, const qvt_error *error)
 {
     const uint32_t pause_ms = host_chunk_failed(homes->host, move);
-    if (pause_ms == HOST_PAUSE_MAX_MS && monotonic_us() - homes->logged_us > LOG_PAUSE_US) {
-        homes->logged_us = monotonic_us();
+    if (pause_ms == HOST_PAUSE_MAX_MS && homes_may_log(homes)) {
         log_attempt(homes->client, "actors not sent", error, pause_ms);
     }
 }

@@ -35,6 +35,15 @@ static void note_call(void *data, const char *actor_type, uint64_t latency_us, b
     qvt_client_note_call(homes->client, actor_type, latency_us, failed);
 }
 
+bool homes_may_log(struct homes *homes)
+{
+    enum { LOG_PAUSE_US = 5000000 };
+    const int64_t now_us = monotonic_us();
+    const bool may_log = now_us - homes->logged_us > LOG_PAUSE_US;
+    homes->logged_us = may_log ? now_us : homes->logged_us;
+    return may_log;
+}
+
 /* --- start --- */
 
 struct opening {

@@ -40,7 +40,7 @@ struct homes {
     struct buf *ends; /* for each type: the moves of the next EndMovesRequest */
     uv_async_t wake;
     uv_timer_t timer;
-    int64_t logged_us; /* when a failed chunk was last logged */
+    int64_t logged_us; /* when homes_may_log was last true */
     unsigned open;     /* handles, channels and the server */
     struct job stopping;
     uv_sem_t is_stopped;
@@ -59,6 +59,9 @@ void homes_stop(struct homes *homes);
 
 /* After the client is freed. NULL is fine. */
 void homes_free(struct homes *homes);
+
+/* True at most every few seconds, because hundreds of slots may fail for one cause. Loop thread. */
+bool homes_may_log(struct homes *homes);
 
 /* One of homes.open has closed. Loop thread. */
 void homes_on_closed(void *homes);

@@ -73,6 +73,9 @@ bool host_renewed(struct host *host, const char *store_id, int64_t lease_until_u
 void host_see(struct host *host, const char *store_id, const char *actor_type, uint32_t block,
               const struct home_slot slots[HOME_BLOCK_SLOTS]);
 
+/* Why the host gives the move up, as a static text. NULL: it does not. */
+const char *host_why_given_up(const struct host *host, const struct move_name *move);
+
 /* --- other silos --- */
 
 /* Takes a chunk whose sender has proved who it is. *received: how many bytes of the slot are here.

@@ -45,6 +45,18 @@ static struct slot *find_move(const struct host *host, const struct move_name *m
 
 /* --- the holder --- */
 
+static void give_up(struct slot *slot, const char *why)
+{
+    slot->move.why = why;
+    slot_enter(slot, SLOT_GIVING_UP);
+}
+
+const char *host_why_given_up(const struct host *host, const struct move_name *move)
+{
+    const struct slot *slot = find_move(host, move, SLOT_GIVING_UP);
+    return slot == NULL ? NULL : slot->move.why;
+}
+
 /* The actors are saved from the front, so the search from the back ends soon. */
 static bool has_stopped(const struct slot *slot)
 {
@@ -75,7 +87,7 @@ static void await_calls(struct slot *slot)
         slot->move.check_us = first_timeout_us(slot, now_us);
     }
     if (slot->move.check_us <= now_us) {
-        slot_enter(slot, SLOT_GIVING_UP);
+        give_up(slot, "a call takes longer than call_timeout_ms");
     } else {
         step_at(slot, slot->move.check_us);
     }
@@ -86,7 +98,7 @@ static void stop_actors(struct slot *slot)
     if (!has_stopped(slot)) {
         await_calls(slot);
     } else if (packets_write(slot) != QVT_OK) {
-        slot_enter(slot, SLOT_GIVING_UP);
+        give_up(slot, "no memory for the packets");
     } else {
         slot->move.actors = packets_count(buf_slice(&slot->move.packets));
         slot_enter(slot, SLOT_SENDING);
@@ -130,7 +142,7 @@ void move_step(struct slot *slot)
         return;
     }
     if (slot->phase < SLOT_RELEASING && (slot->record.is_cancelled || slot->has_failed_save)) {
-        slot_enter(slot, SLOT_GIVING_UP);
+        give_up(slot, slot->has_failed_save ? "an actor could not be saved" : "an operator cancelled it");
     }
     if (slot->phase == SLOT_STOPPING) {
         stop_actors(slot);

@@ -34,6 +34,7 @@ struct slot {
         int64_t came_us;    /* COMING: when the first chunk came */
         uint32_t pause_ms;  /* before the last attempt */
         uint32_t actors;
+        const char *why; /* GIVING_UP: the cause */
     } move;
 };
 

@@ -135,6 +135,9 @@ void homes_end_move(void *data, const struct move_name *move, bool is_given_up)
         QVT_OK) {
         buf_deinit(ends);
     }
+    if (is_given_up && homes_may_log(homes)) {
+        log_move_given_up(homes->client, move->actor_type, move->slot, host_why_given_up(homes->host, move));
+    }
 }
 
 /* Only the watch tells how a move has ended. */

@@ -83,7 +83,7 @@ static void send_chunk(void *data, uint64_t target, const struct chunk *chunk)
 
 static void end_move(void *data, const struct move_name *move, bool is_given_up)
 {
-    (void)move;
+    scene.why = host_why_given_up(scene.hosts[data == names[S] ? S : T], move);
     note(data, is_given_up ? "give-up" : "release", "");
 }
 

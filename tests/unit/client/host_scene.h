@@ -20,6 +20,7 @@ extern struct scene {
     qvt_status unpack_status;
     size_t state_bytes;
     void (*during_call)(void); /* runs inside the next handle */
+    const char *why;           /* the last move was given up */
     int objects;               /* restored and not ended */
 } scene;
 

@@ -149,6 +149,7 @@ static void failed_save_gives_the_move_up(void)
     begin_move();
     scene.save_status = QVT_UNAVAILABLE;
     RUNS("S:save S:give-up");
+    CU_ASSERT_STRING_EQUAL(scene.why, "an actor could not be saved");
     scene_end();
 }
 
