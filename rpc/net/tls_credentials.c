@@ -18,7 +18,8 @@ static const char priorities[] =
 
 static qvt_status no_memory(qvt_error *error)
 {
-    return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
+    (void)qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
+    return QVT_NO_MEMORY;
 }
 
 static qvt_status failed(qvt_error *error, int code)
@@ -26,7 +27,8 @@ static qvt_status failed(qvt_error *error, int code)
     if (code == GNUTLS_E_MEMORY_ERROR) {
         return no_memory(error);
     }
-    return qvt_error_set(error, QVT_INTERNAL, NULL, "TLS cannot be set up: %s", gnutls_strerror(code));
+    (void)qvt_error_set(error, QVT_INTERNAL, NULL, "TLS cannot be set up: %s", gnutls_strerror(code));
+    return QVT_INTERNAL;
 }
 
 static qvt_status make(qvt_rpc_tls **out, bool is_server, qvt_error *error)
