@@ -43,13 +43,12 @@ export const versionKey = version => version.split('+')[0].replace(/^([\d.]+?)(\
 /** @param {string} word */
 export const shellWord = word => /^[\w%+,./:@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
+/** @template K, V @param {Map<K, V>} map @param {K} key @param {(key: K) => V} make */
+export const getOrAdd = (map, key, make) => map.get(key) ?? /** @type {V} */ (map.set(key, make(key)).get(key));
+
 /** @template T, K @param {T[]} items @param {(item: T) => K} keyOf @returns {Map<K, T[]>} */
 export function groupBy(items, keyOf) {
   const groups = new Map();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key).push(item);
-  }
+  for (const item of items) getOrAdd(groups, keyOf(item), () => []).push(item);
   return groups;
 }

@@ -5,7 +5,7 @@ import {
   typesOf, versionsByType, wasRolledBack,
 } from './cluster.js';
 import { h } from './dom.js';
-import { count, duration, fingerprint, groupBy, percent, time, versionKey } from './format.js';
+import { count, duration, fingerprint, getOrAdd, groupBy, percent, time, versionKey } from './format.js';
 import { to } from './route.js';
 
 /** @type {Tone[]} */
@@ -85,10 +85,24 @@ function* ofLostTypes() {
   }
 }
 
+/** The types with a conflict of contents. This runs for all cells of the matrix after each change, so it allocates little. */
+function doubtfulTypes() {
+  const [keys, contracts, found] = [new Map(), new Map(), new Set()];
+  for (const { actorTypeVersions } of livingSilos()) {
+    for (const type in actorTypeVersions) {
+      const { version, contractFingerprint } = actorTypeVersions[type];
+      if (!contractFingerprint) continue;
+      const first = getOrAdd(getOrAdd(contracts, type, () => new Map()), getOrAdd(keys, version, versionKey), () => contractFingerprint);
+      if (first !== contractFingerprint) found.add(type);
+    }
+  }
+  return found;
+}
+
 /** Versions that silos offer with different contracts. The contract that most offered silos have counts as the usual one. */
 const conflicts = derived(() => {
-  const offers = livingSilos().flatMap(silo => Object.entries(silo.actorTypeVersions).filter(([, info]) => info.contractFingerprint)
-    .map(([type, info]) => ({ silo, type, info })));
+  const offers = [...doubtfulTypes()].flatMap(type => livingSilos().map(silo => ({ silo, type, info: silo.actorTypeVersions[type] })))
+    .filter(({ info }) => info?.contractFingerprint);
   return [...groupBy(offers, ({ type, info }) => `${type} ${versionKey(info.version)}`).values()].flatMap(same => {
     const [usual, ...others] = [...groupBy(same, offer => offer.info.contractFingerprint).values()]
       .map(group => group.map(offer => offer.silo)).sort((a, b) => b.filter(isOffered).length - a.filter(isOffered).length);

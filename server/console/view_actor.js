@@ -33,7 +33,7 @@ const homeActions = (type, id, holder, { slot = 0, moving }) => moving ? [cancel
 /** @param {string} type @param {Message<'Home'>} home */
 function whyHome(type, { slot = 0, term, targetSiloId }) {
   return [`Its id falls into slot ${slot} of 1,024, and this silo holds the slot (term ${term}). `,
-    isPinned(type, slot) ? 'An operator chose the silo.' : 'The tracker spreads the slots evenly over the eligible silos.',
+    isPinned(type, slot) ? 'An operator has pinned the slot.' : 'The tracker spreads the slots evenly over the eligible silos.',
     targetSiloId && [' The slot is moving to ', siloLink(targetSiloId), ', and messages wait until it is there.']];
 }
 

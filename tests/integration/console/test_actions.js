@@ -11,7 +11,7 @@ scenes({
     const tracker = await start();
     await tracker.fillShop();
     await tracker.freezeRollout();
-    await tracker.register('billing-5', { InvoiceActor: { version: '3.2.0+hotfix', contractFingerprint: '78' } }, { zoneId: 'eu-west-c' });
+    await tracker.register('billing-5', { InvoiceActor: { version: '3.2.0+hotfix', contractFingerprint: '12764091273645128374' } }, { zoneId: 'eu-west-c' });
     await tracker.heartbeat('orders-3', { health: { cpuPercent: 99, memoryPercent: 95, latencyMs: 800 } });
     const page = await open(tracker);
     await see(page, '12% of the calls to 2.1.0 failed, against 0.5%');

@@ -25,6 +25,21 @@ scenes({
     await see(page, 'It is cordoned.');
   },
 
+  async 'a suspect silo, a stuck drain and a rollout without silos need attention'({ start, open }) {
+    const tracker = await start({ 'suspect-after': 1, 'cache-ttl': '100ms' });
+    await tracker.fillShop();
+    const page = await open(tracker);
+    await see(page, 'Nothing needs attention');
+    await tracker.call('POST', 'silos/orders-1/drain', { timeout: '1s' });
+    tracker.run('qvtctl rollout start CartActor 2.0.0');
+    await until(async () => { // a silo is suspect only for a while, so new ones keep falling silent
+      await tracker.register(`silent-${tracker.ports}`, { Order: '1.0.0' }, { leaseTtl: '2s' });
+      return page.getByText(/silos? (is|are) suspect/).isVisible();
+    });
+    await see(page, '1 silo is stuck in a drain');
+    await see(page, 'Start 2 more silos with this version');
+  },
+
   async 'the matrix is searched by silo, type, version and zone'({ start, open }) {
     const tracker = await start();
     await tracker.fillShop();

@@ -90,7 +90,8 @@ export class Tracker {
     const zone = n => ({ zoneId: `eu-west-${'abc'[n % 3]}` });
     for (let n = 1; n <= 8; n++) await this.register(`orders-${n}`, { OrderActor: n > 6 ? '2.1.0' : '2.0.0', CartActor: '1.4.2' }, zone(n));
     for (let n = 1; n <= 4; n++) {
-      await this.register(`billing-${n}`, { InvoiceActor: { version: '3.2.0', contractFingerprint: '77' }, TaxActor: n > 1 ? '1.1.0' : '1.0.3' }, zone(n));
+      await this.register(`billing-${n}`,
+        { InvoiceActor: { version: '3.2.0', contractFingerprint: '7712398471239847123' }, TaxActor: n > 1 ? '1.1.0' : '1.0.3' }, zone(n));
     }
     await this.call('GET', 'actor-types/OrderActor/compatible-silos?version=2.0.0&caller=checkout');
     await this.call('GET', 'actor-types/TaxActor/compatible-silos?version=1.0.3&caller=reports');
@@ -108,7 +109,8 @@ export class Tracker {
 
   /** 1,000 silos with 50 types each. */
   async fillLarge() {
-    const versions = n => Object.fromEntries(Array.from({ length: 50 }, (_, type) => [`Actor${type}`, `1.${type}.${Number(n % 7 === type % 11)}`]));
+    const versions = n => Object.fromEntries(Array.from({ length: 50 }, (_, type) => [`Actor${type}`,
+      { version: `1.${type}.${Number(n % 7 === type % 11)}`, contractFingerprint: `90071992547409${type}` }]));
     for (let first = 0; first < 1000; first += 20) {
       await Promise.all(Array.from({ length: 20 }, (_, n) => this.register(`silo-${first + n}`, versions(first + n), { zoneId: `zone-${n % 4}` })));
     }
