@@ -63,11 +63,16 @@ static void on_closed(uv_handle_t *timer)
 
 static void end_with_last(struct pursuit *pursuit)
 {
-    qvt_error none;
-    qvt_error_clear(&none);
+    qvt_error error;
+    qvt_error_clear(&error);
+    if (pursuit->client->is_leaving) {
+        qvt_error_set(&error, QVT_CANCELLED, NULL, "the client is being freed");
+        qvt_find_result_free(pursuit->last);
+        pursuit->last = NULL;
+    }
     list_remove(&pursuit->node);
     uv_close((uv_handle_t *)&pursuit->timer, on_closed);
-    pursuit->on_done(pursuit->data, pursuit->last, &none);
+    pursuit->on_done(pursuit->data, pursuit->last, &error);
 }
 
 static uint32_t left_ms(const struct pursuit *pursuit)

@@ -18,7 +18,7 @@ void pursuit_free(struct pursuit *pursuit);
 /* The callback for the first find; data is the pursuit, which frees itself. */
 qvt_find_done pursuit_on_result;
 
-/* The client is being freed: pursuits that pause end now. Loop thread. */
+/* The client is being freed: ends the finds that pause with CANCELLED. Loop thread. */
 void pursuit_end_all(qvt_client *client);
 
 #endif
