@@ -10,6 +10,9 @@ import { stopCheck } from './stop.js';
 const ROW_PX = 34;
 const LETTER_PX = 7.5;
 const SPARE = 4; // rows and columns that are drawn out of sight, so that the Tab key finds a next row
+const STEP_PX = 240; // the drawn cells change only after so much scrolling
+
+let drawnFor = '';
 
 /** @param {(silo: Silo) => string | string[]} valuesOf */
 const distinct = valuesOf => derived(() => [...new Set(silos().flatMap(valuesOf))].sort(byName));
@@ -42,14 +45,22 @@ const widthFor = names => Math.min(260, 12 + LETTER_PX * names.reduce((most, nam
  * @template T @param {T[]} items @param {number} itemPx @param {number} scrolledPx @param {number} windowPx
  */
 function inSight(items, itemPx, scrolledPx, windowPx) {
-  const most = Math.ceil(windowPx / itemPx) + SPARE;
+  const most = Math.ceil((windowPx + STEP_PX) / itemPx) + SPARE;
   const before = Math.max(0, Math.min(Math.floor(scrolledPx / itemPx) - SPARE, items.length - most));
   return { before, drawn: items.slice(before, before + most), after: items.length - before - most };
 }
 
+function scrolled() {
+  const { scrollTop = 0, scrollLeft = 0 } = document.querySelector('.matrix') ?? {};
+  return [scrollTop, scrollLeft].map(px => px - px % STEP_PX);
+}
+
+const onscroll = () => scrolled().join() === drawnFor || redraw();
+
 /** @param {Silo[]} silos @param {string[]} types */
 function matrix(silos, types) {
-  const { scrollTop = 0, scrollLeft = 0 } = document.querySelector('.matrix') ?? {};
+  const [scrollTop, scrollLeft] = scrolled();
+  drawnFor = [scrollTop, scrollLeft].join();
   const typePx = widthFor(types);
   const rows = inSight(silos, ROW_PX, scrollTop, innerHeight);
   const columns = inSight(types, typePx, scrollLeft, innerWidth);
@@ -66,9 +77,9 @@ function matrix(silos, types) {
     h('td', {}, hasOtherBuild(silo) && [badge('other build'), ' '], siloBadges(silo)), h('td', {}, silo.zoneId),
     cells((type, place) => {
       const version = silo.actorTypeVersions[type]?.version;
-      return h('td', { title: version, ...place }, version && versionChip(type, version));
+      return h(version?.length * LETTER_PX > typePx - 8 ? 'td.long' : 'td', { title: version, ...place }, version && versionChip(type, version));
     }));
-  return h('div.matrix', { tabindex: 0, role: 'group', 'aria-label': 'Versions by silo and actor type', onscroll: redraw, '--size': `${ROW_PX}px` },
+  return h('div.matrix', { tabindex: 0, role: 'group', 'aria-label': 'Versions by silo and actor type', onscroll, '--size': `${ROW_PX}px` },
     h('table', { 'aria-rowcount': silos.length + 1, 'aria-colcount': types.length + 3 },
       h('thead', {}, h('tr', { 'aria-rowindex': 1 },
         head('Silo', {}, 30 + widthFor(silos.map(silo => silo.siloId))), head('State', {}, 180), head('Zone', {}, 115), cells(head))),

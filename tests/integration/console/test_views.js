@@ -84,7 +84,7 @@ scenes({
     await page.locator('.matrix').evaluate(matrix => matrix.scrollTo(matrix.scrollWidth, matrix.scrollHeight));
     await see(page, 'silo-999');
     assert.equal(await page.locator('tbody tr').last().locator('td').last().textContent(), '1.49.1');
-    assert.ok(await page.locator('td').count() < 1000);
+    assert.ok(await page.locator('td').count() < 1500);
     await page.locator('[type=search]').fill('silo-12');
     await see(page, '11 of 1,000 silos');
     await inspect(page, 'silos-large');
