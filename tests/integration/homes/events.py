@@ -48,11 +48,11 @@ def broken_lives(events, has_ended):
 
 
 def unsettled(events):
-    """On a silo that has ended, each message was handled or returned. Only one that travelled may come back and be both."""
+    """On a silo that has ended, each message was handled or returned once. One that travelled may come back."""
     settled = Counter(event["stamp"] for event in events if event["kind"] in ("handle", "returned"))
-    travelled = {event["stamp"] for event in events if event.get("travelled")}
+    travelled = Counter(event["stamp"] for event in events if event.get("travelled"))
     for event in events:
-        if event["kind"] == "posted" and not 1 <= settled[event["stamp"]] <= 1 + (event["stamp"] in travelled):
+        if event["kind"] == "posted" and not 1 <= settled[event["stamp"]] <= 1 + travelled[event["stamp"]]:
             yield f"handled or returned {settled[event['stamp']]} times: {event}"
 
 

@@ -13,6 +13,7 @@ enum { NO_TRAP = -1, TEXT_BYTES = 4096 };
 
 static atomic_int trapped_step = NO_TRAP;
 static sem_t may_go_on;
+static qvt_client *finder; /* a caller that does not belong to the silo */
 
 const char *stamp_of(qvt_slice bytes)
 {
@@ -73,6 +74,30 @@ static void post_message(qvt_silo *silo, const char *text)
     }
 }
 
+static void on_found(void *data, qvt_find_result *result, const qvt_error *error)
+{
+    (void)data;
+    bool has_home = result != NULL && qvt_find_result_count(result) == 1;
+    print_event("found", NULL, "\"status\":\"%s\",\"holder\":\"%s\",\"moving\":%d", qvt_status_name(error->status),
+                has_home ? qvt_find_result_silo(result, 0)->silo_id : "",
+                has_home && qvt_find_result_home(result)->is_moving);
+    qvt_find_result_free(result);
+}
+
+/* text is "TIMEOUT-MS ID". */
+static void begin_find(const char *text)
+{
+    char *rest;
+    qvt_call_options call = {.size = sizeof call, .timeout_ms = (uint32_t)strtoul(text, &rest, 10)};
+    qvt_find_request find = {.size = sizeof find, .actor_type = "Counter", .actor_id = rest + 1};
+    qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
+    options.without_cache = getenv("HOOK_WITHOUT_CACHE") != NULL;
+    if ((finder == NULL && qvt_client_new(&finder, &options, NULL) != QVT_OK) ||
+        qvt_client_find_async(finder, &find, &call, on_found, NULL) != QVT_OK) {
+        abort();
+    }
+}
+
 static void obey_order(qvt_silo *silo, const char *order, const char *argument)
 {
     long number = strtol(argument, NULL, 10);
@@ -90,6 +115,11 @@ static void obey_order(qvt_silo *silo, const char *order, const char *argument)
         actor_faults.failing_starts = number;
     } else if (strcmp(order, "post") == 0) {
         post_message(silo, argument);
+    } else if (strcmp(order, "find") == 0) {
+        begin_find(argument);
+    } else if (strcmp(order, "free-finder") == 0) {
+        qvt_client_free(finder);
+        finder = NULL;
     } else {
         qvt_homes_report report = QVT_HOMES_REPORT_INIT;
         if (strcmp(order, "report") != 0 || qvt_silo_read_homes(silo, &report) != QVT_OK) {

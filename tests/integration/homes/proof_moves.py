@@ -5,7 +5,7 @@ import random
 import time
 
 from case import ACTOR, SLOTS, Case, for_each
-from imports import until
+from imports import frozen, until
 from silo import Step
 
 
@@ -183,6 +183,17 @@ class Ends(Case):
         self.start_load()
         self.assertEqual("actors: arrived 0, left 0, saved 20, not saved 0", last.stop())
         self.start_silo("next")
+        self.expect_progress(20)
+        self.conclude()
+
+    def test_silo_saves_its_actors_before_its_lease_ends_if_the_tracker_is_frozen(self):
+        source, _ = self.start_cluster()
+        self.start_load()
+        actors = source.report()["actors"]
+        with frozen(self.tracker):
+            source.terminate()
+            source.expect("end", actors)
+        self.assertRegex(source.wait(), f"left 0, saved {actors}, not saved 0$")
         self.expect_progress(20)
         self.conclude()
 

@@ -65,12 +65,14 @@ class Packets(Case):
         self.conclude()
 
     def test_slots_wait_at_their_holder_while_the_target_has_no_room(self):
-        source, target = self.start_cluster(max_slot_bytes=4 * MIB, max_arriving_bytes=4 * MIB)
+        source, target = self.start_cluster(max_arriving_bytes=30000)
         self.start_load()
-        source.order("pad", 3 * MIB // 2)
+        source.order("pad", 20000)
         actors = source.report()["actors"]
         source.stop()
-        target.expect("restore", actors, padding=3 * MIB // 2)
+        target.expect("restore", actors, padding=20000)
+        steps = [event["step"] for event in target.seen("move") if event["actors"]]
+        self.assertEqual([Step.RECEIVED, Step.ARRIVED] * max(2, len(steps) // 2), steps, "one slot at a time")
         self.conclude()
 
     def test_state_that_cannot_be_restored_is_read_from_storage(self):
