@@ -85,6 +85,8 @@ static void end_broken_move(const struct plan *plan, struct home_slot *slot)
     enum home_role target = role_of(plan, index_of(plan, slot->target));
     if (holder == HOME_GONE && target < HOME_ENDED) {
         home_slot_hand_over(slot);
+        /* The store may have lost that the holder gave the move up and went on. Under a new term, the target drops its packets. */
+        slot->term = slot->term <= plan->scene->doubtful_term ? HOME_TERM_NEW : slot->term;
     } else if (target == HOME_GONE && holder != HOME_ENDED) {
         home_slot_stay(slot);
     }

@@ -31,6 +31,7 @@ struct home_scene {
     uint32_t silo_count;
     uint64_t rollout;       /* the number of the open rollout */
     uint32_t basis_points;  /* its share; 0 if none is open */
+    uint64_t doubtful_term; /* moves up to this term began before the store lost data */
     uint32_t moves_from;    /* how many slots may move away from one silo at a time */
     uint32_t moves_to;      /* the same for moves to one silo */
     bool rests[HOME_SLOTS]; /* the holder gave a move of the slot up a short time ago, so no move of it begins */

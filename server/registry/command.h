@@ -17,7 +17,7 @@ enum command_kind {
     COMMAND_UNREGISTER_SILO,
     COMMAND_SET_POLICY,
     COMMAND_DELETE_POLICY,
-    COMMAND_EXPIRE,       /* silos whose lease is over become DEAD */
+    COMMAND_EXPIRE, /* silos whose lease is over become DEAD; silo_mark.value: the store cannot have lost a renewal */
     COMMAND_MARK_SUSPECT, /* or clears it: silo_mark.value */
     COMMAND_MARK_HEALTH,  /* sets or clears unhealthy: silo_mark.value */
     COMMAND_OFFER_AGAIN,  /* displaced silos that sent a heartbeat: rules/address.h */
@@ -38,7 +38,7 @@ enum command_kind {
     COMMAND_DRAIN_STEPS, /* the next phases of drains */
     COMMAND_SET_STATE_FLOOR,
     COMMAND_PLAN_HOMES, /* only plans of other actor types come before it in its batch */
-    COMMAND_END_HOLD,   /* as registry_homes_are_on_hold */
+    COMMAND_END_HOLD,   /* as registry_homes_are_on_hold; the first command of its batch */
     COMMAND_END_MOVES,
     COMMAND_MOVE_ACTOR /* the first command of its batch */
 };

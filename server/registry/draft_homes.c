@@ -6,6 +6,9 @@
 #include "base/utf8.h"
 #include "server/registry/home_edit.h"
 
+/* For a silo that only has to wait for the end of a lease. */
+#define RETRY_DELAY_MS 1000u
+
 typedef Quark__Version__V1__RegisterSiloRequest request_message;
 
 /* False: the silo does not have the type. */
@@ -49,10 +52,12 @@ static qvt_status check_other(const struct draft *draft, const struct registry_s
     if (left_us <= 0) {
         return QVT_OK;
     }
-    return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
-                         "silo \"%s\" ran \"%s\" without homes, and its lease may still hold: try again in %" PRId64
-                         " s",
-                         UTF8_SHORT(other->id), UTF8_SHORT(actor_type), left_us / 1000000 + 1);
+    (void)qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
+                        "silo \"%s\" ran \"%s\" without homes, and its lease may still hold: try again in %" PRId64
+                        " s",
+                        UTF8_SHORT(other->id), UTF8_SHORT(actor_type), left_us / 1000000 + 1);
+    draft->error->retry_delay_ms = RETRY_DELAY_MS;
+    return QVT_FAILED_PRECONDITION;
 }
 
 static qvt_status check_others(const struct draft *draft, qvt_slice actor_type, bool wants_homes)
@@ -79,10 +84,12 @@ static qvt_status end_homes(struct home_edit *edit)
 {
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         if (edit->slots[i].holder != 0) {
-            return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
-                                 "a silo ran \"%s\" with homes, and its lease may still hold: try again when `qvtctl "
-                                 "homes` shows no holder",
-                                 UTF8_SHORT(edit->actor_type));
+            (void)qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
+                                "a silo ran \"%s\" with homes, and its lease may still hold: try again when `qvtctl "
+                                "homes` shows no holder",
+                                UTF8_SHORT(edit->actor_type));
+            edit->draft->error->retry_delay_ms = RETRY_DELAY_MS;
+            return QVT_FAILED_PRECONDITION;
         }
     }
     return home_edit_delete(edit);

@@ -13,7 +13,7 @@ static const struct image *setting_of(const struct batch *batch)
     return batch_image(batch, RECORD_SETTING, qvt_slice_text(SETTING_HOMES));
 }
 
-static uint64_t deleted_term(const struct batch *batch)
+static uint64_t recorded_term(const struct batch *batch)
 {
     const struct image *setting = setting_of(batch);
     return setting == NULL ? 0 : setting_number(setting);
@@ -44,7 +44,7 @@ qvt_status home_edit_begin(struct home_edit **out, struct draft *draft, qvt_slic
     }
     edit->draft = draft;
     edit->actor_type = actor_type;
-    edit->last_term = deleted_term(batch);
+    edit->last_term = recorded_term(batch);
     for (uint32_t block = 0; block < HOME_BLOCKS; block++) {
         qvt_slice key;
         QVT_TRY(batch_home_key(batch, actor_type, block, &key));
@@ -122,9 +122,20 @@ qvt_status draft_keep_terms(struct draft *draft)
 
 qvt_status propose_end_hold(struct draft *draft, const bool *is_outdated, struct proposal *out)
 {
-    if (!*is_outdated && batch_homes_are_on_hold(draft->batch)) {
-        draft->change.why = qvt_slice_text("all silos had one lease time to say which slots they hold");
-        QVT_TRY(draft_put_setting(draft, SETTING_HOMES, deleted_term(draft->batch), draft->batch->head.store_id));
+    const struct batch *batch = draft->batch;
+    const struct image *cursor = NULL;
+    uint64_t term = recorded_term(batch);
+    qvt_slice actor_type;
+    if (*is_outdated || !batch_homes_are_on_hold(batch)) {
+        draft_keep(draft, NULL, out);
+        return QVT_OK;
     }
+    while (registry_next_homed_type(batch->registry, &cursor, &actor_type)) {
+        struct home_edit *edit;
+        QVT_TRY(home_edit_begin(&edit, draft, actor_type));
+        term = higher(term, edit->last_term);
+    }
+    draft->change.why = qvt_slice_text("all silos had one lease time to say which slots they hold");
+    QVT_TRY(draft_put_setting(draft, SETTING_HOMES, term, batch->head.store_id));
     return draft_commit(draft, CHANGE_HOLD_ENDED, out);
 }

@@ -164,6 +164,8 @@ static qvt_status read_homes(struct registry_homes *homes, const struct registry
         scene->rollout = state->placement.rollout;
         scene->basis_points = state->placement.basis_points;
     }
+    const struct record *setting = records_find(registry, RECORD_SETTING, qvt_slice_text(SETTING_HOMES));
+    scene->doubtful_term = setting == NULL ? 0 : setting_number(setting->image);
     scene->moves_from = registry->limits.moves_from;
     scene->moves_to = registry->limits.moves_to;
     return QVT_OK;

@@ -30,7 +30,7 @@ static qvt_status mark_silos(struct draft *draft, const struct silo_marks *marks
     for (size_t i = 0; i < marks->count; i++) {
         const struct silo_mark *mark = &marks->silos[i];
         const struct registry_silo *silo = batch_silo(draft->batch, mark->silo_id);
-        bool ends_homes = field == SILO_PATCH_STATUS && registry_silo_homed(silo) != HOMED_NOT;
+        bool ends_homes = field == SILO_PATCH_STATUS && mark->value && registry_silo_homed(silo) != HOMED_NOT;
         const struct silo_patch patch = {
             .fields = field | (ends_homes ? SILO_PATCH_LEASE_OVER : 0u),
             .status = PLACEMENT_DEAD,

@@ -18,7 +18,7 @@
 
 #define SETTING_INCARNATION_FLOOR "incarnation_floor" /* the highest incarnation of a deleted silo or above */
 #define SETTING_EXPIRY_PAUSED "expiry_paused"         /* number: since when, wall clock in microseconds */
-/* text: the id of the store whose hold is over (homes.h); number: the highest term of deleted records of homes */
+/* text: the id of the store whose hold is over (homes.h); number: the highest term at the end of the hold, or of deleted records of homes */
 #define SETTING_HOMES "homes"
 
 /* What hangs in the list of records by mod_revision: records, positions of walks, deletions that a walk must tell. */

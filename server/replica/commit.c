@@ -69,7 +69,8 @@ static bool has_registration(const struct replica *replica)
 }
 
 /* An expiry waits if the batch has a registration, which may be of the same silo: that renews the lease when it is
- * answered. The deletion of the cluster is alone in its batch. An operator's move is judged by the mirror, so it comes first. */
+ * answered. The deletion of the cluster is alone in its batch. An operator's move and the end of a hold read the mirror,
+ * so they come first. */
 static bool needs_next_batch(const struct replica *replica)
 {
     const struct list *flying = &replica->flying;
@@ -77,7 +78,7 @@ static bool needs_next_batch(const struct replica *replica)
     if (list_is_empty(flying)) {
         return false;
     }
-    return next == COMMAND_MOVE_ACTOR || next == COMMAND_DELETE_CLUSTER ||
+    return next == COMMAND_MOVE_ACTOR || next == COMMAND_END_HOLD || next == COMMAND_DELETE_CLUSTER ||
            kind_of(flying->next) == COMMAND_DELETE_CLUSTER || (next == COMMAND_EXPIRE && has_registration(replica));
 }
 

@@ -80,11 +80,22 @@ static struct own_command *gather_lapsed(struct replica *replica, const uint64_t
     return own;
 }
 
+/* A fail-over may have lost a renewal that the silo was told of. That lease ends within one lease time after the new connection. */
+static void doubt_recent_leases(const struct replica *replica, struct own_command *own)
+{
+    int64_t connected_for_us = replica_now_us(replica) - store_connected_us(replica->log);
+    for (size_t i = 0; store_is_shared(replica->store) && i < own->count; i++) {
+        own->marks[i].value =
+            connected_for_us > (int64_t)registry_silo(replica->registry, own->marks[i].silo_id)->lease_ttl_ms * 1000;
+    }
+}
+
 static void obey(struct replica *replica, enum preserve_verdict verdict, struct own_command *own)
 {
     switch (verdict) {
     case PRESERVE_EXPIRE:
         if (own->count > 0) {
+            doubt_recent_leases(replica, own);
             own_command_submit(own, COMMAND_EXPIRE);
             return;
         }

@@ -114,6 +114,11 @@ void store_reset(struct store_log *log, const struct position *seen, const char 
     log->store->ops->reset(log, seen, store_id, on_head, data);
 }
 
+int64_t store_connected_us(const struct store_log *log)
+{
+    return log->connected_us;
+}
+
 bool store_renewed_elsewhere(const struct store_log *log, const char *store_id)
 {
     return log->renewed_at.revision > 0 && strcmp(log->renewed_at.store_id, store_id) != 0;

@@ -143,6 +143,10 @@ int64_t store_next_lapse_us(const struct store_log *log);
  * knows of that. */
 int64_t store_renewed_us(const struct store_log *log);
 
+/* Only for shared stores: when the connection for leases was last made, store_monotonic_us. The store may be another
+ * machine since then. */
+int64_t store_connected_us(const struct store_log *log);
+
 /* What is left of the lease of a silo in the records, as last confirmed; 0: none. */
 uint32_t store_lease_remaining_ms(const struct store_log *log, uint64_t incarnation);
 

@@ -57,6 +57,7 @@ struct store_log {
     size_t append_changes;
     int64_t turn_us;            /* as store_turn_us */
     int64_t renewed_us;         /* as store_renewed_us */
+    int64_t connected_us;       /* as store_connected_us */
     struct position renewed_at; /* the head when the last renewal was made; revision 0: the store does not say */
     bool lacks_upgrades;        /* as store_lacks_upgrades */
 };

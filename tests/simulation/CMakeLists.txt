@@ -66,13 +66,13 @@ qvt_mutant(stay_under_old_term rules/home_scene.c 1000
     ".term = slot->term" --homes)
 qvt_mutant(release_of_any_move server/registry/propose_homes.c 1000
     " || slot->target_term != end->target_term"
-    "" --homes --from 58)
+    "" --homes --from 118)
 qvt_mutant(no_hold server/replica/last_leases.c 1000
     "(int64_t)longest_ms * 1000"
-    "(int64_t)longest_ms" --homes --from 33)
+    "(int64_t)longest_ms" --homes --from 45)
 qvt_mutant(claims_ignored server/registry/draft_homes.c 1000
     "registration->n_homes > 0"
-    "registration->n_homes > 1" --homes --from 98)
+    "registration->n_homes > 1" --homes --from 102)
 qvt_mutant(lapsed_silo_keeps_actors client/src/homes/host.c 1000
     "each_slot(host, follow_again)"
     "(void)follow_again" --homes)
@@ -81,7 +81,7 @@ qvt_mutant(packet_of_any_move client/src/homes/move.c 1000
     "" --homes --from 88)
 qvt_mutant(memory_after_release client/src/homes/slot.c 1000
     "is_held && slot->phase != SLOT_RELEASING"
-    "is_held" --homes --from 11)
+    "is_held" --homes --from 13)
 
 # The mass of the seeds, in shares that run beside each other.
 if(NOT QVT_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")

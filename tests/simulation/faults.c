@@ -70,7 +70,9 @@ static void fail_over(struct world *world)
     uint64_t before = world->server.primary.head.revision;
     server_fail_over(&world->server, world->timeline.now_us);
     world->homes.is_loss_unnoticed |= world->server.primary.head.revision < before;
-    world->homes.failed_over_us = world->timeline.now_us;
+    for (unsigned i = 0; i < world->tracker_count; i++) {
+        link_reconnect(&world->trackers[i].link);
+    }
     world_trace(world, "the store fails over: %llu changes are lost",
                 (unsigned long long)(before - world->server.primary.head.revision));
     judge_data_changed(&world->judge);

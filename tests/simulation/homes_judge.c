@@ -127,6 +127,9 @@ void homes_judge_returned(void *silo, const qvt_returned_message *message, uint6
 {
     struct sent_message *sent = message->context;
     (void)holder;
+    if (sent == NULL) {
+        return; /* it came in a packet, and the silo that got it first has answered it */
+    }
     answer_message(&((struct homed_silo *)silo)->world->homes, sent);
     sent->has_travelled = message->has_travelled;
 }
@@ -177,8 +180,7 @@ static void check_block(struct homes_judge *judge, const struct image *image)
 
 void homes_judge_append(struct homes_judge *judge, const struct change *change)
 {
-    bool may_lack_renewals = now_us(judge) < judge->failed_over_us + (int64_t)judge->world->limits.home_lease_ms * 1000;
-    judge->is_store_to_blame |= judge->is_loss_unnoticed || (change->event == CHANGE_SILO_EXPIRED && may_lack_renewals);
+    judge->is_store_to_blame |= judge->is_loss_unnoticed;
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_HOMES) {
             check_block(judge, change->puts[i]);

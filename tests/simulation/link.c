@@ -549,6 +549,7 @@ static qvt_status open_log(struct store *base, const char *name, struct store_lo
     log->tick = (struct event){.index = EVENT_NONE, .run = run_tick};
     list_init(&log->requests);
     list_push_back(&link->logs, &log->in_link);
+    log->base.connected_us = monotonic_us(link);
     timeline_set(&link->world->timeline, &log->tick, now(link) + TICK_US);
     *out = &log->base;
     return QVT_OK;
@@ -701,6 +702,13 @@ static const struct store_ops link_ops = {
     .collect = collect,
     .leases = &lease_ops,
 };
+
+void link_reconnect(struct link *link)
+{
+    for (struct list *node = link->logs.next; node != &link->logs; node = node->next) {
+        LIST_ENTRY(node, struct link_log, in_link)->base.connected_us = monotonic_us(link);
+    }
+}
 
 void link_init(struct link *link, struct world *world, unsigned replica)
 {

@@ -34,6 +34,9 @@ void link_die(struct link *link);
 /* Whatever still waits for an answer fails. The log is closed by its replica. */
 void link_fail_all(struct link *link);
 
+/* The link leads to another machine of the store from now on. */
+void link_reconnect(struct link *link);
+
 /* The store has something new: it is heard of after a while. */
 void link_news(struct link *link);
 

@@ -147,8 +147,16 @@ static void close_log(struct store_log *base)
     uv_close((uv_handle_t *)&log->retry, on_retry_closed);
 }
 
+static void on_leases_up(void *data)
+{
+    struct redis_log *log = data;
+    log->base.connected_us = store_monotonic_us(&log->store->base);
+}
+
+/* The leases may use this connection too. */
 static void on_log_up(void *data)
 {
+    on_leases_up(data);
     redis_append_again(data);
 }
 
@@ -196,7 +204,7 @@ static qvt_status connect_all(struct redis_log *log)
     QVT_TRY(connect_log(log, "records", script, on_log_up, &log->conn));
     log->leases = log->conn;
     if (log->store->options.replicas > 0) {
-        QVT_TRY(connect_log(log, "leases", script, NULL, &log->leases));
+        QVT_TRY(connect_log(log, "leases", script, on_leases_up, &log->leases));
     }
     return connect_log(log, "changes", qvt_slice_make(NULL, 0), on_news_up, &log->news_conn);
 }

@@ -18,7 +18,7 @@ class TestSqlite(HomesCase, OnEveryStore, OnDurableStores):
 
 class TestMemory(HomesCase, OnEveryStore):
     def test_claims_restore_a_lost_store_but_only_during_the_hold(self):
-        server, a, b = self.pair()
+        server, a, b = self.pair("--moves-to-silo=1024")
         older = claim(server)
         c = self.silo(server, "c")
         moves = until(lambda: homes(server).moves)
@@ -29,6 +29,9 @@ class TestMemory(HomesCase, OnEveryStore):
         a.end_moves(moves)
         self.assertEqual(before, slots(server))
         self.until_gone(server, b)
+        doubtful = [move for move in moves if move.from_silo_id == "b"]
+        now = slots(server)
+        self.assertEqual({(c.incarnation, True)}, {(now[m.slot].holder, now[m.slot].term > m.target_term) for m in doubtful})
         self.settle([a, c], a=512, c=512)
         self.assertLess(b.incarnation, b.register(held=b.held(), homes=[newer]))
         self.assertEqual(0, shares(server).get("b", 0))
@@ -50,6 +53,7 @@ class TestMemory(HomesCase, OnEveryStore):
                 return self.silo(server, silo_id, **kind)
             except grpc.RpcError as error:
                 self.assertEqual("HOMES_MIXED", harness.error_info(error)[1])
+                self.assertIn(b"RetryInfo", dict(error.trailing_metadata())["grpc-status-details-bin"])
 
         def replace(silo_id, **kind):
             request = pb.RegisterSiloVersionsRequest(silo_id=silo_id, actor_type_versions=versions(**kind))

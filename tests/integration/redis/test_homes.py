@@ -24,6 +24,23 @@ class TestHomes(redis_harness.TestCase, HomesCase, OnEveryStore, OnDurableStores
         self.until_gone(one, b)
         self.assertEqual({"a": 1024}, shares(two))
 
+    def test_slots_wait_for_a_renewal_that_a_fail_over_may_have_lost(self):
+        def has_expired():
+            """Lets the lease end early. The tracker only looks for ends that it saw coming, so a late end is set again."""
+            nonlocal end
+            if time.time() > end + 0.3:
+                end = time.time() + 0.3
+                self.redis.cli("ZADD", "{qvt:default}:leases", "XX", int(end * 1e6), b.incarnation)
+            server.curl("GET", "/v1/status?linearizable=true")
+            return "silo expired" in server.log()
+
+        server, _, b = self.pair()
+        end = 0
+        b.silence()
+        self.redis.cli("CLIENT", "KILL", "TYPE", "normal")
+        until(has_expired)
+        self.until_gone(server, b)
+
     def test_an_emptied_redis_gets_a_hold_and_its_slots_back(self):
         server, a, b = self.pair()
         seen, before = claim(server), slots(server)
