@@ -45,7 +45,7 @@ public sealed class TroubleTests(ITestOutputHelper output)
         await cluster.CallAllAsync();
         Assert.True(cluster.Load.Figures.IsFlawless, $"{cluster.Load.Figures}");
 
-        // A silo without the package moves no grains. They leave it when it stops, and all start anew on the only other silo.
+        // A silo without the package follows no rollout. When it stops, all its grains go to the only other silo.
         cluster.ExpectShare(100);
         await cluster.StopSiloAsync("old-1");
         await cluster.Load.AllArrivedAsync();

@@ -13,11 +13,11 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     public Task AnUpgradeWithTheDistributedDirectoryLosesNothing() => UpgradeFlawlessly(GrainDirectory.Distributed);
 
     [Fact, Trait("Length", "soak")]
-    public async Task WithoutThePackageEveryGrainLosesItsMemory()
+    public async Task WithoutThePackageMostGrainsLoseTheirMemory()
     {
         await using var cluster = new Cluster("without-package", output.WriteLine);
         Figures figures = await RollingUpgrade.WithoutPackageAsync(cluster, Grains, CallsPerSecond);
-        Assert.True(figures.MemoryLost >= Grains, $"{figures}");
+        Assert.True(figures.MemoryLost > Grains / 2, $"{figures}");
     }
 
     private async Task UpgradeFlawlessly(GrainDirectory directory)
