@@ -1,14 +1,24 @@
 /* qvtctl actor locate and actor move */
 #include <inttypes.h>
+#include <string.h>
+#include <time.h>
 
 #include "cli/ask.h"
+#include "cli/json_output.h"
 #include "cli/place.h"
 #include "cli/report.h"
 #include "cli/show.h"
 #include "cli/value.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
+#define LOOK_EVERY_NS 50000000
+
 typedef Quark__Version__V1__FindCompatibleSilosResponse find_response;
+typedef Quark__Version__V1__MoveActorRequest move_request;
+
+struct options {
+    protobuf_c_boolean wait;
+};
 
 /* Puts the second argument into the request. */
 static enum exit_code read_actor_id(const struct invocation *invocation)
@@ -88,9 +98,43 @@ static enum exit_code show_moved(const void *message)
     return table_show(&table);
 }
 
+static enum exit_code move_and_wait(struct session *session, const move_request *request)
+{
+    const struct question *find = &command_actor_locate.question;
+    Quark__Version__V1__FindCompatibleSilosRequest where;
+    ProtobufCMessage *answer;
+    const find_response *found;
+    qvt_error error;
+    if (session_call(session, METHOD(MOVE_ACTOR), &request->base, &quark__version__v1__move_actor_response__descriptor,
+                     &answer, &error) != QVT_OK) {
+        return report_error(&error);
+    }
+    quark__version__v1__find_compatible_silos_request__init(&where);
+    where.cluster = request->cluster;
+    where.actor_type = request->actor_type;
+    where.actor_id = request->actor_id;
+    where.linearizable = true;
+    session->is_patient = true;
+    do {
+        (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_NS}, NULL);
+        arena_reset(&session->memory);
+        if (session_call(session, find->method, &where.base, find->answer->descriptor, &answer, &error) != QVT_OK) {
+            return report_error(&error);
+        }
+        found = (const find_response *)answer;
+    } while (found->home != NULL && strcmp(found->home->target_silo_id, request->to_silo_id) == 0);
+    if (found->n_silos == 0 || strcmp(found->silos[0]->silo_id, request->to_silo_id) != 0) {
+        return report(EXIT_REFUSED,
+                      "the actor did not move: its silo gave the move up (its log says why), or the target has ended");
+    }
+    return session->settings->json ? json_output(find->answer, answer) : show_located(found);
+}
+
 static enum exit_code move(const struct invocation *invocation)
 {
-    const Quark__Version__V1__MoveActorRequest *request = (const void *)invocation->request;
+    const move_request *request = (const void *)invocation->request;
+    const struct options *options = invocation->options;
+    struct session session;
     bool has_slot = request->_slot_case != QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__NOT_SET;
     if ((request->to_silo_id[0] != '\0') == (request->cancel != 0)) {
         return report(EXIT_USAGE, "actor move: give either --to or --cancel");
@@ -98,12 +142,23 @@ static enum exit_code move(const struct invocation *invocation)
     if (has_slot && invocation->argument_count > 1) {
         return report(EXIT_USAGE, "actor move: give either the id of an actor or --slot");
     }
+    if (options->wait && (has_slot || request->cancel)) {
+        return report(EXIT_USAGE, "actor move: with --wait, give the id of an actor and --to");
+    }
     enum exit_code code = has_slot ? EXIT_DONE : read_actor_id(invocation);
-    return code != EXIT_DONE ? code : ask(invocation->settings, &invocation->command->question, invocation->request);
+    code = code != EXIT_DONE ? code : session_open(&session, invocation->settings);
+    if (code == EXIT_DONE) {
+        code = options->wait ? move_and_wait(&session, request)
+                             : ask_on(&session, &invocation->command->question, invocation->request);
+        session_close(&session);
+    }
+    return code;
 }
 
 static const struct flag move_flags[] = {
     {"--to", "SILO-ID", "the silo that gets the actor's slot", .field = "to_silo_id"},
+    {"--wait", NULL, "end when the move has ended; the exit code is 0 only if the actor has moved",
+     OPTION(BOOL, struct options, wait)},
     {"--cancel", NULL, "remove the pin; if the slot is moving, ask its holder to give the move up", .field = "cancel"},
     {"--slot", "N", "the slot as `qvtctl homes` shows it, instead of ID", .field = "slot"},
     WHO_FLAGS,
@@ -116,11 +171,11 @@ const struct command command_actor_move = {
     .argument = "TYPE ID",
     .takes_more = true,
     .summary = "Move an actor to another silo, together with all actors of its slot",
-    .details = "The command ends when the move has begun. It pins the slot, so the tracker does not move it back for "
-               "balance.\n"
-               "A drain or a rollout still moves the slot.\n"
+    .details = "Without --wait, the command ends when the move has begun. The holder may still give it up.\n"
+               "The slot is pinned, so only a drain or a rollout moves it again.\n"
                "example: qvtctl actor move Cart alice --to silo-2\n",
     .flags = move_flags,
+    .options_size = sizeof(struct options),
     .question = {QUESTION(MOVE_ACTOR, move_actor), NULL, show_moved},
     .argument_field = "actor_type",
     .run = move,

@@ -182,8 +182,9 @@ static enum exit_code end_of(const drain_message *drain)
     switch (drain->phase) {
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_EMPTY: return EXIT_DONE;
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_TIMED_OUT:
-        return report(EXIT_REFUSED, "the silo was not empty in time. It still gets no calls: stop it, or end this with "
-                                    "`qvtctl drain cancel`");
+        return report(EXIT_REFUSED,
+                      "the silo was not empty in time. It stays DRAINING: stop it, or end this with `qvtctl drain "
+                      "cancel`. If its actors have homes, it still serves the slots that `qvtctl homes` shows");
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_LOST:
         return report(EXIT_REFUSED, "the silo died before it was empty");
     default: return report(EXIT_REFUSED, "somebody cancelled the drain");

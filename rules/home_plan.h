@@ -44,7 +44,8 @@ struct home_silo home_silo_make(uint64_t incarnation, const struct placement_can
 /* The silo with this incarnation, or NULL. */
 const struct home_silo *home_scene_find(const struct home_scene *scene, uint64_t incarnation);
 
-/* Whether the slot may move from its holder to the taker, and the plan would leave it there if it is pinned. */
+/* Whether the slot may move from its holder to the taker, and the plan would leave it there if it is pinned. If holder is
+ * NULL, the schema of its states does not count. */
 bool home_plan_allows(const struct home_scene *scene, uint32_t slot, const struct home_silo *holder,
                       const struct home_silo *taker);
 

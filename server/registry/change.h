@@ -40,7 +40,8 @@ enum change_event {
     CHANGE_HOMES_CHANGED = 27,
     CHANGE_MOVE_ORDERED = 28,
     CHANGE_MOVE_OVERDUE = 29,
-    CHANGE_HOLD_ENDED = 30
+    CHANGE_HOLD_ENDED = 30,
+    CHANGE_MOVE_GIVEN_UP = 31
 };
 
 struct change_key {

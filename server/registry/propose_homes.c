@@ -1,10 +1,14 @@
 /* Slots change by the tracker's plan, when a holder ends moves, and when an operator orders or cancels a move. */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
 #include "server/registry/audit.h"
 #include "server/registry/home_edit.h"
+
+/* Room for the id of a silo, the reason that an operator gave, and some words. */
+#define WHY_MAX 1280u
 
 typedef Quark__Version__V1__EndMovesRequest end_request;
 typedef Quark__Version__V1__MoveActorRequest move_request;
@@ -70,6 +74,20 @@ static void end_move(struct home_edit *edit, uint64_t holder, const Quark__Versi
     }
 }
 
+static qvt_status commit_ends(struct home_edit *edit, const end_request *request, struct proposal *out)
+{
+    char why[WHY_MAX];
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        kept += edit->slots[i].term == HOME_TERM_NEW;
+    }
+    (void)snprintf(why, sizeof why, "silo \"%s\" keeps %" PRIu32 " of its moving slots; its log says why",
+                   request->silo_id, kept);
+    edit->draft->change.why = qvt_slice_text(kept > 0 ? why : "");
+    QVT_TRY(home_edit_put(edit));
+    return draft_commit(edit->draft, kept > 0 ? CHANGE_MOVE_GIVEN_UP : CHANGE_HOMES_CHANGED, out);
+}
+
 qvt_status propose_end_moves(struct draft *draft, const end_request *request, struct proposal *out)
 {
     const struct write_meta meta = {&request->base, "", "", request->who, ""};
@@ -87,9 +105,8 @@ qvt_status propose_end_moves(struct draft *draft, const end_request *request, st
         for (size_t i = 0; i < request->n_moves; i++) {
             end_move(edit, request->incarnation, request->moves[i]);
         }
-        QVT_TRY(home_edit_put(edit));
     }
-    return draft_commit(draft, CHANGE_HOMES_CHANGED, out);
+    return commit_ends(edit, request, out);
 }
 
 /* ---- MoveActor ---- */
@@ -109,9 +126,24 @@ static qvt_status validate_move(const move_request *request, qvt_error *error)
     return request->cancel ? QVT_OK : validate_silo_id(qvt_slice_text(request->to_silo_id), "to_silo_id", error);
 }
 
-/* Why the slot cannot move to this incarnation now, or NULL. */
-static const char *find_obstacle(const struct registry_homes *homes, uint32_t index, uint64_t target)
+/* For a silo that takes no slots. */
+static const char *explain_role(const struct registry_silo *silo)
 {
+    if (silo->status != PLACEMENT_ACTIVE) {
+        return silo->status == PLACEMENT_DEAD ? "the silo is DEAD" : "the silo is not ACTIVE";
+    }
+    switch (silo->scheduling) {
+    case PLACEMENT_STAGED: return "the silo is STAGED";
+    case PLACEMENT_CORDONED: return "the silo is CORDONED";
+    case PLACEMENT_DRAINING: return "the silo is DRAINING";
+    default: return silo->suspect ? "the silo is suspect" : "the silo cannot read the state floor of the type";
+    }
+}
+
+/* Why the slot cannot move to this silo now, or NULL. */
+static const char *find_obstacle(const struct registry_homes *homes, uint32_t index, const struct registry_silo *silo)
+{
+    uint64_t target = silo->incarnation;
     const struct home_slot *slot = &homes->slots[index];
     const struct home_silo *holder = home_scene_find(&homes->scene, slot->holder);
     const struct home_silo *taker = home_scene_find(&homes->scene, target);
@@ -125,11 +157,14 @@ static const char *find_obstacle(const struct registry_homes *homes, uint32_t in
         return "the silo does not have the actor type";
     }
     if (taker->role != HOME_TAKES) {
-        return "the silo must be ACTIVE, SCHEDULABLE, not suspect, and able to read the saved states";
+        return explain_role(silo);
+    }
+    if (!home_plan_allows(&homes->scene, index, NULL, taker)) {
+        return "the slot belongs to another version";
     }
     return home_plan_allows(&homes->scene, index, holder, taker)
                ? NULL
-               : "the slot belongs to another version, or the silo cannot read the states that the holder writes";
+               : "the silo cannot read the states that the holder writes";
 }
 
 static qvt_status order_move(struct home_edit *edit, const move_request *request, uint32_t index)
@@ -142,7 +177,7 @@ static qvt_status order_move(struct home_edit *edit, const move_request *request
         return incarnation_refuse_unknown(qvt_slice_text(request->to_silo_id), draft->error);
     }
     QVT_TRY(registry_homes_new(&homes, draft->batch->registry, edit->actor_type));
-    const char *obstacle = find_obstacle(homes, index, silo->incarnation);
+    const char *obstacle = find_obstacle(homes, index, silo);
     registry_homes_free(homes);
     if (obstacle != NULL) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "CANNOT_MOVE",
@@ -193,6 +228,10 @@ qvt_status propose_move_actor(struct draft *draft, const move_request *request, 
         draft_keep(draft, edit->blocks[index / HOME_BLOCK_SLOTS], out);
         return QVT_OK;
     }
+    char why[WHY_MAX];
+    (void)snprintf(why, sizeof why, "%s%s(slot %" PRIu32 " %s%s)", request->why, request->why[0] == '\0' ? "" : " ",
+                   index, request->cancel ? "cancelled" : "to ", request->to_silo_id);
+    draft->change.why = qvt_slice_text(why);
     draft->audit = AUDIT_FIRST;
     return draft_commit(draft, CHANGE_MOVE_ORDERED, out);
 }

@@ -18,6 +18,7 @@ struct planned_type {
     struct move_times times;
     int64_t due_us;
     bool is_outdated; /* the mirror has changed since the last plan */
+    bool has_rests;   /* as replica_has_resting_slots */
     size_t name_len;
     char name[];
 };
@@ -208,9 +209,11 @@ static qvt_status submit_plan(struct planned_type *type, struct registry_homes *
     QVT_TRY(home_plan(&(*homes)->scene, slots));
     bool is_unused = (*homes)->scene.silo_count == 0;
     bool changes = is_unused;
+    type->has_rests = false;
     struct planned_homes planned = {name_of(type), is_unused ? NULL : slots, &type->is_outdated, false};
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         changes |= !home_slot_equal(&before[i], &slots[i]);
+        type->has_rests |= (*homes)->scene.rests[i];
         planned.reports_overdue |= slots[i].is_overdue && !before[i].is_overdue;
     }
     if (changes) {
@@ -240,6 +243,13 @@ static void plan_type(struct planned_type *type)
         type->due_us = again_us(replica, status);
     }
     registry_homes_free(homes);
+}
+
+bool replica_has_resting_slots(const struct replica *replica, qvt_slice actor_type)
+{
+    const struct planned_type *type =
+        table_find(&replica->planner.types, table_hash(actor_type, 0), has_name, &actor_type);
+    return type != NULL && type->has_rests;
 }
 
 /* ---- turns ---- */

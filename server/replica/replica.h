@@ -99,6 +99,9 @@ bool replica_has_remains(const struct replica *replica);
 /* How long an incarnation with homed types that has ended may still believe in its lease. 0: it is gone. */
 int64_t replica_last_lease_left_us(const struct replica *replica, uint64_t incarnation);
 
+/* Whether slots of the type do not move now, because their holder gave a move up a short time ago. */
+bool replica_has_resting_slots(const struct replica *replica, qvt_slice actor_type);
+
 /* While registry_homes_are_on_hold: after how long this replica ends the hold. */
 int64_t replica_hold_left_us(const struct replica *replica);
 

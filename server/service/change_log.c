@@ -45,6 +45,7 @@ static const struct {
     [CHANGE_MOVE_ORDERED] = {"move ordered", LOG_INFO, false},
     [CHANGE_MOVE_OVERDUE] = {"move overdue", LOG_WARN, false},
     [CHANGE_HOLD_ENDED] = {"hold of homes ended", LOG_INFO, false},
+    [CHANGE_MOVE_GIVEN_UP] = {"move given up", LOG_WARN, false},
 };
 
 static const char *const STATUSES[] = {"", "JOINING", "ACTIVE", "SHUTTING_DOWN", "DEAD"};

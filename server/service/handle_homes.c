@@ -82,6 +82,9 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct r
                                         "and able to read the saved states";
     uint32_t unheld = share_of(homes, 0).held;
     const char *waits_for = unheld > 0 ? NO_TAKER : "";
+    if (unheld == 0 && replica_has_resting_slots(read->cluster->replica, actor_type)) {
+        waits_for = "the end of a pause, because a holder gave a move up; the log of that silo says why";
+    }
     for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
         const struct home_silo *silo = &homes->scene.silos[i];
         const struct share share = share_of(homes, silo->incarnation);

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 """The commands of qvtctl for homes, and the rollout of a type with homes."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 from test_qvtctl import DONE, NOT_FOUND, REFUSED, USAGE, harness, qvtctl
 
-from homes_case import HomesCase, find
+from homes_case import HomesCase, find, homes
 
 
 class TestHomes(HomesCase):
@@ -24,6 +26,26 @@ class TestHomes(HomesCase):
         self.assertIn("--home-lease", self.ends(REFUSED, "actor move Cart alice --to a"))
         self.assertIn("the last slot is 1023", self.ends(REFUSED, "actor move Cart --slot 1024 --cancel"))
         self.assertIn("Cart 1.0.0, with homes (STOP)", self.ends(DONE, "silo get a"))
+
+    def test_wait_tells_whether_the_actor_has_moved(self):
+        def move(expected, cancels):
+            command = pool.submit(self.ends, expected, f"actor move Cart alice --to {target.id} --wait --why hot")
+            harness.until(lambda: find(self.server).home.moving)
+            if cancels:
+                self.ends(DONE, "actor move Cart alice --cancel")
+            source.end_moves(homes(self.server).moves, given_up=cancels)
+            return command.result()
+
+        pool = self.enterContext(ThreadPoolExecutor())
+        self.server, a, b = self.pair()
+        source, target = (a, b) if find(self.server).silos[0].silo_id == "a" else (b, a)
+        self.assertIn("gave the move up", move(REFUSED, cancels=True))
+        self.assertIn("a holder gave a move up", self.ends(DONE, "homes Cart"))
+        self.assertRegex(self.server.log(), "move given up.*keeps 1 of its moving slots")
+        self.assertRegex(move(DONE, cancels=False), f"silo +{target.id}\n")
+        self.assertIn(f"hot (slot {find(self.server).home.slot} to {target.id})", self.ends(DONE, "audit"))
+        self.ends(DONE, f"silo cordon {source.id}")
+        self.assertIn("the silo is CORDONED", self.ends(REFUSED, f"actor move Cart alice --to {source.id}"))
 
     def test_an_actor_is_located_and_moved_and_its_type_is_rolled_out(self):
         self.server, a, b = self.pair()

@@ -71,7 +71,9 @@ typedef enum _quark_version_v1_ChangeEvent {
     /* A holder has not released a slot in time. */
     quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_OVERDUE = 29,
     /* The cluster is new or its store lost data, and silos had the time to claim their slots. Slots may change from now on. */
-    quark_version_v1_ChangeEvent_CHANGE_EVENT_HOLD_ENDED = 30
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_HOLD_ENDED = 30,
+    /* A holder gave moves up and keeps the slots. It may have released others in the same change. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_GIVEN_UP = 31
 } quark_version_v1_ChangeEvent;
 
 /* Struct definitions */
@@ -200,8 +202,8 @@ extern "C" {
 #define _quark_version_v1_RecordKind_ARRAYSIZE ((quark_version_v1_RecordKind)(quark_version_v1_RecordKind_RECORD_KIND_HOMES+1))
 
 #define _quark_version_v1_ChangeEvent_MIN quark_version_v1_ChangeEvent_CHANGE_EVENT_UNSPECIFIED
-#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_HOLD_ENDED
-#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_HOLD_ENDED+1))
+#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_GIVEN_UP
+#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_GIVEN_UP+1))
 
 
 

@@ -1223,7 +1223,7 @@ const ProtobufCEnumDescriptor quark__version__v1__record_kind__descriptor =
   quark__version__v1__record_kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[31] =
+static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[32] =
 {
   { "CHANGE_EVENT_UNSPECIFIED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_UNSPECIFIED", 0 },
   { "CHANGE_EVENT_CLUSTER_CREATED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CLUSTER_CREATED", 1 },
@@ -1256,11 +1256,12 @@ static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by
   { "CHANGE_EVENT_MOVE_ORDERED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_ORDERED", 28 },
   { "CHANGE_EVENT_MOVE_OVERDUE", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_OVERDUE", 29 },
   { "CHANGE_EVENT_HOLD_ENDED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_HOLD_ENDED", 30 },
+  { "CHANGE_EVENT_MOVE_GIVEN_UP", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_GIVEN_UP", 31 },
 };
 static const ProtobufCIntRange quark__version__v1__change_event__value_ranges[] = {
-{0, 0},{0, 31}
+{0, 0},{0, 32}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[31] =
+static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[32] =
 {
   { "CHANGE_EVENT_CLUSTER_CREATED", 1 },
   { "CHANGE_EVENT_CLUSTER_DELETED", 15 },
@@ -1270,6 +1271,7 @@ static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_valu
   { "CHANGE_EVENT_EXPIRY_RESUMED", 11 },
   { "CHANGE_EVENT_HOLD_ENDED", 30 },
   { "CHANGE_EVENT_HOMES_CHANGED", 27 },
+  { "CHANGE_EVENT_MOVE_GIVEN_UP", 31 },
   { "CHANGE_EVENT_MOVE_ORDERED", 28 },
   { "CHANGE_EVENT_MOVE_OVERDUE", 29 },
   { "CHANGE_EVENT_POLICY_DELETED", 13 },
@@ -1301,9 +1303,9 @@ const ProtobufCEnumDescriptor quark__version__v1__change_event__descriptor =
   "ChangeEvent",
   "Quark__Version__V1__ChangeEvent",
   "quark.version.v1",
-  31,
+  32,
   quark__version__v1__change_event__enum_values_by_number,
-  31,
+  32,
   quark__version__v1__change_event__enum_values_by_name,
   1,
   quark__version__v1__change_event__value_ranges,

@@ -107,7 +107,11 @@ typedef enum _Quark__Version__V1__ChangeEvent {
   /*
    * The cluster is new or its store lost data, and silos had the time to claim their slots. Slots may change from now on.
    */
-  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_HOLD_ENDED = 30
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_HOLD_ENDED = 30,
+  /*
+   * A holder gave moves up and keeps the slots. It may have released others in the same change.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_GIVEN_UP = 31
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__CHANGE_EVENT)
 } Quark__Version__V1__ChangeEvent;
 
