@@ -265,6 +265,7 @@ static void reload_tls(struct server *server)
     file_watch_note_read(&server->tls_files);
     if (certificates_load(&tls, &server->settings->tls, &error) != QVT_OK) {
         log_write(server->log, LOG_ERROR, "tls files not reloaded", log_text("reason", error.message));
+        file_watch_note_failure(&server->tls_files);
         return;
     }
     use_tls(server, tls);
@@ -272,8 +273,13 @@ static void reload_tls(struct server *server)
 
 static void reload_auth(struct server *server)
 {
+    if (server->guard == NULL) {
+        return;
+    }
     file_watch_note_read(&server->auth_files);
-    if (server->guard != NULL && auth_reload(server->guard, server->settings, server->log) && server->service != NULL) {
+    if (!auth_reload(server->guard, server->settings, server->log)) {
+        file_watch_note_failure(&server->auth_files);
+    } else if (server->service != NULL) {
         service_recheck(server->service);
     }
 }

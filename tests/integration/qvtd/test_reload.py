@@ -86,7 +86,7 @@ class Reload(harness.TestCase):
     def test_a_broken_file_changes_nothing_until_it_is_mended(self):
         old = self.start_with_token()
         Path(self.path("credentials")).write_text("ops king\n")
-        until(lambda: "credentials not read again" in self.server.log())
+        until(lambda: self.server.log().count("credentials not read again") > 1)  # it tries again
         self.assertEqual(self.status_with(old), 200)
         token, line = new_token()
         Path(self.path("credentials")).write_text(line)
@@ -115,7 +115,7 @@ class Reload(harness.TestCase):
         self.start_with_tls()
         self.environment["QVT_CLIENT_TLS_KEY"] = os.path.realpath(self.path("key"))
         self.publish(key=Path(certificates.Authority(self.folder, "other").files.key).read_text())
-        until(lambda: "tls files not reloaded" in self.server.log())
+        until(lambda: self.server.log().count("tls files not reloaded") > 1)
         self.assertIn("position", self.qvtctl("status"))
 
 
