@@ -63,19 +63,23 @@ export const resumeExpiry = silent => ({
 /** @param {Rollout} rollout @returns {Action[]} */
 export function rolloutActions(rollout) {
   const { actorType } = rollout.actorTypes[0];
-  /** @param {string} label @param {Sent<'RolloutAction'>} action @param {string} effect @param {string} ifMatch @returns {Action} */
-  const control = (label, action, effect, ifMatch = '') => ({
+  const newest = () => rollouts().find(other => other.actorTypes.some(type => type.actorType === actorType));
+  /** @param {string} label @param {Sent<'RolloutAction'>} action @param {string} effect @returns {Action} */
+  const control = (label, action, effect) => ({
     label, title: `${label} ${typesOf(rollout)} ${rollout.targetVersion}`, effect, dangerous: action === 'ROLLOUT_ACTION_ROLL_BACK',
-    write: () => ({ method: 'POST', path: ['actor-types', actorType, 'rollout'], body: { action, ifMatch },
-      command: `rollout ${label.toLowerCase().replace(' ', '')}`, operands: [actorType], flags: { 'if-match': ifMatch } }),
+    write() {
+      if (newest()?.number !== rollout.number) throw new Error('Another rollout of this type has begun. Close this dialog, and look at it.');
+      // The etag keeps an action from meeting another state than the dialog names. A step must not get in the way of a stop.
+      const stops = isOpen(rollout) && (action === 'ROLLOUT_ACTION_PAUSE' || action === 'ROLLOUT_ACTION_ROLL_BACK');
+      const ifMatch = stops ? '' : rollout.etag;
+      return { method: 'POST', path: ['actor-types', actorType, 'rollout'], body: { action, ifMatch },
+        command: `rollout ${label.toLowerCase().replace(' ', '')}`, operands: [actorType], flags: { 'if-match': ifMatch } };
+    },
   });
   const before = [...new Set(rollout.actorTypes.map(type => type.fromVersion))].join(', ');
   const back = control('Roll back', 'ROLLOUT_ACTION_ROLL_BACK', `All actors belong to ${before} again at once.${
     rollout.oneWay ? ' This rollout is one-way: the old version may be unable to read the saved states.' : ''}`);
-  if (!isOpen(rollout)) {
-    const last = rollouts().find(other => other.actorTypes.some(type => type.actorType === actorType));
-    return last === rollout && rollout.state === 'ROLLOUT_STATE_COMPLETED' ? [back] : [];
-  }
+  if (!isOpen(rollout)) return newest() === rollout && rollout.state === 'ROLLOUT_STATE_COMPLETED' ? [back] : [];
   if (rollout.state === 'ROLLOUT_STATE_FROZEN') {
     return [back, control('Resume', 'ROLLOUT_ACTION_RESUME', 'The rollout goes on, although the new version did worse in this step.')];
   }
@@ -83,9 +87,8 @@ export function rolloutActions(rollout) {
   return [
     rollout.state === 'ROLLOUT_STATE_PAUSED' ? control('Resume', 'ROLLOUT_ACTION_RESUME', 'The rollout goes on with its steps.')
       : control('Pause', 'ROLLOUT_ACTION_PAUSE', 'The share stays as it is until somebody resumes the rollout.'),
-    // With the etag, no step is skipped if the rollout moves on while the dialog is open.
     control('Advance', 'ROLLOUT_ACTION_ADVANCE',
-      next ? `${percent(next.basisPoints)} of the actors get the new version now.` : 'The rollout completes now.', rollout.etag),
+      next ? `${percent(next.basisPoints)} of the actors get the new version now.` : 'The rollout completes now.'),
     back,
   ];
 }

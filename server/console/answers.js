@@ -4,7 +4,8 @@ import { redraw } from './dom.js';
 
 const PAUSE_MS = 250; // between two requests for the same answer
 
-/** @typedef {Answer<any> & { load: () => Promise<unknown>, polled: boolean, used?: boolean, busy?: boolean, old?: boolean }} Entry */
+/** @typedef {'change' | 'time'} Cause */
+/** @typedef {Answer<any> & { load: () => Promise<unknown>, causes: Cause[], used?: boolean, busy?: boolean, old?: boolean }} Entry */
 /** @type {Map<string, Entry>} */
 const entries = new Map();
 
@@ -28,12 +29,12 @@ async function renew(entry) {
 /**
  * @template T
  * @param {unknown} question names the answer @param {() => Promise<T>} load
- * @param {boolean} polled false: only a change of the cluster can change the answer
+ * @param {Cause[]} causes what makes the console ask again
  * @returns {Answer<T>} after an error, it still has the last value
  */
-export function ask(question, load, polled = true) {
+export function ask(question, load, causes = ['change', 'time']) {
   const key = JSON.stringify(question);
-  const entry = entries.get(key) ?? { load, polled };
+  const entry = entries.get(key) ?? { load, causes };
   if (!entries.has(key)) renew(entry);
   entries.set(key, entry);
   entry.used = true;
@@ -46,9 +47,9 @@ export const askFor = (...path) => ask(path, () => read(inCluster(...path)));
 /** @param {string} name of the path, and of the field with the list */
 export const askList = name => ask(name, () => list(inCluster(name), name));
 
-/** @param {'change' | 'time'} cause */
+/** @param {Cause} cause */
 export function renewAnswers(cause) {
-  for (const entry of entries.values()) if (cause === 'change' || entry.polled || entry.error) renew(entry);
+  for (const entry of entries.values()) if (entry.causes.includes(cause) || entry.error) renew(entry);
 }
 
 /** Forgets the answers that nobody has asked for since the last call. */

@@ -2,7 +2,7 @@
 import { ask, askFor, askList, pause, renewAnswers } from './answers.js';
 import { clusterName, read, watch } from './api.js';
 import { redraw } from './dom.js';
-import { byName, groupBy, words } from './format.js';
+import { byName, groupBy, versionKey, words } from './format.js';
 
 const POLL_MS = 2000;
 const RETRY_MS = 1000;
@@ -101,7 +101,10 @@ export const rolledBackTypes = derived(() => [...records.values()]
   .flatMap(({ actorType: state }) => state?.rolledBackVersions.length ? state.actorType : []));
 
 /** @param {string} type @param {string} version */
-export const wasRolledBack = (type, version) => typeState(type)?.rolledBackVersions.includes(version) && typeState(type)?.targetVersion !== version;
+export function wasRolledBack(type, version = '') {
+  const { rolledBackVersions = [], targetVersion = '' } = typeState(type) ?? {};
+  return rolledBackVersions.map(versionKey).includes(versionKey(version)) && versionKey(targetVersion) !== versionKey(version);
+}
 
 /** The actor types whose actors have homes. */
 export const homedTypes = derived(() => [...new Set(livingSilos().flatMap(({ actorTypeVersions: all }) => Object.keys(all).filter(type => all[type].homed)))]);

@@ -40,8 +40,14 @@ export const fingerprint = decimal => decimal && BigInt(decimal).toString(16).pa
 /** Versions that the tracker takes for equal, such as `2.1` and `2.1.0+abc`, have the same key. @param {string} version */
 export const versionKey = version => version.split('+')[0].replace(/^([\d.]+?)(\.0)+(?=-|$)/, '$1');
 
-/** @param {string} word */
-export const shellWord = word => /^[\w%+,./:@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+/** @param {string} text */
+const hexEscapes = text => [...new TextEncoder().encode(text)].map(byte => `\\x${byte.toString(16).padStart(2, '0')}`).join('');
+
+/** Control characters become escapes, because a terminal may obey them even between quotes. @param {string} word */
+export function shellWord(word) {
+  if (/^[\w%+,./:@-]+$/.test(word)) return word;
+  return /\p{C}/u.test(word) ? `$'${word.replace(/[^\w .-]/gu, hexEscapes)}'` : `'${word.replace(/['\\]/g, "'\\$&'")}'`;
+}
 
 /** @template K, V @param {Map<K, V>} map @param {K} key @param {(key: K) => V} make */
 export const getOrAdd = (map, key, make) => map.get(key) ?? /** @type {V} */ (map.set(key, make(key)).get(key));

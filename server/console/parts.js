@@ -89,15 +89,15 @@ export function whenAnswered({ value, error }, show) {
   return value ? show(value) : h('p.muted', { 'aria-busy': 'true' }, 'Loading…');
 }
 
-/** Nothing if qvtctl goes there anyway, or if a proxy stands between: then the gRPC address is not known. */
+/** Nothing if a proxy stands between: then the gRPC address is not known. */
 function endpointFlags() {
   const { grpcPort, httpPort } = identity().value ?? {};
   const endpoint = `${location.hostname}:${grpcPort}`;
   if (!grpcPort || location.port !== httpPort) return {};
-  return { endpoint: !['localhost:7070', '127.0.0.1:7070'].includes(endpoint) && endpoint, tls: location.protocol === 'https:' };
+  return { endpoint, tls: location.protocol === 'https:' };
 }
 
-/** A command of qvtctl, quoted for a POSIX shell. @param {string} name @param {string[]} operands @param {Write['flags']} flags */
+/** A command of qvtctl, quoted for bash and zsh. @param {string} name @param {string[]} operands @param {Write['flags']} flags */
 export function command(name, operands = [], flags = {}) {
   const given = Object.entries({ ...flags, ...endpointFlags(), cluster: clusterName !== 'default' && clusterName }).flatMap(([flag, value]) => {
     if (!value) return [];

@@ -17,10 +17,11 @@ const MEANINGS = {
 export function stopCheck(siloIds) {
   /** @type {Answer<Message<'CheckStopResponse'>>} */
   const answer = ask({ siloIds }, () => send('POST', inCluster('stop-check'), { siloIds }));
+  const mayHaveActors = !siloIds.map(siloNamed).every(isDrained);
   return whenAnswered(answer, ({ result, rows }) => [
-    words(result) === 'safe' && !siloIds.map(siloNamed).every(isDrained)
+    words(result) === 'safe' && mayHaveActors
       ? h('p.notice.busy', {}, 'After a complete drain. Every caller keeps enough silos, but actors may still run there.')
-      : h(`p.notice.${toneOf(words(result))}`, {}, MEANINGS[words(result)]),
+      : h(`p.notice.${toneOf(words(result))}`, {}, MEANINGS[words(result)], mayHaveActors && ' Actors may still run there until a drain is complete.'),
     table('Who would miss the silos', ['Result', 'Asked for', 'Silos left', 'Callers'], rows.map(row => [
       badge(words(row.result)), `${row.actorType} ${row.range || row.version || 'at any version'}`,
       `${row.silosLeft ?? 0} of ${row.silosBefore ?? 0}`, row.assumed ? 'none seen yet' : callerList(row.callers)])),

@@ -20,6 +20,8 @@ const REASONS = {
   'no home': 'No living silo holds its slot. The tracker gives the slot away when no earlier lease can hold.',
 };
 
+let submits = 0;
+
 /** @param {string} [name] */
 const reason = name => REASONS[words(name)] ?? `It is ${words(name)}.`;
 
@@ -60,9 +62,10 @@ function place(type, id, found) {
 
 /** @param {string} type @param {string} actorId @param {string} version */
 function result(type, actorId, version) {
-  /** @type {Answer<Message<'FindCompatibleSilosResponse'>>} not polled, because the tracker counts each find */
-  const answer = ask({ type, actorId, version },
-    () => read(inCluster('actor-types', type, 'compatible-silos'), { actorId, version, explain: 'true', caller: 'console' }), false);
+  // The tracker counts each find. One with a version is not repeated, because it would keep that version in use.
+  /** @type {Answer<Message<'FindCompatibleSilosResponse'>>} */
+  const answer = ask({ type, actorId, version, submits },
+    () => read(inCluster('actor-types', type, 'compatible-silos'), { actorId, version, explain: 'true', caller: 'console' }), version ? [] : ['change']);
   return [
     whenAnswered(answer, found => [place(type, actorId, found), found.dropped.length > 0 && card('Why not elsewhere', table('Silos that were ruled out',
       ['Silo', 'Version', 'Reason'], found.dropped.map(silo => [siloLink(silo.siloId), versionChip(type, silo.version), reason(silo.reason)])))]),
@@ -89,6 +92,7 @@ function homes(type) {
 /** @param {Event & { target: HTMLFormElement }} event */
 function onsubmit(event) {
   event.preventDefault();
+  submits++;
   setParameters(/** @type {Query} */ (Object.fromEntries(new FormData(event.target))));
 }
 
@@ -101,7 +105,7 @@ export function actorView() {
       field('Actor type', h('select', { name: 'type', required: true, ...boundTo('type'), value: type || types[0] }, options(types))),
       field('Actor id', h('input', { name: 'id', required: true, value: id })),
       field("Caller's version (optional)", h('input', { name: 'version', value: version })), h('button.primary', {}, 'Find')),
-    note('For 10 minutes, the tracker counts this as a find by the caller "console".')),
+    note('The tracker counts this as a find by the caller "console". With a version, the answer is not live: press Find again.')),
     type && id && result(type, id, version.trim()),
     homedTypes().includes(type || types[0]) && homes(type || types[0]),
   ];

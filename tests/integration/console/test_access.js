@@ -48,7 +48,7 @@ scenes({
     await inspect(page, 'sign-in');
     await signIn(page, reader.token);
     await see(page, 'board (read only)');
-    await see(page, 'With a risk.');
+    await see(page, /With a risk.*Actors may still run/);
     assert.deepEqual(await page.locator('main button').allTextContents(), ['Copy']);
     await page.goto(`${tracker.url}?cluster=other`);
     await see(page, 'no role in the cluster "other"');

@@ -127,7 +127,7 @@ scenes({
     clearInterval(beats);
   },
 
-  async 'a step is not skipped if the rollout moves on while the dialog is open'({ start, open, allow }) {
+  async 'an action is refused if the rollout moves on while the dialog is open'({ start, open, allow }) {
     allow(/status of 4(09|12)/);
     const tracker = await start();
     await tracker.fillShop();
@@ -138,6 +138,16 @@ scenes({
     await press(page.getByRole('dialog'), 'Advance');
     await page.getByRole('alert').waitFor();
     assert.equal((await rolloutOf(tracker)).step, 1);
+    await press(page, 'Close');
+    await press(page, 'Roll back OrderActor 2.1.0');
+    tracker.run('qvtctl rollout rollback OrderActor && qvtctl rollout start OrderActor 3.0.0');
+    await see(page, 'Another rollout of this type has begun');
+    await press(page.getByRole('dialog'), 'Roll back');
+    await see(page.getByRole('alert'), 'Another rollout');
+    assert.equal((await rolloutOf(tracker)).state, 'ROLLOUT_STATE_RUNNING');
+    await tracker.register('orders-9', { OrderActor: '2.1.0+abc' });
+    await page.goto(tracker.url);
+    await see(page, '3 silos are still on a version that was rolled back');
   },
 
   async 'the last silo of a caller is drained only by force'({ start, open, allow }) {

@@ -92,7 +92,7 @@ scenes({
 
   async 'text from silos stays text, on the page and in commands'({ start, open }) {
     const tracker = await start();
-    const text = '-<img src=x onerror=alert(1)>\'"$(echo x)/?#&%41';
+    const text = '-<img src=x onerror=alert(1)>\'"$(echo x)/?#&%41\\';
     await tracker.register(text, { [text]: '1.0.0', constructor: '1.0.0' }, { cluster: 'shop', zoneId: text, buildId: text, labels: { note: text } });
     await tracker.register('__proto__', { Order: '1.0.0' }, { cluster: 'shop' });
     const page = await open(tracker, '#silos');
@@ -109,6 +109,21 @@ scenes({
       await see(page.locator('main a, main td'), text);
       assert.equal(await page.locator('main img').count(), 0);
     }
+  },
+
+  async 'a command has no control character, and a find with a version is made once'({ start, open }) {
+    const tracker = await start();
+    const type = "A\x03\x1b[201~'\n\u202eb";
+    await tracker.register('one', { [type]: '1.0.0' });
+    const page = await open(tracker, `#actor?${new URLSearchParams({ type, id: 'a', version: '1.0.0' })}`);
+    await see(page, 'may run on these silos');
+    const command = await page.locator('code').textContent();
+    assert.match(command, /^[ -~]+$/);
+    assert.match(tracker.run(command), /^one +1\.0\.0/m);
+    tracker.run('qvtctl silo cordon one');
+    await until(async () => (await page.title()).startsWith('(1)'));
+    await follow(page, 'Callers');
+    await see(page, 'console (1)');
   },
 
   async 'a lost tracker is shown, and its successor replaces the picture'({ start, open, allow }) {

@@ -15,7 +15,7 @@ const BIN = process.env.QVT_BIN_DIR ?? join(ROOT, 'build/release/bin');
 const clean = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('QVT_')));
 const env = { ...clean, PATH: `${BIN}:${process.env.PATH}` };
 
-export const shell = (command, more = {}) => execFileSync('sh', ['-c', command], { env: { ...env, ...more }, encoding: 'utf8', stdio: 'pipe' });
+export const shell = (command, more = {}) => execFileSync('bash', ['-c', command], { env: { ...env, ...more }, encoding: 'utf8', stdio: 'pipe' });
 
 export async function until(condition) {
   for (const end = performance.now() + PATIENCE_MS; !await condition(); await sleep(50)) {
