@@ -60,15 +60,13 @@ static inline size_t question_length(const char *text)
 
 static inline bool question_has_more(const qvt_find_request *request)
 {
-    return ((uintptr_t)request->range | (uintptr_t)request->caller | (uintptr_t)request->actor_id |
-            (uintptr_t)request->has_contract_fingerprint | (uintptr_t)request->has_no_older) != 0;
+    return ((uintptr_t)request->range | (uintptr_t)request->caller | (uintptr_t)request->has_contract_fingerprint |
+            (uintptr_t)request->has_no_older) != 0;
 }
 
 static inline void question_add_more(struct question_facts *facts, const qvt_find_request *request)
 {
-    const bool has_actor = request->actor_id != NULL && request->actor_id[0] != '\0';
-    facts->rest |= QUESTION_HAS_MORE | (has_actor ? QUESTION_HAS_ACTOR : 0u) |
-                   (request->has_no_older ? QUESTION_HAS_NO_OLDER : 0u) |
+    facts->rest |= QUESTION_HAS_MORE | (request->has_no_older ? QUESTION_HAS_NO_OLDER : 0u) |
                    (request->has_no_older && request->no_older ? QUESTION_NO_OLDER : 0u);
     facts->more = (struct question_more){
         .range_len = question_length(request->range),
@@ -86,13 +84,14 @@ static inline void question_add_more(struct question_facts *facts, const qvt_fin
 }
 
 /* Borrows from the request; actor_type is not NULL. Finds for different actors are one question, because an actor id only
- * chooses between two answers. Inlined, because each find in the process runs it. */
+ * chooses among prepared answers. Inlined, because each find in the process runs it. */
 __attribute__((always_inline)) static inline struct question_key question_key(const qvt_find_request *request)
 {
     struct question_key key = {.request = request};
     struct question_facts *facts = &key.facts;
     facts->rules = (uint64_t)request->mode << 32 | (uint32_t)request->selector;
-    facts->rest = (uint64_t)request->limit << 32;
+    const bool has_actor = request->actor_id != NULL && request->actor_id[0] != '\0';
+    facts->rest = (uint64_t)request->limit << 32 | (has_actor ? QUESTION_HAS_ACTOR : 0u);
     facts->type_len = strlen(request->actor_type);
     facts->version_len = question_length(request->version);
     facts->hash = text_mix(text_hash(request->actor_type, facts->type_len), facts->rules ^ facts->rest);
