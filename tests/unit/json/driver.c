@@ -15,6 +15,7 @@
 #include "google/rpc/status.json.h"
 #include "json/well_known.h"
 #include "quark/version/v1/change.json.h"
+#include "quark/version/v1/homes.json.h"
 #include "quark/version/v1/policy.json.h"
 #include "quark/version/v1/silo.json.h"
 #include "quark/version/v1/upgrade.json.h"
@@ -33,6 +34,7 @@ static const json_type_list types[] = {
     quark_version_v1_policy_json_types,
     quark_version_v1_silo_json_types,
     quark_version_v1_upgrade_json_types,
+    quark_version_v1_homes_json_types,
     quark_version_v1_version_tracker_json_types,
     NULL,
 };
