@@ -147,7 +147,8 @@ typedef enum qvt_change_event {
     QVT_CHANGE_HOMES_CHANGED,
     QVT_CHANGE_MOVE_ORDERED,
     QVT_CHANGE_MOVE_OVERDUE,
-    QVT_CHANGE_HOLD_ENDED
+    QVT_CHANGE_HOLD_ENDED,
+    QVT_CHANGE_MOVE_GIVEN_UP
 } qvt_change_event;
 
 /* One committed step of a cluster. */
