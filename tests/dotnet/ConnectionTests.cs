@@ -56,7 +56,7 @@ public sealed class ConnectionTests : TrackerTest
     }
 
     [Fact]
-    public async Task TlsChecksBothSidesAndATokenFileMayChange()
+    public async Task TlsChecksBothSidesAndFilesMayChange()
     {
         var (server, serverKey) = await MakeCertificate("tracker.invalid");
         var (own, ownKey) = await MakeCertificate("board.invalid");
@@ -84,8 +84,10 @@ public sealed class ConnectionTests : TrackerTest
         await List(byCertificate);
         using var otherName = Connect(options => options.TlsServerName = null);
         Assert.Contains("NameMismatch", (await Assert.ThrowsAsync<TrackerException>(() => List(otherName))).Message);
-        using var otherAuthority = Connect(options => options.TlsCa = own);
+        using var otherAuthority = Connect(options => options.TlsCa = Write("authority", File.ReadAllText(own)));
         Assert.Contains("UntrustedRoot", (await Assert.ThrowsAsync<TrackerException>(() => List(otherAuthority))).Message);
+        Write("authority", File.ReadAllText(server));
+        await Wait.Until(() => List(otherAuthority).ContinueWith(listed => listed.IsCompletedSuccessfully));
 
         using var byToken = Connect(options => options.TokenFile = Write("token", "wrong"));
         await using var watch = new ClusterWatch(byToken);
@@ -103,13 +105,5 @@ public sealed class ConnectionTests : TrackerTest
     {
         File.WriteAllText($"{Tracker.Folder}/{name}", text);
         return $"{Tracker.Folder}/{name}";
-    }
-
-    private async Task<(string Certificate, string Key)> MakeCertificate(string name)
-    {
-        string path = $"{Tracker.Folder}/{name}";
-        await Child.RunAsync("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", $"/CN={name}",
-            "-addext", $"subjectAltName=DNS:{name}", "-keyout", $"{path}.key", "-out", $"{path}.pem");
-        return ($"{path}.pem", $"{path}.key");
     }
 }

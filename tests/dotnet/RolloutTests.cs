@@ -60,6 +60,16 @@ public sealed class RolloutTests : SiloTest
     }
 
     [Fact]
+    public async Task ANewSiloGetsOnlyItsShareWhileTheTrackerIsAway()
+    {
+        TestSilo a = await Start("a");
+        await Operate("rollout start random 2.0.0 --steps 30%,100% --step-time 1h");
+        Tracker.Kill();
+        await Start("b", "2.0.0");
+        Assert.Equal(Keys.Select(key => (RolloutSlots.Takes(1, 3000, RolloutSlots.Slot("random", key)) ? "b" : "a", 1)), await a.Ask("random", Keys));
+    }
+
+    [Fact]
     public async Task AGrainStaysWithACallerThatNeedsTheNewInterface()
     {
         TestSilo a = await Start("a");

@@ -73,6 +73,17 @@ public sealed class SnapshotTests : TrackerTest
     }
 
     [Fact]
+    public async Task TheWatchTakesTheRecordsOfHomes()
+    {
+        await using var watch = new ClusterWatch(Client, () => [new() { ActorType = "Order", Finds = 1 }]);
+        var homed = new SiloInfo(Describe("a")) { PeerPort = 11112, PeerCertificate = File.ReadAllText((await MakeCertificate("a.invalid")).Certificate) };
+        homed.ActorTypeVersions["Order"].Homed = Homed.Continue;
+        await using var lease = new SiloLease(Client, homed);
+        await lease.StartAsync();
+        await Wait.Until(() => watch.Snapshot?.Records.Values.Any(record => record.Kind == RecordKind.Homes) == true);
+    }
+
+    [Fact]
     public async Task TheWatchAcknowledgesDrains()
     {
         Tracker.Kill();

@@ -41,6 +41,14 @@ public abstract class TrackerTest : IAsyncLifetime
 
     protected async Task<Drain?> DrainOf(string id) => (await Client.CallAsync((tracker, call) => tracker.GetDrainAsync(new() { SiloId = id }, call))).Drain;
 
+    protected async Task<(string Certificate, string Key)> MakeCertificate(string name)
+    {
+        string path = $"{Tracker.Folder}/{name}";
+        await Child.RunAsync("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", $"/CN={name}",
+            "-addext", $"subjectAltName=DNS:{name}", "-keyout", $"{path}.key", "-out", $"{path}.pem");
+        return ($"{path}.pem", $"{path}.key");
+    }
+
     /// <summary>Waits until the watch has seen every change so far.</summary>
     protected async Task<ClusterSnapshot> CatchUp(ClusterWatch watch)
     {

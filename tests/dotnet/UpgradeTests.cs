@@ -20,6 +20,14 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         Assert.True(figures.MemoryLost > Grains / 2, $"{figures}");
     }
 
+    [Fact, Trait("Length", "soak")]
+    public async Task AnUpgradeWithTheDefaultDirectoryLosesNoCall()
+    {
+        await using var cluster = new Cluster("upgrade-Default", output.WriteLine, GrainDirectory.Default);
+        Figures figures = await RollingUpgrade.WithPackageAsync(cluster, Grains, CallsPerSecond);
+        Assert.Equal((0, 0), (figures.Failed, figures.StoredLost));
+    }
+
     private async Task UpgradeFlawlessly(GrainDirectory directory)
     {
         await using var cluster = new Cluster($"upgrade-{directory}", output.WriteLine, directory);

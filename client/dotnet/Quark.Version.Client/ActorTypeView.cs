@@ -48,6 +48,7 @@ public sealed class ActorTypeView
     }
 
     /// <summary>The silos that the tracker offers for this actor to a caller who names no version, in the order of their ids.</summary>
+    /// <remarks>It ignores homes. Ask the tracker for the holder of a homed actor.</remarks>
     /// <param name="actorId">In a rollout, it decides the version. May be empty.</param>
     /// <param name="among">Answers as if only these silos existed.</param>
     public IReadOnlyList<Offer> Find(string actorId = "", Func<SiloInfo, bool>? among = null)

@@ -22,6 +22,11 @@ internal static partial class Channels
         return [.. addresses.Select(address => (address, Open(address, tls, options)))];
     }
 
+    /// <summary>The certificates as they are on disk now. A new key always comes with a new certificate.</summary>
+    public static string Certificates(TrackerOptions options) =>
+        (options.TlsCa is null ? "" : OptionFile.Read(nameof(options.TlsCa), options.TlsCa, File.ReadAllText))
+        + (options.TlsCert is null ? "" : OptionFile.Read(nameof(options.TlsCert), options.TlsCert, File.ReadAllText));
+
     [GeneratedRegex(@"^(?:https?://[^/?#]+/?|(?<bare>[^/?#]+:[0-9]+))$", RegexOptions.IgnoreCase)]
     private static partial Regex AddressForm { get; }
 

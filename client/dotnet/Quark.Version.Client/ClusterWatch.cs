@@ -98,7 +98,9 @@ public sealed class ClusterWatch : IAsyncDisposable
         silence.CancelAfter(LongestSilence);
         using var call = tracker.Watch(options.WithCancellationToken(silence.Token));
         walk = null;
-        await SendAsync(new() { Cluster = client.Cluster, ResumeAfter = position, RecordKinds = { RecordKind.ActorType }, AnswersFinds = true });
+        // If any type of the cluster has homes, the tracker ends watches that report finds and do not take those records.
+        RecordKind[] kinds = [RecordKind.ActorType, RecordKind.Homes];
+        await SendAsync(new() { Cluster = client.Cluster, ResumeAfter = position, RecordKinds = { kinds }, AnswersFinds = true });
         await foreach (WatchResponse message in call.ResponseStream.ReadAllAsync())
         {
             silence.CancelAfter(LongestSilence);

@@ -9,9 +9,11 @@ namespace Quark.Version.Client;
 /// <summary>Calls one of several trackers, and turns to the next one if it fails. All threads may share a client.</summary>
 public sealed class TrackerClient : IDisposable
 {
-    private readonly (Uri Address, GrpcChannel Channel)[] trackers;
+    private readonly TrackerOptions settings;
     private readonly BearerToken token;
-    private readonly TimeSpan callTimeout;
+    private readonly List<GrpcChannel> replaced = []; // calls may still run on them
+    private volatile (Uri Address, GrpcChannel Channel)[] trackers;
+    private string certificates;
     private int current;
 
     /// <summary>Checks the options and reads their files. The first call connects.</summary>
@@ -20,9 +22,10 @@ public sealed class TrackerClient : IDisposable
     {
         options.Validate();
         Cluster = options.Cluster;
-        callTimeout = options.CallTimeout;
+        settings = options;
         Logger = logger ?? NullLogger.Instance;
         token = new BearerToken(options);
+        certificates = Channels.Certificates(options);
         trackers = Channels.Open(options);
         current = Random.Shared.Next(trackers.Length); // so that silos with the same options spread over the trackers
     }
@@ -47,7 +50,7 @@ public sealed class TrackerClient : IDisposable
                 T answer = default!;
                 await UseTrackerAsync(async (tracker, options) =>
                 {
-                    using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(DateTime.UtcNow + callTimeout));
+                    using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(DateTime.UtcNow + settings.CallTimeout));
                     answer = await call.ConfigureAwait(false);
                 }, cancel).ConfigureAwait(false);
                 return answer;
@@ -62,9 +65,10 @@ public sealed class TrackerClient : IDisposable
     /// <summary>Closes the connections. Dispose leases and watches first.</summary>
     public void Dispose()
     {
-        foreach (var (_, channel) in trackers)
+        lock (replaced)
         {
-            channel.Dispose();
+            replaced.ForEach(channel => channel.Dispose());
+            Array.ForEach(trackers, tracker => tracker.Channel.Dispose());
         }
     }
 
@@ -83,8 +87,29 @@ public sealed class TrackerClient : IDisposable
             if (error.IsTransient)
             {
                 Interlocked.CompareExchange(ref current, (index + 1) % trackers.Length, index);
+                TakeRenewedCertificates();
             }
             throw error;
+        }
+    }
+
+    private void TakeRenewedCertificates()
+    {
+        lock (replaced)
+        {
+            try
+            {
+                if (Channels.Certificates(settings) is var renewed && renewed != certificates)
+                {
+                    var opened = Channels.Open(settings);
+                    replaced.AddRange(trackers.Select(tracker => tracker.Channel));
+                    (trackers, certificates) = (opened, renewed);
+                }
+            }
+            catch (ArgumentException error)
+            {
+                Logger.LogWarning("The client keeps its old certificates: {Error}", error.Message);
+            }
         }
     }
 }

@@ -40,6 +40,9 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
     /// <summary>If the grain came here although the tracker offered other silos: the number of the open rollout then, or 0.</summary>
     public ulong? StrayedIn { get; init; }
 
+    /// <summary>The silo was cordoned or staged when the grain came.</summary>
+    public bool FoundSiloClosed { get; init; }
+
     public void BeginCall()
     {
         Interlocked.Increment(ref callsInFlight);

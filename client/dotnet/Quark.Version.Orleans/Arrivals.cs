@@ -17,7 +17,11 @@ internal sealed class Arrivals(GrainClasses classes, Activations activations, Tr
     public void Configure(IGrainContext context) => context.ObservableLifecycle.Subscribe<Arrivals>(GrainLifecycleStage.First, _ =>
     {
         GrainClass grainClass = classes.Find(context.GrainId.Type)!;
-        var grain = new Activation(context, grainClass, link.Lease.Calls(grainClass.ActorType)) { StrayedIn = StrayedIn(grainClass, context.GrainId) };
+        var grain = new Activation(context, grainClass, link.Lease.Calls(grainClass.ActorType))
+        {
+            StrayedIn = StrayedIn(grainClass, context.GrainId),
+            FoundSiloClosed = link.IsClosed,
+        };
         context.ObservableLifecycle.AddMigrationParticipant(grain);
         activations.Add(context, grain);
         return Task.CompletedTask;

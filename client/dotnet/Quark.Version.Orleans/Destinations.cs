@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Runtime.Placement;
-using Quark.Version.V1;
 
 namespace Quark.Version.Orleans;
 
@@ -16,10 +15,8 @@ internal sealed class Destinations(IServiceProvider services, TrackerLink link, 
             ?? throw new NotSupportedException("This version of Orleans has no placement context that Quark.Version.Orleans can use"));
 
     /// <summary>False if no grain can be misplaced, so that nobody needs to look at each.</summary>
-    public bool MayHaveMisplaced => link.IsDraining || IsClosed || classes.All.Any(grainClass =>
+    public bool MayHaveMisplaced => link.IsDraining || link.IsClosed || classes.All.Any(grainClass =>
         ViewOf(grainClass) is { Current: not null } type && (type.Target is not null || type.Current != grainClass.Version));
-
-    private bool IsClosed => link.Own is { Scheduling: Scheduling.Cordoned or Scheduling.Staged };
 
     /// <summary>Fails the start of the silo, and not its first drain, if Orleans has changed.</summary>
     public void CheckOrleans() => _ = placement.Value;
@@ -52,7 +49,7 @@ internal sealed class Destinations(IServiceProvider services, TrackerLink link, 
         return allowed.Silos.Contains(chosen) ? chosen : null;
     }
 
-    private bool CameWhileClosed(Activation grain) => grain.StrayedIn is not null && IsClosed;
+    private bool CameWhileClosed(Activation grain) => grain.FoundSiloClosed && link.IsClosed;
 
     private ActorTypeView? ViewOf(GrainClass grainClass) => link.Snapshot?.ActorType(grainClass.ActorType);
 

@@ -21,10 +21,10 @@ internal sealed record GrainClass(
 }
 
 /// <summary>The grain classes in this silo's manifest, without those of Orleans itself.</summary>
-internal sealed class GrainClasses(IServiceProvider services, IOptions<QuarkVersionOptions> options)
+internal sealed class GrainClasses(IServiceProvider services)
 {
     // Lazy, because Orleans makes its manifest provider from services that need this one.
-    private readonly Lazy<FrozenDictionary<GrainType, GrainClass>> classes = new(() => Read(services, options.Value.Version));
+    private readonly Lazy<FrozenDictionary<GrainType, GrainClass>> classes = new(() => Read(services));
 
     public IEnumerable<GrainClass> All => classes.Value.Values;
 
@@ -36,7 +36,7 @@ internal sealed class GrainClasses(IServiceProvider services, IOptions<QuarkVers
     private static GrainType WithoutArguments(GrainType type) =>
         GenericGrainType.TryParse(type, out GenericGrainType generic) ? generic.GetUnconstructedGrainType().GrainType : type;
 
-    private static FrozenDictionary<GrainType, GrainClass> Read(IServiceProvider services, string? version)
+    private static FrozenDictionary<GrainType, GrainClass> Read(IServiceProvider services)
     {
         GrainManifest manifest = services.GetRequiredService<IClusterManifestProvider>().LocalGrainManifest;
         var names = services.GetRequiredService<GrainTypeResolver>();
@@ -46,7 +46,7 @@ internal sealed class GrainClasses(IServiceProvider services, IOptions<QuarkVers
             .Where(grain => manifest.Grains.ContainsKey(grain.Name))
             .ToFrozenDictionary(grain => grain.Name, grain => new GrainClass(
                 ActorType(grain.Name),
-                ActorVersion.Parse(version ?? grain.Type.Assembly.GetName().Version?.ToString() ?? "0"),
+                ManifestVersions.Read(manifest.Grains[grain.Name])!,
                 grain.Type.Assembly,
                 VersionedInterfaces(manifest, manifest.Grains[grain.Name]),
                 grain.Type.GetCustomAttribute<ImmovableAttribute>() is { Kind: ImmovableKind.Any }));

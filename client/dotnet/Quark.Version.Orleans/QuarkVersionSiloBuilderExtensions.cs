@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Orleans.Metadata;
 using Orleans.Runtime.GrainDirectory;
 using Orleans.Runtime.Placement;
 using Quark.Version.Orleans;
@@ -29,6 +30,8 @@ public static class QuarkVersionSiloBuilderExtensions
             return silo;
         }
         services.AddSingleton<GrainClasses>();
+        services.AddSingleton<ManifestVersions>();
+        services.AddSingleton<IGrainPropertiesProvider, ManifestVersions>();
         services.AddSingleton<SiloRecord>();
         services.AddSingleton<TrackerLink>();
         services.AddSingleton<SiloChoice>();

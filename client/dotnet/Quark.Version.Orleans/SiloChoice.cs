@@ -6,7 +6,7 @@ namespace Quark.Version.Orleans;
 internal readonly record struct Allowed(SiloAddress[] Silos, bool HaveItsVersion);
 
 /// <summary>Says which of Orleans' silos the tracker allows for a grain. It only reads the snapshot.</summary>
-internal sealed class SiloChoice(TrackerLink link, ILocalSiloDetails local)
+internal sealed class SiloChoice(TrackerLink link, ManifestVersions versions, ILocalSiloDetails local)
 {
     private volatile Registered? registered;
 
@@ -34,15 +34,16 @@ internal sealed class SiloChoice(TrackerLink link, ILocalSiloDetails local)
         IReadOnlyList<Offer> offers = type.Find(key, silo => ids.Contains(silo.SiloId));
         bool isOffered = offers.Count > 0 && offers[0].Version == wanted;
 
-        // Silos without the package have no record. They came before it, so they count as silos of the current version. When no
-        // rollout is open, registered silos of that version are better, because the others may have the version before it.
-        bool unregisteredHaveIt = wanted is not null && wanted == type.Current && ids.Contains(null) && (type.Target is not null || !isOffered);
-        HashSet<string?> allowed = unregisteredHaveIt && !isOffered ? [] : [.. offers.Select(offer => offer.Silo.SiloId)];
-        if (unregisteredHaveIt || !isOffered)
-        {
-            allowed.Add(null);
-        }
-        return new(Array.FindAll(compatible, silo => allowed.Contains(known.IdOf(silo))), isOffered || unregisteredHaveIt);
+        // Silos without the package came before it, so they count as silos of the current version. When no rollout is open,
+        // registered silos of that version are better, because the others may have the version before it.
+        ActorVersion? withoutPackage = type.Target is not null || !isOffered ? type.Current : null;
+        HashSet<string> offered = [.. offers.Select(offer => offer.Silo.SiloId)];
+        SiloAddress[] withItsVersion = wanted is null ? [] : Array.FindAll(compatible, silo => known.IdOf(silo) is { } id
+            ? isOffered && offered.Contains(id)
+            : (versions.On(silo, actorType) ?? withoutPackage) == wanted);
+        return withItsVersion.Length > 0
+            ? new(withItsVersion, true)
+            : new(Array.FindAll(compatible, silo => known.IdOf(silo) is not { } id || offered.Contains(id)), false);
     }
 
     public bool Drains(SiloAddress silo) =>

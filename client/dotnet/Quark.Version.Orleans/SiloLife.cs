@@ -38,6 +38,11 @@ internal sealed class SiloLife(
     private async Task FollowChangesAsync()
     {
         ClusterSnapshot? seen = null;
+        // Before the first snapshot, a wait would end with each refusal of the tracker.
+        while (link.Snapshot is null)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1), stop.Token);
+        }
         while (true)
         {
             seen = await link.Watch.WaitAsync(snapshot => snapshot != seen, stop.Token);

@@ -25,6 +25,8 @@ internal sealed class TrackerLink(
     /// <summary>The host stops. The silo then empties itself, even if no tracker knows of it.</summary>
     public bool IsStopping => isStopping;
 
+    public bool IsClosed => Own is { Scheduling: Scheduling.Cordoned or Scheduling.Staged };
+
     // A displaced silo is DRAINING only until its next heartbeat.
     public bool IsDraining => isStopping || Own is { Scheduling: Scheduling.Draining, DisplacedBy: "" };
 
