@@ -54,15 +54,18 @@ public sealed class PlacementTests : SiloTest
     {
         TestSilo a = await Start("a");
         TestSilo b = await Start("b");
-        await b.Grain("local", "key").Ask();
-        await a.Grain("local", "key").Ask();
+        await b.Ask("local", Keys);
+        await a.Ask("local", Keys);
         await Operate("silo cordon b");
-        await b.Grain("local", "key").Cast<IGrainManagementExtension>().DeactivateOnIdle();
+        await Task.WhenAll(Keys.Select(key => b.Grain("local", key).Cast<IGrainManagementExtension>().DeactivateOnIdle().AsTask()));
         await Wait.Until(() => !b.Get<Quark.Version.Orleans.Activations>().All.Any());
 
-        await a.Grain("local", "key").Ask();
-        await Wait.Until(() => b.Moves("moved") == 1);
-        Assert.Equal(("a", 2), await a.Grain("local", "key").Ask());
+        // Orleans may have dropped some of the old addresses. These grains start on a.
+        int strays = (await a.Ask("local", Keys)).Count(answer => answer.Silo == "b");
+        await Wait.Until(() => b.Moves("moved") + b.Moves("deactivated") >= Math.Max(strays, 1)
+            && !b.Get<Quark.Version.Orleans.Activations>().All.Any());
+        Assert.Equal(0, b.Moves("deactivated"));
+        Assert.All(await a.Ask("local", Keys), answer => Assert.Equal(("a", 2), answer));
     }
 
     [Fact]
