@@ -5,11 +5,15 @@ import statistics
 import subprocess
 import threading
 import time
+from pathlib import Path
+from typing import Any, Callable, Iterator
 
 import pb
 import table
 import tracker
 import watching
+
+Load = Callable[[], object]
 
 TYPE = "Acme.Shop.Domain.Actor00"
 LARGE_TYPES = 1000
@@ -18,7 +22,7 @@ WAIT_GOAL_MS = 10
 JSON_GOAL = 3  # times gRPC
 
 
-def waits_behind(bench, one, load):
+def waits_behind(bench: Any, one: tracker.Tracker, load: Load) -> tuple[float, float, float]:
     """Runs load() and asks small finds meanwhile. In ms: how long the middle one and the longest took, and the most CPU
     time that the server spent while one waited, which does not grow when other programs need the processors."""
     find = bench.messages.FindCompatibleSilosRequest(actor_type="Acme.None")
@@ -26,7 +30,7 @@ def waits_behind(bench, one, load):
     one.call("FindCompatibleSilos", find, answer)
     faults, waits, spent = [], [], []
 
-    def work():
+    def work() -> None:
         try:
             load()
         except (OSError, RuntimeError, subprocess.CalledProcessError) as fault:
@@ -46,13 +50,13 @@ def waits_behind(bench, one, load):
     return statistics.median(waits), max(waits), max(spent)
 
 
-def print_waits(bench, one, name, columns, load):
+def print_waits(bench: Any, one: tracker.Tracker, name: str, columns: list[str], load: Load) -> None:
     figures = waits_behind(bench, one, load)
     note = table.at_most(WAIT_GOAL_MS, figures[-1], "ms of CPU")
     table.print_row(name, columns, *(f"{figure:.1f}" for figure in figures), note=note)
 
 
-def cpu_ms(bench, one, work, method, requests, connections=1):
+def cpu_ms(bench: Any, one: tracker.Tracker, work: Path, method: str, requests: list[Any], connections: int = 1) -> float:
     """What a call costs the server; all requests are sent once."""
     file = pb.write_messages(work / "requests", requests)
     before = one.server.cpu_us()
@@ -60,7 +64,7 @@ def cpu_ms(bench, one, work, method, requests, connections=1):
     return (one.server.cpu_us() - before) / len(requests) / 1000
 
 
-def fill(bench, one, work, count, clusters=False):
+def fill(bench: Any, one: tracker.Tracker, work: Path, count: int, clusters: bool = False) -> list[bytes]:
     """`count` silos, all in one cluster or each in its own."""
     silos = tracker.silos(bench.messages, 3, count)
     places = [pb.text(1, f"c{number}") if clusters else b"" for number in range(count)]
@@ -71,26 +75,26 @@ def fill(bench, one, work, count, clusters=False):
     return requests
 
 
-def start(bench, work, *flags):
-    flags = ["--max-clusters", "20000", "--max-silos", "200000", *flags]
+def start(bench: Any, work: Path, *flags: str) -> tracker.Tracker:
+    flags = ("--max-clusters", "20000", "--max-silos", "200000", *flags)
     return tracker.Tracker(bench.qvtd, work, bench.messages, store="memory", flags=flags)
 
 
 # ---- large registrations ----
 
 
-def large_silo(number):
+def large_silo(number: int) -> dict[str, Any]:
     version = {"version": "1.0.0", "assemblyName": "Acme.Shop", "buildId": "a" * 40, "stateSchema": {"writes": 2}}
     types = {f"Acme.Shop.Module{each}.Actors.ThingActor": version for each in range(LARGE_TYPES)}
     return {"silo": {"siloId": f"large-{number}", "address": f"large-{number}", "port": 1, "actorTypeVersions": types}}
 
 
-def http_address(one):
+def http_address(one: tracker.Tracker) -> str:
     ready = next(line for line in one.server.log.read_text().splitlines() if line.startswith("ready "))
     return ready.split("http=")[1].split()[0]
 
 
-def write_curl(one, work, count):
+def write_curl(one: tracker.Tracker, work: Path, count: int) -> Path:
     """A configuration of curl that registers the silos."""
     address = http_address(one)
     lines = []
@@ -103,12 +107,12 @@ def write_curl(one, work, count):
     return config
 
 
-def register_by_curl(config, *how):
-    command = ["curl", "--silent", *how, "--config", config]
+def register_by_curl(config: Path, *how: str) -> None:
+    command = ["curl", "--silent", *how, "--config", str(config)]
     subprocess.run(command, check=True, timeout=300, stderr=subprocess.DEVNULL)  # it shows its progress all the same
 
 
-def large_rows(bench, work, columns):
+def large_rows(bench: Any, work: Path, columns: list[str]) -> tuple[float, float]:
     """The wait behind a burst, and what JSON costs beside gRPC."""
     from google.protobuf import json_format
 
@@ -149,7 +153,7 @@ WATCHERS = 10
 RARE = "Acme.Rare"  # a type that one silo has
 
 
-def note_callers(bench, one):
+def note_callers(bench: Any, one: tracker.Tracker) -> None:
     """So many callers have asked for a type that only one silo has."""
     body = bench.messages.quark_dot_version_dot_v1_dot_silo__pb2.SiloInfo(port=5000)
     body.actor_type_versions[RARE].version = "1.0.0"
@@ -160,20 +164,20 @@ def note_callers(bench, one):
     one.watch_once(request)
 
 
-def calls(bench, one, work, method, requests):
+def calls(bench: Any, one: tracker.Tracker, work: Path, method: str, requests: list[Any]) -> Load:
     """Sends each request, one after another."""
     file = pb.write_messages(work / method, [request.SerializeToString() for request in requests])
     return lambda: bench.loads.run("calls", one.port, tracker.SERVICE + method, file, 1, 1, len(requests))
 
 
-def gets(one, path):
+def gets(one: tracker.Tracker, path: str) -> Load:
     """Asks for the path by HTTP, again and again."""
     url = f"http://{http_address(one)}{path}"
     command = ["curl", "--silent", "--fail", *["--output", "/dev/null", url] * TIMES]
     return lambda: subprocess.run(command, check=True, timeout=300)
 
 
-def watches(bench, one, work):
+def watches(bench: Any, one: tracker.Tracker, work: Path) -> Load:
     """New watchers, who get all records first."""
     watch = pb.write_messages(work / "watch", [b""])
     write = work / "write"
@@ -182,13 +186,13 @@ def watches(bench, one, work):
     return lambda: bench.loads.run("watch", *words)
 
 
-def finds(bench, **fields):
+def finds(bench: Any, **fields: int) -> list[Any]:
     """Each names another caller, so that no answer is kept for the next."""
     find = bench.messages.FindCompatibleSilosRequest
     return [find(actor_type=TYPE, caller=f"caller-{number}", **fields) for number in range(TIMES)]
 
 
-def loads_among(bench, one, work):
+def loads_among(bench: Any, one: tracker.Tracker, work: Path) -> Iterator[tuple[str, Load]]:
     """(name, what to run) for each request that may take long."""
     messages = bench.messages
     versions = [messages.ListVersionsRequest()] * TIMES
@@ -215,7 +219,7 @@ def loads_among(bench, one, work):
 # ---- growth ----
 
 
-def silo_rows(bench, work, count, rows):
+def silo_rows(bench: Any, work: Path, count: int, rows: list[tuple[str, float]]) -> None:
     one = start(bench, work)
     try:
         fill(bench, one, work, count)
@@ -226,7 +230,7 @@ def silo_rows(bench, work, count, rows):
         one.stop()
 
 
-def wait_rows(bench, work, count, columns):
+def wait_rows(bench: Any, work: Path, count: int, columns: list[str]) -> None:
     one = start(bench, work)
     try:
         fill(bench, one, work, count)
@@ -237,7 +241,7 @@ def wait_rows(bench, work, count, columns):
         one.stop()
 
 
-def cluster_row(bench, work, count, rows):
+def cluster_row(bench: Any, work: Path, count: int, rows: list[tuple[str, float]]) -> None:
     one = start(bench, work)
     try:
         again = [pb.text(3, number.to_bytes(16, "big")) for number in range(50)]
@@ -248,9 +252,10 @@ def cluster_row(bench, work, count, rows):
         one.stop()
 
 
-def run(bench):
+def run(bench: Any) -> list[str]:
     """Prints the tables; returns what did not run, as sentences."""
-    work, rows = bench.folder("crowd"), []
+    work = bench.folder("crowd")
+    rows: list[tuple[str, float]] = []
     columns = ["median ms", "worst ms", "worst CPU ms"]
     table.print_title("how long a small find waits behind", *columns)
     by_http, by_grpc = large_rows(bench, work, columns)

@@ -62,7 +62,7 @@ class DemoCluster:
 
     def ask(self, *words: str) -> Any:
         """What qvtctl answers, as JSON."""
-        command = [self.programs / "qvtctl", *words, "--output=json"]
+        command = [str(self.programs / "qvtctl"), *words, "--output=json"]
         return json.loads(subprocess.run(command, env=self.environment, stdout=subprocess.PIPE, check=True).stdout)
 
     def show(self, *words: str) -> None:
