@@ -48,10 +48,14 @@ class Guide(harness.TestCase):
     def read(self, page, first, last):
         """Types the commands, and returns how many showed what stands behind them."""
         shown = 0
+        early = []  # lines of other jobs that came while one was starting
         for command, shows in commands(page, first, last):
             self.type(self.here(command))
-            while shows is not None and shows not in (line := self.lines.read_line(PATIENCE_S)):
+            passed = []
+            while shows is not None and shows not in (line := early.pop(0) if early else self.lines.read_line(PATIENCE_S)):
                 self.assertNotIn("command not found", line)
+                passed.append(line)
+            early += passed if command.endswith("&") else []
             shown += shows is not None
             if command.startswith("qvtd "):
                 self.grpc, self.http = re.search(r"grpc=(\S+) http=(\S+)", line).groups()

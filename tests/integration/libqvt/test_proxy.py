@@ -2,6 +2,7 @@
 """A silo, a watch and the snapshot behind a proxy that answers for a tracker that is not there, while clocks are set."""
 
 import sys
+import urllib.request
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "qvtd"))
@@ -73,6 +74,7 @@ class BehindAProxy(harness.TestCase):
         server = self.connect(silo)
         silo.await_line("walked")
         self.await_found(silo, "1", "fresh")
+        self.await_snapshot(silo, server)
         for status, name in (404, "UNIMPLEMENTED"), (500, "UNKNOWN"):
             self.proxy.turn(status)
             self.await_log(silo, "watch interrupted", name)
@@ -89,6 +91,17 @@ class BehindAProxy(harness.TestCase):
         told = [line.words for line in silo.lines]
         self.assertNotIn(["lease", "lost"], told)
         self.assertEqual([["closed", "OK"]], [words for words in told if words[0] == "closed"])
+
+    def await_snapshot(self, silo, server):
+        """Until a find no longer reaches the tracker."""
+
+        def finds():
+            with urllib.request.urlopen(f"http://{server.http}/metrics") as page:
+                return [line for line in page if b"FindCompatibleSilos" in line]
+
+        before = None
+        while before != (before := finds()):
+            self.await_found(silo, "1", "fresh")
 
     def await_found(self, silo, *words):
         """Every find has an answer, and one of them this."""
