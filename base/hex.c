@@ -13,6 +13,11 @@ int hex_value(uint8_t digit)
     return digit >= 'a' && digit <= 'f' ? digit - 'a' + 10 : -1;
 }
 
+int hex_value_any_case(uint8_t digit)
+{
+    return hex_value(digit >= 'A' && digit <= 'F' ? digit | 0x20 : digit);
+}
+
 char *hex_write(char *out, const void *bytes, size_t len)
 {
     const uint8_t *at = bytes;

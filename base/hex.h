@@ -1,4 +1,4 @@
-/* Bytes and numbers as hexadecimal digits in lower case. Upper case is refused. */
+/* Bytes and numbers as hexadecimal digits. They are in lower case, unless a function says otherwise. */
 #ifndef QVT_BASE_HEX_H
 #define QVT_BASE_HEX_H
 
@@ -10,6 +10,7 @@
 
 /* What the digit stands for; -1: it is no digit. */
 int hex_value(uint8_t digit);
+int hex_value_any_case(uint8_t digit);
 
 /* Both write the digits without a NUL and return their end: two for each byte, and 16 for a number. */
 char *hex_write(char *out, const void *bytes, size_t len);

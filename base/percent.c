@@ -33,18 +33,14 @@ qvt_status percent_encode(struct buf *out, qvt_slice text)
     return QVT_OK;
 }
 
-static int digit_value(uint8_t digit)
-{
-    return hex_value(digit >= 'A' && digit <= 'F' ? digit | 0x20 : digit);
-}
-
-int percent_byte(qvt_slice text)
+/* The byte that the %XX at the start of the text stands for; -1 if the text does not start so. */
+static int percent_byte(qvt_slice text)
 {
     if (text.len < 3 || text.data[0] != '%') {
         return -1;
     }
-    int high = digit_value(text.data[1]);
-    int low = digit_value(text.data[2]);
+    int high = hex_value_any_case(text.data[1]);
+    int low = hex_value_any_case(text.data[2]);
     return high < 0 || low < 0 ? -1 : high << 4 | low;
 }
 
@@ -59,9 +55,9 @@ qvt_status percent_decode(struct buf *out, qvt_slice text)
     return QVT_OK;
 }
 
-qvt_status percent_decode_text(struct buf *out, qvt_slice text, bool plus)
+size_t percent_decode_into(char *out, size_t size, qvt_slice text, bool plus)
 {
-    size_t start = out->len;
+    size_t len = 0;
     for (size_t i = 0; i < text.len; i++) {
         int byte = text.data[i];
         if (byte == '%') {
@@ -70,11 +66,20 @@ qvt_status percent_decode_text(struct buf *out, qvt_slice text, bool plus)
         } else if (byte == '+' && plus) {
             byte = ' ';
         }
-        if (byte <= 0) {
-            return QVT_INVALID_ARGUMENT;
+        if (byte <= 0 || len + 1 >= size) {
+            return 0;
         }
-        QVT_TRY(buf_append_byte(out, (uint8_t)byte));
+        out[len++] = (char)byte;
     }
-    QVT_TRY(buf_append_byte(out, 0));
-    return utf8_is_valid(qvt_slice_make(out->data + start, out->len - start - 1)) ? QVT_OK : QVT_INVALID_ARGUMENT;
+    out[len] = '\0';
+    return len + 1;
+}
+
+qvt_status percent_decode_text(struct buf *out, qvt_slice text, bool plus)
+{
+    QVT_TRY(buf_reserve(out, text.len + 1));
+    char *decoded = (char *)out->data + out->len;
+    size_t size = percent_decode_into(decoded, text.len + 1, text, plus);
+    out->len += size;
+    return size > 0 && utf8_is_valid(qvt_slice_make(decoded, size - 1)) ? QVT_OK : QVT_INVALID_ARGUMENT;
 }

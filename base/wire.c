@@ -5,8 +5,10 @@
 
 #define WIRE_NUMBER_MAX ((1u << 29) - 1u)
 
+enum { SHORT_VARINT_MAX = 5 }; /* bytes of a tag or a length */
+
 /* Readers return where they stopped; NULL: the bytes end too early. */
-static const uint8_t *read_long_varint(const uint8_t *at, const uint8_t *end, uint64_t *value)
+static const uint8_t *read_varint(const uint8_t *at, const uint8_t *end, uint64_t *value)
 {
     uint64_t result = 0;
     for (unsigned shift = 0; shift < 64 && at < end; shift += 7) {
@@ -21,13 +23,13 @@ static const uint8_t *read_long_varint(const uint8_t *at, const uint8_t *end, ui
 }
 
 /* Nearly all tags and lengths are one byte. */
-static inline const uint8_t *read_varint(const uint8_t *at, const uint8_t *end, uint64_t *value)
+static inline const uint8_t *read_short_varint(const uint8_t *at, const uint8_t *end, uint64_t *value)
 {
     if (at < end && *at < 0x80u) {
         *value = *at;
         return at + 1;
     }
-    return read_long_varint(at, end, value);
+    return read_varint(at, end - at > SHORT_VARINT_MAX ? at + SHORT_VARINT_MAX : end, value);
 }
 
 static const uint8_t *read_fixed(const uint8_t *at, const uint8_t *end, size_t len, uint64_t *value)
@@ -45,7 +47,7 @@ static const uint8_t *read_fixed(const uint8_t *at, const uint8_t *end, size_t l
 static inline const uint8_t *read_bytes(const uint8_t *at, const uint8_t *end, qvt_slice *bytes)
 {
     uint64_t len;
-    at = read_varint(at, end, &len);
+    at = read_short_varint(at, end, &len);
     if (at == NULL || len > (size_t)(end - at)) {
         return NULL;
     }
@@ -60,8 +62,32 @@ static inline const uint8_t *read_content(const uint8_t *at, const uint8_t *end,
     case WIRE_FIXED64: return read_fixed(at, end, 8, &field->value);
     case WIRE_BYTES: return read_bytes(at, end, &field->bytes);
     case WIRE_FIXED32: return read_fixed(at, end, 4, &field->value);
+    case WIRE_GROUP:
+    case WIRE_GROUP_END: break;
     }
     return NULL;
+}
+
+static inline const uint8_t *read_tag(const uint8_t *at, const uint8_t *end, struct wire_field *field)
+{
+    uint64_t tag;
+    at = read_short_varint(at, end, &tag);
+    if (at == NULL || tag >> 3 == 0 || tag >> 3 > WIRE_NUMBER_MAX) {
+        return NULL;
+    }
+    field->number = (uint32_t)(tag >> 3);
+    field->type = (enum wire_type)(tag & 7u);
+    field->value = 0;
+    field->bytes = qvt_slice_make(NULL, 0);
+    return at;
+}
+
+/* Returns the bytes before `at`, and leaves the others in *rest. */
+static qvt_slice cut_at(qvt_slice *rest, const uint8_t *at)
+{
+    qvt_slice front = qvt_slice_make(rest->data, (size_t)(at - rest->data));
+    *rest = qvt_slice_make(at, rest->len - front.len);
+    return front;
 }
 
 bool wire_next_any(qvt_slice *rest, struct wire_field *field)
@@ -69,23 +95,57 @@ bool wire_next_any(qvt_slice *rest, struct wire_field *field)
     if (rest->len == 0) {
         return false;
     }
-    const uint8_t *begin = rest->data;
-    const uint8_t *end = begin + rest->len;
-    uint64_t tag;
-    const uint8_t *at = read_varint(begin, end, &tag);
-    if (at == NULL || tag >> 3 == 0 || tag >> 3 > WIRE_NUMBER_MAX) {
-        return false;
-    }
-    field->number = (uint32_t)(tag >> 3);
-    field->type = (enum wire_type)(tag & 7u);
-    field->value = 0;
-    field->bytes = qvt_slice_make(NULL, 0);
-    at = read_content(at, end, field);
+    const uint8_t *end = rest->data + rest->len;
+    const uint8_t *at = read_tag(rest->data, end, field);
+    at = at == NULL ? NULL : read_content(at, end, field);
     if (at == NULL) {
         return false;
     }
-    field->raw = qvt_slice_make(begin, (size_t)(at - begin));
-    *rest = qvt_slice_make(at, (size_t)(end - at));
+    field->raw = cut_at(rest, at);
+    return true;
+}
+
+enum wire_result wire_next_group(qvt_slice *rest, struct wire_field *field)
+{
+    if (rest->len == 0) {
+        return WIRE_BROKEN;
+    }
+    const uint8_t *end = rest->data + rest->len;
+    const uint8_t *at = read_tag(rest->data, end, field);
+    if (at == NULL || field->type != WIRE_GROUP) {
+        return WIRE_BROKEN;
+    }
+    uint32_t open[WIRE_DEPTH_MAX] = {field->number};
+    for (unsigned depth = 1; depth > 0;) {
+        struct wire_field inner;
+        at = read_tag(at, end, &inner);
+        if (at != NULL && inner.type == WIRE_GROUP) {
+            if (depth == WIRE_DEPTH_MAX) {
+                return WIRE_TOO_DEEP;
+            }
+            open[depth++] = inner.number;
+        } else if (at != NULL && inner.type == WIRE_GROUP_END) {
+            at = open[--depth] == inner.number ? at : NULL;
+        } else if (at != NULL) {
+            at = read_content(at, end, &inner);
+        }
+        if (at == NULL) {
+            return WIRE_BROKEN;
+        }
+    }
+    field->raw = cut_at(rest, at);
+    return WIRE_OK;
+}
+
+bool wire_next_number(qvt_slice *rest, enum wire_type type, uint64_t *value)
+{
+    struct wire_field field = {.type = type};
+    const uint8_t *at = rest->len == 0 ? NULL : read_content(rest->data, rest->data + rest->len, &field);
+    if (at == NULL) {
+        return false;
+    }
+    *value = field.value;
+    (void)cut_at(rest, at);
     return true;
 }
 

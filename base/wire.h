@@ -1,5 +1,4 @@
-/* Reads and writes encoded protobuf messages field by field, so that records are read, changed and joined as bytes.
- * rpc/codec/reader.h checks messages that come from strangers before they are decoded. */
+/* Reads and writes encoded protobuf messages field by field, so that records are read, changed and joined as bytes. */
 #ifndef QVT_BASE_WIRE_H
 #define QVT_BASE_WIRE_H
 
@@ -7,7 +6,17 @@
 
 #include "base/buf.h"
 
-enum wire_type { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_BYTES = 2, WIRE_FIXED32 = 5 };
+enum wire_type {
+    WIRE_VARINT = 0,
+    WIRE_FIXED64 = 1,
+    WIRE_BYTES = 2,
+    WIRE_GROUP = 3,
+    WIRE_GROUP_END = 4,
+    WIRE_FIXED32 = 5
+};
+
+/* How many messages or groups may be nested in each other. The outermost one counts. */
+enum { WIRE_DEPTH_MAX = 64 };
 
 struct wire_field {
     uint32_t number;
@@ -18,10 +27,22 @@ struct wire_field {
 };
 
 /* Cuts the next field off the front of *rest. False at the end, and if the bytes are not a field (rest->len > 0). Groups are
- * not read. Of a number over 64 bits, the lower 64 count, as in Google's readers. */
+ * not read. As in Google's readers, a tag or a length has at most 5 bytes, and of a number over 64 bits the lower 64 count. */
 static inline bool wire_next(qvt_slice *rest, struct wire_field *field);
 
 bool wire_next_any(qvt_slice *rest, struct wire_field *field);
+
+enum wire_result { WIRE_OK, WIRE_BROKEN, WIRE_TOO_DEEP };
+
+/* As wire_next, for messages of other programs, which may have groups. A whole group is one field of the type WIRE_GROUP, with
+ * only its number and `raw`. WIRE_BROKEN also at the end. */
+static inline enum wire_result wire_next_or_group(qvt_slice *rest, struct wire_field *field);
+
+enum wire_result wire_next_group(qvt_slice *rest, struct wire_field *field);
+
+/* Cuts a number without a tag off the front of *rest, as packed lists have them. The type is VARINT, FIXED64 or FIXED32. False
+ * at the end, and if the number is incomplete (rest->len > 0). */
+bool wire_next_number(qvt_slice *rest, enum wire_type type, uint64_t *value);
 
 /* Sets fields[n] to the last field with the number n, for each n below count. Fields that the message lacks are all zero.
  * False: the message is malformed. */
@@ -63,6 +84,11 @@ static inline bool wire_next(qvt_slice *rest, struct wire_field *field)
     field->raw = qvt_slice_make(at, len);
     *rest = qvt_slice_make(at + len, rest->len - len);
     return true;
+}
+
+static inline enum wire_result wire_next_or_group(qvt_slice *rest, struct wire_field *field)
+{
+    return wire_next(rest, field) ? WIRE_OK : wire_next_group(rest, field);
 }
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/wire.h"
 #include "generator/model.h"
 
 enum { FIELD_NUMBER_MAX = (1 << 29) - 1 };
@@ -126,54 +127,15 @@ static bool is_sound_file(const Google__Protobuf__FileDescriptorProto *file)
 /* CodeGeneratorRequest.proto_file, FileDescriptorProto.message_type, DescriptorProto.nested_type. */
 enum { REQUEST_FILE = 15, FILE_MESSAGE = 4, MESSAGE_NESTED = 3 };
 
-enum { VARINT_BYTES_MAX = 10, WIRE_BYTES = 2, REQUEST_DEPTH_MAX = 64 };
-
-static bool take_varint(qvt_slice *rest, uint64_t *out)
-{
-    *out = 0;
-    for (size_t i = 0; i < rest->len && i < VARINT_BYTES_MAX; i++) {
-        *out |= (uint64_t)(rest->data[i] & 0x7fu) << (7 * i);
-        if (rest->data[i] < 0x80) {
-            *rest = qvt_slice_make(rest->data + i + 1, rest->len - i - 1);
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool skip(qvt_slice *rest, uint64_t len)
-{
-    if (len > rest->len) {
-        return false;
-    }
-    *rest = qvt_slice_make(rest->data + len, rest->len - (size_t)len);
-    return true;
-}
+enum { REQUEST_DEPTH_MAX = 64 };
 
 /* Moves to the next length-delimited field with that number; false: no more, or no protobuf. */
 static bool next(qvt_slice *rest, uint32_t number, qvt_slice *out)
 {
-    uint64_t tag;
-    uint64_t value;
-    while (rest->len > 0 && take_varint(rest, &tag)) {
-        bool whole = false;
-        switch (tag & 7) {
-        case 0: whole = take_varint(rest, &value); break;
-        case 1: whole = skip(rest, 8); break;
-        case 5: whole = skip(rest, 4); break;
-        case WIRE_BYTES:
-            whole = take_varint(rest, &value) && value <= rest->len;
-            if (whole) {
-                *out = qvt_slice_make(rest->data, (size_t)value);
-                whole = skip(rest, value);
-            }
-            break;
-        default: break;
-        }
-        if (!whole) {
-            return false;
-        }
-        if (tag == ((uint64_t)number << 3 | WIRE_BYTES)) {
+    struct wire_field field;
+    while (wire_next(rest, &field)) {
+        if (field.number == number && field.type == WIRE_BYTES) {
+            *out = field.bytes;
             return true;
         }
     }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/utf8.h"
 
 bool json_parser_fail(struct json_parser *parser, const char *format, ...)
@@ -21,12 +22,11 @@ static bool read_unit(const char *digits, uint32_t *out)
 {
     *out = 0;
     for (size_t i = 0; i < 4; i++) {
-        char lower = (char)(digits[i] | 0x20);
-        bool is_digit = digits[i] >= '0' && digits[i] <= '9';
-        if (!is_digit && (lower < 'a' || lower > 'f')) {
+        int value = hex_value_any_case((uint8_t)digits[i]);
+        if (value < 0) {
             return false;
         }
-        *out = *out << 4 | (uint32_t)(is_digit ? digits[i] - '0' : lower - 'a' + 10);
+        *out = *out << 4 | (uint32_t)value;
     }
     return true;
 }

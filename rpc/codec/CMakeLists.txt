@@ -7,5 +7,4 @@ qvt_library(qvt_rpc_codec
         message_send.c
         normalize.c
         precheck.c
-        reader.c
     LINK qvt_rpc qvt_base dep::protobuf_c)

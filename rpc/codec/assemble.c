@@ -16,29 +16,11 @@ struct place {
     const ProtobufCMessageDescriptor *type;
     const ProtobufCFieldDescriptor *field; /* of the last member that is known */
     ProtobufCMessage *message;
-    struct reader reader; /* behind the member */
+    qvt_slice rest; /* behind the member */
 };
 
 static qvt_status assemble(struct assembly *assembly, const ProtobufCMessageDescriptor *type, qvt_slice wire,
                            ProtobufCMessage **out);
-
-static uint64_t read_varint(qvt_slice bytes)
-{
-    uint64_t value = 0;
-    for (size_t i = 0; i < bytes.len; i++) {
-        value |= (uint64_t)(bytes.data[i] & 0x7fu) << (7 * i);
-    }
-    return value;
-}
-
-static uint64_t read_fixed(qvt_slice bytes)
-{
-    uint64_t value = 0;
-    for (size_t i = 0; i < bytes.len; i++) {
-        value |= (uint64_t)bytes.data[i] << (8 * i);
-    }
-    return value;
-}
 
 static void put_32(void *member, uint64_t value)
 {
@@ -57,23 +39,14 @@ static uint64_t unfold(uint64_t value)
     return (value >> 1) ^ (0 - (value & 1));
 }
 
-/* Writes the value to the member of a struct. `bytes` are a whole value of the type, which is not STRING, BYTES or
- * MESSAGE. */
-static void put_scalar(void *member, ProtobufCType type, qvt_slice bytes)
+/* Writes the number to the member of a struct. The type is not STRING, BYTES or MESSAGE. */
+static void put_scalar(void *member, const ProtobufCFieldDescriptor *field, uint64_t value)
 {
-    switch (type) {
-    case PROTOBUF_C_TYPE_SINT32: put_32(member, unfold((uint32_t)read_varint(bytes))); break;
-    case PROTOBUF_C_TYPE_SINT64: put_64(member, unfold(read_varint(bytes))); break;
-    case PROTOBUF_C_TYPE_INT64:
-    case PROTOBUF_C_TYPE_UINT64: put_64(member, read_varint(bytes)); break;
-    case PROTOBUF_C_TYPE_SFIXED32:
-    case PROTOBUF_C_TYPE_FIXED32:
-    case PROTOBUF_C_TYPE_FLOAT: put_32(member, read_fixed(bytes)); break;
-    case PROTOBUF_C_TYPE_SFIXED64:
-    case PROTOBUF_C_TYPE_FIXED64:
-    case PROTOBUF_C_TYPE_DOUBLE: put_64(member, read_fixed(bytes)); break;
-    case PROTOBUF_C_TYPE_BOOL: put_32(member, read_varint(bytes) != 0); break;
-    default: put_32(member, read_varint(bytes)); break;
+    switch (field->type) {
+    case PROTOBUF_C_TYPE_SINT32: put_32(member, unfold((uint32_t)value)); break;
+    case PROTOBUF_C_TYPE_SINT64: put_64(member, unfold(value)); break;
+    case PROTOBUF_C_TYPE_BOOL: put_32(member, value != 0); break;
+    default: (field_form(field)->size == sizeof value ? put_64 : put_32)(member, value); break;
     }
 }
 
@@ -125,56 +98,55 @@ static qvt_status put_bytes(struct assembly *assembly, void *member, qvt_slice b
 }
 
 static qvt_status put_value(struct assembly *assembly, void *member, const ProtobufCFieldDescriptor *field,
-                            qvt_slice bytes)
+                            const struct wire_field *encoded)
 {
     switch (field->type) {
-    case PROTOBUF_C_TYPE_STRING: return put_text(assembly, member, bytes);
-    case PROTOBUF_C_TYPE_BYTES: return put_bytes(assembly, member, bytes);
+    case PROTOBUF_C_TYPE_STRING: return put_text(assembly, member, encoded->bytes);
+    case PROTOBUF_C_TYPE_BYTES: return put_bytes(assembly, member, encoded->bytes);
     case PROTOBUF_C_TYPE_MESSAGE: {
         ProtobufCMessage *inner;
-        QVT_TRY(assemble(assembly, field->descriptor, bytes, &inner));
+        QVT_TRY(assemble(assembly, field->descriptor, encoded->bytes, &inner));
         memcpy(member, &inner, sizeof(inner));
         return QVT_OK;
     }
-    default: put_scalar(member, field->type, bytes); return QVT_OK;
+    default: put_scalar(member, field, encoded->value); return QVT_OK;
     }
 }
 
-static size_t count_values(const ProtobufCFieldDescriptor *field, const struct reader_member *member)
+static size_t count_values(const ProtobufCFieldDescriptor *field, const struct wire_field *member)
 {
     size_t count = 1;
     if (field_is_packed(field, member)) {
-        QVT_ASSERT(field_count_packed(field, member->payload, &count));
+        QVT_ASSERT(field_count_packed(field, member->bytes, &count));
     }
     return count;
 }
 
 /* The array of a repeated field, for the values of this member and of those behind it. */
-static void *make_array(struct assembly *assembly, const struct place *place, const struct reader_member *member)
+static void *make_array(struct assembly *assembly, const struct place *place, const struct wire_field *member)
 {
     size_t count = count_values(place->field, member);
-    struct reader rest = place->reader;
-    struct reader_member other;
-    while (!reader_is_done(&rest) && reader_next(&rest, &other) == READER_OK) {
+    qvt_slice rest = place->rest;
+    struct wire_field other;
+    while (wire_next(&rest, &other)) {
         count += other.number == place->field->id ? count_values(place->field, &other) : 0;
     }
     return take(assembly, count * field_form(place->field)->size);
 }
 
-static void put_packed(unsigned char *at, const ProtobufCFieldDescriptor *field, qvt_slice payload, size_t count)
+/* Returns how many values the payload has. */
+static size_t put_packed(unsigned char *at, const ProtobufCFieldDescriptor *field, qvt_slice payload)
 {
     const struct field_form *form = field_form(field);
-    struct reader reader = reader_make(payload);
-    for (size_t i = 0; i < count; i++) {
-        size_t len = form->wire_type == READER_FIXED32   ? 4
-                     : form->wire_type == READER_FIXED64 ? 8
-                                                         : reader_varint_len(reader.at, reader.end);
-        put_scalar(at + i * form->size, field->type, qvt_slice_make(reader.at, len));
-        reader.at += len;
+    size_t count = 0;
+    uint64_t value;
+    while (wire_next_number(&payload, (enum wire_type)form->wire_type, &value)) {
+        put_scalar(at + count++ * form->size, field, value);
     }
+    return count;
 }
 
-static qvt_status put_repeated(struct assembly *assembly, const struct place *place, const struct reader_member *member)
+static qvt_status put_repeated(struct assembly *assembly, const struct place *place, const struct wire_field *member)
 {
     const ProtobufCFieldDescriptor *field = place->field;
     unsigned char *array;
@@ -190,13 +162,11 @@ static qvt_status put_repeated(struct assembly *assembly, const struct place *pl
     }
     unsigned char *at = array + *count * field_form(field)->size;
     if (field_is_packed(field, member)) {
-        size_t more = count_values(field, member);
-        put_packed(at, field, member->payload, more);
-        *count += more;
+        *count += put_packed(at, field, member->bytes);
         return QVT_OK;
     }
     *count += 1;
-    return put_value(assembly, at, field, member->payload);
+    return put_value(assembly, at, field, member);
 }
 
 /* Clears the member of the oneof that came before. */
@@ -213,11 +183,11 @@ static void choose(const struct place *place)
 
 /* Inlined where members are looped over: most of them are plain texts. */
 static inline qvt_status put_known(struct assembly *assembly, const struct place *place,
-                                   const struct reader_member *member)
+                                   const struct wire_field *member)
 {
     const ProtobufCFieldDescriptor *field = place->field;
     if (field->type == PROTOBUF_C_TYPE_STRING && field->label == PROTOBUF_C_LABEL_NONE && field->flags == 0) {
-        return put_text(assembly, member_at(place->message, field->offset), member->payload);
+        return put_text(assembly, member_at(place->message, field->offset), member->bytes);
     }
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
         return put_repeated(assembly, place, member);
@@ -227,16 +197,16 @@ static inline qvt_status put_known(struct assembly *assembly, const struct place
     } else if (field->label != PROTOBUF_C_LABEL_REQUIRED && field->quantifier_offset != 0) {
         *(protobuf_c_boolean *)member_at(place->message, field->quantifier_offset) = 1;
     }
-    return put_value(assembly, member_at(place->message, field->offset), field, member->payload);
+    return put_value(assembly, member_at(place->message, field->offset), field, member);
 }
 
 /* For this unknown member and those behind it. */
 static qvt_status make_unknown(struct assembly *assembly, const struct place *place)
 {
     size_t count = 1;
-    struct reader rest = place->reader;
-    struct reader_member other;
-    while (!reader_is_done(&rest) && reader_next(&rest, &other) == READER_OK) {
+    qvt_slice rest = place->rest;
+    struct wire_field other;
+    while (wire_next(&rest, &other)) {
         count += field_find(place->type, NULL, other.number) == NULL ? 1 : 0;
     }
     place->message->unknown_fields = take(assembly, count * sizeof(*place->message->unknown_fields));
@@ -244,32 +214,33 @@ static qvt_status make_unknown(struct assembly *assembly, const struct place *pl
 }
 
 /* protobuf-c keeps what stands behind the tag, lengths too. */
-static qvt_status put_unknown(struct assembly *assembly, const struct place *place, const struct reader_member *member)
+static qvt_status put_unknown(struct assembly *assembly, const struct place *place, const struct wire_field *member)
 {
     if (place->message->unknown_fields == NULL) {
         QVT_TRY(make_unknown(assembly, place));
     }
-    size_t tag_len = reader_varint_len(member->whole.data, member->whole.data + member->whole.len);
+    qvt_slice content = member->raw;
+    uint64_t tag;
+    QVT_ASSERT(wire_next_number(&content, WIRE_VARINT, &tag));
     ProtobufCMessageUnknownField *unknown = &place->message->unknown_fields[place->message->n_unknown_fields];
     *unknown = (ProtobufCMessageUnknownField){
         .tag = member->number,
-        .wire_type = (ProtobufCWireType)member->wire_type,
-        .len = member->whole.len - tag_len,
-        .data = take(assembly, member->whole.len - tag_len),
+        .wire_type = (ProtobufCWireType)member->type,
+        .len = content.len,
+        .data = take(assembly, content.len),
     };
     if (unknown->data == NULL) {
         return QVT_INTERNAL;
     }
-    memcpy(unknown->data, member->whole.data + tag_len, unknown->len);
+    memcpy(unknown->data, content.data, unknown->len);
     place->message->n_unknown_fields++;
     return QVT_OK;
 }
 
 static bool is_there(qvt_slice wire, uint32_t number)
 {
-    struct reader reader = reader_make(wire);
-    struct reader_member member;
-    while (!reader_is_done(&reader) && reader_next(&reader, &member) == READER_OK) {
+    struct wire_field member;
+    while (wire_next(&wire, &member)) {
         if (member.number == number) {
             return true;
         }
@@ -294,14 +265,14 @@ static qvt_status check_required(struct assembly *assembly, const ProtobufCMessa
 static qvt_status assemble(struct assembly *assembly, const ProtobufCMessageDescriptor *type, qvt_slice wire,
                            ProtobufCMessage **out)
 {
-    struct place place = {.type = type, .message = take(assembly, type->sizeof_message), .reader = reader_make(wire)};
+    struct place place = {.type = type, .message = take(assembly, type->sizeof_message), .rest = wire};
     if (place.message == NULL) {
         return QVT_INTERNAL;
     }
     protobuf_c_message_init(type, place.message);
-    while (!reader_is_done(&place.reader)) {
-        struct reader_member member;
-        QVT_ASSERT(reader_next(&place.reader, &member) == READER_OK);
+    while (place.rest.len > 0) {
+        struct wire_field member;
+        QVT_ASSERT(wire_next(&place.rest, &member));
         const ProtobufCFieldDescriptor *field = field_find(type, place.field, member.number);
         if (field == NULL) {
             QVT_TRY(put_unknown(assembly, &place, &member));

@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "rpc/codec/reader.h"
 
 /* The occurrences of one singular message. */
 struct gathered {
@@ -44,9 +43,9 @@ static void clear_rivals(struct task *task, const ProtobufCFieldDescriptor *fiel
     }
 }
 
-static qvt_status rewrite_member(struct task *task, const struct reader_member *member)
+static qvt_status rewrite_member(struct task *task, const struct wire_field *member)
 {
-    if (member->wire_type == READER_GROUP) {
+    if (member->type == WIRE_GROUP) {
         return QVT_OK;
     }
     const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(task->type, member->number);
@@ -54,22 +53,21 @@ static qvt_status rewrite_member(struct task *task, const struct reader_member *
         clear_rivals(task, field);
     }
     if (field == NULL || field->type != PROTOBUF_C_TYPE_MESSAGE) {
-        return buf_append_slice(task->out, member->whole);
+        return buf_append_slice(task->out, member->raw);
     }
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-        return append_message(task->out, field, member->payload);
+        return append_message(task->out, field, member->bytes);
     }
     struct gathered *gathered = &task->fields[field - task->type->fields];
     gathered->present = true;
-    return buf_append_slice(&gathered->bytes, member->payload);
+    return buf_append_slice(&gathered->bytes, member->bytes);
 }
 
 static qvt_status rewrite(struct task *task, qvt_slice wire)
 {
-    struct reader reader = reader_make(wire);
-    while (!reader_is_done(&reader)) {
-        struct reader_member member;
-        QVT_ASSERT(reader_next(&reader, &member) == READER_OK);
+    while (wire.len > 0) {
+        struct wire_field member;
+        QVT_ASSERT(wire_next_or_group(&wire, &member) == WIRE_OK);
         QVT_TRY(rewrite_member(task, &member));
     }
     for (unsigned i = 0; i < task->type->n_fields; i++) {

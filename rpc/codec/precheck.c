@@ -13,13 +13,13 @@ struct frame {
     const ProtobufCFieldDescriptor *field; /* the member being judged */
     const uint8_t *start;
     const uint8_t *member_start;
-    struct reader reader;
+    qvt_slice rest;
     uint64_t seen[SEEN_WORDS];
 };
 
-/* Invariant: 1 <= depth <= READER_DEPTH_MAX while there is something left to read. */
+/* Invariant: 1 <= depth <= WIRE_DEPTH_MAX while there is something left to read. */
 struct check {
-    struct frame frames[READER_DEPTH_MAX];
+    struct frame frames[WIRE_DEPTH_MAX];
     size_t depth;
     size_t budget;
     struct precheck result;
@@ -71,9 +71,8 @@ static const char *find_text_fault(qvt_slice text)
 static size_t count_occurrences(qvt_slice bytes, uint32_t number)
 {
     size_t count = 0;
-    struct reader reader = reader_make(bytes);
-    struct reader_member member;
-    while (!reader_is_done(&reader) && reader_next(&reader, &member) == READER_OK) {
+    struct wire_field member;
+    while (wire_next_or_group(&bytes, &member) == WIRE_OK) {
         count += member.number == number ? 1 : 0;
     }
     return count;
@@ -126,7 +125,7 @@ static qvt_status charge(struct check *check, size_t bytes)
 
 static qvt_status enter(struct check *check, const ProtobufCMessageDescriptor *type, qvt_slice bytes)
 {
-    if (check->depth == READER_DEPTH_MAX) {
+    if (check->depth == WIRE_DEPTH_MAX) {
         return refuse(check, QVT_INVALID_ARGUMENT, "nests more than 64 messages in each other");
     }
     struct frame *frame = &check->frames[check->depth++];
@@ -134,7 +133,7 @@ static qvt_status enter(struct check *check, const ProtobufCMessageDescriptor *t
         .type = type,
         .start = bytes.data,
         .member_start = bytes.data,
-        .reader = reader_make(bytes),
+        .rest = bytes,
     };
     return charge(check, type->sizeof_message);
 }
@@ -172,14 +171,14 @@ static qvt_status judge_text(struct check *check, qvt_slice text)
 
 /* Rounds each element of a repeated field up, though assemble.c makes one array of them: the cost may be too high, but never
  * too low. */
-static qvt_status judge_known(struct check *check, struct frame *frame, const struct reader_member *member)
+static qvt_status judge_known(struct check *check, struct frame *frame, const struct wire_field *member)
 {
     const ProtobufCFieldDescriptor *field = frame->field;
     const struct field_form *form = field_form(field);
     bool repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
-    if (member->wire_type != form->wire_type) {
+    if (member->type != form->wire_type) {
         if (field_is_packed(field, member)) {
-            return judge_packed(check, field, member->payload);
+            return judge_packed(check, field, member->bytes);
         }
         return refuse(check, QVT_INTERNAL, "has another wire type than its declaration");
     }
@@ -187,37 +186,37 @@ static qvt_status judge_known(struct check *check, struct frame *frame, const st
         return QVT_RESOURCE_EXHAUSTED;
     }
     switch (field->type) {
-    case PROTOBUF_C_TYPE_STRING: return judge_text(check, member->payload);
-    case PROTOBUF_C_TYPE_BYTES: return charge(check, member->payload.len);
+    case PROTOBUF_C_TYPE_STRING: return judge_text(check, member->bytes);
+    case PROTOBUF_C_TYPE_BYTES: return charge(check, member->bytes.len);
     case PROTOBUF_C_TYPE_MESSAGE:
         if (!repeated) {
             note_singular(check, frame);
         }
-        return enter(check, field->descriptor, member->payload);
+        return enter(check, field->descriptor, member->bytes);
     default: return QVT_OK;
     }
 }
 
-static qvt_status judge_unknown(struct check *check, const struct reader_member *member)
+static qvt_status judge_unknown(struct check *check, const struct wire_field *member)
 {
-    if (member->wire_type == READER_GROUP) {
+    if (member->type == WIRE_GROUP) {
         check->result.irregular = true;
         return QVT_OK;
     }
     if (charge(check, sizeof(ProtobufCMessageUnknownField)) != QVT_OK) {
         return QVT_RESOURCE_EXHAUSTED;
     }
-    return charge(check, member->whole.len);
+    return charge(check, member->raw.len);
 }
 
 static qvt_status judge_next(struct check *check, struct frame *frame)
 {
-    struct reader_member member;
-    frame->member_start = frame->reader.at;
-    enum reader_result result = reader_next(&frame->reader, &member);
-    if (result != READER_OK) {
+    struct wire_field member;
+    frame->member_start = frame->rest.data;
+    enum wire_result result = wire_next_or_group(&frame->rest, &member);
+    if (result != WIRE_OK) {
         check->depth--;
-        return result == READER_BROKEN ? refuse(check, QVT_INTERNAL, "is not an encoded message")
+        return result == WIRE_BROKEN ? refuse(check, QVT_INTERNAL, "is not an encoded message")
                                        : refuse(check, QVT_INVALID_ARGUMENT, "nests more than 64 groups in each other");
     }
     const ProtobufCFieldDescriptor *field = field_find(frame->type, frame->field, member.number);
@@ -240,7 +239,7 @@ qvt_status precheck_run(struct precheck *out, const ProtobufCMessageDescriptor *
     qvt_status status = enter(&check, type, wire);
     while (status == QVT_OK && check.depth > 0) {
         struct frame *frame = &check.frames[check.depth - 1];
-        if (reader_is_done(&frame->reader)) {
+        if (frame->rest.len == 0) {
             check.depth--;
         } else {
             status = judge_next(&check, frame);

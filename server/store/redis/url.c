@@ -64,23 +64,12 @@ static qvt_status copy(char *out, size_t cap, qvt_slice text, const char *what, 
 
 static qvt_status decode(char *out, qvt_slice text, const char *what, qvt_error *error)
 {
-    size_t len = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        int c = text.data[i];
-        if (c == '%') {
-            c = percent_byte(qvt_slice_make(text.data + i, text.len - i));
-            i += 2;
-        }
-        if (c <= 0 || len + 1 >= REDIS_SECRET_MAX) {
-            return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
-                                 "the %s is longer than %u bytes, or %% in it is not followed by two hex "
-                                 "digits that are not 00",
-                                 what, REDIS_SECRET_MAX - 1);
-        }
-        out[len++] = (char)c;
+    if (percent_decode_into(out, REDIS_SECRET_MAX, text, false) > 0) {
+        return QVT_OK;
     }
-    out[len] = '\0';
-    return QVT_OK;
+    return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
+                         "the %s is longer than %u bytes, or %% in it is not followed by two hex digits that are not 00",
+                         what, REDIS_SECRET_MAX - 1);
 }
 
 static bool parse_number(qvt_slice text, uint32_t min, uint32_t max, uint32_t *out)
