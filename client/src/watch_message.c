@@ -149,5 +149,7 @@ qvt_status watch_encode_count(struct buf *out, const qvt_find_request *request, 
     count.caller = encode_text(find_caller(request, silo_id));
     count.has_contract_fingerprint = request->has_contract_fingerprint;
     count.contract_fingerprint = request->contract_fingerprint;
+    count.has_no_older = request->has_no_older;
+    count.no_older = request->no_older;
     return encode_field(out, quark_version_v1_WatchRequest_counts_tag, quark_version_v1_DemandCount_fields, &count);
 }

@@ -64,6 +64,8 @@ void finds_count_reported(struct cluster *cluster, uint64_t caller, const Quark_
         .has_fingerprint =
             reported->_contract_fingerprint_case != QUARK__VERSION__V1__DEMAND_COUNT___CONTRACT_FINGERPRINT__NOT_SET,
         .fingerprint = reported->contract_fingerprint,
+        .has_no_older = reported->_no_older_case != QUARK__VERSION__V1__DEMAND_COUNT___NO_OLDER__NOT_SET,
+        .no_older = reported->no_older,
     };
     note(cluster, caller, &question, qvt_slice_text(reported->caller), reported->finds);
 }

@@ -155,6 +155,17 @@ class StopCheck(harness.TestCase):
         harness.until(lambda: self.check("old") == expected)
         watch.cancel()
 
+    def test_an_older_silo_does_not_serve_a_watcher_that_asked_for_no_older(self):
+        messages = self.messages
+        self.register("old", Order="1.0.0")
+        self.register("new", Order="2.0.0")
+        count = messages.DemandCount(
+            actor_type="Order", version="2.0.0", mode="COMPATIBILITY_MODE_MAJOR", no_older=True, finds=1, caller="shop"
+        )
+        watch = self.stub.Watch(iter([messages.WatchRequest(counts=[count])]), timeout=harness.PATIENCE_S)
+        harness.until(lambda: self.check("new") == ("BLOCKED", [("2.0.0", {"shop": 1}, 1, 0, False)]))
+        watch.cancel()
+
 
 if __name__ == "__main__":
     harness.main()

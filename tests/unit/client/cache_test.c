@@ -59,8 +59,8 @@ static bool note_count(pb_istream_t *stream, const pb_field_t *field, void **arg
         return false;
     }
     counted += count.finds;
-    snprintf(last_count, sizeof last_count, "%s %s %s %d %s %llu", texts[0], texts[1], texts[2], (int)count.mode,
-             texts[3], (unsigned long long)count.contract_fingerprint);
+    snprintf(last_count, sizeof last_count, "%s %s %s %d %s %llu%s", texts[0], texts[1], texts[2], (int)count.mode,
+             texts[3], (unsigned long long)count.contract_fingerprint, count.no_older ? " no older" : "");
     return true;
 }
 
@@ -361,6 +361,8 @@ static void demand_says_what_was_asked_and_by_whom(void)
     await_count(client, &request, "Order 5.0.0 ^5.0 6 silo-1 17");
     request.caller = "web";
     await_count(client, &request, "Order 5.0.0 ^5.0 6 web 17");
+    request.has_no_older = request.no_older = true;
+    await_count(client, &request, "Order 5.0.0 ^5.0 6 web 17 no older");
     qvt_client_free(client);
 }
 

@@ -1295,6 +1295,9 @@ typedef struct _quark_version_v1_DemandCount {
     pb_callback_t caller;
     bool has_contract_fingerprint;
     uint64_t contract_fingerprint;
+    /* Left out: as the type's policy says. */
+    bool has_no_older;
+    bool no_older;
 } quark_version_v1_DemandCount;
 
 typedef struct _quark_version_v1_WatchRequest {
@@ -1613,7 +1616,7 @@ extern "C" {
 #define quark_version_v1_MoveActorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Home_init_default, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_default {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_DemandCount_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0}
+#define quark_version_v1_DemandCount_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0}
 #define quark_version_v1_WatchRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, false, quark_version_v1_Position_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_WatchResponse_init_default {false, quark_version_v1_Position_init_default, {{NULL}, NULL}, 0, {quark_version_v1_WatchReset_init_default}}
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
@@ -1716,7 +1719,7 @@ extern "C" {
 #define quark_version_v1_MoveActorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Home_init_zero, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_zero {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_DemandCount_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0}
+#define quark_version_v1_DemandCount_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0}
 #define quark_version_v1_WatchRequest_init_zero  {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, false, quark_version_v1_Position_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_WatchResponse_init_zero {false, quark_version_v1_Position_init_zero, {{NULL}, NULL}, 0, {quark_version_v1_WatchReset_init_zero}}
 #define quark_version_v1_WatchReset_init_zero    {false, quark_version_v1_Position_init_zero}
@@ -2231,6 +2234,7 @@ extern "C" {
 #define quark_version_v1_DemandCount_mode_tag    5
 #define quark_version_v1_DemandCount_caller_tag  6
 #define quark_version_v1_DemandCount_contract_fingerprint_tag 7
+#define quark_version_v1_DemandCount_no_older_tag 8
 #define quark_version_v1_WatchRequest_cluster_tag 1
 #define quark_version_v1_WatchRequest_actor_types_tag 2
 #define quark_version_v1_WatchRequest_silo_ids_tag 3
@@ -3355,7 +3359,8 @@ X(a, STATIC,   SINGULAR, UINT64,   finds,             3) \
 X(a, CALLBACK, SINGULAR, STRING,   range,             4) \
 X(a, STATIC,   SINGULAR, UENUM,    mode,              5) \
 X(a, CALLBACK, SINGULAR, STRING,   caller,            6) \
-X(a, STATIC,   OPTIONAL, FIXED64,  contract_fingerprint,   7)
+X(a, STATIC,   OPTIONAL, FIXED64,  contract_fingerprint,   7) \
+X(a, STATIC,   OPTIONAL, BOOL,     no_older,          8)
 #define quark_version_v1_DemandCount_CALLBACK pb_default_field_callback
 #define quark_version_v1_DemandCount_DEFAULT NULL
 

@@ -13533,7 +13533,7 @@ const ProtobufCMessageDescriptor quark__version__v1__list_audit_entries_response
   (ProtobufCMessageInit) quark__version__v1__list_audit_entries_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__demand_count__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__demand_count__field_descriptors[8] =
 {
   {
     "actor_type",
@@ -13619,6 +13619,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__demand_count__field_de
     0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "no_older",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    offsetof(Quark__Version__V1__DemandCount, _no_older_case),
+    offsetof(Quark__Version__V1__DemandCount, no_older),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__demand_count__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
@@ -13626,13 +13638,14 @@ static const unsigned quark__version__v1__demand_count__field_indices_by_name[] 
   6,   /* field[6] = contract_fingerprint */
   2,   /* field[2] = finds */
   4,   /* field[4] = mode */
+  7,   /* field[7] = no_older */
   3,   /* field[3] = range */
   1,   /* field[1] = version */
 };
 static const ProtobufCIntRange quark__version__v1__demand_count__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__demand_count__descriptor =
 {
@@ -13642,7 +13655,7 @@ const ProtobufCMessageDescriptor quark__version__v1__demand_count__descriptor =
   "Quark__Version__V1__DemandCount",
   "quark.version.v1",
   sizeof(Quark__Version__V1__DemandCount),
-  7,
+  8,
   quark__version__v1__demand_count__field_descriptors,
   quark__version__v1__demand_count__field_indices_by_name,
   1,  quark__version__v1__demand_count__number_ranges,

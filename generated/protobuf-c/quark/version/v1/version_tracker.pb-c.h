@@ -2271,6 +2271,12 @@ typedef enum {
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__DEMAND_COUNT___CONTRACT_FINGERPRINT__CASE)
 } Quark__Version__V1__DemandCount__ContractFingerprintCase;
 
+typedef enum {
+  QUARK__VERSION__V1__DEMAND_COUNT___NO_OLDER__NOT_SET = 0,
+  QUARK__VERSION__V1__DEMAND_COUNT___NO_OLDER_NO_OLDER = 8
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__DEMAND_COUNT___NO_OLDER__CASE)
+} Quark__Version__V1__DemandCount__NoOlderCase;
+
 /*
  * How many finds a process answered from its own snapshot.
  */
@@ -2293,10 +2299,17 @@ struct  Quark__Version__V1__DemandCount
   union {
     uint64_t contract_fingerprint;
   };
+  Quark__Version__V1__DemandCount__NoOlderCase _no_older_case;
+  union {
+    /*
+     * Left out: as the type's policy says.
+     */
+    protobuf_c_boolean no_older;
+  };
 };
 #define QUARK__VERSION__V1__DEMAND_COUNT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__demand_count__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__DEMAND_COUNT___CONTRACT_FINGERPRINT__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__DEMAND_COUNT___CONTRACT_FINGERPRINT__NOT_SET, {0}, QUARK__VERSION__V1__DEMAND_COUNT___NO_OLDER__NOT_SET, {0} }
 
 
 struct  Quark__Version__V1__WatchRequest

@@ -987,6 +987,7 @@ static const struct json_field quark_version_v1_demand_count_fields[] = {
     {"mode", ",\"mode\":", NULL, NULL},
     {"caller", ",\"caller\":", NULL, NULL},
     {"contractFingerprint", ",\"contractFingerprint\":", NULL, NULL},
+    {"noOlder", ",\"noOlder\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_demand_count_json_type = {
     &quark__version__v1__demand_count__descriptor, quark_version_v1_demand_count_fields, false, NULL, NULL};
