@@ -148,7 +148,13 @@ static bool needs_life(const struct silo_patch *patch)
 
 static bool has_text(qvt_slice kept, const char *asked)
 {
-    return asked[0] == '\0' || qvt_slice_equal(kept, qvt_slice_text(asked));
+    qvt_slice text = qvt_slice_text(asked);
+    return text.len == 0 || qvt_slice_equal(kept, text);
+}
+
+static bool has_number(uint64_t kept, uint64_t asked)
+{
+    return asked == 0 || asked == kept;
 }
 
 static bool has_versions(const struct registry_silo *silo, const struct map *asked)
@@ -172,23 +178,30 @@ static bool has_versions(const struct registry_silo *silo, const struct map *ask
 static const char *find_fixed(const struct registry_silo *silo, const Quark__Version__V1__SiloInfo *asked,
                               const struct map *versions)
 {
-    qvt_slice region = {NULL, 0}, build = {NULL, 0}, rest = image_value(silo->image);
-    uint64_t epoch = 0;
-    struct wire_field field;
-    while (wire_next(&rest, &field)) {
-        region = field.number == SILO_REGION_ID ? field.bytes : region;
-        build = field.number == SILO_BUILD_ID ? field.bytes : build;
-        epoch = field.number == SILO_DEPLOY_EPOCH ? field.value : epoch;
-    }
+    struct wire_field kept[SILO_PEER_CERTIFICATE + 1];
+    (void)wire_read_fields(image_value(silo->image), kept, sizeof kept / sizeof kept[0]);
     const Google__Protobuf__Duration *lease = asked->lease_ttl;
     bool has_lease = lease == NULL || lease->seconds * 1000 + lease->nanos / 1000000 == silo->lease_ttl_ms;
-    return !has_text(region, asked->region_id)                        ? "region_id"
-           : !has_text(silo->zone_id, asked->zone_id)                 ? "zone_id"
-           : !has_text(build, asked->build_id)                        ? "build_id"
-           : asked->deploy_epoch != 0 && asked->deploy_epoch != epoch ? "deploy_epoch"
-           : !has_lease                                               ? "lease_ttl"
-           : versions->count > 0 && !has_versions(silo, versions)     ? "actor_type_versions"
-                                                                      : NULL;
+    const struct {
+        const char *name;
+        bool is_same;
+    } fields[] = {
+        {"region_id", has_text(kept[SILO_REGION_ID].bytes, asked->region_id)},
+        {"zone_id", has_text(silo->zone_id, asked->zone_id)},
+        {"shard_group_id", has_text(kept[SILO_SHARD_GROUP_ID].bytes, asked->shard_group_id)},
+        {"build_id", has_text(kept[SILO_BUILD_ID].bytes, asked->build_id)},
+        {"deploy_epoch", has_number(kept[SILO_DEPLOY_EPOCH].value, asked->deploy_epoch)},
+        {"lease_ttl", has_lease},
+        {"actor_type_versions", versions->count == 0 || has_versions(silo, versions)},
+        {"peer_port", has_number(kept[SILO_PEER_PORT].value, asked->peer_port)},
+        {"peer_certificate", has_text(kept[SILO_PEER_CERTIFICATE].bytes, asked->peer_certificate)},
+    };
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        if (!fields[i].is_same) {
+            return fields[i].name;
+        }
+    }
+    return NULL;
 }
 
 /* With a mask, the other fields do not count (google.aip.dev/134). */

@@ -117,6 +117,7 @@ class TypedInput(harness.TestCase):
     def test_a_field_that_an_update_cannot_change_is_refused(self):
         silo = self.register("a", "v1.2.3", build_id="b7").json["silo"]
         for field, value in {"buildId": "b8", "zoneId": "z", "regionId": "r", "leaseTtl": "31s", "deployEpoch": "7",
+                             "shardGroupId": "s", "peerPort": 7, "peerCertificate": "pem",
                              "actorTypeVersions": {"Order": {"version": "2.0.0"}}}.items():
             answer = self.server.curl("PATCH", "/v1/silos/a", {"silo": {"labels": {"a": "b"}, field: value}})
             self.assertEqual(400, answer.status, field)
