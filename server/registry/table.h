@@ -49,7 +49,7 @@ void table_remove(struct table *table, uint64_t hash, const void *item);
 /* Puts `item`, which has the same hash, where `old` is. */
 void table_replace(struct table *table, uint64_t hash, const void *old, void *item);
 
-/* The next item from slot *cursor on, in no useful order, or NULL; start with 0. Not while the table changes. */
+/* The next item from slot *cursor on, in no useful order, or NULL; start with 0. If the table changes meanwhile, items may be missed. */
 void *table_next(const struct table *table, size_t *cursor);
 
 #endif

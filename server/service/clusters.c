@@ -244,6 +244,9 @@ static qvt_status check_limit(const struct service *service, const char *name, e
     uint32_t max = service->options.clusters_max;
     uint32_t missing = 0;
     uint32_t watched = 0;
+    if (service->cluster_count < max) {
+        return QVT_OK;
+    }
     for (size_t i = 0; i < service->cluster_count; i++) {
         bool is_missing = !exists(service->clusters[i]);
         missing += is_missing ? 1 : 0;
@@ -265,7 +268,7 @@ qvt_status cluster_check_write(const struct cluster *cluster, qvt_error *error)
 {
     const struct service *service = cluster->service;
     uint32_t others = 0;
-    if (cluster->submitted > 0 || exists(cluster)) {
+    if (cluster->submitted > 0 || exists(cluster) || service->cluster_count <= service->options.clusters_max) {
         return QVT_OK;
     }
     for (size_t i = 0; i < service->cluster_count; i++) {

@@ -7,22 +7,22 @@
 
 /* ---- clusters and their logs ---- */
 
-static struct local_cluster *find_cluster(struct list *clusters, const char *name)
+static uint64_t hash_of(const char *name)
 {
-    for (struct list *node = clusters->next; node != clusters; node = node->next) {
-        struct local_cluster *cluster = LIST_ENTRY(node, struct local_cluster, link);
-        if (strcmp(cluster->name, name) == 0) {
-            return cluster;
-        }
-    }
-    return NULL;
+    return table_hash(qvt_slice_text(name), 0);
 }
 
-static struct local_cluster *new_cluster(struct list *clusters, size_t size, const char *name)
+static bool has_name(const void *item, const void *name)
+{
+    const struct local_cluster *cluster = item;
+    return strcmp(cluster->name, name) == 0;
+}
+
+static struct local_cluster *new_cluster(struct table *clusters, size_t size, const char *name)
 {
     struct local_cluster *cluster = calloc(1, size);
     char *copy = strdup(name);
-    if (cluster == NULL || copy == NULL) {
+    if (cluster == NULL || copy == NULL || table_reserve(clusters, 1) != QVT_OK) {
         free(cluster);
         free(copy);
         return NULL;
@@ -31,25 +31,26 @@ static struct local_cluster *new_cluster(struct list *clusters, size_t size, con
     list_init(&cluster->logs);
     leases_init(&cluster->leases);
     soft_init(&cluster->soft);
-    list_push_back(clusters, &cluster->link);
+    cluster->clusters = clusters;
+    table_add(clusters, hash_of(name), cluster);
     return cluster;
 }
 
 void local_free_cluster(struct local_cluster *cluster)
 {
     QVT_ASSERT(list_is_empty(&cluster->logs));
-    list_remove(&cluster->link);
+    table_remove(cluster->clusters, hash_of(cluster->name), cluster);
     leases_deinit(&cluster->leases);
     soft_deinit(&cluster->soft);
     free(cluster->name);
     free(cluster);
 }
 
-qvt_status local_open_log(struct store *store, struct list *clusters, size_t cluster_size, const char *name,
+qvt_status local_open_log(struct store *store, struct table *clusters, size_t cluster_size, const char *name,
                           struct store_log **out)
 {
     struct local_log *log = calloc(1, sizeof *log);
-    struct local_cluster *cluster = find_cluster(clusters, name);
+    struct local_cluster *cluster = table_find(clusters, hash_of(name), has_name, name);
     if (log != NULL && cluster == NULL) {
         cluster = new_cluster(clusters, cluster_size, name);
     }

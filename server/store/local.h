@@ -9,8 +9,8 @@
 
 /* First member of an implementation's own struct, which starts from zeros. */
 struct local_cluster {
-    struct list link;
-    struct list logs; /* local_log.link */
+    struct table *clusters; /* of its store */
+    struct list logs;       /* local_log.link */
     struct leases leases;
     struct soft soft;
     char *name;
@@ -28,14 +28,14 @@ static inline struct local_log *local_log_of(struct store_log *log)
     return (struct local_log *)(void *)log;
 }
 
-/* Opens a log on the cluster of this name, which is made if it is not in the list. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status local_open_log(struct store *store, struct list *clusters, size_t cluster_size,
+/* Opens a log on the cluster of this name, which is made if it is not in the table. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status local_open_log(struct store *store, struct table *clusters, size_t cluster_size,
                                          const char *name, struct store_log **out);
 
 /* Returns whether it was the cluster's last log. */
 bool local_close_log(struct store_log *log);
 
-/* Frees the cluster, which has no logs, and takes it out of its list. */
+/* Frees the cluster, which has no logs, and takes it out of its table. */
 void local_free_cluster(struct local_cluster *cluster);
 
 /* The log was loaded: every silo among the records that is not DEAD and has no lease gets a full one. NO_MEMORY. */

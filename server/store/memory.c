@@ -16,7 +16,7 @@ struct memory_cluster {
 
 struct memory_store {
     struct store base;
-    struct list clusters;
+    struct table clusters;
 };
 
 static struct memory_cluster *cluster_of(struct store_log *log)
@@ -54,9 +54,14 @@ static void free_cluster(struct memory_cluster *cluster)
 static void close_store(struct store *base, void (*on_closed)(void *data), void *data)
 {
     struct memory_store *store = (struct memory_store *)(void *)base;
-    while (!list_is_empty(&store->clusters)) {
-        free_cluster((struct memory_cluster *)(void *)LIST_ENTRY(store->clusters.next, struct local_cluster, link));
+    while (store->clusters.count > 0) {
+        struct memory_cluster *cluster;
+        /* A removal may move a cluster behind the cursor. The next round finds it. */
+        for (size_t cursor = 0; (cluster = table_next(&store->clusters, &cursor)) != NULL;) {
+            free_cluster(cluster);
+        }
     }
+    table_deinit(&store->clusters);
     free(store);
     if (on_closed != NULL) {
         on_closed(data);
@@ -65,21 +70,17 @@ static void close_store(struct store *base, void (*on_closed)(void *data), void 
 
 static void list_clusters(struct store *base, store_on_list on_list, void *data)
 {
-    struct list *clusters = &((struct memory_store *)(void *)base)->clusters;
-    size_t capacity = 1;
+    const struct table *clusters = &((struct memory_store *)(void *)base)->clusters;
+    const struct memory_cluster *cluster;
     size_t count = 0;
-    for (struct list *node = clusters->next; node != clusters; node = node->next) {
-        capacity++;
-    }
-    const char **names = malloc(capacity * sizeof(char *));
+    const char **names = malloc((clusters->count + 1) * sizeof(char *));
     if (names == NULL) {
         on_list(data, QVT_NO_MEMORY, NULL, 0, NULL);
         return;
     }
-    for (struct list *node = clusters->next; node != clusters; node = node->next) {
-        const struct local_cluster *cluster = LIST_ENTRY(node, struct local_cluster, link);
-        if (((const struct memory_cluster *)(const void *)cluster)->head.revision > 0) {
-            names[count++] = cluster->name;
+    for (size_t cursor = 0; (cluster = table_next(clusters, &cursor)) != NULL;) {
+        if (cluster->head.revision > 0) {
+            names[count++] = cluster->local.name;
         }
     }
     on_list(data, QVT_OK, names, count, NULL);
@@ -203,7 +204,6 @@ qvt_status store_memory_new(struct store **out, const struct clock *clock)
         return QVT_NO_MEMORY;
     }
     store->base = (struct store){.ops = &memory_ops, .clock = clock};
-    list_init(&store->clusters);
     *out = &store->base;
     return QVT_OK;
 }

@@ -101,7 +101,8 @@ static void start(struct sqlite_store *store)
         take_jobs(store);
         work_on(store, run_on_pool, on_pool_done);
     } else if (store->closing) {
-        QVT_ASSERT(list_is_empty(&store->clusters));
+        QVT_ASSERT(store->clusters.count == 0);
+        table_deinit(&store->clusters);
         work_on(store, close_on_pool, on_closed);
     }
 }
@@ -180,7 +181,6 @@ qvt_status store_sqlite_new(struct store **out, uv_loop_t *loop, const char *pat
     store->base = (struct store){.ops = &sqlite_ops, .clock = clock};
     store->loop = loop;
     store->work.data = store;
-    list_init(&store->clusters);
     list_init(&store->waiting);
     list_init(&store->running);
     qvt_status status = sqlite_file_open(&store->file, path, error);

@@ -21,7 +21,7 @@ struct sqlite_store {
     struct store base;
     uv_loop_t *loop;
     struct sqlite_file file;
-    struct list clusters; /* with open logs: sqlite_cluster.local */
+    struct table clusters; /* with open logs: sqlite_cluster.local */
     struct list waiting;
     struct list running; /* on the pool; empty while busy: a checkpoint or the end */
     uv_work_t work;
