@@ -142,6 +142,7 @@ const struct command command_silo_can_stop = {
         "  DEGRADED  exit code 10  some callers keep fewer than the policy's min_ready, or nobody was seen to ask "
         "yet\n"
         "  BLOCKED   exit code 11  some callers keep none\n"
+        "The result says nothing about actors that still run on these silos. To save them, drain the silos first.\n"
         "example: qvtctl silo can-stop orders-1 orders-2 --assume-silo OrderActor=2.0.0\n",
     .flags = what_if_flags,
     .options_size = sizeof(struct what_if),

@@ -68,8 +68,8 @@ static qvt_status check_step(const rollout_message *rollout, size_t i, qvt_error
     }
     if (step->basis_points <= before) {
         return qvt_error_field(error, path.text,
-                               "%" PRIu32 ": must be more than in the step before, which has %" PRIu32,
-                               step->basis_points, before);
+                               "%" PRIu32 " (%g%%): must be more than in the step before, which has %" PRIu32 " (%g%%)",
+                               step->basis_points, step->basis_points / 100.0, before, before / 100.0);
     }
     if (i + 1 == rollout->n_steps && step->basis_points != ROLLOUT_BASIS_POINTS_ALL) {
         return qvt_error_field(error, path.text, "%" PRIu32 ": the last step must have %u, which is 100 %%",

@@ -104,10 +104,16 @@ static void name_callers(struct encoder *encoder, const struct barrier *barrier,
     }
 }
 
+static const char *mode_name(enum placement_mode mode)
+{
+    const ProtobufCEnumValue *value =
+        protobuf_c_enum_descriptor_get_value(&quark__version__v1__compatibility_mode__descriptor, (int)mode);
+    return value == NULL ? "one of a newer tracker" : value->name + strlen("COMPATIBILITY_MODE_");
+}
+
 static void warn(struct encoder *encoder, uint32_t field, const struct registry *registry,
                  const struct demanded *demanded, const rollout_message *rollout, const type_message *type)
 {
-    static const char *const MODES[] = {"", "STRICT", "PATCH", "MINOR", "MAJOR", "BACKWARD", "RANGE"};
     struct barrier barrier = {.actor_type = qvt_slice_text(type->actor_type)};
     struct buf text = BUF_INIT;
     struct semver from;
@@ -123,8 +129,9 @@ static void warn(struct encoder *encoder, uint32_t field, const struct registry 
         buf_printf(&text,
                    "callers that ask for version %s of \"%s\" and name no mode do not get version %s: the mode of its "
                    "policy is %s",
-                   type->from_version, type->actor_type, rollout->target_version, MODES[barrier.rules.mode]));
+                   type->from_version, type->actor_type, rollout->target_version, mode_name(barrier.rules.mode)));
     name_callers(encoder, &barrier, demanded, &text);
+    encode_note(encoder, buf_append_text(&text, ". To let them get it, choose another mode with `qvtctl policy set`"));
     encode_bytes(encoder, field, buf_slice(&text));
     buf_deinit(&text);
 }

@@ -141,7 +141,7 @@ class Rollouts(harness.TestCase):
         for caller, version in (("web", "1.0.0"), ("app", "1.0.0"), ("new", "2.0.0"), ("free", "")):
             self.ok("GET", f"/v1/actor-types/Order/compatible-silos?version={version}&caller={caller}")
         answer = self.start()
-        self.assertRegex(answer["warnings"][0], "the mode of its policy is STRICT; it concerns (web, app|app, web)$")
+        self.assertRegex(answer["warnings"][0], "the mode of its policy is STRICT; it concerns (web, app|app, web). To let them")
         self.assertEqual([step["basisPoints"] for step in answer["rollout"]["steps"]], [100, 500, 2500, 10000])
         self.assertEqual({step["time"] for step in answer["rollout"]["steps"]}, {"120s"})
         messages = harness.messages()
