@@ -1,8 +1,9 @@
 // What an operator can change. Each action makes its request and its qvtctl command in one place.
+import { askFor } from './answers.js';
 import { drainOf, isAlive, isOpen, livingSilos, rollouts, typesOf } from './cluster.js';
 import { h } from './dom.js';
-import { count, percent } from './format.js';
-import { checkbox, field, options } from './parts.js';
+import { ago, count, percent } from './format.js';
+import { checkbox, field, note, options } from './parts.js';
 import { stopCheck } from './stop.js';
 
 /** @param {Silo} silo @param {string} label @param {Sent<'Scheduling'>} scheduling @param {string} effect @returns {Action} */
@@ -24,7 +25,8 @@ const stage = silo => schedule(silo, 'Stage', 'SCHEDULING_STAGED',
 /** @param {Silo} silo @returns {Action} */
 export const drain = ({ siloId }) => ({
   label: 'Drain', title: `Drain ${siloId}`, begun: `${siloId} is asked to drain. Drains shows when it is empty.`,
-  effect: 'New calls go elsewhere, and the silo empties itself. If many silos drain, it waits for its turn. Stop its process when it is empty.',
+  effect: 'New calls go elsewhere, and the silo empties itself. If many silos drain, it waits for its turn. Stop its process when it is empty. '
+    + 'Drains shows how long it may take.',
   fields: () => [h('h3', {}, 'May it stop?'), stopCheck([siloId]), checkbox('force', 'Drain it even if callers have no silo left')],
   write: form => ({ method: 'POST', path: ['silos', siloId, 'drain'], body: { careful: true, force: form.has('force') },
     command: 'silo drain', operands: [siloId], flags: { wait: true, force: form.has('force') } }),
@@ -40,6 +42,7 @@ export const cancelDrain = ({ siloId }) => ({
 export const unregister = ({ siloId, etag }) => ({
   label: 'Unregister', title: `Unregister ${siloId}`, dangerous: true,
   effect: 'The silo counts as dead at once, without saving its actors. Do this if its process is gone. A silo that still runs registers again.',
+  fields: () => note(`Last heartbeat: ${ago(askFor('silos', siloId).value?.silo?.lastHeartbeat) ?? 'unknown'}`),
   write: () => ({ method: 'DELETE', path: ['silos', siloId], body: { ifMatch: etag },
     command: 'silo unregister', operands: [siloId], flags: { 'if-match': etag } }),
 });
@@ -77,8 +80,9 @@ export function rolloutActions(rollout) {
     },
   });
   const before = [...new Set(rollout.actorTypes.map(type => type.fromVersion))].join(', ');
-  const back = control('Roll back', 'ROLLOUT_ACTION_ROLL_BACK', `All actors belong to ${before} again at once.${
-    rollout.oneWay ? ' This rollout is one-way: the old version may be unable to read the saved states.' : ''}`);
+  const back = control('Roll back', 'ROLLOUT_ACTION_ROLL_BACK',
+    `Finds send all actors to ${before} again at once. Running actors may stay until you drain their silos.${
+      rollout.oneWay ? ' This rollout is one-way: the old version may be unable to read the saved states.' : ''}`);
   if (!isOpen(rollout)) return newest() === rollout && rollout.state === 'ROLLOUT_STATE_COMPLETED' ? [back] : [];
   if (rollout.state === 'ROLLOUT_STATE_FROZEN') {
     return [back, control('Resume', 'ROLLOUT_ACTION_RESUME', 'The rollout goes on, although the new version did worse in this step.')];

@@ -56,7 +56,8 @@ export function colourOf(type, version) {
 /** @param {string} type @param {string} version */
 export const versionChip = (type, version = '') => h(`span.version.${colourOf(type, version)}`, {}, version);
 
-export const legend = () => row(h('span.key.older0', {}, 'older'), h('span.key.current', {}, 'current'), h('span.key.newer0', {}, 'newer'));
+export const legend = () => row(h('span.key.older0', {}, 'older'), h('span.key.current', {}, 'current'), h('span.key.newer0', {}, 'newer'),
+  h('span.key.plain', {}, 'not offered'));
 
 /** A stacked bar, with a link for each part below it. @param {{ colour: string, size: number, text: string, href: string }[]} parts */
 export const bar = parts => h('div', {},

@@ -70,7 +70,9 @@ function* ofRollouts() {
 function* ofTypes() {
   for (const [type, all] of versionsByType()) {
     if (all.some(version => version.eligibleSilos) || !all.some(version => version.silos)) continue;
-    yield { tone: 'bad', title: `No silo takes new actors of ${type}`, advice: 'Start a silo with this type, uncordon one, or cancel its drain.',
+    yield { tone: 'bad', title: `No silo takes new actors of ${type}`,
+      advice: ['Start a silo with this type, uncordon one, or cancel its drain. ',
+        h('a', { href: to('audit') }, 'The audit log'), ' says why they were closed.'],
       silos: livingSilos().filter(silo => silo.actorTypeVersions[type]?.version) };
   }
 }
@@ -142,14 +144,15 @@ const SILO_PROBLEMS = [
   { tone: 'warn', what: 'unhealthy', has: silo => silo.unhealthy && isOffered(silo), actions: [cordon, drain],
     advice: 'The health score from processor, memory and latency is below 50. Add silos, or take load away with a cordon or a drain.' },
   { tone: 'warn', what: 'stuck in a drain', has: silo => drainOf(silo)?.phase === 'DRAIN_PHASE_TIMED_OUT', actions: [cancelDrain],
-    advice: "The time is over, but actors are left. Read the silo's log. Then stop its process, or cancel the drain." },
+    advice: 'The silo did not report in time that it is empty. Its log says whether it still saves actors or ignores drains. '
+      + 'To end this, stop its process. Cancel the drain only if the silo should stay.' },
   { tone: 'plain', what: 'drained and empty', has: isDrained, actions: [cancelDrain],
     advice: 'You may stop the process now.' },
   { tone: 'plain', what: 'still on a version that was rolled back', actions: [drain],
     has: silo => silo.scheduling !== 'SCHEDULING_DRAINING' && rolledBackTypes().some(type => wasRolledBack(type, silo.actorTypeVersions[type]?.version)),
     advice: 'Finds send actors to the old version again. Actors that already run here may stay until you drain the silo.' },
   { tone: 'plain', what: 'cordoned', has: silo => silo.scheduling === 'SCHEDULING_CORDONED', actions: [],
-    advice: 'New actors go elsewhere. The audit log says who wanted this, and why.' },
+    advice: 'New actors go elsewhere. The audit log says when this began, and any reason that was given.' },
 ];
 
 /** @returns {Generator<Problem>} */

@@ -1,8 +1,9 @@
 // The actions that start a rollout, with their form.
+import { askFor } from './answers.js';
 import { versionsByType, wasRolledBack } from './cluster.js';
 import { h } from './dom.js';
 import { count, versionKey } from './format.js';
-import { checkbox, field, note, options } from './parts.js';
+import { checkbox, command, field, note, options } from './parts.js';
 
 /** @type {Record<string, number>} */
 const SECONDS = { s: 1, m: 60, h: 3600 };
@@ -45,6 +46,13 @@ function readiness(type, version) {
   return note(`${type} ${version} runs on ${count(ready, 'silo')}.`, ready < others && ` The step to 100% waits until there are ${others}.`);
 }
 
+/** The default policy keeps callers on the version that they name. @param {string} type */
+function strictness(type) {
+  const isStrict = askFor('actor-types', type, 'policy').value?.policy?.mode === 'COMPATIBILITY_MODE_STRICT';
+  return isStrict && [note(`The policy of ${type} is strict, so callers that name the old version stay there. To include them, choose another mode:`),
+    command('policy set', [type], { mode: 'backward' })];
+}
+
 /** @param {FormData} form @param {string} steps @param {boolean} compares */
 function fields(form, steps, compares) {
   const types = [...versionsByType().keys()];
@@ -55,7 +63,7 @@ function fields(form, steps, compares) {
     h('fieldset', {}, h('legend', {}, 'Actor types'), types.map(type => h('div.row', { key: type },
       checkbox('type', type, { value: type, checked: types.length === 1 }), note(running(type).map(labelOf).join(', '))))),
     field('New version', h('input', { name: 'version', list: 'versions', autocomplete: 'off', defaultValue: candidates.length === 1 ? candidates[0] : '' })),
-    h('datalist', { id: 'versions' }, options(candidates)), version && chosen.map(type => readiness(type, version)),
+    h('datalist', { id: 'versions' }, options(candidates)), version && chosen.map(type => [readiness(type, version), strictness(type)]),
     field('Steps (5%:1h means 5% of the actors for an hour; without a time, 2 minutes)', h('input', { name: 'steps', value: steps })),
     h('div', {}, checkbox('compare', 'Let each step wait until the versions were compared', { checked: compares }),
       checkbox('back', 'Roll back a bad version, instead of freezing the rollout'),

@@ -10,8 +10,12 @@ import { badge, callerList, table, toneOf, whenAnswered } from './parts.js';
 const MEANINGS = {
   safe: 'Yes. No actors are left, and every caller keeps enough silos.',
   degraded: 'With a risk. Fewer silos than the policy wants would be left.',
+  'degraded to none': 'With a risk. No silo would be left for a version, but no caller has been seen to ask for it.',
   blocked: 'No. Some callers would have no silo left. Start another silo for them first.',
 };
+
+/** @param {string} result @param {Message<'StopCheckRow'>[]} rows */
+const meaningOf = (result, rows) => MEANINGS[result === 'degraded' && rows.some(row => !row.silosLeft) ? 'degraded to none' : result];
 
 /** @param {string[]} siloIds */
 export function stopCheck(siloIds) {
@@ -21,7 +25,8 @@ export function stopCheck(siloIds) {
   return whenAnswered(answer, ({ result, rows }) => [
     words(result) === 'safe' && mayHaveActors
       ? h('p.notice.busy', {}, 'After a complete drain. Every caller keeps enough silos, but actors may still run there.')
-      : h(`p.notice.${toneOf(words(result))}`, {}, MEANINGS[words(result)], mayHaveActors && ' Actors may still run there until a drain is complete.'),
+      : h(`p.notice.${toneOf(words(result))}`, {}, meaningOf(words(result), rows),
+        mayHaveActors && ' Actors may still run there until a drain is complete.'),
     table('Who would miss the silos', ['Result', 'Asked for', 'Silos left', 'Callers'], rows.map(row => [
       badge(words(row.result)), `${row.actorType} ${row.range || row.version || 'at any version'}`,
       `${row.silosLeft ?? 0} of ${row.silosBefore ?? 0}`, row.assumed ? 'none seen yet' : callerList(row.callers)])),

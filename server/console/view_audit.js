@@ -24,7 +24,7 @@ function lineOf(entry) {
   const rollout = entry.after?.rollout;
   const key = entry.kind === 'RECORD_KIND_SETTING' || !entry.key ? 'the cluster' : entry.key;
   const what = words(entry.event).replace('drain changed', entry.after?.drain?.phase === 'DRAIN_PHASE_CANCELLED' ? 'drain cancelled' : 'drain asked for');
-  const cells = [time(entry.time), entry.who, what, rollout ? `${typesOf(rollout)} ${rollout.targetVersion}` : key,
+  const cells = [time(entry.time), entry.who ?? 'not named', what, rollout ? `${typesOf(rollout)} ${rollout.targetVersion}` : key,
     [describe(entry.before), describe(entry.after)].filter(Boolean).join(' → ')];
   return { number: entry.number, text: [...cells, entry.why].join(' '), cells: [...cells, [entry.why, entry.forced && [' ', badge('forced')]]] };
 }

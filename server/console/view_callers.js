@@ -14,7 +14,7 @@ export function callersView() {
     .map(({ actorType, version, state, silos, eligibleSilos, callers }) => [
       actorType, versionChip(actorType, version), badge(stateText(actorType, version, words(state))),
       h('a', { href: to('silos', { q: `${actorType} ${version}` }) }, `${number(eligibleSilos)} of ${number(silos)}`),
-      callerList(callers) || note('nobody names it')]);
+      callerList(callers) || note('nobody asked for this version')]);
   return [
     heading('Who calls which version', search('Type, version or caller')),
     note('The versions that callers asked for in the last 10 minutes. A policy or a rollout may have sent them to another one. ',

@@ -23,7 +23,7 @@ function steps(rollout) {
   return h(`ol.steps.${toneOf(words(rollout.state))}`, { 'aria-label': 'Steps' }, rollout.steps.map((step, index) => {
     const runs = index === now && progress;
     const done = runs ? 1 - parseFloat(progress.stepLeft ?? '0') / (parseFloat(step.time ?? '0') || 1) : Number(index < now);
-    return h('li', { 'aria-current': index === now && 'step', '--done': done },
+    return h(index < now ? 'li.good' : 'li', { 'aria-current': index === now && 'step', '--done': done },
       h('strong', {}, percent(step.basisPoints)), runs ? ` of actors now, ${rest}` : index < rollout.steps.length - 1 && ` for ${duration(step.time)}`);
   }));
 }
@@ -69,8 +69,11 @@ export function rolloutsView() {
 /** @type {Record<string, string>} */
 const PHASES = {
   queued: 'It still takes calls.', announced: 'Callers are learning to go elsewhere.', unreachable: 'Nobody calls it any more.',
-  emptying: 'It saves its actors.', empty: 'You may stop its process.', 'timed out': 'It was not empty in time.',
+  emptying: 'It saves its actors.', empty: 'You may stop its process.', 'timed out': 'It did not report in time that it is empty.',
 };
+
+/** A silo that reports no actors may not count them. @param {Message<'Drain'>} drain */
+const actorsLeft = ({ actors, phase }) => actors || phase === 'DRAIN_PHASE_EMPTY' ? number(actors) : 'unknown';
 
 export function drainsView() {
   /** @type {Message<'Drain'>[]} only this list says how many actors are left, and why a drain waits */
@@ -79,12 +82,13 @@ export function drainsView() {
   const rows = livingSilos().flatMap(silo => drainOf(silo) ?? []).map(drain => {
     const now = byId.get(drain.siloId);
     return [siloLink(drain.siloId), row(badge(words(drain.phase)), drain.forced && badge('forced')),
-      (now || drain.phase === 'DRAIN_PHASE_EMPTY') && number(now?.actors), time(drain.startedAt),
+      actorsLeft(now ?? drain), time(drain.startedAt), duration(drain.timeout),
       row(PHASES[words(drain.phase)], now?.waitsFor && ` Place ${now.queuePosition} in the queue: ${now.waitsFor}`, buttons([cancelDrain(drain)]))];
   });
   return [
     heading('Drains'),
-    h('div.card', {}, table('Drains', ['Silo', 'Phase', 'Actors left', 'Started', 'What happens'], rows, 'No silo drains. To empty one, open it under Silos.')),
+    h('div.card', {}, table('Drains', ['Silo', 'Phase', 'Actors left', 'Started', 'Time limit', 'What happens'], rows,
+      'No silo drains. To empty one, open it under Silos.')),
     note('This command lists the drains that have not ended:'), command('drain list'),
   ];
 }

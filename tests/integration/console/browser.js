@@ -24,7 +24,7 @@ export async function act(page, name, fill) {
   await dialog.waitFor();
   await fill?.(dialog);
   await page.evaluate(() => new Promise(requestAnimationFrame));
-  const command = await dialog.locator('code').textContent();
+  const command = await dialog.locator('code').last().textContent();
   await dialog.locator('.primary').click();
   await dialog.waitFor({ state: 'hidden' });
   return command;

@@ -63,6 +63,7 @@ scenes({
       await dialog.getByLabel('OrderActor').check();
       await see(dialog, 'qvtctl rollout start OrderActor 2.1.0');
       await see(dialog, 'waits until there are 6');
+      await see(dialog, 'The policy of OrderActor is strict');
       await dialog.getByLabel('New version').fill('two');
       await see(dialog, 'No silo offers OrderActor two');
       await press(dialog, 'Start canary');

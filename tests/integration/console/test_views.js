@@ -38,6 +38,8 @@ scenes({
     });
     await see(page, '1 silo is stuck in a drain');
     await see(page, 'Start 2 more silos with this version');
+    await follow(page, 'Drains');
+    await see(page.getByRole('row', { name: 'orders-1' }), 'unknown');
   },
 
   async 'the matrix is searched by silo, type, version and zone'({ start, open }) {
