@@ -23,7 +23,7 @@ static bool is_written(const struct json_writer *writer, const ProtobufCFieldDes
                        const void *quantifier)
 {
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-        return *(const size_t *)quantifier > 0 || writer->emit_defaults || writer->emit_empty;
+        return *(const size_t *)quantifier > 0 || writer->emit_empty;
     }
     if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
         return *(const uint32_t *)quantifier == field->id;
@@ -32,7 +32,7 @@ static bool is_written(const struct json_writer *writer, const ProtobufCFieldDes
         return true;
     }
     if (field->label == PROTOBUF_C_LABEL_NONE || field->type == PROTOBUF_C_TYPE_MESSAGE) {
-        return !is_default(field->type, value) || (writer->emit_defaults && field->type != PROTOBUF_C_TYPE_MESSAGE);
+        return !is_default(field->type, value);
     }
     /* An absent string of proto2 points to its default. */
     const char *const *text = value;

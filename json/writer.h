@@ -21,13 +21,12 @@ extern "C" {
 struct json_writer {
     struct buf *out;             /* borrowed, appended to */
     const json_type_list *types; /* for Any, ends with NULL; may be NULL; borrowed */
-    bool emit_defaults;          /* also write fields without presence that have their default value */
     bool emit_empty;             /* also write lists and maps without elements */
     bool comma;
     qvt_status status; /* NO_MEMORY; INVALID_ARGUMENT for a value that JSON cannot express */
 };
 
-/* emit_defaults and emit_empty off, no types. */
+/* emit_empty off, no types. */
 void json_writer_init(struct json_writer *writer, struct buf *out);
 
 void json_writer_begin_object(struct json_writer *writer);

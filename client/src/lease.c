@@ -231,7 +231,7 @@ static void on_answer(struct stream *stream, qvt_slice wire)
     if (!lease->is_asking) {
         return;
     }
-    if (silo_decode_heartbeat(wire, &answer, NULL) != QVT_OK) {
+    if (silo_decode_heartbeat(wire, &answer) != QVT_OK) {
         stream_drop(stream);
         lease_retry(lease);
         return;

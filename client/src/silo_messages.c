@@ -157,12 +157,12 @@ static bool read_store_id(pb_istream_t *stream, const pb_field_t *field, void **
     return pb_read(stream, stream->bytes_left <= QVT_STORE_ID_MAX ? *arg : NULL, stream->bytes_left);
 }
 
-qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out, qvt_error *error)
+qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out)
 {
     quark_version_v1_HeartbeatResponse response = quark_version_v1_HeartbeatResponse_init_zero;
     char store_id[sizeof out->store_id] = "";
     response.position.store_id = decode_each(read_store_id, store_id);
-    QVT_TRY(decode_message(answer, NULL, quark_version_v1_HeartbeatResponse_fields, &response, error));
+    QVT_TRY(decode_message(answer, NULL, quark_version_v1_HeartbeatResponse_fields, &response, NULL));
     *out = (struct silo_pulse_answer){
         .lease_remaining_ms = response.lease_remaining_ms,
         .drain_phase = (qvt_drain_phase)decode_enum((int)response.drain_phase, QVT_DRAIN_CANCELLED),

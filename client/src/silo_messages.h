@@ -77,7 +77,7 @@ struct silo_pulse_answer {
     uint32_t drain_left_ms;
     char store_id[QVT_STORE_ID_MAX + 1];
 };
-QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out, qvt_error *error);
+QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out);
 
 /* INTERNAL: no such answer. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_decode_get(qvt_slice answer, struct silo_holder *out, qvt_error *error);

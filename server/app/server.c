@@ -74,7 +74,7 @@ static void tell_health(void *data)
 {
     struct server *server = data;
     bool answers = server->ready && !server->leaving;
-    standard_tell(&server->standard, answers, answers && service_writable(server->service, NULL) == QVT_OK);
+    standard_tell(&server->standard, answers, answers && service_is_writable(server->service));
 }
 
 static void release_port(struct server *server)

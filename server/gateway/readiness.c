@@ -120,10 +120,10 @@ static void answer(struct request *request, bool for_writes)
     qvt_error error;
     struct buf body = BUF_INIT;
     struct readiness readiness = judge(gateway, &error);
-    qvt_status can =
-        for_writes ? service_writable(gateway->options.service, NULL) : service_ready(gateway->options.service, NULL);
+    const struct service *service = gateway->options.service;
+    bool can = for_writes ? service_is_writable(service) : service_ready(service, NULL) == QVT_OK;
     qvt_status status = write_body(&body, &readiness, request);
-    request_answer(request, status, can == QVT_OK && !gateway->leaving ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE,
+    request_answer(request, status, can && !gateway->leaving ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE,
                    "application/json", &body);
 }
 

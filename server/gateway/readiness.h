@@ -9,7 +9,7 @@
  * read them all. */
 void readiness_serve(struct request *request);
 
-/* The same body, with 200 only while writes have a chance, as service_writable says. */
+/* The same body, with 200 only while writes have a chance, as service_is_writable says. */
 void readiness_serve_writes(struct request *request);
 
 #endif

@@ -142,13 +142,9 @@ static bool is_store_there(const struct service *service)
     return !is_any_loaded && service_list_age_ms(service) == 0;
 }
 
-qvt_status service_writable(const struct service *service, qvt_error *error)
+bool service_is_writable(const struct service *service)
 {
-    QVT_TRY(service_ready(service, error));
-    if (refuses_until_us(service) == 0 && is_store_there(service)) {
-        return QVT_OK;
-    }
-    return qvt_error_set(error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE", "the store is out of reach or takes no writes");
+    return service_ready(service, NULL) == QVT_OK && refuses_until_us(service) == 0 && is_store_there(service);
 }
 
 static bool is_warming_up(const qvt_error *error)

@@ -74,9 +74,8 @@ qvt_status service_refuse_stopping(qvt_error *error);
 /* OK, or UNAVAILABLE reason WARMING_UP until everything is loaded, or why loading failed. error may be NULL. */
 QVT_MUST_CHECK qvt_status service_ready(const struct service *service, qvt_error *error);
 
-/* Whether writes have a chance: OK if the store takes them for at least one cluster. Else as service_ready, or
- * UNAVAILABLE, reason STORE_UNAVAILABLE. error may be NULL. */
-QVT_MUST_CHECK qvt_status service_writable(const struct service *service, qvt_error *error);
+/* Whether writes have a chance: the service is ready, and the store takes them for at least one cluster. */
+bool service_is_writable(const struct service *service);
 
 /* Does what waits: appends, expiry, watchers. */
 void service_turn(struct service *service);

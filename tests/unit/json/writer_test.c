@@ -97,16 +97,15 @@ static void commas_stand_between_values_only(void)
     sheet_expect(&sheet, "{\"a\":[],\"b\":[true,{},\"-1\"],\"-7\":7}");
 }
 
-static void defaults_are_written_when_asked(void)
+static void empty_lists_are_written_when_asked(void)
 {
     struct sheet sheet;
     Golden__V1__FindRequest request;
     golden__v1__find_request__init(&request);
     sheet_init(&sheet);
-    sheet.writer.emit_defaults = true;
+    sheet.writer.emit_empty = true;
     json_message_write(&sheet.writer, &golden_v1_find_request_json_type, &request.base);
-    sheet_expect(&sheet, "{\"shelf\":\"\",\"book\":\"0\",\"mood\":\"MOOD_UNSPECIFIED\",\"tags\":[],\"moods\":[],"
-                         "\"labels\":{},\"cover\":\"\"}");
+    sheet_expect(&sheet, "{\"tags\":[],\"moods\":[],\"labels\":{}}");
 }
 
 static void a_map_without_value_has_an_empty_one(void)
@@ -179,5 +178,5 @@ static void the_first_failure_sticks(void)
 
 SUITE_MAIN("json/writer", SUITE_CASE(strings_are_escaped), SUITE_CASE(text_that_is_not_utf8_is_not_written),
            SUITE_CASE(reals_are_short_and_exact), SUITE_CASE(commas_stand_between_values_only),
-           SUITE_CASE(defaults_are_written_when_asked), SUITE_CASE(a_map_without_value_has_an_empty_one),
+           SUITE_CASE(empty_lists_are_written_when_asked), SUITE_CASE(a_map_without_value_has_an_empty_one),
            SUITE_CASE(what_json_cannot_express_is_refused), SUITE_CASE(the_first_failure_sticks))
