@@ -9,6 +9,7 @@ qvt_library(qvt_base
         deadlines.c
         descriptors.c
         entropy.c
+        environment.c
         error.c
         file_stamp.c
         hex.c
@@ -19,11 +20,12 @@ qvt_library(qvt_base
         secrets.c
         status.c
         text_source.c
+        token_text.c
         trace.c
         trim.c
         utf8.c
         wire.c)
 
 # Small, because these run when a process starts.
-set_source_files_properties(secret_file.c text_source.c trim.c
+set_source_files_properties(secret_file.c text_source.c token_text.c trim.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")

@@ -5,12 +5,12 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "base/arena.h"
+#include "base/environment.h"
 #include "cli/flags.h"
 #include "google/protobuf/duration.pb-c.h"
 #include "json/type.h"
 #include "qvt/quark/version/v1/version_tracker.methods.h"
 #include "qvt/rpc/method.h"
-#include "rules/environment.h"
 
 /* Exit codes; the help documents them. */
 enum exit_code {

@@ -2,8 +2,8 @@
 #ifndef QVT_CLI_VARIABLES_H
 #define QVT_CLI_VARIABLES_H
 
+#include "base/environment.h"
 #include "cli/command.h"
-#include "rules/environment.h"
 
 /* Reads them into the settings, which borrow from `environment`. Prints a warning for each unknown variable whose name resembles
  * one of qvtctl's. INVALID_ARGUMENT. */

@@ -6,7 +6,6 @@ qvt_library(qvt_rules
         capabilities.c
         comparison.c
         drain.c
-        environment.c
         error_field.c
         etag.c
         health.c
@@ -28,13 +27,12 @@ qvt_library(qvt_rules
         rollout_plan.c
         scan.c
         semver.c
-        token_text.c
         validate.c
         watch_names.c
     LINK qvt_base)
 
 # Small, because registrations and watches need these, or finds that were not asked before.
-set_source_files_properties(address.c capabilities.c error_field.c incarnation.c range_emit.c range_parse.c token_text.c watch_names.c
+set_source_files_properties(address.c capabilities.c error_field.c incarnation.c range_emit.c range_parse.c watch_names.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")
 
 # Only the header: rollout.c compiles the hash function itself, so that libqvt needs no further library.

@@ -2,9 +2,9 @@
 #ifndef QVT_CLIENT_HEADERS_H
 #define QVT_CLIENT_HEADERS_H
 
+#include "base/environment.h"
 #include "base/trace.h"
 #include "qvt/rpc/metadata.h"
-#include "rules/environment.h"
 
 /* Starts from all zero. */
 struct headers {

@@ -6,10 +6,10 @@
 
 #include "base/check.h"
 #include "base/entropy.h"
+#include "base/environment.h"
 #include "base/trim.h"
 #include "client/src/client.h"
 #include "client/src/local/cluster.h"
-#include "rules/environment.h"
 
 #define RECONNECT_FIRST_MS 1000
 

@@ -217,7 +217,7 @@ static qvt_status judge_next(struct check *check, struct frame *frame)
     if (result != WIRE_OK) {
         check->depth--;
         return result == WIRE_BROKEN ? refuse(check, QVT_INTERNAL, "is not an encoded message")
-                                       : refuse(check, QVT_INVALID_ARGUMENT, "nests more than 64 groups in each other");
+                                     : refuse(check, QVT_INVALID_ARGUMENT, "nests more than 64 groups in each other");
     }
     const ProtobufCFieldDescriptor *field = field_find(frame->type, frame->field, member.number);
     if (field == NULL) {

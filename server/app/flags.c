@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/environment.h"
 #include "base/trim.h"
-#include "rules/environment.h"
 #include "server/app/config_file.h"
 #include "server/app/flag.h"
 

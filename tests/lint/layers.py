@@ -56,8 +56,10 @@ PURE_HEADERS = {
     "rpc/http2": ["nghttp2/nghttp2.h", "zlib.h"],
     "server/registry": ["uthash.h", "utlist.h", "xxhash.h", "protobuf-c/protobuf-c.h"],
 }
-# What the registry must not see: it has no clock, no log and no I/O.
-REGISTRY_BANNED = {"time.h", "sys/time.h", "sys/timerfd.h", "uv.h", "base/clock.h", "base/log.h"}
+# These layers have no clock, no log, no thread and no I/O, so they must not include the headers below.
+WITHOUT_EFFECTS = {"rules", "server/registry"}
+EFFECT_HEADERS = {"time.h", "sys/time.h", "sys/timerfd.h", "uv.h", "pthread.h", "threads.h", "unistd.h", "fcntl.h"}
+EFFECT_HEADERS |= {"base/clock.h", "base/log.h", "base/environment.h", "base/secret_file.h"}
 
 LIBC = set(
     """assert complex ctype errno fenv float inttypes iso646 limits locale math setjmp signal stdalign stdarg stdatomic
@@ -96,7 +98,7 @@ def is_libc(name):
 
 
 def check_angle(layer, name):
-    if layer == "server/registry" and name in REGISTRY_BANNED:
+    if layer in WITHOUT_EFFECTS and name in EFFECT_HEADERS:
         return f"layer {layer} must not include {name}"
     if layer in PURE_HEADERS and not is_libc(name) and name not in PURE_HEADERS[layer]:
         return f"layer {layer} must not include {name}"
@@ -107,7 +109,7 @@ def check_quoted(root, path, layer, name):
     target = resolve(root, name)
     if target is None:
         return f'"{name}" is no path from the source root' if layer not in ("generated", "examples") else None
-    if layer == "server/registry" and target in REGISTRY_BANNED:
+    if layer in WITHOUT_EFFECTS and target in EFFECT_HEADERS:
         return f"layer {layer} must not include {target}"
     if layer == "server/registry" and inside(target, "generated") and not target.endswith(".pb-c.h"):
         return f"layer {layer} must not include {target}: only messages"
@@ -130,7 +132,8 @@ def check_file(root, path):
         if not match:
             continue
         kind, name = match.groups()
-        fault = check_angle(layer, name) if kind == "<" else check_quoted(root, path, layer, name)
+        is_foreign = kind == "<" and resolve(root, name) is None
+        fault = check_angle(layer, name) if is_foreign else check_quoted(root, path, layer, name)
         if fault:
             yield f"{path}:{number}: {fault}"
 

@@ -90,6 +90,12 @@ class Layers(Scratch):
     def test_registry_has_no_log(self):
         self.expect_fault("server/registry/a.c", '"base/log.h"', "server/registry must not include base/log.h")
 
+    def test_rules_have_no_thread(self):
+        self.expect_fault("rules/a.c", "<pthread.h>", "layer rules must not include pthread.h")
+
+    def test_angle_brackets_do_not_hide_a_layer(self):
+        self.expect_fault("client/src/a.c", "<server/registry/state.h>", "must not include server/registry")
+
     def test_registry_sees_messages_only(self):
         self.expect_fault("server/registry/a.c", '"generated/silo_server.h"', "only messages")
 

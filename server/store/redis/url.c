@@ -67,9 +67,10 @@ static qvt_status decode(char *out, qvt_slice text, const char *what, qvt_error 
     if (percent_decode_into(out, REDIS_SECRET_MAX, text, false) > 0) {
         return QVT_OK;
     }
-    return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
-                         "the %s is longer than %u bytes, or %% in it is not followed by two hex digits that are not 00",
-                         what, REDIS_SECRET_MAX - 1);
+    return qvt_error_set(
+        error, QVT_INVALID_ARGUMENT, NULL,
+        "the %s is longer than %u bytes, or %% in it is not followed by two hex digits that are not 00", what,
+        REDIS_SECRET_MAX - 1);
 }
 
 static bool parse_number(qvt_slice text, uint32_t min, uint32_t max, uint32_t *out)

@@ -108,7 +108,7 @@ static void what_is_no_field_is_refused(void)
         {"\x0f\x00", 2},
         {"\x09xxxxxxx", 8},
         {"\x0dxxx", 4},
-        {"\x80\x80\x80\x80\x80\x01", 6}, /* tag over 32 bits */
+        {"\x80\x80\x80\x80\x80\x01", 6},     /* tag over 32 bits */
         {"\x88\x80\x80\x80\x80\x00\x01", 7}, /* tag of six bytes */
         {"\x0a\x80\x80\x80\x80\x80\x00", 7}, /* length of six bytes */
     };

@@ -1,6 +1,6 @@
 /* What a program that calls a tracker takes from its environment: where the trackers are, and what it shows them. */
-#ifndef QVT_RULES_ENVIRONMENT_H
-#define QVT_RULES_ENVIRONMENT_H
+#ifndef QVT_BASE_ENVIRONMENT_H
+#define QVT_BASE_ENVIRONMENT_H
 
 #include <stdbool.h>
 

@@ -1,6 +1,6 @@
 /* Finds the token in what people copy from a terminal, an env file or a header. */
-#ifndef QVT_RULES_TOKEN_TEXT_H
-#define QVT_RULES_TOKEN_TEXT_H
+#ifndef QVT_BASE_TOKEN_TEXT_H
+#define QVT_BASE_TOKEN_TEXT_H
 
 #include "qvt/slice.h"
 

@@ -1,4 +1,4 @@
-#include "rules/token_text.h"
+#include "base/token_text.h"
 
 #include <string.h>
 

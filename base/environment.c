@@ -1,4 +1,4 @@
-#include "rules/environment.h"
+#include "base/environment.h"
 
 #include <errno.h>
 #include <stddef.h>
@@ -8,8 +8,8 @@
 
 #include "base/secret_file.h"
 #include "base/secrets.h"
+#include "base/token_text.h"
 #include "base/trim.h"
-#include "rules/token_text.h"
 
 #define TOKEN_MAX 512
 

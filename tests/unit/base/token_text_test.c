@@ -1,4 +1,4 @@
-#include "rules/token_text.h"
+#include "base/token_text.h"
 
 #include <CUnit/CUnit.h>
 
@@ -31,4 +31,4 @@ static void other_texts_stay_whole(void)
     EXPECT_SLICE(token_text_find(""), "");
 }
 
-SUITE_MAIN("rules/token_text", SUITE_CASE(a_token_is_found_in_what_people_copy), SUITE_CASE(other_texts_stay_whole))
+SUITE_MAIN("base/token_text", SUITE_CASE(a_token_is_found_in_what_people_copy), SUITE_CASE(other_texts_stay_whole))
