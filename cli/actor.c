@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/utf8.h"
 #include "cli/ask.h"
 #include "cli/json_output.h"
 #include "cli/place.h"
@@ -125,7 +126,9 @@ static enum exit_code move_and_wait(struct session *session, const move_request 
     } while (found->home != NULL && strcmp(found->home->target_silo_id, request->to_silo_id) == 0);
     if (found->n_silos == 0 || strcmp(found->silos[0]->silo_id, request->to_silo_id) != 0) {
         return report(EXIT_REFUSED,
-                      "the actor did not move: its silo gave the move up (its log says why), or the target has ended");
+                      "the actor did not move: its silo gave the move up (its log says why), or the target has ended. "
+                      "It is on %s",
+                      found->n_silos > 0 ? UTF8_SHORT_TEXT(found->silos[0]->silo_id) : "no silo now");
     }
     return session->settings->json ? json_output(find->answer, answer) : show_located(found);
 }

@@ -56,10 +56,23 @@ static enum exit_code get(struct session *session, const struct question *questi
     return status == QVT_OK ? EXIT_DONE : report_error(&error);
 }
 
+/* NULL: the answer has none. */
+static const Quark__Version__V1__Position *position_of(const ProtobufCMessage *answer)
+{
+    const ProtobufCFieldDescriptor *field =
+        protobuf_c_message_descriptor_get_field_by_name(answer->descriptor, "position");
+    return field != NULL ? *(const void *const *)((const char *)answer + field->offset) : NULL;
+}
+
 static enum exit_code show(const struct session *session, const struct question *question,
                            const ProtobufCMessage *answer)
 {
-    return session->settings->json ? json_output(question->answer, answer) : question->show(answer);
+    const Quark__Version__V1__Position *position = position_of(answer);
+    enum exit_code code = session->settings->json ? json_output(question->answer, answer) : question->show(answer);
+    if (session->settings->cluster[0] != '\0' && position != NULL && position->revision == 0) {
+        report_hint("this cluster does not exist yet; `qvtctl cluster list` shows those that do");
+    }
+    return code;
 }
 
 enum exit_code ask_on(struct session *session, const struct question *question, ProtobufCMessage *request)
@@ -77,10 +90,7 @@ enum exit_code ask_on(struct session *session, const struct question *question, 
 /* Whether the list is another one than in the view before. Ages, which change all the time, are in neither. */
 static bool has_changed(const struct question *question, const ProtobufCMessage *answer, struct output_view *view)
 {
-    const ProtobufCFieldDescriptor *field =
-        protobuf_c_message_descriptor_get_field_by_name(question->answer->descriptor, "position");
-    const Quark__Version__V1__Position *position =
-        field != NULL ? *(const void *const *)((const char *)answer + field->offset) : NULL;
+    const Quark__Version__V1__Position *position = position_of(answer);
     struct table_view before = table_set_view((struct table_view){.is_wide = false});
     output_view_begin(view);
     (void)question->show(answer);

@@ -24,7 +24,7 @@ const size_t command_count = sizeof commands / sizeof commands[0];
 const struct flag command_shared_flags[] = {
     {"--endpoint", "ADDR:PORT", "the tracker's address, or several with commas ($QVT_ENDPOINTS, else 127.0.0.1:7070)",
      OPTION(STRING, struct settings, endpoints)},
-    {"--cluster", "CLUSTER", "the cluster (default)", OPTION(STRING, struct settings, cluster)},
+    {"--cluster", "CLUSTER", "the name of the cluster (\"default\")", OPTION(STRING, struct settings, cluster)},
     {"--output", "table|wide|name|json|yaml",
      "how to print the answer (table); wide: more columns; name: only names; json, yaml: every field",
      OPTION(STRING, struct settings, output), .short_name = "-o"},

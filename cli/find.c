@@ -4,6 +4,7 @@
 
 #include "cli/ask.h"
 #include "cli/output.h"
+#include "cli/report.h"
 #include "cli/show.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
@@ -80,6 +81,11 @@ static enum exit_code show(const void *message)
     } else if (!table_has_names_only()) {
         fprintf(output(), "none: %s\n",
                 show_enum(&quark__version__v1__empty_reason__descriptor, (int)answer->empty_reason, room));
+        if (answer->empty_reason == QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNKNOWN_TYPE) {
+            report_hint("`qvtctl versions` lists the actor types");
+        } else if (answer->n_dropped == 0) {
+            report_hint("--explain shows why each silo is ruled out");
+        }
     }
     return code == EXIT_DONE ? show_dropped(answer) : code;
 }

@@ -100,25 +100,26 @@ static const struct flag *find(const struct flag_parse *parse, const char *name,
 static int take(struct flag_parse *parse, int left, char **argv)
 {
     char *word = argv[0];
-    char *equals = strncmp(word, "--", 2) == 0 ? strchr(word, '=') : NULL;
-    size_t len = equals != NULL ? (size_t)(equals - word) : strlen(word);
+    size_t len = word[1] == '-' ? strcspn(word, "=") : 2;
+    char *attached = word[len] == '\0' ? NULL : word + len + (word[len] == '=' ? 1 : 0); /* --output=x, -o=x, -ox */
     void *options = NULL;
     const struct flag *flag = find(parse, word, len, &options);
     if (flag == NULL) {
         /* Its value is not repeated: it may be a password. */
+        len = strcspn(word, "=");
         const struct flag *nearest = nearest_flag(parse, word, len);
         return nearest != NULL ? flags_fail(parse, "unknown flag '%s'; did you mean %s?",
                                             UTF8_SHORT(qvt_slice_make(word, len)), nearest->name)
                                : flags_fail(parse, "unknown flag '%s'", UTF8_SHORT(qvt_slice_make(word, len)));
     }
-    if (flag->value == NULL && equals != NULL) {
+    if (flag->value == NULL && attached != NULL) {
         return flags_fail(parse, "%s takes no value", flag->name);
     }
-    if (flag->value != NULL && equals == NULL && left < 2) {
+    if (flag->value != NULL && attached == NULL && left < 2) {
         return flags_fail(parse, "%s needs a value: %s", flag->name, flag->value);
     }
-    int taken = flag->value == NULL || equals != NULL ? 1 : 2;
-    return set(parse, flag, options, taken == 2 ? argv[1] : equals != NULL ? equals + 1 : NULL) ? taken : 0;
+    int taken = flag->value == NULL || attached != NULL ? 1 : 2;
+    return set(parse, flag, options, taken == 2 ? argv[1] : attached) ? taken : 0;
 }
 
 bool flags_parse(struct flag_parse *parse, int argc, char **argv)

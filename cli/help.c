@@ -16,7 +16,8 @@ static void print_tail(void)
     puts("\nFlags of every command:");
     flags_help(command_shared_flags, stdout);
     puts("\nExit codes: 0 done, 1 refused or failed, 2 wrong usage, 3 not found, 4 tracker out of reach or late,\n"
-         "            10: callers would keep too few silos, 11: none (silo can-stop, silo drain --wait)");
+         "            10 callers would keep too few silos, 11 callers would keep no silo (silo can-stop, silo drain "
+         "--wait)");
 }
 
 void help_all(void)

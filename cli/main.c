@@ -29,7 +29,7 @@ static const struct command *find_command(char *const *words, size_t count, size
     return NULL;
 }
 
-/* What is wrong with words that name no command. A first word such as "silo" needs another one behind it. second: NULL: nothing
+/* What is wrong with words that name no command. A first word such as "silo" needs another one after it. second: NULL: nothing
  * else was typed */
 static void describe_unknown(const char *first, const char *second, char out[512])
 {
@@ -39,7 +39,7 @@ static void describe_unknown(const char *first, const char *second, char out[512
                  second != NULL ? " " : "", second != NULL ? UTF8_SHORT_TEXT(second) : "", nearest->words);
         return;
     }
-    int len = snprintf(out, 512, "'%s' needs one of these behind it:", UTF8_SHORT_TEXT(first)), none = len;
+    int len = snprintf(out, 512, "'%s' must be followed by one of:", UTF8_SHORT_TEXT(first)), none = len;
     for (size_t i = 0; i < command_count; i++) {
         if (help_is_in_group(commands[i], first) && len < 400) {
             len += snprintf(out + len, 512 - (size_t)len, "%s", strchr(commands[i]->words, ' '));
@@ -86,14 +86,15 @@ static const char *find_fault(struct invocation *invocation, struct flag_parse *
     }
     /* Until the command is found, nobody knows which of its own flags take a value. */
     if (find_command(parse->arguments, parse->argument_count, &taken) != command) {
-        return "flags of a command stand behind its words";
+        return "write the flags of a command after its words";
     }
     if (parse->wants_help) {
         return NULL;
     }
     invocation->argument = parse->argument_count > taken ? parse->arguments[taken] : NULL;
     if (invocation->argument == NULL && command->argument[0] != '\0' && command->argument[0] != '[') {
-        return "an argument is missing";
+        (void)flags_fail(parse, "an argument is missing: %s", command->argument);
+        return parse->error;
     }
     invocation->arguments = parse->arguments + taken;
     invocation->argument_count = parse->argument_count - taken;

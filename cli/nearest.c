@@ -42,7 +42,55 @@ static size_t misses(const char *typed, const char *word)
     return letters * 3 <= strlen(word) ? letters : WORD_MAX;
 }
 
-const struct command *nearest_command(const char *first, const char *second)
+/* The word of qvtctl for one that people know from other programs. Other words stay as they are, and so does NULL. */
+static const char *translate(const char *word)
+{
+    static const char *const pairs[][2] = {
+        {"describe", "get"}, {"ls", "list"}, {"policies", "policy"}, {"rm", "delete"}, {"undo", "rollback"}};
+    for (size_t i = 0; word != NULL && i < sizeof pairs / sizeof pairs[0]; i++) {
+        if (strcmp(word, pairs[i][0]) == 0) {
+            return pairs[i][1];
+        }
+    }
+    return word;
+}
+
+/* The command with these words; NULL: there is none. */
+static const struct command *named(const char *group, const char *verb)
+{
+    char words[2 * WORD_MAX];
+    snprintf(words, sizeof words, "%s %s", group, verb);
+    for (size_t i = 0; i < command_count; i++) {
+        if (strcmp(commands[i]->words, words) == 0) {
+            return commands[i];
+        }
+    }
+    return NULL;
+}
+
+/* The list that a plural such as `silos` asks for; NULL: the word is no such plural. */
+static const struct command *list_for(const char *plural)
+{
+    char singular[WORD_MAX];
+    size_t len = plural == NULL ? 0 : strlen(plural);
+    if (len == 0 || plural[len - 1] != 's') {
+        return NULL;
+    }
+    snprintf(singular, sizeof singular, "%.*s", (int)len - 1, plural);
+    return named(translate(plural) != plural ? translate(plural) : singular, "list");
+}
+
+/* What users of kubectl mean: `get silos`, `silos`, `delete silo ID`. */
+static const struct command *habit(const char *first, const char *second)
+{
+    bool is_get = strcmp(first, "get") == 0;
+    if (is_get || second == NULL) {
+        return list_for(is_get ? second : first);
+    }
+    return strcmp(translate(first), "delete") == 0 && strcmp(second, "silo") == 0 ? &command_silo_unregister : NULL;
+}
+
+static const struct command *nearest_by_letters(const char *first, const char *second)
 {
     const struct command *nearest = NULL;
     size_t least = WORD_MAX;
@@ -64,6 +112,13 @@ const struct command *nearest_command(const char *first, const char *second)
     return nearest;
 }
 
+const struct command *nearest_command(const char *first, const char *second)
+{
+    const struct command *meant = habit(first, second);
+    meant = meant != NULL ? meant : nearest_by_letters(translate(first), translate(second));
+    return meant != NULL || named(first, "list") != NULL ? meant : named("silo", first);
+}
+
 static void choose_flag(const struct flag *flags, const char *name, size_t *least, const struct flag **nearest)
 {
     for (; flags != NULL && flags->name != NULL; flags++) {
@@ -80,6 +135,9 @@ const struct flag *nearest_flag(const struct flag_parse *parse, const char *name
     const struct flag *nearest = NULL;
     size_t least = WORD_MAX;
     char typed[WORD_MAX + 1];
+    if ((len == 2 && name[1] == 'n') || (len == 11 && strncmp(name, "--namespace", len) == 0)) {
+        return flags_find(command_shared_flags, "--cluster", strlen("--cluster"));
+    }
     if (len <= 3 || name[1] != '-') {
         return NULL;
     }

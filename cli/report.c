@@ -6,6 +6,7 @@
 
 #include "base/secrets.h"
 #include "base/utf8.h"
+#include "cli/output.h"
 
 static enum exit_code code_of(qvt_status status)
 {
@@ -38,6 +39,9 @@ static const char *advice_for(const qvt_error *error)
 {
     if (error->reason != NULL && strcmp(error->reason, "TOKEN_MISSING") == 0) {
         return "; name a file with a token by --token-file or QVT_TOKEN_FILE";
+    }
+    if (error->reason != NULL && strcmp(error->reason, "ROLLOUT_NOT_FOUND") == 0) {
+        return "; `qvtctl rollout list` shows the types that have one";
     }
     if (error->status == QVT_UNAVAILABLE && strstr(error->message, "seems to speak TLS") != NULL) {
         return "; name its authority by --tls-ca or QVT_CLIENT_TLS_CA";
@@ -73,6 +77,14 @@ enum exit_code report(enum exit_code code, const char *format, ...)
     secrets_mask(line);
     fprintf(stderr, "qvtctl: %s\n", line);
     return code;
+}
+
+void report_hint(const char *text)
+{
+    if (output_is_terminal()) {
+        fflush(stdout);
+        (void)report(EXIT_DONE, "%s", text);
+    }
 }
 
 void report_warnings(char *const *warnings, size_t count)

@@ -11,6 +11,9 @@ enum exit_code report(enum exit_code code, const char *format, ...) QVT_PRINTF(2
 /* Prints one line on stderr, code, reason, message and field, and returns the exit code for it. */
 enum exit_code report_error(const qvt_error *error);
 
+/* Prints advice on stderr if a person reads the output. */
+void report_hint(const char *text);
+
 /* Prints the warnings of the tracker's answer on stderr. */
 void report_warnings(char *const *warnings, size_t count);
 

@@ -134,13 +134,21 @@ static time_t now_s(void)
     return now.tv_sec;
 }
 
+static bool is_away(qvt_status status)
+{
+    return status == QVT_UNAVAILABLE || status == QVT_DEADLINE_EXCEEDED;
+}
+
 qvt_status session_call(struct session *session, const qvt_rpc_method *method, const ProtobufCMessage *request,
                         const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer, qvt_error *error)
 {
     const struct timespec pause = {.tv_nsec = 250000000};
     time_t end_s = now_s() + (session->is_patient ? PATIENCE_S : 0);
     qvt_status status = call_once(session, method, request, type, answer, error);
-    while ((status == QVT_UNAVAILABLE || status == QVT_DEADLINE_EXCEEDED) && now_s() < end_s) {
+    if (session->is_patient && is_away(status)) {
+        (void)report(EXIT_DONE, "warning: the tracker does not answer; trying again for %d s", PATIENCE_S);
+    }
+    while (is_away(status) && now_s() < end_s) {
         (void)nanosleep(&pause, NULL);
         status = call_once(session, method, request, type, answer, error);
     }

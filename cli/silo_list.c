@@ -1,7 +1,9 @@
 /* qvtctl silo list */
 #include <inttypes.h>
+#include <string.h>
 
 #include "cli/ask.h"
+#include "cli/report.h"
 #include "cli/show.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
@@ -11,7 +13,7 @@ static const struct flag flags[] = {
     {"--type", "TYPE", "only silos that serve this actor type", .field = "actor_type"},
     {"--range", "RANGE", "with --type: only silos with a version in this range, such as ^2.1",
      .field = "version_range"},
-    {"--label", "KEY[=VALUE]", "only silos with this label; may be repeated", .field = "labels"},
+    {"--label", "KEY[=VALUE]", "only silos with this label; may be repeated", .field = "labels", .short_name = "-l"},
     {"--zone", "ZONE", "only silos in this zone", .field = "zone_id"},
     {.name = NULL},
 };
@@ -76,12 +78,28 @@ static enum exit_code show(const void *message)
     return table_show(&table);
 }
 
+/* A label may hold any character, so a selector of Kubernetes is a valid label, which no silo has. */
+static enum exit_code run(const struct invocation *invocation)
+{
+    const Quark__Version__V1__ListSilosRequest *request = (const void *)invocation->request;
+    for (size_t i = 0; i < request->n_labels; i++) {
+        const char *label = request->labels[i], *comma = strchr(label, ',');
+        if (strstr(label, "!=") != NULL || strstr(label, "==") != NULL ||
+            (comma != NULL && strchr(comma, '=') != NULL)) {
+            (void)report(EXIT_DONE,
+                         "warning: --label takes one KEY or KEY=VALUE, and no selector; repeat it for several");
+        }
+    }
+    return ask(invocation->settings, &invocation->command->question, invocation->request);
+}
+
 const struct command command_silo_list = {
     .words = "silo list",
     .argument = "",
     .summary = "List the silos of a cluster",
     .details = "Lists the silos that match every flag, in the order of their ids. Without --status, dead silos are "
-               "listed too.\n",
+               "listed too.\nA terminal shows them last.\n",
     .flags = flags,
     .question = {QUESTION(LIST_SILOS, list_silos), "silos", show},
+    .run = run,
 };

@@ -38,7 +38,7 @@ static void add_expiry(struct table *table, const Quark__Version__V1__GetCluster
         [QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_SILENT_SILOS] = "paused: too many leases lapsed at once",
         [QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_STORE_SILENT] = "paused: the store is out of reach",
         [QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_NEW_LEASES] =
-            "running; all leases began anew, and some silos were not heard since",
+            "running; every silo got a new lease, and some have sent no heartbeat since",
     };
     /* An older tracker says only whether there is a pause, and a newer one may have other reasons. */
     unsigned reason = answer->expiry_paused ? QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_SILENT_SILOS : 0;
@@ -49,7 +49,7 @@ static void add_expiry(struct table *table, const Quark__Version__V1__GetCluster
     const Google__Protobuf__Duration *left = answer->expiry_pause_left;
     table_add(table, "expiry");
     table_add_styled(table, reason == 0 ? STYLE_PLAIN : STYLE_BAD, "%s%s%s", texts[reason],
-                     left != NULL ? "; ends within " : "", left != NULL ? show_duration(left, room) : "");
+                     left != NULL ? "; this state ends within " : "", left != NULL ? show_duration(left, room) : "");
 }
 
 static enum exit_code show(const void *message)

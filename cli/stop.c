@@ -201,7 +201,7 @@ static enum exit_code show_versions_of_types(const void *message)
     }
     enum exit_code code = table_show(&table);
     if (is_unknown && answer->counted_since != NULL && !table_has_names_only()) {
-        fprintf(output(), "UNKNOWN: the tracker has counted since %s, and needs 10 minutes\n",
+        fprintf(output(), "UNKNOWN: the tracker has counted finds since %s, and needs 10 minutes\n",
                 show_time(answer->counted_since, since));
     }
     return code;

@@ -109,26 +109,38 @@ static size_t columns_of(FILE *out)
                : SIZE_MAX;
 }
 
-/* Takes from the widest column until the lines fit, or until all are narrow. No name of a column is cut. */
-static void narrow(const struct table *table, const struct cell *header, size_t widths[TABLE_COLUMNS_MAX],
+/* The widest column that is wider than `least` and than its name; SIZE_MAX: there is none. `spared` does not count. */
+static size_t find_widest(const struct table *table, const struct cell *header, const size_t *widths, size_t least,
+                          size_t spared)
+{
+    size_t widest = SIZE_MAX;
+    for (size_t i = 0; i < table->columns; i++) {
+        bool may_shrink = i != spared && widths[i] > least && widths[i] > width_of(header[i].text);
+        widest = may_shrink && (widest == SIZE_MAX || widths[i] >= widths[widest]) ? i : widest;
+    }
+    return widest;
+}
+
+/* Takes from the widest column until the lines fit. The names of what is listed come last, because people copy them. Returns
+ * whether a text is cut. */
+static bool narrow(const struct table *table, const struct cell *header, size_t widths[TABLE_COLUMNS_MAX],
                    size_t columns)
 {
     size_t all = (table->columns - 1) * BETWEEN;
     for (size_t i = 0; i < table->columns; i++) {
         all += widths[i];
     }
-    while (all > columns) {
-        size_t widest = SIZE_MAX;
-        for (size_t i = 0; i < table->columns; i++) {
-            bool is_narrow = widths[i] <= NARROWEST || widths[i] <= width_of(header[i].text);
-            widest = is_narrow || (widest != SIZE_MAX && widths[i] < widths[widest]) ? widest : i;
-        }
+    const size_t whole = all;
+    for (; all > columns; all--) {
+        size_t widest = find_widest(table, header, widths, NARROWEST, table->name_column);
+        widest = widest != SIZE_MAX ? widest : find_widest(table, header, widths, NARROWEST, SIZE_MAX);
+        widest = widest != SIZE_MAX ? widest : find_widest(table, header, widths, 0, table->name_column);
         if (widest == SIZE_MAX) {
-            return;
+            break;
         }
         widths[widest]--;
-        all--;
     }
+    return all < whole;
 }
 
 /* ---- rows ---- */
@@ -198,14 +210,15 @@ static void print_rows(const struct table *table, const struct cell *cells, cons
     size_t widths[TABLE_COLUMNS_MAX] = {0};
     bool has_colours = style_is_on(out);
     measure(table, cells, widths);
-    if (table->is_list) {
-        narrow(table, cells, widths, columns_of(out));
-    }
+    bool is_cut = table->is_list && narrow(table, cells, widths, columns_of(out));
     for (size_t i = 0; i < count; i++) {
         for (size_t column = 0; column < table->columns; column++) {
             print_cell(&rows[i].cells[column], widths[column], column + 1 == table->columns, has_colours, out);
         }
         fputc('\n', out);
+    }
+    if (is_cut) {
+        report_hint("texts that end with … are cut; -o wide shows them whole");
     }
 }
 

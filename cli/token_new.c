@@ -84,6 +84,9 @@ static enum exit_code run(const struct invocation *invocation)
     if (options->name == NULL || options->role == NULL) {
         return report(EXIT_USAGE, "--name and --role are needed (qvtctl token new --help)");
     }
+    if (strcmp(options->role, "silo") == 0 && options->silos == NULL) {
+        return report(EXIT_USAGE, "the role silo needs --silos with patterns of silo ids, such as 'orders-*'");
+    }
     token_make(&token, entropy_system());
     if (token_record_make(&record, &token, entropy_system()) != QVT_OK) {
         return report(EXIT_REFUSED, "the token cannot be hashed");

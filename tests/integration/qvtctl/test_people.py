@@ -29,11 +29,14 @@ class Help(harness.TestCase):
 
     def test_a_near_miss_gets_a_hint(self):
         for typed, meant in (("silo lst", "silo list"), ("silos list", "silo list"), ("list silos", "silo list"),
-                             ("fnid Order", "find")):
+                             ("fnid Order", "find"), ("get silos", "silo list"), ("silos", "silo list"), ("silo ls", "silo list"),
+                             ("get policies", "policy list"), ("describe silo a", "silo get"), ("cordon a", "silo cordon"),
+                             ("delete silo a", "silo unregister"), ("rollout undo Order", "rollout rollback")):
             code, out, err = qvtctl(*typed.split())
             self.assertEqual((USAGE, ""), (code, out))
             self.assertIn(f"did you mean '{meant}'?", err)
         self.assertIn("did you mean --zone?", qvtctl("silo", "list", "--zoen", "a")[2])
+        self.assertIn("did you mean --cluster?", qvtctl("silo", "list", "-n", "a")[2])
         for typed in ("nonsense", "silo explode"):
             self.assertNotIn("did you mean", qvtctl(*typed.split())[2])
 
@@ -46,12 +49,12 @@ class Lists(QvtctlTestCase):
             self.run_ok("silo", "register", f"s{number}", *words)
         self.run_ok("silo", "unregister", "s8")
 
-    def on_terminal(self, columns, *words, until=None):
+    def on_terminal(self, columns, *words, until=None, hints=False):
         """What a terminal of that width gets; until: ends the command once this was printed."""
         near, far = pty.openpty()
         fcntl.ioctl(far, termios.TIOCSWINSZ, struct.pack("HHHH", 24, columns, 0, 0))
         command = [harness.BIN_DIR / "qvtctl", *words, "--endpoint", self.server.grpc]
-        with subprocess.Popen(command, stdout=far, env={**os.environ, "NO_COLOR": "1"}) as process:
+        with subprocess.Popen(command, stdout=far, stderr=far if hints else None, env={**os.environ, "NO_COLOR": "1"}) as process:
             os.close(far)
             text = b""
             while until is None or text.count(until.encode()) < 2:
@@ -77,7 +80,37 @@ class Lists(QvtctlTestCase):
             self.assertEqual(1, sum(line.endswith("…") for line in lines))
         self.assertIn("Long" * 40, self.on_terminal(80, "silo", "list", "-o", "wide"))
 
+    def test_ids_are_cut_last(self):
+        silo_id = "orders-7d9f8b6c5d-x2x4z"
+        self.run_ok("silo", "register", silo_id, "--address", "10.244.113.117:11111", "--type", f"{'Long' * 9}=1.0.0")
+        self.assertIn(silo_id, self.on_terminal(100, "silo", "list"))
+        self.run_ok("silo", "update", silo_id, "--status", "shutting_down")
+        self.assertEqual(80, max(map(len, self.on_terminal(80, "silo", "list").splitlines())))
+
+    def test_people_get_hints_and_programs_do_not(self):
+        self.run_ok("silo", "cordon", "s9")
+        for columns, words, hint in ((60, "silo list", "-o wide"), (200, "status --cluster defualt", "does not exist yet"),
+                                     (200, "find Order --version 1.9.0", "--explain"), (200, "find Odrer", "qvtctl versions")):
+            self.assertIn(hint, self.on_terminal(columns, *words.split(), hints=True))
+            self.assertEqual("", qvtctl(*words.split(), "--endpoint", self.server.grpc)[2])
+
+    def test_a_selector_of_kubernetes_gets_a_warning(self):
+        for label in ("a=b,c=d", "a!=b", "a==b"):
+            self.assertIn("no selector", qvtctl("silo", "list", "-l", label, "--endpoint", self.server.grpc)[2])
+        self.assertEqual("", qvtctl("silo", "list", "-l", "a=b,c", "--endpoint", self.server.grpc)[2])
+
+    def test_a_watched_list_says_when_the_tracker_is_away(self):
+        command = [harness.BIN_DIR / "qvtctl", "silo", "list", "-w", "--endpoint", self.server.grpc]
+        lines = harness.LineStream(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
+        self.addCleanup(lines.close)
+        for _ in range(4):
+            lines.read_line()
+        self.server.process.kill()
+        self.assertIn("the tracker does not answer", lines.read_line())
+
     def test_output_for_programs(self):
+        for spelling in ("-oname", "-o=name"):
+            self.assertEqual("s10\ns8\ns9\n", self.run_ok("silo", "list", spelling))
         self.assertEqual("s10\ns8\ns9\n", self.run_ok("silo", "list", "-o", "name"))
         self.assertEqual("Order\n", self.run_ok("versions", "-o", "name"))
         self.assertEqual("s10\n", self.run_ok("find", "Order", "--range", ">=1.10", "-o", "name"))

@@ -304,8 +304,8 @@ class Drains(UpgradeCase):
 
     def test_what_users_type_wrongly(self):
         for words, part in [
-            (["drain", "a"], "'drain' needs one of these behind it: list status cancel"),
-            (["silo", "drain"], "an argument is missing"),
+            (["drain", "a"], "'drain' must be followed by one of: list status cancel"),
+            (["silo", "drain"], "an argument is missing: SILO-ID"),
             (["silo", "drain", "a", "--force"], "need --wait"),
             (["silo", "drain", "a", "--drain-time", "1m"], "need --wait"),
             (["silo", "drain", "a", "--wait", "--drain-time", "soon"], "'soon' is not a duration"),
@@ -327,7 +327,7 @@ class Records(UpgradeCase):
         self.assertEqual(("IN_USE", "1", "web (1)"), tuple(rows["2.0.0"][name] for name in ("STATE", "SILOS", "ASKED-BY")))
         self.assertEqual([], self.rows(self.run_ok("versions", "Nobody")))
         self.register("newer", "Order=3.0.0", port="2")
-        self.assertRegex(self.run_ok("versions").splitlines()[-1], r"^UNKNOWN: the tracker has counted since 20\d\d-")
+        self.assertRegex(self.run_ok("versions").splitlines()[-1], r"^UNKNOWN: the tracker has counted finds since 20\d\d-")
 
     def test_audit_lists_who_did_what_and_why(self):
         self.run_ok("silo", "cordon", "a", "--who", "ann", "--why", "disk")
