@@ -95,6 +95,12 @@ void log_silo_taken(qvt_client *client, const char *silo_id, const char *address
 /* Logs that the silo waits until another process with its id has stopped. Any thread. */
 void log_predecessor(qvt_client *client, const char *silo_id, uint32_t wait_ms);
 
+/* Logs that the program declares no actor type, that its silo ends without a tracker, and how many actors ended without a save.
+ * Any thread. */
+void log_no_types(qvt_client *client);
+void log_end_unheard(qvt_client *client, const char *silo_id);
+void log_unsaved(qvt_client *client, uint32_t actors);
+
 /* Logs that a slot stays with this silo. Loop thread. */
 void log_move_given_up(qvt_client *client, const char *actor_type, uint32_t slot, const char *why);
 

@@ -92,6 +92,9 @@ static bool join_cluster(qvt_silo *silo)
         qvt_error error;
         if (life_look_for_predecessor(silo, ATTEMPT_MS, &error) == QVT_OK &&
             register_with(silo, versions->versions, versions->count, &error) == QVT_OK) {
+            if (versions->count == 0 && !qvt_client_is_local(silo->client)) {
+                log_no_types(silo->client);
+            }
             silo->pause_ms = 0;
             return true;
         }
@@ -264,7 +267,12 @@ static bool drain(qvt_silo *silo, int64_t until_us)
     return is_empty;
 }
 
-/* If the tracker is out of reach, the silo leaves all the same: its lease ends by itself. A silo that was superseded has
+static bool is_unanswered(qvt_status status)
+{
+    return status == QVT_UNAVAILABLE || status == QVT_DEADLINE_EXCEEDED;
+}
+
+/* If the tracker is out of reach, the silo still leaves: its lease ends by itself. A silo that was superseded has
  * nothing more to say, because another process has its id. */
 static void leave(qvt_silo *silo)
 {
@@ -279,7 +287,9 @@ static void leave(qvt_silo *silo)
     const bool is_announced = !atomic_load(&silo->is_superseded) && announce(silo, QVT_PHASE_DRAINING);
     /* Half of the time is kept for saving the actors that cannot move. */
     life_close_homes(silo, is_announced ? (silo->stopped_us + silo->deadline_us) / 2 : 0);
-    (void)await_answer(silo, was_hurried);
+    if (!await_answer(silo, was_hurried) && is_announced && is_unanswered(atomic_load(&silo->answered))) {
+        log_end_unheard(silo->client, silo->copy->options.silo_id);
+    }
     const int64_t empty_by_us = silo->deadline_us - (int64_t)farewell_ms * 1000;
     const bool is_empty = drain(silo, empty_by_us) && life_await_homes(silo, empty_by_us);
     if (atomic_load(&silo->is_hurried)) {
@@ -300,6 +310,10 @@ static void leave(qvt_silo *silo)
 
 static void end(qvt_silo *silo)
 {
+    const uint32_t unsaved = silo->homes == NULL ? 0 : host_count(silo->homes->host).unsaved;
+    if (unsaved > 0) {
+        log_unsaved(silo->client, unsaved);
+    }
     life_give_signals(silo);
     homes_stop(silo->homes);
     pthread_mutex_lock(&silo->lock);

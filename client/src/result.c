@@ -83,6 +83,21 @@ qvt_empty_reason qvt_find_result_empty_reason(const qvt_find_result *result)
     return found->verdicts == NULL ? found->empty_reason : found->verdicts[result->holder];
 }
 
+const char *qvt_empty_reason_name(qvt_empty_reason reason)
+{
+    static const char *const names[] = {"NOT_EMPTY",  "UNKNOWN_TYPE", "NO_COMPATIBLE_VERSION", "ALL_DRAINING",
+                                        "ALL_STAGED", "ALL_DEAD",     "NONE_ELIGIBLE",         "NO_HOME"};
+    return (size_t)reason < sizeof names / sizeof names[0] ? names[reason] : "UNKNOWN";
+}
+
+const char *qvt_drop_reason_name(qvt_drop_reason reason)
+{
+    static const char *const names[] = {"UNKNOWN",  "NOT_ACTIVE", "DEAD",       "STAGED",      "CORDONED",
+                                        "DRAINING", "VERSION",    "PRERELEASE", "FINGERPRINT", "SELECTOR",
+                                        "LIMIT",    "SUSPECT",    "ROLLOUT",    "STATE_SCHEMA"};
+    return (size_t)reason < sizeof names / sizeof names[0] ? names[reason] : "UNKNOWN";
+}
+
 bool qvt_find_result_is_other_version(const qvt_find_result *result)
 {
     return found_of(result)->is_other_version;

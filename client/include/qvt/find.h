@@ -157,6 +157,11 @@ QVT_API const qvt_dropped_silo *qvt_find_result_dropped(const qvt_find_result *r
 /* Why no silo was found. QVT_EMPTY_NOT if there are silos. */
 QVT_API qvt_empty_reason qvt_find_result_empty_reason(const qvt_find_result *result);
 
+/* The names that the docs and qvtctl use, such as "NO_COMPATIBLE_VERSION" and "CORDONED". Static. A value that the enum does
+ * not have gives "UNKNOWN". */
+QVT_API const char *qvt_empty_reason_name(qvt_empty_reason reason);
+QVT_API const char *qvt_drop_reason_name(qvt_drop_reason reason);
+
 /* True: no silo of the version that the actor belongs to can serve the request, so the result has silos of other
  * versions. */
 QVT_API bool qvt_find_result_is_other_version(const qvt_find_result *result);

@@ -99,7 +99,7 @@ typedef struct qvt_returned_message {
     qvt_slice bytes;
     void *context;                /* of qvt_silo_post; NULL for a message that came from another silo */
     const qvt_found_silo *holder; /* the silo that has the actor now; NULL: unknown, so the sender tries again later */
-    bool has_travelled;           /* it was put into a packet, so another silo may handle it without a repeat */
+    bool has_travelled;           /* it went along in a packet, so the new silo handles it if the move succeeds */
 } qvt_returned_message;
 
 /* The steps of a slot's move. */
@@ -162,7 +162,8 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_homed_pack(qvt_homed_actor *actor, const q
 
 /* Sets the actor's timer of this name, or replaces it. handle gets it after delay_ms, and then every period_ms unless that
  * is 0. A timer travels with the time that it has left. It is lost when the actor ends or its silo dies. Only
- * a message starts the actor again, and restore can then set the timer anew. INVALID_ARGUMENT if the name is empty or not UTF-8, NO_MEMORY. */
+ * a message starts the actor again. In restore, set a timer only if state is NULL, or you replace the one that
+ * travelled. INVALID_ARGUMENT if the name is empty or not UTF-8, NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_homed_set_timer(qvt_homed_actor *actor, const char *name, uint32_t delay_ms,
                                                       uint32_t period_ms);
 

@@ -103,7 +103,8 @@ typedef struct qvt_life_options {
 
 /* Starts the silo and waits until it is ACTIVE, at most start_timeout_ms. If no tracker answers in that time, or another
  * process with the silo id must stop first, this is no error: the silo becomes ACTIVE later. If a tracker refuses the
- * silo later, the silo ends, and on_log and on_end say why. Options are copied, *out is freed by the caller. error may be
+ * silo later, the silo ends, and the log says why. qvt_silo_phase tells whether it is ACTIVE.
+ * Options are copied, *out is freed by the caller. error may be
  * NULL.
  *   INVALID_ARGUMENT, ALREADY_EXISTS for types that are declared twice, ABORTED with reason SUPERSEDED,
  *   UNAUTHENTICATED and PERMISSION_DENIED if the tracker does not accept the caller,

@@ -50,7 +50,7 @@ typedef struct qvt_silo_options {
     const char *silo_id;               /* 1 to 128 bytes of printable UTF-8, except "." and ".." */
     const char *address;               /* where callers reach the silo */
     uint32_t port;                     /* 1 to 65535 */
-    const qvt_actor_version *versions; /* none: the tracker has no versions for this silo */
+    const qvt_actor_version *versions; /* if there are none, qvt_silo_start takes the declared actor types */
     size_t version_count;
     const qvt_label *labels;
     size_t label_count;

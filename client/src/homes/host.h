@@ -113,6 +113,7 @@ struct host_counts {
     qvt_homes_report report;
     uint32_t waiting; /* messages */
     uint32_t busy;    /* actors that are inside a function of the application */
+    uint32_t unsaved; /* actors whose save failed while the host closed */
     int64_t lease_until_us;
     bool is_closed; /* no actor runs, and none ever will */
 };

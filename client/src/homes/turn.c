@@ -102,6 +102,7 @@ static void handle(struct host *host, struct actor *actor, const qvt_homed_type 
 static void note_failed_save(struct host *host, struct actor *actor, qvt_status status)
 {
     host->counts.report.saves_failed++;
+    host->counts.unsaved += host->is_closing;
     actor->must_retire = false;
     if (status == QVT_ABORTED || host->is_closing) {
         actor_clear(actor);

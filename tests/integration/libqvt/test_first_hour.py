@@ -57,6 +57,15 @@ class FirstHour(harness.TestCase):
             lines.append(silo.read_line())
         self.assertEqual(len(lines), len(set(lines)), lines)
 
+    def test_it_says_why_the_end_takes_long(self):
+        server = self.serve()
+        silo = self.silo(QVT_ENDPOINTS=server.grpc)
+        while not silo.read_line().startswith("found "):
+            pass
+        server.process.send_signal(signal.SIGKILL)
+        silo.process.send_signal(signal.SIGTERM)
+        self.reads(silo, "silo ends without a tracker", "a second signal")
+
     def test_without_a_tracker_it_says_that_nobody_sees_the_silo(self):
         silo = self.silo()
         self.reads(silo, "local_tracker", "QVT_ENDPOINTS names no tracker")

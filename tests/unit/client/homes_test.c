@@ -13,6 +13,8 @@ enum { WORKERS = 4, MESSAGES = 2000 };
 
 static sem_t fired;
 static int handled, saved;
+static qvt_status save_status;
+static bool is_loss_logged;
 
 static qvt_status restore(qvt_homed_actor *actor, const qvt_homed_state *state)
 {
@@ -34,7 +36,7 @@ static qvt_status handle(qvt_homed_actor *actor, const qvt_homed_message *messag
 static qvt_status save(qvt_homed_actor *actor)
 {
     saved = *(int *)actor->object;
-    return QVT_OK;
+    return save_status;
 }
 
 static void end(qvt_homed_actor *actor)
@@ -44,11 +46,22 @@ static void end(qvt_homed_actor *actor)
 
 QVT_ACTOR_TYPE_HOMED(Counter, QVT_WITHOUT_LEASE_STOP, restore, handle, save, end);
 
+static void on_log(void *data, qvt_log_level level, const char *line)
+{
+    (void)data;
+    if (level == QVT_LOG_ERROR && strstr(line, "\"actors not saved\" actors=1") != NULL) {
+        is_loss_logged = true;
+    }
+}
+
 static qvt_status start(qvt_silo **out, const qvt_homes_options *homes, qvt_error *error)
 {
     qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
     qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
+    qvt_client_options client = QVT_CLIENT_OPTIONS_INIT;
     unsetenv("QVT_ENDPOINTS");
+    client.on_log = on_log;
+    life.client = &client;
     who.silo_id = "counters";
     who.address = "127.0.0.1";
     who.port = 1;
@@ -91,6 +104,23 @@ static void pool_handles_messages_in_order_and_the_end_saves_the_actor(void)
     CU_ASSERT_EQUAL(qvt_silo_read_homes(silo, &report), QVT_OK);
     CU_ASSERT(saved == MESSAGES && report.actors_saved == 1 && report.actors == 0);
     qvt_silo_free(silo);
+}
+
+static void last_save_that_fails_is_logged(void)
+{
+    pthread_t worker;
+    qvt_silo *silo;
+    CU_ASSERT_FALSE(is_loss_logged);
+    save_status = QVT_UNAVAILABLE;
+    CU_ASSERT_EQUAL_FATAL(start(&silo, NULL, NULL), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(pthread_create(&worker, NULL, work, silo), 0);
+    CU_ASSERT_EQUAL(qvt_silo_post(silo, "Counter", "1", qvt_slice_make(&saved, sizeof saved), silo), QVT_OK);
+    sem_wait(&fired);
+    qvt_silo_stop(silo);
+    pthread_join(worker, NULL);
+    qvt_silo_free(silo);
+    save_status = QVT_OK;
+    CU_ASSERT_TRUE(is_loss_logged);
 }
 
 /* The first finds ask the tracker, and later ones the snapshot. */
@@ -174,6 +204,7 @@ static void proof_holds_only_for_its_key_sender_and_target(void)
 }
 
 SUITE_MAIN("client/homes", SUITE_CASE(pool_handles_messages_in_order_and_the_end_saves_the_actor),
+           SUITE_CASE(last_save_that_fails_is_logged),
            SUITE_CASE(find_says_that_the_home_is_here_if_its_version_serves),
            SUITE_CASE(local_tracker_refuses_a_second_silo_with_homes), SUITE_CASE(silo_cannot_drop_a_homed_type),
            SUITE_CASE(bad_types_are_refused_with_the_cause), SUITE_CASE(proof_holds_only_for_its_key_sender_and_target))

@@ -4,6 +4,7 @@
 
 #include <CUnit/CUnit.h>
 
+#include "qvt/find.h"
 #include "tests/support/suite.h"
 
 static void known_reason_and_facts_survive_what_they_came_with(void)
@@ -44,5 +45,16 @@ static void full_message_is_left_alone(void)
     EXPECT_TEXT(own.message, received.message);
 }
 
-SUITE_MAIN("client/reasons", SUITE_CASE(known_reason_and_facts_survive_what_they_came_with),
+static void reasons_of_finds_have_names(void)
+{
+    EXPECT_TEXT(qvt_empty_reason_name(QVT_EMPTY_NO_COMPATIBLE_VERSION), "NO_COMPATIBLE_VERSION");
+    EXPECT_TEXT(qvt_empty_reason_name(QVT_EMPTY_NO_HOME), "NO_HOME");
+    EXPECT_TEXT(qvt_empty_reason_name((qvt_empty_reason)99), "UNKNOWN");
+    EXPECT_TEXT(qvt_drop_reason_name(QVT_DROP_CORDONED), "CORDONED");
+    EXPECT_TEXT(qvt_drop_reason_name(QVT_DROP_STATE_SCHEMA), "STATE_SCHEMA");
+    EXPECT_TEXT(qvt_drop_reason_name((qvt_drop_reason)99), "UNKNOWN");
+}
+
+SUITE_MAIN("client/reasons", SUITE_CASE(reasons_of_finds_have_names),
+           SUITE_CASE(known_reason_and_facts_survive_what_they_came_with),
            SUITE_CASE(unknown_reason_goes_to_the_message_and_unknown_fact_goes), SUITE_CASE(full_message_is_left_alone))

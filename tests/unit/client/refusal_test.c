@@ -46,6 +46,13 @@ static void on_log(void *data, qvt_log_level level, const char *line)
     pthread_mutex_unlock(&tracker.lock);
 }
 
+static void note_no_types(void *data, qvt_log_level level, const char *line)
+{
+    if (strstr(line, "no actor types") != NULL) {
+        on_log(data, level, line);
+    }
+}
+
 static void on_end(void *data, const qvt_silo_report *report)
 {
     (void)data;
@@ -79,6 +86,25 @@ static qvt_silo *start_silo(qvt_status status, const char *reason)
     life.on_end = on_end;
     CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
     return silo;
+}
+
+static void silo_without_actor_types_is_warned(void)
+{
+    qvt_client_options client = QVT_CLIENT_OPTIONS_INIT;
+    qvt_silo_options who = a_silo();
+    qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
+    qvt_silo *silo = NULL;
+    tracker_prepare(&client);
+    adjust(&client);
+    client.on_log = note_no_types;
+    who.version_count = 0;
+    life.client = &client;
+    life.silo = &who;
+    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
+    pthread_mutex_lock(&tracker.lock);
+    AWAIT(warning[0] != '\0');
+    pthread_mutex_unlock(&tracker.lock);
+    qvt_silo_free(silo);
 }
 
 static void only_a_tracker_refuses(void)
@@ -355,6 +381,7 @@ int main(int argc, char **argv)
         SUITE_CASE(clock_set_back_delays_no_attempt),
         SUITE_CASE(clock_set_forward_purges_nothing_from_the_local_tracker),
         SUITE_CASE(watch_goes_on_when_the_proxy_has_a_tracker_again),
+        SUITE_CASE(silo_without_actor_types_is_warned),
         SUITE_CASE(snapshot_answers_while_the_proxy_has_no_tracker),
     };
     is_test_thread = true;
