@@ -39,6 +39,15 @@ public sealed class ConnectionTests : TrackerTest
     }
 
     [Fact]
+    public async Task TheHttpPortIsNamedAsTheMistake()
+    {
+        await Tracker.StartAsync();
+        using var client = new TrackerClient(new() { Endpoints = Tracker.HttpAddress, CallTimeout = Wait.Patience });
+        var error = await Assert.ThrowsAsync<TrackerException>(() => client.CallAsync((tracker, call) => tracker.GetClusterStatusAsync(new(), call)));
+        Assert.Contains("not its HTTP port", error.Message);
+    }
+
+    [Fact]
     public async Task CallsAndWatchesTurnToTheTrackerThatRuns()
     {
         using var other = new Qvtd();

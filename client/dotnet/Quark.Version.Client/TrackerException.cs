@@ -19,6 +19,10 @@ public sealed class TrackerException : Exception
         RetryAfter = details?.GetDetail<RetryInfo>()?.RetryDelay?.ToTimeSpan();
         bool isLate = Code is StatusCode.DeadlineExceeded or StatusCode.Cancelled;
         string text = isLate ? "no answer came in time" : error.Status.DebugException?.GetBaseException().Message ?? error.Status.Detail;
+        if (error.Status.DebugException is HttpRequestException { HttpRequestError: HttpRequestError.InvalidResponse })
+        {
+            text += " Is this the gRPC port of qvtd (7070), and not its HTTP port?";
+        }
         Message = $"{(Reason.Length > 0 ? Reason : Code)} {text} (tracker {endpoint.GetLeftPart(UriPartial.Authority)})";
     }
 

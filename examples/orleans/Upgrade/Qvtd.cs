@@ -12,6 +12,8 @@ public sealed class Qvtd : IDisposable
 
     public string Address { get; } = $"127.0.0.1:{Places.FreePort()}";
 
+    public string HttpAddress { get; } = $"127.0.0.1:{Places.FreePort()}";
+
     public string Folder { get; } = Directory.CreateTempSubdirectory("qvt-dotnet-").FullName;
 
     public TrackerClient Client { get; }
@@ -19,7 +21,7 @@ public sealed class Qvtd : IDisposable
     public Task StartAsync(bool durable = true, params string[] flags)
     {
         string store = durable ? $"sqlite:{Folder}/qvt.db" : "memory";
-        process = new Child(Places.Program("qvtd"), ["--grpc-listen", Address, "--http-listen", "127.0.0.1:0", "--store", store, .. flags]);
+        process = new Child(Places.Program("qvtd"), ["--grpc-listen", Address, "--http-listen", HttpAddress, "--store", store, .. flags]);
         return process.SaysAsync("ready grpc=");
     }
 
