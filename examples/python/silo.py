@@ -96,7 +96,7 @@ class Silo:
                 self.stopping.wait(self.ttl / 6)
 
     def watch(self):
-        """Follows who serves the type, and goes on elsewhere when a tracker stops; what has been applied is acknowledged."""
+        """Prints each silo of the type that changes. Acknowledging is optional, unless the request sets answers_finds."""
         position = None
         while not self.stopping.is_set():
             acknowledged = queue.SimpleQueue()
@@ -147,4 +147,5 @@ def main():
         print("left", flush=True)
 
 
-main()
+if __name__ == "__main__":
+    main()

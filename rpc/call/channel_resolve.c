@@ -58,7 +58,7 @@ qvt_status channel_endpoint_parse(struct channel_endpoint *out, const char *give
         return qvt_error_field(error, "endpoint", "endpoint \"%s\" has a blank, comma or quote in it", text);
     }
     if (colon == NULL || !net_address_parse_port(colon + 1, &port) || port == 0) {
-        return qvt_error_field(error, "endpoint", "endpoint \"%s\" has no port from 1 to 65535 behind a colon", text);
+        return qvt_error_field(error, "endpoint", "endpoint \"%s\" has no port from 1 to 65535: write HOST:PORT", text);
     }
     if (!split_host(text, colon, &host, &host_len) || host_len >= sizeof(out->host)) {
         return qvt_error_field(error, "endpoint", "endpoint \"%s\" has no name or address before the port", text);

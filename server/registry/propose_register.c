@@ -26,7 +26,8 @@ static qvt_status validate_instance(const struct registration *registration, qvt
     if (len == 0 || len == INSTANCE_ID_LEN) {
         return QVT_OK;
     }
-    return qvt_error_field(error, "instance_id", "%zu bytes: an instance id is %u random bytes", len, INSTANCE_ID_LEN);
+    return qvt_error_field(error, "instance_id", "%zu bytes: an instance id is %u random bytes (in JSON as base64)",
+                           len, INSTANCE_ID_LEN);
 }
 
 /* It registers again, maybe with names that an earlier version took. The store may have lost its record. */

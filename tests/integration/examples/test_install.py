@@ -62,7 +62,7 @@ class Install(harness.TestCase):
         source, build = Path(self.folder) / "guide", Path(self.folder) / "build"
         source.mkdir()
         (source / "main.c").write_text(code)
-        (source / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.24)\nproject(x C)\n" + build_file)
+        (source / "CMakeLists.txt").write_text(build_file)
         flags = " ".join(["-Wall", "-Wextra", "-Werror"] + self.flags())
         run("cmake", "-S", source, "-B", build, f"-DCMAKE_PREFIX_PATH={self.prefix}", f"-DCMAKE_C_FLAGS={flags}")
         run("cmake", "--build", build)

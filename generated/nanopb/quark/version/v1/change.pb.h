@@ -87,7 +87,7 @@ typedef struct _quark_version_v1_Position {
     /* 64 random bits of the change with this revision. */
     uint64_t token;
     /* The text form of revision and token. Answers have it. In requests, it replaces the two numbers if they are left out or
- rounded, as in JavaScript. Other numbers count more than the text. */
+ rounded, as in JavaScript. If the numbers name another position, the tracker ignores the text. */
     pb_callback_t text;
 } quark_version_v1_Position;
 

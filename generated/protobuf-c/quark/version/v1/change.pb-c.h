@@ -138,7 +138,7 @@ struct  Quark__Version__V1__Position
   uint64_t token;
   /*
    * The text form of revision and token. Answers have it. In requests, it replaces the two numbers if they are left out or
-   * rounded, as in JavaScript. Other numbers count more than the text.
+   * rounded, as in JavaScript. If the numbers name another position, the tracker ignores the text.
    */
   char *text;
 };
