@@ -64,15 +64,17 @@ def cpu_ms(bench: Any, one: tracker.Tracker, work: Path, method: str, requests: 
     return (one.server.cpu_us() - before) / len(requests) / 1000
 
 
-def fill(bench: Any, one: tracker.Tracker, work: Path, count: int, clusters: bool = False) -> list[bytes]:
-    """`count` silos, all in one cluster or each in its own."""
+def registrations(bench: Any, count: int, clusters: bool = False) -> list[bytes]:
+    """Of `count` silos, all in one cluster or each in its own."""
     silos = tracker.silos(bench.messages, 3, count)
     places = [pb.text(1, f"c{number}") if clusters else b"" for number in range(count)]
-    requests = [place + tracker.registration(silo) for place, silo in zip(places, silos)]
+    return [place + tracker.registration(silo) for place, silo in zip(places, silos)]
+
+
+def filling(bench: Any, one: tracker.Tracker, work: Path, requests: list[bytes]) -> Load:
     file = pb.write_messages(work / "silos", requests)
     path = tracker.SERVICE + "RegisterSilo"
-    bench.loads.run("calls", one.port, path, file, 10, 10, count, tracker.INSTANCE_FIELD)
-    return requests
+    return lambda: bench.loads.run("calls", one.port, path, file, 10, 10, len(requests), tracker.INSTANCE_FIELD)
 
 
 def start(bench: Any, work: Path, *flags: str) -> tracker.Tracker:
@@ -222,7 +224,7 @@ def loads_among(bench: Any, one: tracker.Tracker, work: Path) -> Iterator[tuple[
 def silo_rows(bench: Any, work: Path, count: int, rows: list[tuple[str, float]]) -> None:
     one = start(bench, work)
     try:
-        fill(bench, one, work, count)
+        filling(bench, one, work, registrations(bench, count))()
         for name, requests in (("all", finds(bench)), ("10", finds(bench, limit=10))):
             encoded = [request.SerializeToString() for request in requests]
             rows.append((f"find {name} of {count} silos", cpu_ms(bench, one, work, "FindCompatibleSilos", encoded)))
@@ -233,7 +235,7 @@ def silo_rows(bench: Any, work: Path, count: int, rows: list[tuple[str, float]])
 def wait_rows(bench: Any, work: Path, count: int, columns: list[str]) -> None:
     one = start(bench, work)
     try:
-        fill(bench, one, work, count)
+        print_waits(bench, one, f"{count} small registrations", columns, filling(bench, one, work, registrations(bench, count)))
         table.print_title(f"the same among {count} silos, {TIMES} requests each", *columns)
         for name, load in loads_among(bench, one, work):
             print_waits(bench, one, name, columns, load)
@@ -245,7 +247,10 @@ def cluster_row(bench: Any, work: Path, count: int, rows: list[tuple[str, float]
     one = start(bench, work)
     try:
         again = [pb.text(3, number.to_bytes(16, "big")) for number in range(50)]
-        requests = fill(bench, one, work, count, clusters=True)
+        requests = registrations(bench, count, clusters=True)
+        before = one.server.cpu_us()
+        filling(bench, one, work, requests)()
+        rows.append((f"create one of {count} clusters", (one.server.cpu_us() - before) / count / 1000))
         writes = [request + instance for request, instance in zip(requests, again)]
         rows.append((f"register, {count} clusters", cpu_ms(bench, one, work, "RegisterSilo", writes)))
     finally:

@@ -194,8 +194,8 @@ static qvt_status prepare(struct registry *registry, const struct change *change
         step->put_count++;
     }
     QVT_TRY(prepare_deletes(registry, change, step));
-    QVT_TRY(table_reserve(&registry->incarnations, change->put_count));
-    QVT_TRY(table_reserve(&registry->places, change->put_count));
+    QVT_TRY(table_reserve_apart(&registry->incarnations, change->put_count, TABLE_OF_INCARNATIONS));
+    QVT_TRY(table_reserve_apart(&registry->places, change->put_count, TABLE_OF_PLACES));
     QVT_TRY(requests_reserve(&registry->requests));
     return history_reserve(&registry->history, 1);
 }

@@ -30,7 +30,7 @@ static uint8_t pick_levels(uint64_t hash)
 qvt_status records_new(struct registry *registry, uint32_t kind, qvt_slice key, struct image *image,
                        struct record **out)
 {
-    QVT_TRY(table_reserve(&registry->table, 1));
+    QVT_TRY(table_reserve_apart(&registry->table, 1, TABLE_OF_RECORDS));
     uint64_t hash = table_hash(key, kind);
     uint8_t levels = pick_levels(hash >> 20);
     struct record *record = calloc(1, sizeof *record + levels * sizeof(struct record *));

@@ -37,6 +37,23 @@ void table_deinit(struct table *table);
 /* Makes room for `extra` more items. NO_MEMORY leaves the table as it was. */
 QVT_MUST_CHECK qvt_status table_reserve(struct table *table, size_t extra);
 
+/* The tables that have an item for each silo. */
+enum table_of {
+    TABLE_OF_RECORDS = 1,
+    TABLE_OF_INCARNATIONS,
+    TABLE_OF_PLACES,
+    TABLE_OF_PULSES,
+    TABLE_OF_LEASES,
+    TABLE_OF_LEASES_BY_ID
+};
+
+/* As table_reserve, but each of these tables grows at another number of silos. If all grew for the same registration, other
+ * requests would wait for all of them. */
+QVT_MUST_CHECK static inline qvt_status table_reserve_apart(struct table *table, size_t extra, enum table_of kind)
+{
+    return table_reserve(table, extra + table->capacity / 128 * kind);
+}
+
 /* The item, or NULL. */
 void *table_find(const struct table *table, uint64_t hash, table_match match, const void *key);
 

@@ -59,7 +59,7 @@ static void begin(struct pulses *pulses, struct pulse *pulse, uint64_t incarnati
 qvt_status pulses_add(struct pulses *pulses, uint64_t incarnation, qvt_slice silo_id, uint32_t ttl_ms, int64_t now_us,
                       struct pulse **out)
 {
-    QVT_TRY(table_reserve(&pulses->table, 1));
+    QVT_TRY(table_reserve_apart(&pulses->table, 1, TABLE_OF_PULSES));
     QVT_TRY(deadlines_reserve(&pulses->late, pulses->table.count + 1));
     struct pulse *pulse = malloc(sizeof *pulse + silo_id.len);
     if (pulse == NULL) {

@@ -55,7 +55,7 @@ static void make_spare(struct leases *leases, struct lease *lease)
 
 qvt_status leases_reserve(struct leases *leases, size_t count)
 {
-    QVT_TRY(table_reserve(&leases->table, count));
+    QVT_TRY(table_reserve_apart(&leases->table, count, TABLE_OF_LEASES));
     while (leases->spare_count < count) {
         struct lease *lease = malloc(sizeof *lease);
         if (lease == NULL) {

@@ -52,7 +52,8 @@ void lease_views_deinit(struct lease_views *views)
 /* Out of memory: the lease is not known. */
 static void add(struct lease_views *views, const struct registry_silo *silo, int64_t now_us)
 {
-    if (table_reserve(&views->table, 1) != QVT_OK || table_reserve(&views->by_id, 1) != QVT_OK ||
+    if (table_reserve_apart(&views->table, 1, TABLE_OF_LEASES) != QVT_OK ||
+        table_reserve_apart(&views->by_id, 1, TABLE_OF_LEASES_BY_ID) != QVT_OK ||
         deadlines_reserve(&views->due, views->table.count + 1) != QVT_OK) {
         return;
     }
