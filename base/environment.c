@@ -11,6 +11,8 @@
 #include "base/token_text.h"
 #include "base/trim.h"
 
+extern char **environ;
+
 #define TOKEN_MAX 512
 
 #define TLS_SWITCH "QVT_CLIENT_TLS"
@@ -42,6 +44,21 @@ bool environment_is_variable(qvt_slice name)
         is_one = is_one || qvt_slice_equal(name, qvt_slice_text(variables[i].name));
     }
     return is_one;
+}
+
+bool environment_next_misspelt(size_t *cursor, qvt_slice *name)
+{
+    static const char *const beginnings[] = {"QVT_END", "QVT_TOK", "QVT_CLI", "QVT_CLU"};
+    while (environ != NULL && environ[*cursor] != NULL) {
+        const char *variable = environ[(*cursor)++];
+        *name = qvt_slice_make(variable, strcspn(variable, "="));
+        for (size_t i = 0; i < sizeof beginnings / sizeof beginnings[0]; i++) {
+            if (qvt_slice_starts_with(*name, qvt_slice_text(beginnings[i])) && !environment_is_variable(*name)) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 /* Copies the variable's value without the blanks and quotes around it. *out is NULL if the variable is not set or has only

@@ -29,6 +29,10 @@ void environment_free(struct environment *environment);
 /* Whether a program reads a variable of this name when it calls a tracker. */
 bool environment_is_variable(qvt_slice name);
 
+/* Finds the next variable that is set and looks like one of these, but is not. Start with a cursor of 0. Other variables that
+ * begin with QVT_ may be those of qvtd. The name is borrowed from the environment. */
+bool environment_next_misspelt(size_t *cursor, qvt_slice *name);
+
 #define AUTHORIZATION_MAX 600
 
 /* Writes "Bearer TOKEN", or "" if there is no token. The token comes from the first of these that is set: `token`, the

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/hex.h"
+#include "base/trim.h"
 
 static const char SHAPE[TRACE_PARENT_LEN + 1] = "00-00000000000000000000000000000000-0000000000000000-00";
 
@@ -35,6 +36,7 @@ static bool is_valid(qvt_slice value)
 struct trace trace_read(qvt_slice value)
 {
     struct trace trace = {""};
+    value = trim_blanks(value);
     if (is_valid(value)) {
         memcpy(trace.parent, value.data, TRACE_PARENT_LEN);
         memset(trace.parent, '0', VERSION_LEN);

@@ -112,7 +112,7 @@ static int take(struct flag_parse *parse, int left, char **argv)
                                             UTF8_SHORT(qvt_slice_make(word, len)), nearest->name)
                                : flags_fail(parse, "unknown flag '%s'", UTF8_SHORT(qvt_slice_make(word, len)));
     }
-    if (flag->value == NULL && attached != NULL) {
+    if (flag->value == NULL && attached != NULL && flag->field == NULL) {
         return flags_fail(parse, "%s takes no value", flag->name);
     }
     if (flag->value != NULL && attached == NULL && left < 2) {

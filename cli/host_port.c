@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/trim.h"
 #include "cli/place.h"
 #include "cli/report.h"
 
@@ -25,8 +26,10 @@ bool host_port_read(struct host_port *out, const char *text)
 enum exit_code host_port_split(const struct invocation *invocation, const Quark__Version__V1__SiloInfo *silo)
 {
     struct host_port typed;
-    if (strchr(silo->address, '/') != NULL) {
-        return EXIT_DONE; /* the path of a socket, which the tracker judges */
+    const qvt_slice address = qvt_slice_text(silo->address);
+    const bool is_bracketed = address.len > 0 && silo->address[address.len - 1] == ']';
+    if (strchr(silo->address, '/') != NULL || is_bracketed || trim_blanks(address).len < address.len) {
+        return EXIT_DONE; /* no port can be cut off, and the tracker says what is wrong */
     }
     if (!host_port_read(&typed, silo->address)) {
         return report(EXIT_USAGE, "--address: the port must be a number from 1 to 65535");

@@ -12,6 +12,7 @@
 #include "cli/report.h"
 #include "cli/table.h"
 #include "cli/variables.h"
+#include "rules/validate.h"
 
 /* The command that the first words name; *taken: how many they are. NULL: none. */
 static const struct command *find_command(char *const *words, size_t count, size_t *taken)
@@ -104,6 +105,17 @@ static const char *find_fault(struct invocation *invocation, struct flag_parse *
     return NULL;
 }
 
+/* Names that an earlier version took may have such ends, so the command goes on. */
+static void warn_of_odd_ends(const struct invocation *invocation)
+{
+    qvt_error error;
+    for (size_t i = 0; i < invocation->argument_count; i++) {
+        if (validate_bare(qvt_slice_text(invocation->arguments[i]), "", &error) != QVT_OK) {
+            (void)report(EXIT_DONE, "warning: %s", error.message);
+        }
+    }
+}
+
 static enum exit_code usage_error(const char *words, const char *error)
 {
     return report(EXIT_USAGE, "%s (" PROGRAM "%s%s --help)", error, words[0] != '\0' ? " " : "", words);
@@ -145,6 +157,7 @@ static enum exit_code run_command(const struct command *command, struct settings
         return usage_error(command->words, fault);
     }
     (void)table_set_view(view);
+    warn_of_odd_ends(&invocation);
     if (type != NULL && protobuf_c_message_descriptor_get_field_by_name(type, "cluster") != NULL) {
         *(char **)place_of(memory, invocation.request, "cluster").member = settings->cluster;
     }

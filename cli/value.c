@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/check.h"
+#include "base/trim.h"
 #include "base/utf8.h"
 #include "cli/show.h"
 #include "rules/semver.h"
@@ -156,6 +157,17 @@ static bool read_entry(struct flag_parse *parse, const struct flag *flag, struct
     return true;
 }
 
+/* text: NULL if the switch stands alone. */
+static bool read_switch(struct flag_parse *parse, const struct flag *flag, const char *text, protobuf_c_boolean *out)
+{
+    bool is_on = true;
+    if (text != NULL && !trim_read_switch(text, &is_on)) {
+        return flags_fail(parse, "%s takes no value but true or false", flag->name);
+    }
+    *out = is_on;
+    return true;
+}
+
 bool value_read(struct flag_parse *parse, const struct flag *flag, struct place place, char *text)
 {
     uint64_t number = 0;
@@ -165,7 +177,7 @@ bool value_read(struct flag_parse *parse, const struct flag *flag, struct place 
         *(char **)place.member =
             flag->field != NULL && strcmp(flag->field, "version") == 0 ? plain_version(parse->memory, text) : text;
         return true;
-    case PROTOBUF_C_TYPE_BOOL: *(protobuf_c_boolean *)place.member = true; return true;
+    case PROTOBUF_C_TYPE_BOOL: return read_switch(parse, flag, text, place.member);
     case PROTOBUF_C_TYPE_ENUM: return read_enum(parse, flag, place.descriptor, text, place.member);
     case PROTOBUF_C_TYPE_UINT64: return read_number(parse, flag, text, UINT64_MAX, place.member);
     case PROTOBUF_C_TYPE_UINT32:

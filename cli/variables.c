@@ -1,23 +1,14 @@
 #include "cli/variables.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "base/check.h"
 
-extern char **environ;
-
-/* Other variables that begin with QVT_ may be those of qvtd, which reads its flags from them. */
 static void warn_of_unknown(void)
 {
-    static const char *const ours[] = {"QVT_ENDPOINT", "QVT_TOKEN", "QVT_CLIENT", "QVT_CLUSTER"};
-    for (char **variable = environ; *variable != NULL; variable++) {
-        qvt_slice name = qvt_slice_make(*variable, strcspn(*variable, "="));
-        for (size_t i = 0; i < sizeof ours / sizeof ours[0]; i++) {
-            if (qvt_slice_starts_with(name, qvt_slice_text(ours[i])) && !environment_is_variable(name)) {
-                fprintf(stderr, "qvtctl: warning: unknown variable %.*s is ignored\n", (int)name.len, *variable);
-            }
-        }
+    qvt_slice name;
+    for (size_t cursor = 0; environment_next_misspelt(&cursor, &name);) {
+        fprintf(stderr, "qvtctl: warning: unknown variable %.*s is ignored\n", (int)name.len, (const char *)name.data);
     }
 }
 

@@ -223,6 +223,34 @@ static qvt_status refuse_second(struct json_reader *reader, const void *member)
     return QVT_OK;
 }
 
+/* Whether the body has set the field. */
+static bool is_set(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+{
+    const void *member = (const char *)message + field->offset;
+    const uint32_t *chosen = (const void *)((const char *)message + field->quantifier_offset);
+    if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
+        return *chosen == field->id;
+    }
+    return field->label == PROTOBUF_C_LABEL_NONE && !json_value_is_default(field->type, member);
+}
+
+/* The text must say the same as the member. */
+static qvt_status expect_same(struct json_reader *reader, const struct json_value *from,
+                              const ProtobufCFieldDescriptor *field, const void *member)
+{
+    union {
+        uint64_t number;
+        const char *text;
+    } value;
+    bool is_same = false;
+    if (field->type != PROTOBUF_C_TYPE_MESSAGE && field->type != PROTOBUF_C_TYPE_BYTES) {
+        QVT_TRY(json_value_read(reader, from, field, &value));
+        is_same = field->type == PROTOBUF_C_TYPE_STRING ? strcmp(value.text, *(const char *const *)member) == 0
+                                                        : memcmp(&value, member, json_value_size(field->type)) == 0;
+    }
+    return is_same ? QVT_OK : json_reader_refuse(reader, "given twice: in the URL and in the body");
+}
+
 static qvt_status set_field(struct json_reader *reader, const struct json_message_type *type, ProtobufCMessage *message,
                             const char *path, const char *text)
 {
@@ -249,6 +277,9 @@ static qvt_status set_field(struct json_reader *reader, const struct json_messag
     }
     if (inner == NULL || inner->read_own != NULL) {
         QVT_TRY(refuse_second(reader, member));
+        if (is_set(message, field)) {
+            return expect_same(reader, &from, field, member);
+        }
     }
     QVT_TRY(mark(reader, type, index, message));
     if (inner == NULL) {

@@ -5,20 +5,6 @@
 
 #include "json/value.h"
 
-/* Minus zero is not zero, which is why numbers are compared by their bits. */
-static bool is_default(ProtobufCType type, const void *value)
-{
-    const char *const *text = value;
-    switch (type) {
-    case PROTOBUF_C_TYPE_MESSAGE: return *text == NULL;
-    case PROTOBUF_C_TYPE_STRING: return *text == NULL || **text == '\0';
-    case PROTOBUF_C_TYPE_BYTES: return ((const ProtobufCBinaryData *)value)->len == 0;
-    default:
-        return json_value_size(type) == sizeof(uint64_t) ? *(const uint64_t *)value == 0
-                                                         : *(const uint32_t *)value == 0;
-    }
-}
-
 static bool is_written(const struct json_writer *writer, const ProtobufCFieldDescriptor *field, const void *value,
                        const void *quantifier)
 {
@@ -32,7 +18,7 @@ static bool is_written(const struct json_writer *writer, const ProtobufCFieldDes
         return true;
     }
     if (field->label == PROTOBUF_C_LABEL_NONE || field->type == PROTOBUF_C_TYPE_MESSAGE) {
-        return !is_default(field->type, value);
+        return !json_value_is_default(field->type, value);
     }
     /* An absent string of proto2 points to its default. */
     const char *const *text = value;

@@ -72,4 +72,19 @@ const char *json_value_show(const struct json_value *from, char out[JSON_SHOWN_M
 QVT_MUST_CHECK qvt_status json_value_refuse(struct json_reader *reader, const struct json_value *from,
                                             const char *rule);
 
+/* Whether the member of a message has the default value of proto3. Numbers are compared by their bits, because minus zero is not
+ * zero. */
+static inline bool json_value_is_default(ProtobufCType type, const void *value)
+{
+    const char *const *text = value;
+    switch (type) {
+    case PROTOBUF_C_TYPE_MESSAGE: return *text == NULL;
+    case PROTOBUF_C_TYPE_STRING: return *text == NULL || **text == '\0';
+    case PROTOBUF_C_TYPE_BYTES: return ((const ProtobufCBinaryData *)value)->len == 0;
+    default:
+        return json_value_size(type) == sizeof(uint64_t) ? *(const uint64_t *)value == 0
+                                                         : *(const uint32_t *)value == 0;
+    }
+}
+
 #endif

@@ -108,11 +108,42 @@ static bool is_group(qvt_slice plain)
            (inet_pton(AF_INET6, text, bytes) == 1 && bytes[0] == 0xff);
 }
 
+/* The text has only digits and dots. */
+static bool has_large_part(const char *text)
+{
+    unsigned part = 0;
+    for (; *text != '\0' && part <= 255; text++) {
+        part = *text == '.' ? 0 : part * 10 + (unsigned)(*text - '0');
+    }
+    return part > 255;
+}
+
+/* Mistakes around an IPv4 address, such as the output of `hostname -I` or of `ip address`. NULL: none. */
+static const char *find_v4_fault(const char *text)
+{
+    size_t len = strspn(text, "0123456789.");
+    unsigned dots = 0;
+    for (size_t i = 0; i < len; i++) {
+        dots += text[i] == '.' ? 1 : 0;
+    }
+    if (dots != 3) {
+        return NULL;
+    }
+    if (text[len] != '\0' && strchr(" ,;", text[len]) != NULL) {
+        return "is a list: give the one address that callers connect to";
+    }
+    if (text[len] == '/') {
+        return "has the length of a network: leave out the / and what follows";
+    }
+    return text[len] == '\0' && has_large_part(text) ? "is no IPv4 address: its numbers are at most 255" : NULL;
+}
+
 const char *address_fault(qvt_slice address)
 {
     static const char *const every[] = {"0.0.0.0", "::", "0", "*", "+"};
-    char text[ADDRESS_TEXT_MAX];
+    char text[ADDRESS_TEXT_MAX + 1];
     qvt_slice plain = qvt_slice_make(text, address_normalize(address, text));
+    text[plain.len] = '\0';
     /* Nearly all addresses begin otherwise. */
     bool may_be_every = plain.len > 0 && strchr("0:*+", text[0]) != NULL;
     for (size_t i = 0; may_be_every && i < sizeof every / sizeof every[0]; i++) {
@@ -129,7 +160,10 @@ const char *address_fault(qvt_slice address)
     if (is_group(plain)) {
         return "is the address of a group, not of one machine";
     }
-    return has_port(address, plain) ? "has a port: give the port in its own field" : NULL;
+    if (strchr(text, '/') == NULL && (text[0] == '.' || strstr(text, "..") != NULL)) {
+        return "lacks a part of its name, as if a variable was empty";
+    }
+    return has_port(address, plain) ? "has a port: give the port in its own field" : find_v4_fault(text);
 }
 
 bool address_is_same(qvt_slice one, uint32_t one_port, qvt_slice other, uint32_t other_port)

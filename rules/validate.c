@@ -140,6 +140,18 @@ qvt_status validate_registration_size(size_t bytes, uint32_t max, qvt_error *err
                                           bytes, max);
 }
 
+/* A document, such as JSON or several lines in an annotation of Kubernetes, may end with a line end. A single word must not. */
+static qvt_slice without_last_line_end(qvt_slice text)
+{
+    if (text.len < 2 || text.data[text.len - 1] != '\n') {
+        return text;
+    }
+    qvt_slice rest = qvt_slice_make(text.data, text.len - 1);
+    bool is_document = rest.data[0] == '{' || rest.data[0] == '[' || memchr(rest.data, ' ', rest.len) != NULL ||
+                       memchr(rest.data, '\n', rest.len) != NULL;
+    return is_document ? rest : text;
+}
+
 qvt_status validate_label(qvt_slice key, qvt_slice value, uint32_t max, const char *field, qvt_error *error)
 {
     if (key.len == 0 || key.len > max || !utf8_is_valid(key)) {
@@ -154,7 +166,12 @@ qvt_status validate_label(qvt_slice key, qvt_slice value, uint32_t max, const ch
                                UTF8_SHORT(key), max, value.len);
     }
     QVT_TRY(validate_ends(key, field, error));
-    return validate_ends(value, field, error);
+    if (validate_ends(without_last_line_end(value), field, NULL) == QVT_OK) {
+        return QVT_OK;
+    }
+    return qvt_error_field(
+        error, field, "\"%s\": the value \"%s\" begins or ends with a blank, a line end or another invisible character",
+        UTF8_SHORT(key), UTF8_SHORT(value));
 }
 
 static qvt_status refuse_version(const char *actor_type, qvt_slice text, const char *why, const char *field,

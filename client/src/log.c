@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/environment.h"
 #include "base/log.h"
 #include "client/src/client.h"
 
@@ -80,11 +81,16 @@ static struct log log_of(qvt_client *client)
     return (struct log){.level = LOG_DEBUG, .format = LOG_TEXT, .sink = post_line, .data = client};
 }
 
-void log_misspelt_variable(qvt_client *client)
+void log_misspelt_variables(qvt_client *client)
 {
     const struct log log = log_of(client);
-    log_write(&log, LOG_WARN, "unknown variable is ignored", log_text("name", "QVT_ENDPOINT"),
-              log_text("message", "the trackers are in QVT_ENDPOINTS"));
+    char shown[64];
+    qvt_slice name;
+    for (size_t cursor = 0; environment_next_misspelt(&cursor, &name);) {
+        snprintf(shown, sizeof shown, "%.*s", (int)name.len, (const char *)name.data);
+        log_write(&log, LOG_WARN, "unknown variable is ignored", log_text("name", shown),
+                  log_text("message", "libqvt reads QVT_ENDPOINTS, QVT_TOKEN, QVT_TOKEN_FILE and QVT_CLIENT_TLS*"));
+    }
 }
 
 void log_local_tracker(qvt_client *client)

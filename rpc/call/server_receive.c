@@ -23,7 +23,8 @@ static void refuse_message(qvt_rpc_server_call *call, qvt_status status, const c
 {
     if (status == QVT_RESOURCE_EXHAUSTED) {
         server_limit_passed(call->server, QVT_RPC_LIMIT_MESSAGE_BYTES, call->conn->net.peer);
-        server_respond_abort(call, status, "the request message is too large: at most %" PRIu32 " bytes",
+        server_respond_abort(call, status,
+                             "the request message is too large: at most %" PRIu32 " bytes (max-message-bytes)",
                              call->server->options.max_message_bytes);
     } else {
         server_respond_abort(call, status, "%s", status == QVT_NO_MEMORY ? "out of memory" : fault);

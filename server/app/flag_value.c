@@ -127,7 +127,7 @@ static qvt_status read_value(const struct flag *flag, const char *text, uint64_t
     }
 }
 
-/* Takes out the blanks beside commas. */
+/* Takes out the blanks beside commas, and the quotes around entries. */
 static void close_gaps(char *list)
 {
     char *out = list;
@@ -135,7 +135,9 @@ static void close_gaps(char *list)
         size_t blanks = strspn(at, " \t");
         bool is_gap = blanks > 0 && (at[blanks] == ',' || (out > list && out[-1] == ','));
         at += is_gap ? blanks : 0;
-        *out++ = *at;
+        if (*at != '"' && *at != '\'') {
+            *out++ = *at;
+        }
     }
     *out = '\0';
 }
@@ -199,7 +201,8 @@ static qvt_status check_origins(const char *text, qvt_error *error)
 
 static qvt_status check_text(const struct flag *flag, char *text, qvt_error *error)
 {
-    if (*text == '"' || *text == '\'') { /* The text is not repeated: it may hold a password. */
+    const bool is_list = flag->kind == FLAG_NAMES || flag->kind == FLAG_ORIGINS;
+    if (!is_list && (*text == '"' || *text == '\'')) { /* The text is not repeated: it may hold a password. */
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "a quote begins the value and does not end it");
     }
     switch (flag->kind) {

@@ -1,5 +1,6 @@
 #include "server/gateway/request.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -142,24 +143,34 @@ static qvt_status set_parameter(const char *name, const char *value, void *data)
     return json_message_set(&reading->reader, reading->request->binding->request, reading->message, name, value);
 }
 
-/* A version has no blanks: the one in its middle is the + of its build, which somebody has not encoded. */
+/* Whether the blank is the + of a version's build, which somebody has not encoded. A version has no blanks. In a range, a blank
+ * parts comparators, and these begin with no letter but v or x. */
+static bool is_plus(const char *name, const char *value, const char *blank)
+{
+    if (blank == value || blank[-1] == ' ' || blank[1] == '\0' || blank[1] == ' ') {
+        return false;
+    }
+    bool is_range =
+        strcmp(name, "range") == 0 || strcmp(name, "versionRange") == 0 || strcmp(name, "version_range") == 0;
+    return is_range ? isalpha((unsigned char)blank[1]) && strchr("vVxX", blank[1]) == NULL
+                    : strcmp(name, "version") == 0;
+}
+
 static qvt_status set_query_parameter(const char *name, const char *value, void *data)
 {
     struct reading *reading = data;
-    size_t size = strlen(value) + 1;
-    if (strcmp(name, "version") != 0 || strchr(value, ' ') == NULL ||
-        trim_blanks(qvt_slice_text(value)).len + 1 != size) {
+    if (strchr(value, ' ') == NULL) {
         return set_parameter(name, value, data);
     }
-    char *version = json_reader_alloc(&reading->reader, size, 1);
-    if (version == NULL) {
+    size_t size = strlen(value) + 1;
+    char *copy = json_reader_alloc(&reading->reader, size, 1);
+    if (copy == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
     }
-    memcpy(version, value, size);
-    for (char *blank = strchr(version, ' '); blank != NULL; blank = strchr(blank, ' ')) {
-        *blank = '+';
+    for (size_t i = 0; i < size; i++) {
+        copy[i] = (char)(value[i] == ' ' && is_plus(name, value, value + i) ? '+' : value[i]);
     }
-    return set_parameter(name, version, data);
+    return set_parameter(name, copy, data);
 }
 
 /* The path decides, so the body and the query must not name another cluster, silo or actor type. */

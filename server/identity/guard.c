@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/check.h"
+#include "base/trim.h"
 #include "server/identity/guard_private.h"
 
 qvt_status guard_new(struct guard **out, const struct guard_options *options)
@@ -137,7 +138,7 @@ static bool read_bearer(struct token *out, qvt_slice authorization)
     if (authorization.len < len || strncasecmp((const char *)authorization.data, SCHEME, len) != 0) {
         return false;
     }
-    return token_parse(out, qvt_slice_make(authorization.data + len, authorization.len - len)) == QVT_OK;
+    return token_parse(out, trim_blanks(qvt_slice_make(authorization.data + len, authorization.len - len))) == QVT_OK;
 }
 
 static const struct proof *find_token(const struct guard *guard, const struct token *token, struct guard_fault *fault)

@@ -89,10 +89,10 @@ class Silos(harness.TestCase):
 
     def test_a_misspelt_variable_is_logged(self):
         silo = subprocess.Popen([harness.BIN_DIR / "example_silo", "c-1", "11111"], stdout=subprocess.PIPE,
-                                stderr=subprocess.STDOUT, env={**os.environ, "QVT_ENDPOINT": "127.0.0.1:1"})
+                                stderr=subprocess.STDOUT, env={**os.environ, "QVT_ENDPONTS": "127.0.0.1:1"})
         stream = harness.LineStream(silo)
         self.addCleanup(stream.close)
-        self.assertIn("name=QVT_ENDPOINT", stream.read_line())
+        self.assertIn("name=QVT_ENDPONTS", stream.read_line())
 
     def test_silos_with_the_same_list_spread_over_its_trackers(self):
         servers = [self.serve(), self.serve()]

@@ -132,6 +132,51 @@ class TypedInput(harness.TestCase):
         answer = self.server.curl("POST", "/v1/clusters/shop/silos", {"cluster": "shop", "silo": silo})
         self.assertEqual(200, answer.status)
 
+    def test_a_body_and_a_query_must_agree(self):
+        body = {"cluster": "a", "policy": {"mode": "strict"}}
+        for query in ("cluster=b", "policy.mode=major"):
+            answer = self.server.curl("PUT", f"/v1/policy?{query}", body)
+            self.assertEqual(400, answer.status)
+            self.assertIn("in the URL and in the body", answer.json["message"])
+        self.assertEqual(200, self.server.curl("PUT", "/v1/policy?cluster=a&policy.mode=strict", body).status)
+
+    def test_a_plus_in_a_range_need_not_be_encoded(self):
+        self.register("a", "2.0.0+build.5")
+        for text in ("2.0.0+build.5", "%3E1+%3C3", "1.x+%7C%7C+2.x"):
+            answer = self.server.curl("GET", f"/v1/actor-types/Order/compatible-silos?range={text}")
+            self.assertEqual(["a"], [silo["siloId"] for silo in answer.json["silos"]], text)
+
+    def test_a_document_in_a_label_may_end_with_a_line_end(self):
+        for value in ('{"kind":"Pod"}\n', "one\ntwo\n"):
+            self.assertEqual(200, self.register("a", "1.0.0", labels={"note": value}).status)
+        self.assertIn('"stage": the value', self.refusal(labels={"stage": "prod\n"}))
+
+    def test_blanks_around_a_traceparent_do_not_count(self):
+        parent = "00-0123456789abcdef0123456789abcdef-00000000000000a1-01"
+        self.register("a", "1.0.0")
+        position = self.server.curl("GET", "/v1/status").json["position"]["text"]
+        command = [harness.BIN_DIR / "qvtctl", "silo", "cordon", "a", "--endpoint", self.server.grpc]
+        subprocess.run(command, env={"TRACEPARENT": f" {parent}\r"}, check=True, capture_output=True, timeout=60)
+        self.assertIn(parent, self.qvtctl("watch", "--from", position, "--count", "1", "-o", "json"))
+
+    def test_qvtctl_names_what_is_odd_about_a_name_or_an_address(self):
+        for words, cause in ((["find", "Order\r"], "ends with a blank"), (["policy", "delete", '"Order"'], "is in quotes"),
+                             (["silo", "register", "a", "--address", "[10.0.0.5:1]"], "has a port"),
+                             (["silo", "register", "a", "--address", " 10.0.0.5:1 "], "ends with a blank")):
+            command = [harness.BIN_DIR / "qvtctl", *words, "--endpoint", self.server.grpc]
+            self.assertIn(cause, subprocess.run(command, capture_output=True, text=True, timeout=60).stderr)
+
+    def test_qvtctl_can_override_no_older_of_the_policy(self):
+        self.register("a", "1.0.0")
+        self.qvtctl("policy", "set", "--mode", "major", "--no-older")
+        self.assertEqual("", self.qvtctl("find", "Order", "--version", "2", "-o", "name"))
+        self.assertEqual("a\n", self.qvtctl("find", "Order", "--version", "2", "--no-older=false", "-o", "name"))
+
+    def test_each_entry_of_a_list_may_have_its_own_quotes(self):
+        file = Path(self.folder, "qvtd.conf")
+        file.write_text('http-allow-origin = "https://a.example", "https://b.example"\n')
+        self.assertEqual(200, self.serve(f"--config={file}").curl("GET", "/v1/status").status)
+
     def test_a_flag_given_twice_is_refused(self):
         for words in (["find", "Order", "--version", "1", "--version", "2"], ["silo", "list", "--cluster=a", "--cluster=b"]):
             done = subprocess.run([harness.BIN_DIR / "qvtctl", *words], capture_output=True, text=True, timeout=60)

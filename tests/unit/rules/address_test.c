@@ -79,10 +79,25 @@ static void an_address_that_no_caller_can_reach_has_a_fault(void)
         {"255.255.255.255", "group"},
         {"224.0.0.1", "group"},
         {"[ff02::1]", "group"},
+        {"10.0.0.5 10.0.0.6", "list"},
+        {"10.0.0.5,10.0.0.6", "list"},
+        {"10.0.0.5/24", "network"},
+        {"10.0.0.256", "255"},
+        {".orders.svc", "empty"},
+        {"orders..svc", "empty"},
     };
-    static const char *const fine[] = {
-        "10.0.0.5",     "h",         "orders-0.orders.shop.svc", "::1",      "[fd00::7]",
-        "fe80::1%eth0", "127.0.0.1", "B\303\274cher.example",    "10.0.0.0", "::ffff:10.0.0.5"};
+    static const char *const fine[] = {"10.0.0.5",
+                                       "h",
+                                       "orders-0.orders.shop.svc",
+                                       "::1",
+                                       "[fd00::7]",
+                                       "fe80::1%eth0",
+                                       "127.0.0.1",
+                                       "B\303\274cher.example",
+                                       "10.0.0.0",
+                                       "::ffff:10.0.0.5",
+                                       "10.0.0.5.nip.example",
+                                       "../run/silo"};
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         const char *fault = address_fault(qvt_slice_text(rows[i][0]));
         CU_ASSERT_PTR_NOT_NULL_FATAL(fault);

@@ -101,6 +101,9 @@ static void a_token_is_known_by_id_and_secret(void)
     use(guard, "x reader clusters=* token=$", &made);
     CU_ASSERT_EQUAL(identify(guard, made.text, NULL, &caller), QVT_OK);
     EXPECT_TEXT(guard_name(guard, caller), "x");
+    char loose[sizeof made.text + 2];
+    snprintf(loose, sizeof loose, "Bearer  %s ", made.text + 7);
+    CU_ASSERT_EQUAL(identify(guard, loose, NULL, &caller), QVT_OK);
     made.text[0] = 'b';
     CU_ASSERT_EQUAL(identify(guard, made.text, NULL, &caller), QVT_OK);
     made.text[7 + TOKEN_TEXT_LEN - 1] ^= 1;
