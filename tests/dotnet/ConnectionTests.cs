@@ -44,7 +44,7 @@ public sealed class ConnectionTests : TrackerTest
         await Tracker.StartAsync();
         using var client = new TrackerClient(new() { Endpoints = Tracker.HttpAddress, CallTimeout = Wait.Patience });
         var error = await Assert.ThrowsAsync<TrackerException>(() => client.CallAsync((tracker, call) => tracker.GetClusterStatusAsync(new(), call)));
-        Assert.Contains("not its HTTP port", error.Message);
+        Assert.True(error.Message.Contains("not its HTTP port"), error.ToString());
     }
 
     [Fact]

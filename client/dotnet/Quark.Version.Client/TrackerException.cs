@@ -19,7 +19,8 @@ public sealed class TrackerException : Exception
         RetryAfter = details?.GetDetail<RetryInfo>()?.RetryDelay?.ToTimeSpan();
         bool isLate = Code is StatusCode.DeadlineExceeded or StatusCode.Cancelled;
         string text = isLate ? "no answer came in time" : error.Status.DebugException?.GetBaseException().Message ?? error.Status.Detail;
-        if (error.Status.DebugException is HttpRequestException { HttpRequestError: HttpRequestError.InvalidResponse })
+        // If the server answers in HTTP/1.1, .NET reports one of these. Which one depends on timing.
+        if (text.Contains("HTTP/2 handshake", StringComparison.Ordinal) || text.Contains("HTTP/2 server sent invalid data", StringComparison.Ordinal))
         {
             text += " Is this the gRPC port of qvtd (7070), and not its HTTP port?";
         }
