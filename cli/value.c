@@ -7,7 +7,6 @@
 #include <strings.h>
 
 #include "base/check.h"
-#include "base/trim.h"
 #include "base/utf8.h"
 #include "cli/show.h"
 #include "rules/semver.h"
@@ -160,12 +159,8 @@ static bool read_entry(struct flag_parse *parse, const struct flag *flag, struct
 /* text: NULL if the switch stands alone. */
 static bool read_switch(struct flag_parse *parse, const struct flag *flag, const char *text, protobuf_c_boolean *out)
 {
-    bool is_on = true;
-    if (text != NULL && !trim_read_switch(text, &is_on)) {
-        return flags_fail(parse, "%s takes no value but true or false", flag->name);
-    }
-    *out = is_on;
-    return true;
+    *out = text == NULL || strcmp(text, "true") == 0;
+    return *out || strcmp(text, "false") == 0 || flags_fail(parse, "%s takes no value but true or false", flag->name);
 }
 
 bool value_read(struct flag_parse *parse, const struct flag *flag, struct place place, char *text)

@@ -108,6 +108,13 @@ static bool is_group(qvt_slice plain)
            (inet_pton(AF_INET6, text, bytes) == 1 && bytes[0] == 0xff);
 }
 
+/* Such as .orders.svc and orders..svc, but no path. */
+static bool has_empty_part(const char *text)
+{
+    const char *rest = text[0] == '.' ? text + strspn(text, ".") : text;
+    return strchr(text, '/') == NULL && strstr(rest, rest == text ? ".." : ".") != NULL;
+}
+
 /* The text has only digits and dots. */
 static bool has_large_part(const char *text)
 {
@@ -160,7 +167,7 @@ const char *address_fault(qvt_slice address)
     if (is_group(plain)) {
         return "is the address of a group, not of one machine";
     }
-    if (strchr(text, '/') == NULL && (text[0] == '.' || strstr(text, "..") != NULL)) {
+    if (has_empty_part(text)) {
         return "lacks a part of its name, as if a variable was empty";
     }
     return has_port(address, plain) ? "has a port: give the port in its own field" : find_v4_fault(text);

@@ -1,5 +1,6 @@
 #include "server/identity/guard.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include <CUnit/CUnit.h>
@@ -101,8 +102,8 @@ static void a_token_is_known_by_id_and_secret(void)
     use(guard, "x reader clusters=* token=$", &made);
     CU_ASSERT_EQUAL(identify(guard, made.text, NULL, &caller), QVT_OK);
     EXPECT_TEXT(guard_name(guard, caller), "x");
-    char loose[sizeof made.text + 2];
-    snprintf(loose, sizeof loose, "Bearer  %s ", made.text + 7);
+    char loose[sizeof made.text + 16];
+    snprintf(loose, sizeof loose, "Bearer  %.*s ", (int)TOKEN_TEXT_LEN, made.text + 7);
     CU_ASSERT_EQUAL(identify(guard, loose, NULL, &caller), QVT_OK);
     made.text[0] = 'b';
     CU_ASSERT_EQUAL(identify(guard, made.text, NULL, &caller), QVT_OK);
