@@ -96,11 +96,11 @@ def http_address(one: tracker.Tracker) -> str:
     return ready.split("http=")[1].split()[0]
 
 
-def write_curl(one: tracker.Tracker, work: Path, count: int) -> Path:
+def write_curl(one: tracker.Tracker, work: Path, numbers: range) -> Path:
     """A configuration of curl that registers the silos."""
     address = http_address(one)
     lines = []
-    for number in range(count):
+    for number in numbers:
         body = work / f"body-{number}"
         body.write_text(json.dumps(large_silo(number)))
         lines.append(f'url="http://{address}/v1/silos"\ndata="@{body}"\noutput="/dev/null"\nfail\n')
@@ -114,13 +114,13 @@ def register_by_curl(config: Path, *how: str) -> None:
     subprocess.run(command, check=True, timeout=300, stderr=subprocess.DEVNULL)  # it shows its progress all the same
 
 
-def large_rows(bench: Any, work: Path, columns: list[str]) -> tuple[float, float]:
-    """The wait behind a burst, and what JSON costs beside gRPC."""
+def large_rows(bench: Any, work: Path, columns: list[str]) -> None:
+    """The wait behind a burst."""
     from google.protobuf import json_format
 
     one = start(bench, work)
     try:
-        config = write_curl(one, work, REGISTRATIONS)
+        config = write_curl(one, work, range(REGISTRATIONS))
         burst = ["--parallel", "--parallel-immediate", "--parallel-max", str(REGISTRATIONS)]
         name = f"{REGISTRATIONS} large registrations"
         print_waits(bench, one, f"{name}, HTTP", columns, lambda: register_by_curl(config, *burst))
@@ -131,18 +131,26 @@ def large_rows(bench: Any, work: Path, columns: list[str]) -> tuple[float, float
         print_waits(bench, one, f"{name}, gRPC", columns, lambda: bench.loads.run(*words, tracker.INSTANCE_FIELD))
     finally:
         one.stop()
+
+
+def large_costs(bench: Any, work: Path) -> tuple[float, float]:
+    """What a large registration costs over HTTP and over gRPC: medians of rounds in which they take turns."""
+    from google.protobuf import json_format
+
+    by_http, by_grpc = [], []
     one = start(bench, work)
     try:
-        before = one.server.cpu_us()
-        register_by_curl(write_curl(one, work, 50))
-        by_http = (one.server.cpu_us() - before) / 50 / 1000
-        requests = [json_format.ParseDict(large_silo(each), bench.messages.RegisterSiloRequest()) for each in range(50, 100)]
-        for number, request in enumerate(requests):
-            request.instance_id = number.to_bytes(16, "big")
-        by_grpc = cpu_ms(bench, one, work, "RegisterSilo", [request.SerializeToString() for request in requests])
+        for first in range(0, (1 if bench.quick else 7) * 100, 100):
+            config = write_curl(one, work, range(first, first + 50))
+            before = one.server.cpu_us()
+            register_by_curl(config)
+            by_http.append((one.server.cpu_us() - before) / 50 / 1000)
+            silos = [large_silo(each) for each in range(first + 50, first + 100)]
+            requests = [json_format.ParseDict(silo, bench.messages.RegisterSiloRequest()).SerializeToString() for silo in silos]
+            by_grpc.append(cpu_ms(bench, one, work, "RegisterSilo", requests))
     finally:
         one.stop()
-    return by_http, by_grpc
+    return statistics.median(by_http), statistics.median(by_grpc)
 
 
 # ---- what takes long among many silos ----
@@ -263,7 +271,8 @@ def run(bench: Any) -> list[str]:
     rows: list[tuple[str, float]] = []
     columns = ["median ms", "worst ms", "worst CPU ms"]
     table.print_title("how long a small find waits behind", *columns)
-    by_http, by_grpc = large_rows(bench, work, columns)
+    large_rows(bench, work, columns)
+    by_http, by_grpc = large_costs(bench, work)
     counts = (1000, 10000) if bench.quick else (10000, 100000)
     wait_rows(bench, work, counts[-1], columns)
     for count in counts:

@@ -24,6 +24,7 @@ struct level {
     const struct json_message_type *type;
     qvt_slice wire;
     ProtobufCMessage *others; /* the fields that are not long */
+    struct arena memory;      /* of others */
     struct long_field fields[LONG_FIELDS_MAX];
     unsigned field_count;
     unsigned next;  /* the index of the field to be written next */
@@ -130,7 +131,7 @@ static qvt_status decode_others(struct level *level)
         }
     }
     if (status == QVT_OK) {
-        level->others = protobuf_c_message_unpack(level->type->descriptor, NULL, others.len, others.data);
+        level->others = message_json_decode(level->type, buf_slice(&others), &level->memory);
     }
     buf_deinit(&others);
     return level->others == NULL ? QVT_NO_MEMORY : QVT_OK;
@@ -143,7 +144,11 @@ static qvt_status begin_level(struct long_json *json, const struct json_message_
     if (json->depth + 1 < DEPTH_MAX) {
         find_long_fields(level);
     }
-    QVT_TRY(decode_others(level));
+    arena_init(&level->memory, SIZE_MAX);
+    if (decode_others(level) != QVT_OK) {
+        arena_deinit(&level->memory);
+        return QVT_NO_MEMORY;
+    }
     json->depth++;
     json_writer_begin_object(&json->writer);
     return QVT_OK;
@@ -153,7 +158,7 @@ static void end_level(struct long_json *json)
 {
     struct level *level = &json->levels[--json->depth];
     json_writer_end_object(&json->writer);
-    protobuf_c_message_free_unpacked(level->others, NULL);
+    arena_deinit(&level->memory);
 }
 
 /* ---- writing ---- */

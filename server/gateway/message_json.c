@@ -28,12 +28,17 @@ void message_json_init_writer(struct json_writer *writer, struct buf *out)
     writer->emit_empty = true;
 }
 
+ProtobufCMessage *message_json_decode(const struct json_message_type *type, qvt_slice message, struct arena *memory)
+{
+    ProtobufCAllocator allocator = {take, keep, memory};
+    return protobuf_c_message_unpack(type->descriptor, &allocator, message.len, message.data);
+}
+
 qvt_status message_json_write_value(struct json_writer *writer, const struct json_message_type *type, qvt_slice message,
                                     struct arena *memory)
 {
-    ProtobufCAllocator allocator = {take, keep, memory};
     arena_reset(memory);
-    ProtobufCMessage *decoded = protobuf_c_message_unpack(type->descriptor, &allocator, message.len, message.data);
+    ProtobufCMessage *decoded = message_json_decode(type, message, memory);
     if (decoded == NULL) {
         return QVT_NO_MEMORY;
     }

@@ -14,6 +14,9 @@ QVT_MUST_CHECK qvt_status message_json_write(struct buf *out, const struct json_
 /* A writer of JSON as HTTP clients get it. */
 void message_json_init_writer(struct json_writer *writer, struct buf *out);
 
+/* Decodes a message that this process has encoded, into the arena. NULL: out of memory. */
+ProtobufCMessage *message_json_decode(const struct json_message_type *type, qvt_slice message, struct arena *memory);
+
 /* Writes an encoded message as the writer's next value. The arena is reset, and holds the decoded message until the next call.
  * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status message_json_write_value(struct json_writer *writer, const struct json_message_type *type,
