@@ -55,7 +55,7 @@ static const char *translate(const char *word)
     return word;
 }
 
-/* The command with these words; NULL: there is none. */
+/* Returns the command with these words, or NULL. */
 static const struct command *named(const char *group, const char *verb)
 {
     char words[2 * WORD_MAX];

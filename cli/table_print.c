@@ -109,7 +109,8 @@ static size_t columns_of(FILE *out)
                : SIZE_MAX;
 }
 
-/* The widest column that is wider than `least` and than its name; SIZE_MAX: there is none. `spared` does not count. */
+/* Returns the widest column that may shrink, or SIZE_MAX. A column may shrink if it is not `spared`, and is wider than
+ * both `least` and its header. */
 static size_t find_widest(const struct table *table, const struct cell *header, const size_t *widths, size_t least,
                           size_t spared)
 {
