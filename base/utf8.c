@@ -53,9 +53,7 @@ enum { WORD = sizeof(uint64_t) };
 
 static bool is_ascii(const uint8_t bytes[WORD])
 {
-    uint64_t word;
-    memcpy(&word, bytes, sizeof(word));
-    return (word & UINT64_C(0x8080808080808080)) == 0;
+    return utf8_is_ascii(qvt_slice_make(bytes, WORD));
 }
 
 /* Most text is ASCII: eight bytes at a time. */

@@ -5,8 +5,19 @@
 #include <stdbool.h>
 
 #include "qvt/slice.h"
+#include "base/word.h"
 
 bool utf8_is_valid(qvt_slice text);
+
+/* Whether the text is ASCII, and so valid. For short texts, where the call of utf8_is_valid would cost more than the test. */
+static inline bool utf8_is_ascii(qvt_slice text)
+{
+    uint64_t seen = 0;
+    for (size_t at = 0; at < text.len; at += WORD_BYTES) {
+        seen |= word_read(text.data + at, text.len - at);
+    }
+    return (seen & UINT64_C(0x8080808080808080)) == 0;
+}
 
 /* The length of the longest valid prefix. */
 size_t utf8_valid_len(qvt_slice text);

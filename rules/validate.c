@@ -11,7 +11,6 @@
 
 #define SILO_ID_MAX 128u
 #define ACTOR_TYPE_MAX 65536u /* --max-actor-type-bytes allows no more */
-#define ACTOR_ID_MAX 65536u
 #define ADDRESS_MAX 256u
 
 static bool is_dots(qvt_slice text)
@@ -71,7 +70,7 @@ qvt_status validate_actor_type(qvt_slice actor_type, const char *field, qvt_erro
 
 qvt_status validate_actor_id(qvt_slice actor_id, const char *field, qvt_error *error)
 {
-    if (actor_id.len > ACTOR_ID_MAX || !utf8_is_valid(actor_id)) {
+    if (!actor_id_is_valid(actor_id)) {
         return qvt_error_field(error, field, "%s: \"%s\": %zu bytes, an actor id is 1 to %u of UTF-8", field,
                                UTF8_SHORT(actor_id), actor_id.len, ACTOR_ID_MAX);
     }

@@ -7,6 +7,9 @@
 
 #include "qvt/error.h"
 #include "qvt/slice.h"
+#include "base/utf8.h"
+
+#define ACTOR_ID_MAX 65536u
 
 enum { CLUSTER_NAME_MAX = 64 };
 
@@ -22,6 +25,12 @@ QVT_MUST_CHECK qvt_status validate_silo_id(qvt_slice silo_id, const char *field,
 
 /* 1 to 65536 bytes of UTF-8. */
 QVT_MUST_CHECK qvt_status validate_actor_type(qvt_slice actor_type, const char *field, qvt_error *error);
+
+/* Inline, because each find for an actor in a silo's process asks. */
+static inline bool actor_id_is_valid(qvt_slice actor_id)
+{
+    return actor_id.len <= ACTOR_ID_MAX && (utf8_is_ascii(actor_id) || utf8_is_valid(actor_id));
+}
 
 /* As an actor type, but it may be left out. */
 QVT_MUST_CHECK qvt_status validate_actor_id(qvt_slice actor_id, const char *field, qvt_error *error);

@@ -81,10 +81,9 @@ void cache_deinit(struct cache *cache)
 
 static struct question *find_same(const struct cache *cache, const struct question *question)
 {
-    const struct question_key key = {question->facts, &question->request};
     for (struct list *node = cache->questions.next; node != &cache->questions; node = node->next) {
         struct question *each = LIST_ENTRY(node, struct question, node);
-        if (question_is(each, &key)) {
+        if (each->hash == question->hash && question_is(each, &question->request)) {
             return each;
         }
     }

@@ -22,21 +22,20 @@ static bool reaches(const struct snapshot *snapshot, const qvt_position *wanted)
            strcmp(wanted->store_id, at->store_id) == 0;
 }
 
-/* The answer for the actor of the request. */
-static struct found *choose(const struct snapshot_question *slot, const qvt_find_request *request)
+/* The answer for this actor. */
+static struct found *choose(const struct snapshot_question *slot, qvt_slice actor_type, qvt_slice actor_id)
 {
     if (slot->targeted == NULL) {
         return slot->found;
     }
     const struct placement_state *state = &slot->targeted->table->state->placement;
-    const struct semver *home =
-        placement_home(state, qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id));
-    return home == state->target ? slot->targeted : slot->found;
+    return placement_home(state, actor_type, actor_id) == state->target ? slot->targeted : slot->found;
 }
 
-static bool hold(struct reader *reader, const struct snapshot *snapshot, struct found *found, qvt_find_result **out)
+/* Inside reader_enter. */
+static inline bool hold(const struct snapshot *snapshot, struct found *found, qvt_find_result **out)
 {
-    qvt_find_result *result = reader_free_hold(reader);
+    qvt_find_result *result = reader_free_hold(reader_of_thread());
     if (result == NULL) {
         /* This thread has no free hold, so the result gets memory of its own. */
         return result_new(out, found_ref(found), &snapshot->answer) == QVT_OK;
@@ -46,9 +45,58 @@ static bool hold(struct reader *reader, const struct snapshot *snapshot, struct 
     return true;
 }
 
+/* NULL: the question was not asked before. */
+__attribute__((noinline)) static const struct snapshot_question *
+search(const struct snapshot *snapshot, const qvt_find_request *request, uint16_t *guess)
+{
+    const uint64_t hash = question_hash(request);
+    const size_t last = snapshot->question_slots - 1;
+    for (size_t i = hash & last; snapshot->questions[i].question != NULL; i = (i + 1) & last) {
+        if (snapshot->questions[i].hash == hash && question_is(snapshot->questions[i].question, request)) {
+            *guess = (uint16_t)i;
+            return &snapshot->questions[i];
+        }
+    }
+    return NULL;
+}
+
+/* Most programs keep the texts of a find at one address. So the thread first tries the slot that it found last for these
+ * addresses, which saves hashing the texts. The texts themselves decide whether the slot is right. */
+static const struct snapshot_question *find_question(struct reader *reader, const struct snapshot *snapshot,
+                                                     const qvt_find_request *request)
+{
+    const uint64_t addresses = text_mix((uintptr_t)request->actor_type, (uintptr_t)request->version << 16);
+    uint16_t *guess = &reader->guesses[addresses % READER_GUESSES];
+    const struct snapshot_question *slot = &snapshot->questions[*guess & (snapshot->question_slots - 1)];
+    return slot->question != NULL && question_is(slot->question, request) ? slot : search(snapshot, request, guess);
+}
+
+/* False: the actor id is invalid, or there is no memory. */
+__attribute__((noinline)) static bool answer_for_actor(struct cache *cache, const struct snapshot *snapshot,
+                                                       const struct snapshot_question *slot,
+                                                       const qvt_find_request *request, qvt_find_result **out)
+{
+    const qvt_slice actor_type = qvt_slice_make(request->actor_type, slot->question->type_len);
+    const qvt_slice actor_id = qvt_slice_text(request->actor_id);
+    if (!actor_id_is_valid(actor_id) || !hold(snapshot, choose(slot, actor_type, actor_id), out)) {
+        return false;
+    }
+    if (slot->found->verdicts != NULL) {
+        result_locate(*out, actor_type, actor_id, atomic_load(&cache->incarnation));
+    }
+    return true;
+}
+
+static void count(struct reader *reader, struct question *question)
+{
+    reader_count(reader, question->counter);
+    if (!atomic_load_explicit(&question->is_asked, memory_order_relaxed)) {
+        atomic_store_explicit(&question->is_asked, true, memory_order_relaxed);
+    }
+}
+
 bool cache_find_prepared(struct cache *cache, const qvt_find_request *request, qvt_find_result **out)
 {
-    bool is_answered = false;
     if (request->explain || request->linearizable || request->actor_type == NULL || !cache->is_on) {
         return false;
     }
@@ -56,24 +104,15 @@ bool cache_find_prepared(struct cache *cache, const qvt_find_request *request, q
     if (reader == NULL) {
         return false;
     }
-    const struct question_key key = question_key(request);
-    const qvt_slice actor_id = qvt_slice_text(request->actor_id);
-    if (question_has_actor(&key) && validate_actor_id(actor_id, "actor_id", NULL) != QVT_OK) {
-        return false;
-    }
     reader_enter(reader);
     const struct snapshot *snapshot = atomic_load(&cache->snapshot);
-    const struct snapshot_question *slot = snapshot == NULL ? NULL : snapshot_question(snapshot, &key);
-    if (slot != NULL && slot->found != NULL && reaches(snapshot, request->min_position)) {
-        is_answered = hold(reader, snapshot, choose(slot, request), out);
-        if (slot->found->verdicts != NULL && is_answered) {
-            result_locate(*out, qvt_slice_make(request->actor_type, key.facts.type_len), actor_id,
-                          atomic_load(&cache->incarnation));
-        }
-        reader_count(reader, slot->question->counter);
-        if (!atomic_load_explicit(&slot->question->is_asked, memory_order_relaxed)) {
-            atomic_store_explicit(&slot->question->is_asked, true, memory_order_relaxed);
-        }
+    const struct snapshot_question *slot = snapshot == NULL ? NULL : find_question(reader, snapshot, request);
+    const bool is_answered =
+        slot != NULL && slot->found != NULL && reaches(snapshot, request->min_position) &&
+        (slot->question->request.actor_id == NULL ? hold(snapshot, slot->found, out)
+                                                  : answer_for_actor(cache, snapshot, slot, request, out));
+    if (is_answered) {
+        count(reader, slot->question);
     }
     reader_leave(reader);
     return is_answered;
@@ -113,40 +152,6 @@ static struct type_table *borrow_table(struct cache *cache, const qvt_find_reque
     return table;
 }
 
-static const char *copy(char **to, const char *text, size_t len)
-{
-    char *start = *to;
-    if (len > 0) {
-        memcpy(start, text, len);
-    }
-    start[len] = '\0';
-    *to += len + 1;
-    return start;
-}
-
-/* A copy of the find. NULL: out of memory. Runs once a question, so it is compiled to be small. */
-__attribute__((cold)) static struct question *new_question(const qvt_find_request *request)
-{
-    const struct question_key key = question_key(request);
-    struct question *question = calloc(1, sizeof *question + key.facts.type_len + key.facts.version_len +
-                                              key.facts.more.range_len + key.facts.more.caller_len + 4);
-    if (question == NULL) {
-        return NULL;
-    }
-    char *texts = (char *)(question + 1);
-    question->request = *request;
-    question->request.actor_type = copy(&texts, request->actor_type, key.facts.type_len);
-    question->request.version = copy(&texts, request->version, key.facts.version_len);
-    question->request.range = copy(&texts, request->range, key.facts.more.range_len);
-    question->request.caller = copy(&texts, request->caller, key.facts.more.caller_len);
-    question->request.actor_id = question_has_actor(&key) ? "any" : NULL;
-    question->request.min_position = NULL;
-    question->request.explain = false; /* an explained find counts as the same find without that */
-    question->facts = key.facts;
-    atomic_init(&question->is_asked, true);
-    return question;
-}
-
 static void on_noting(struct job *job)
 {
     struct question *question = LIST_ENTRY(job, struct question, noting);
@@ -159,7 +164,7 @@ static void on_noting(struct job *job)
 static void tell_loop(struct cache *cache, const qvt_find_request *request, bool is_answered)
 {
     bool may_tell = atomic_fetch_add_explicit(&cache->telling, 1, memory_order_relaxed) < TELLING_MAX;
-    struct question *question = may_tell ? new_question(request) : NULL;
+    struct question *question = may_tell ? question_new(request) : NULL;
     if (question == NULL) {
         atomic_fetch_sub_explicit(&cache->telling, 1, memory_order_relaxed);
     } else {

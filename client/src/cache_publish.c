@@ -164,12 +164,11 @@ static void add_type(struct snapshot *snapshot, struct type_table *table)
 
 static void add_question(struct snapshot *snapshot, struct question *question)
 {
-    size_t i = question->facts.hash & (snapshot->question_slots - 1);
+    size_t i = question->hash & (snapshot->question_slots - 1);
     while (snapshot->questions[i].question != NULL) {
         i = (i + 1) & (snapshot->question_slots - 1);
     }
-    snapshot->questions[i] =
-        (struct snapshot_question){question->facts.hash, question, question->found, question->targeted};
+    snapshot->questions[i] = (struct snapshot_question){question->hash, question, question->found, question->targeted};
 }
 
 static qvt_status build(struct cache *cache, struct snapshot **out)

@@ -1,6 +1,7 @@
 #include "qvt/find.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/buf.h"
 #include "base/check.h"
@@ -290,16 +291,38 @@ static qvt_status find(qvt_find_result **out, qvt_client *client, const qvt_find
     return QVT_OK;
 }
 
+/* The short way, for a request of today's size. False: the find needs more than a prepared answer. */
+static inline bool find_prepared(qvt_find_result **out, qvt_client *client, const qvt_find_request *request)
+{
+    if (client_is_foreign(client) || silence_is_known(&client->silences) ||
+        !cache_find_prepared(&client->cache, request, out)) {
+        return false;
+    }
+    const bool is_moving = result_is_moving(*out);
+    if (is_moving) {
+        qvt_find_result_free(*out);
+    }
+    return !is_moving;
+}
+
+/* The size of qvt_find_request in programs that were compiled with the first headers. */
+#define FIRST_REQUEST_SIZE offsetof(qvt_find_request, caller)
+
+__attribute__((noinline)) static bool find_prepared_for_first(qvt_find_result **out, qvt_client *client,
+                                                              const qvt_find_request *given)
+{
+    qvt_find_request request = QVT_FIND_REQUEST_INIT;
+    memcpy(&request, given, FIRST_REQUEST_SIZE);
+    return find_prepared(out, client, &request);
+}
+
 qvt_status qvt_client_find(qvt_find_result **out, qvt_client *client, const qvt_find_request *request,
                            const qvt_call_options *call)
 {
-    /* The short way: nothing that has to be resolved first. */
-    if (call == NULL && request != NULL && request->size == sizeof *request && !client_is_foreign(client) &&
-        !silence_is_known(&client->silences) && cache_find_prepared(&client->cache, request, out)) {
-        if (!result_is_moving(*out)) {
-            return QVT_OK;
-        }
-        qvt_find_result_free(*out);
+    const uint32_t size = call == NULL && request != NULL ? request->size : 0;
+    if (size == sizeof *request ? find_prepared(out, client, request)
+                                : size == FIRST_REQUEST_SIZE && find_prepared_for_first(out, client, request)) {
+        return QVT_OK;
     }
     return find(out, client, request, call);
 }

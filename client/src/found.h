@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "client/src/readers.h"
 #include "client/src/type_table.h"
+#include "rules/rollout.h"
 
 struct found {
     _Atomic(uint32_t) refs;
@@ -35,6 +36,18 @@ QVT_MUST_CHECK qvt_status found_answer(struct found **out, struct type_table *ta
 /* As found_answer, for any actor that belongs to `home`, a version of the table's state; NULL: to none. */
 QVT_MUST_CHECK qvt_status found_answer_for(struct found **out, struct type_table *table,
                                            const qvt_find_request *request, const struct semver *home);
+
+/* Narrows a result whose found has verdicts to the home of one actor. own: the incarnation of this client's silo, or 0. */
+static inline void result_locate(qvt_find_result *result, qvt_slice actor_type, qvt_slice actor_id, uint64_t own)
+{
+    const struct found *found = atomic_load_explicit(&result->found, memory_order_relaxed);
+    const uint32_t index = rollout_slot(actor_type, actor_id);
+    const struct type_slot *slot = &found->table->slots[index];
+    const bool is_here = found->verdicts[slot->host] == QVT_EMPTY_NOT && found->silos[slot->host].incarnation == own;
+    result->has_home = true;
+    result->holder = slot->host;
+    result->home = (qvt_home){slot->term, index, slot->is_moving, is_here};
+}
 
 struct found *found_ref(struct found *found);
 void found_unref(struct found *found); /* any thread; NULL is fine */

@@ -17,12 +17,14 @@
 
 #define READER_HOLDS 8u
 #define READER_COUNTERS 512u
+#define READER_GUESSES 256u
 
 /* Has cache lines of its own. Only its thread writes to it, but any thread may give back a hold. */
 struct reader {
     _Atomic(uint64_t) entered; /* the era in which its thread entered; 0: it is outside */
     qvt_find_result holds[READER_HOLDS];
     _Atomic(uint32_t) counters[READER_COUNTERS]; /* of reader_counter_take */
+    uint16_t guesses[READER_GUESSES]; /* where the thread last found questions in a snapshot; any value is harmless */
     struct reader *next;
     _Atomic(bool) is_taken;
 };

@@ -32,17 +32,6 @@ static const struct found *found_of(const qvt_find_result *result)
     return atomic_load_explicit(&result->found, memory_order_relaxed);
 }
 
-void result_locate(qvt_find_result *result, qvt_slice actor_type, qvt_slice actor_id, uint64_t own)
-{
-    const struct found *found = found_of(result);
-    const uint32_t index = rollout_slot(actor_type, actor_id);
-    const struct type_slot *slot = &found->table->slots[index];
-    const bool is_here = found->verdicts[slot->host] == QVT_EMPTY_NOT && found->silos[slot->host].incarnation == own;
-    result->has_home = true;
-    result->holder = slot->host;
-    result->home = (qvt_home){slot->term, index, slot->is_moving, is_here};
-}
-
 const qvt_home *qvt_find_result_home(const qvt_find_result *result)
 {
     return result->has_home ? &result->home : NULL;

@@ -31,10 +31,6 @@ static inline void result_hold(qvt_find_result *hold, struct found *found, const
     atomic_store_explicit(&hold->found, found, memory_order_release);
 }
 
-/* Narrows a result whose found has verdicts to the home of one actor. own: the incarnation of this client's silo, or
- * 0. */
-void result_locate(qvt_find_result *result, qvt_slice actor_type, qvt_slice actor_id, uint64_t own);
-
 static inline bool result_is_moving(const qvt_find_result *result)
 {
     return result->has_home && result->home.is_moving;

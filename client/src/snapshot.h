@@ -29,17 +29,4 @@ struct snapshot {
     size_t type_slots;
 };
 
-/* The slot of the question with its answer, or NULL. */
-static inline const struct snapshot_question *snapshot_question(const struct snapshot *snapshot,
-                                                                const struct question_key *key)
-{
-    size_t i = key->facts.hash & (snapshot->question_slots - 1);
-    for (; snapshot->questions[i].question != NULL; i = (i + 1) & (snapshot->question_slots - 1)) {
-        if (snapshot->questions[i].hash == key->facts.hash && question_is(snapshot->questions[i].question, key)) {
-            return &snapshot->questions[i];
-        }
-    }
-    return NULL;
-}
-
 #endif

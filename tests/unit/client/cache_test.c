@@ -174,6 +174,48 @@ static void first_find_of_a_type_asks_the_tracker_and_later_ones_do_not(void)
     EXPECT_TEXT(types, "Order ");
 }
 
+/* Finds until the answer is a prepared one. Returns how many silos it has. */
+static size_t count_prepared(qvt_client *client, const qvt_find_request *request)
+{
+    for (;;) {
+        qvt_find_result *result = NULL;
+        CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, request, NULL), QVT_OK);
+        const bool is_prepared = result->is_hold;
+        const size_t count = qvt_find_result_count(result);
+        qvt_find_result_free(result);
+        if (is_prepared) {
+            return count;
+        }
+    }
+}
+
+static void other_text_at_the_same_address_is_another_question(void)
+{
+    char text[16];
+    qvt_client *client = connect_to(serve_changes, 5);
+    qvt_find_request by_version = ask_for("Order"), by_range = by_version;
+    by_version.version = by_range.range = text;
+    for (unsigned i = 0; i < 6; i++) {
+        snprintf(text, sizeof text, "%u.0.0", 5 + i % 2);
+        CU_ASSERT_EQUAL(count_prepared(client, &by_version), i % 2 == 0);
+        CU_ASSERT_EQUAL(count_prepared(client, &by_range), i % 2 == 0);
+    }
+    qvt_client_free(client);
+}
+
+static void request_of_the_first_size_is_read_only_to_its_end(void)
+{
+    qvt_client *client = connect_to(serve_changes, 5);
+    qvt_find_request request = ask_for("Order");
+    request.version = "5.1.0";
+    request.mode = QVT_COMPATIBILITY_MAJOR;
+    request.has_no_older = request.no_older = true;
+    CU_ASSERT_EQUAL(count_prepared(client, &request), 0);
+    request.size = offsetof(qvt_find_request, caller);
+    CU_ASSERT_EQUAL(count_prepared(client, &request), 1);
+    qvt_client_free(client);
+}
+
 static void another_type_is_watched_beside_the_first(void)
 {
     qvt_client *client = connect_to(serve_changes, 5);
@@ -674,6 +716,8 @@ static void forked_child_is_refused(void)
 }
 
 SUITE_MAIN("client/cache", SUITE_CASE(first_find_of_a_type_asks_the_tracker_and_later_ones_do_not),
+           SUITE_CASE(other_text_at_the_same_address_is_another_question),
+           SUITE_CASE(request_of_the_first_size_is_read_only_to_its_end),
            SUITE_CASE(another_type_is_watched_beside_the_first),
            SUITE_CASE(types_of_the_options_are_watched_from_the_start),
            SUITE_CASE(find_begun_after_an_acknowledgement_uses_no_older_state),

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include <CUnit/CUnit.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #include "base/entropy.h"
 #include "tests/support/suite.h"
@@ -103,6 +105,23 @@ static uint32_t find_least_share(uint32_t rank)
     return basis_points;
 }
 
+static void the_slot_is_the_hash_of_type_zero_and_id_at_every_length(void)
+{
+    enum { LONGEST = 300 };
+    uint8_t key[2 * LONGEST + 1];
+    unsigned wrong = 0;
+    for (size_t type_len = 0; type_len <= LONGEST; type_len++) {
+        for (size_t i = 0; i < sizeof key; i++) {
+            key[i] = i == type_len ? 0 : (uint8_t)(1 + (i * 89 + type_len) % 255);
+        }
+        for (size_t id_len = 0; id_len <= LONGEST; id_len++) {
+            uint32_t slot = rollout_slot(qvt_slice_make(key, type_len), qvt_slice_make(key + type_len + 1, id_len));
+            wrong += slot != XXH64(key, type_len + 1 + id_len, 0) % ROLLOUT_SLOTS;
+        }
+    }
+    CU_ASSERT_EQUAL(wrong, 0);
+}
+
 /* Prints the row that is not there, so that a change of the rules can be published. */
 static void the_published_test_vectors_are_those_of_the_code(void)
 {
@@ -138,4 +157,5 @@ static void the_published_test_vectors_are_those_of_the_code(void)
 SUITE_MAIN("rules/rollout", SUITE_CASE(the_share_is_exact_to_one_slot_rounded_up),
            SUITE_CASE(a_growing_share_takes_no_slot_back), SUITE_CASE(no_two_slots_have_one_rank),
            SUITE_CASE(rollouts_begin_with_other_slots), SUITE_CASE(actors_spread_over_all_slots),
-           SUITE_CASE(type_and_id_are_kept_apart), SUITE_CASE(the_published_test_vectors_are_those_of_the_code))
+           SUITE_CASE(type_and_id_are_kept_apart), SUITE_CASE(the_slot_is_the_hash_of_type_zero_and_id_at_every_length),
+           SUITE_CASE(the_published_test_vectors_are_those_of_the_code))

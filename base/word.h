@@ -1,0 +1,39 @@
+/* Reads and writes up to eight bytes at once, as a little-endian number. Compilers make single loads and stores of these. */
+#ifndef QVT_BASE_WORD_H
+#define QVT_BASE_WORD_H
+
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#define WORD_BYTES 8u
+
+static inline uint64_t word_read_half(const uint8_t *bytes)
+{
+    return (uint32_t)bytes[0] | (uint32_t)bytes[1] << 8 | (uint32_t)bytes[2] << 16 | (uint32_t)bytes[3] << 24;
+}
+
+/* The first eight of len bytes. If there are fewer, the rest of the word is 0. Reads nothing beyond them. */
+static inline uint64_t word_read(const uint8_t *bytes, size_t len)
+{
+    if (len >= WORD_BYTES) {
+        return word_read_half(bytes) | word_read_half(bytes + 4) << 32;
+    }
+    if (len >= 4) {
+        return word_read_half(bytes) | word_read_half(bytes + len - 4) << (8 * (len - 4));
+    }
+    if (len == 0) {
+        return 0;
+    }
+    return bytes[0] | (uint64_t)bytes[len / 2] << (8 * (len / 2)) | (uint64_t)bytes[len - 1] << (8 * (len - 1));
+}
+
+static inline void word_write(uint8_t bytes[WORD_BYTES], uint64_t word)
+{
+#if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__
+    word = __builtin_bswap64(word);
+#endif
+    memcpy(bytes, &word, sizeof word);
+}
+
+#endif

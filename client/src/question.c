@@ -1,0 +1,56 @@
+#include "client/src/question.h"
+
+#include <stdlib.h>
+
+#include "client/src/text_map.h"
+
+static size_t length_of(const char *text)
+{
+    return text == NULL ? 0 : strlen(text);
+}
+
+static const char *copy(char **to, const char *text)
+{
+    char *start = *to;
+    *to = stpcpy(start, text == NULL ? "" : text) + 1;
+    return start;
+}
+
+struct question *question_new(const qvt_find_request *request)
+{
+    const size_t type_len = strlen(request->actor_type);
+    struct question *question = calloc(1, sizeof *question + type_len + length_of(request->version) +
+                                              length_of(request->range) + length_of(request->caller) + 4);
+    if (question == NULL) {
+        return NULL;
+    }
+    char *texts = (char *)(question + 1);
+    question->hash = question_hash(request);
+    question->type_len = type_len;
+    question->request = *request;
+    question->request.actor_type = copy(&texts, request->actor_type);
+    question->request.version = copy(&texts, request->version);
+    question->request.range = copy(&texts, request->range);
+    question->request.caller = copy(&texts, request->caller);
+    question->request.actor_id = find_has_text(request->actor_id) ? "any" : NULL;
+    question->request.min_position = NULL;
+    question->request.explain = false; /* an explained find counts as the same find without that */
+    atomic_init(&question->is_asked, true);
+    return question;
+}
+
+static inline uint64_t mix_text(uint64_t hash, const char *text)
+{
+    return find_has_text(text) ? text_mix(hash, text_hash(text, strlen(text))) : hash + 1;
+}
+
+/* Leaves out the flags, because few questions differ only in those. */
+uint64_t question_hash(const qvt_find_request *request)
+{
+    uint64_t hash = (uint64_t)request->limit << 32 | (uint32_t)request->mode << 8 | (uint32_t)request->selector;
+    hash += request->has_contract_fingerprint ? request->contract_fingerprint : 0;
+    hash = mix_text(hash, request->actor_type);
+    hash = mix_text(hash, request->version);
+    hash = mix_text(hash, request->range);
+    return mix_text(hash, request->caller);
+}
