@@ -15,6 +15,7 @@ qvt_library(qvt_base
         hex.c
         histogram.c
         log.c
+        message.c
         percent.c
         secret_file.c
         secrets.c

@@ -56,7 +56,7 @@ static qvt_status read_list(struct json_reader *reader, const ProtobufCFieldDesc
                             size_t *filled)
 {
     QVT_TRY(json_reader_expect_array(reader, value));
-    size_t count = value->count, size = json_value_size(field->type);
+    size_t count = value->count, size = message_value_size(field->type);
     if (count == 0) {
         return QVT_OK;
     }
@@ -182,7 +182,7 @@ qvt_status json_message_read_body(struct json_reader *reader, const struct json_
 static qvt_status grow(struct json_reader *reader, const ProtobufCFieldDescriptor *field, const struct json_value *from,
                        char **items, size_t *count)
 {
-    size_t size = json_value_size(field->type);
+    size_t size = message_value_size(field->type);
     if (*count == 0 || *count == room_for(*count)) {
         char *larger = json_reader_alloc(reader, room_for(*count + 1), size);
         if (larger == NULL) {
@@ -246,7 +246,7 @@ static qvt_status expect_same(struct json_reader *reader, const struct json_valu
     if (field->type != PROTOBUF_C_TYPE_MESSAGE && field->type != PROTOBUF_C_TYPE_BYTES) {
         QVT_TRY(json_value_read(reader, from, field, &value));
         is_same = field->type == PROTOBUF_C_TYPE_STRING ? strcmp(value.text, *(const char *const *)member) == 0
-                                                        : memcmp(&value, member, json_value_size(field->type)) == 0;
+                                                        : memcmp(&value, member, message_value_size(field->type)) == 0;
     }
     return is_same ? QVT_OK : json_reader_refuse(reader, "given twice: in the URL and in the body");
 }

@@ -84,7 +84,7 @@ static void write_map(struct json_writer *writer, const struct json_message_type
 static void write_list(struct json_writer *writer, const ProtobufCFieldDescriptor *field,
                        const struct json_message_type *type, const void *items, size_t count)
 {
-    size_t size = json_value_size(field->type);
+    size_t size = message_value_size(field->type);
     json_writer_begin_array(writer);
     for (size_t i = 0; i < count; i++) {
         write_element(writer, field, type, (const char *)items + i * size);

@@ -3,6 +3,7 @@
 #ifndef QVT_JSON_VALUE_H
 #define QVT_JSON_VALUE_H
 
+#include "base/message.h"
 #include "json/reader.h"
 #include "json/writer.h"
 
@@ -41,23 +42,6 @@ static inline bool json_value_is_text(const struct json_value *value)
     return value->kind <= JSON_STRING;
 }
 
-/* How many bytes protobuf-c has for a value of the type. */
-static inline size_t json_value_size(ProtobufCType type)
-{
-    switch (type) {
-    case PROTOBUF_C_TYPE_BYTES: return sizeof(ProtobufCBinaryData);
-    case PROTOBUF_C_TYPE_STRING:
-    case PROTOBUF_C_TYPE_MESSAGE: return sizeof(void *);
-    case PROTOBUF_C_TYPE_INT64:
-    case PROTOBUF_C_TYPE_SINT64:
-    case PROTOBUF_C_TYPE_SFIXED64:
-    case PROTOBUF_C_TYPE_UINT64:
-    case PROTOBUF_C_TYPE_FIXED64:
-    case PROTOBUF_C_TYPE_DOUBLE: return sizeof(uint64_t);
-    default: return sizeof(uint32_t);
-    }
-}
-
 /* Reads and writes a value of the field, which is no message, in the place where protobuf-c keeps it. */
 QVT_MUST_CHECK qvt_status json_value_read(struct json_reader *reader, const struct json_value *from,
                                           const ProtobufCFieldDescriptor *field, void *out);
@@ -82,8 +66,8 @@ static inline bool json_value_is_default(ProtobufCType type, const void *value)
     case PROTOBUF_C_TYPE_STRING: return *text == NULL || **text == '\0';
     case PROTOBUF_C_TYPE_BYTES: return ((const ProtobufCBinaryData *)value)->len == 0;
     default:
-        return json_value_size(type) == sizeof(uint64_t) ? *(const uint64_t *)value == 0
-                                                         : *(const uint32_t *)value == 0;
+        return message_value_size(type) == sizeof(uint64_t) ? *(const uint64_t *)value == 0
+                                                            : *(const uint32_t *)value == 0;
     }
 }
 

@@ -45,19 +45,46 @@ static qvt_status write_group(struct buf *out, uint32_t members, const struct ho
     return wire_close(out, mark);
 }
 
-qvt_status home_block_write(struct buf *out, const struct home_slot slots[HOME_BLOCK_SLOTS])
+const struct home_groups *home_groups_make(union home_groups_room *room, const struct home_slot slots[HOME_BLOCK_SLOTS])
 {
-    uint32_t written = 0;
+    struct home_groups *groups = &room->groups;
+    uint32_t grouped = 0;
+    groups->count = 0;
     for (uint32_t first = 0; first < HOME_BLOCK_SLOTS; first++) {
-        if ((written >> first & 1u) != 0 || slots[first].term == 0) {
+        if ((grouped >> first & 1u) != 0 || slots[first].term == 0) {
             continue;
         }
         uint32_t members = 0;
         for (uint32_t i = first; i < HOME_BLOCK_SLOTS; i++) {
             members |= (uint32_t)home_slot_equal(&slots[first], &slots[i]) << i;
         }
-        written |= members;
-        QVT_TRY(write_group(out, members, &slots[first]));
+        grouped |= members;
+        groups->list[groups->count++] = (struct home_group){members, slots[first]};
+    }
+    return groups;
+}
+
+static void spread_group(uint32_t members, const struct home_slot *slot, struct home_slot slots[HOME_BLOCK_SLOTS])
+{
+    for (; members != 0; members &= members - 1) {
+        slots[__builtin_ctz(members)] = *slot;
+    }
+}
+
+void home_groups_spread(const struct home_groups *groups, struct home_slot slots[HOME_BLOCK_SLOTS])
+{
+    memset(slots, 0, HOME_BLOCK_SLOTS * sizeof *slots);
+    for (size_t i = 0; groups != NULL && i < groups->count; i++) {
+        spread_group(groups->list[i].members, &groups->list[i].slot, slots);
+    }
+}
+
+qvt_status home_block_write(struct buf *out, const struct home_slot slots[HOME_BLOCK_SLOTS])
+{
+    union home_groups_room room;
+    const struct home_groups *groups = home_groups_make(&room, slots);
+    for (size_t i = 0; i < groups->count; i++) {
+        QVT_TRY(write_group(out, groups->list[i].members, &groups->list[i].slot));
     }
     return QVT_OK;
 }
@@ -80,11 +107,7 @@ static bool read_group(qvt_slice group, struct home_slot slots[HOME_BLOCK_SLOTS]
         .is_pinned = values[PINNED] != 0,
         .is_overdue = values[OVERDUE] != 0,
     };
-    for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
-        if ((values[SLOTS] >> i & 1u) != 0) {
-            slots[i] = slot;
-        }
-    }
+    spread_group((uint32_t)values[SLOTS], &slot, slots);
     return group.len == 0;
 }
 

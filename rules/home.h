@@ -35,6 +35,33 @@ QVT_MUST_CHECK qvt_status home_key_write(struct buf *out, qvt_slice actor_type, 
 /* Splits such a key. The actor type is its end. False: the text is not such a key. */
 bool home_key_read(qvt_slice key, qvt_slice *actor_type, uint32_t *block);
 
+/* A block in little memory: equal slots are one group. */
+struct home_groups {
+    size_t count;
+    struct home_group {
+        uint32_t members; /* a bit for each slot of the block */
+        struct home_slot slot;
+    } list[];
+};
+
+/* Room for the groups of any block. */
+union home_groups_room {
+    struct home_groups groups;
+    uint8_t bytes[sizeof(struct home_groups) + HOME_BLOCK_SLOTS * sizeof(struct home_group)];
+};
+
+static inline size_t home_groups_size(const struct home_groups *groups)
+{
+    return sizeof *groups + groups->count * sizeof groups->list[0];
+}
+
+/* Leaves out the slots that never had a holder. */
+const struct home_groups *home_groups_make(union home_groups_room *room,
+                                           const struct home_slot slots[HOME_BLOCK_SLOTS]);
+
+/* The reverse. groups may be NULL: no slot ever had a holder. */
+void home_groups_spread(const struct home_groups *groups, struct home_slot slots[HOME_BLOCK_SLOTS]);
+
 /* Appends the groups of a HomeBlock. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status home_block_write(struct buf *out, const struct home_slot slots[HOME_BLOCK_SLOTS]);
 

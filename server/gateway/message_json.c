@@ -1,6 +1,7 @@
 #include "server/gateway/message_json.h"
 
 #include "base/check.h"
+#include "base/message.h"
 #include "google/rpc/error_details.json.h"
 #include "google/rpc/status.json.h"
 #include "json/message.h"
@@ -9,17 +10,6 @@
 #include "rpc/wire/details.h"
 
 static const json_type_list DETAILS[] = {google_rpc_error_details_json_types, google_protobuf_json_types, NULL};
-
-static void *take(void *arena, size_t size)
-{
-    return arena_alloc(arena, size);
-}
-
-static void keep(void *arena, void *memory)
-{
-    (void)arena;
-    (void)memory;
-}
 
 void message_json_init_writer(struct json_writer *writer, struct buf *out)
 {
@@ -30,7 +20,7 @@ void message_json_init_writer(struct json_writer *writer, struct buf *out)
 
 ProtobufCMessage *message_json_decode(const struct json_message_type *type, qvt_slice message, struct arena *memory)
 {
-    ProtobufCAllocator allocator = {take, keep, memory};
+    ProtobufCAllocator allocator = message_allocator(memory);
     return protobuf_c_message_unpack(type->descriptor, &allocator, message.len, message.data);
 }
 

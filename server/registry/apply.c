@@ -17,6 +17,9 @@ struct pending_put {
 
 static qvt_status prepare_view(struct registry *registry, struct pending_put *put)
 {
+    if (image_is_damaged(put->image)) {
+        return QVT_DATA_LOSS;
+    }
     switch (image_kind(put->image)) {
     case RECORD_SILO: return silo_prepare(registry, put->image, put->record->silo, &put->silo);
     case RECORD_POLICY: return policy_new(&put->policy, put->image);

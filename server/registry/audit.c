@@ -88,7 +88,7 @@ static qvt_status put_entry(struct draft *draft, uint32_t event, struct change_k
     QVT_TRY(wire_put_uint(out, ENTRY_FORCED, draft->forced ? 1 : 0));
     QVT_TRY(wire_put_uint(out, ENTRY_REVISION, change->position.revision));
     (void)snprintf(key, sizeof key, "%0*" PRIu64, KEY_DIGITS, number);
-    return draft_put(draft, RECORD_AUDIT, RECORD_FIELD_AUDIT, qvt_slice_text(key));
+    return draft_put(draft, RECORD_AUDIT, RECORD_FIELD_AUDIT, qvt_slice_text(key), NULL);
 }
 
 /* Deletes at most so many entries that the limits do not allow beside the draft's. */

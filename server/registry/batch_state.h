@@ -133,20 +133,25 @@ static inline bool draft_may_put_upgrades(const struct draft *draft)
 /* The buffer for the value of the next put, empty. */
 struct buf *draft_value(struct draft *draft);
 
-/* Puts a record with the value in that buffer. For a silo, `view` is what the encoder knows of it (silo_view_settle), and
- * image_silo has it from now on. */
-QVT_MUST_CHECK qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key);
+/* Puts a record with the value in that buffer; `source` as for image_new_encoded. For a silo, `view` is what the encoder knows
+ * of it (silo_view_settle), and image_silo has it from now on. */
+QVT_MUST_CHECK qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
+                                    const void *source);
 QVT_MUST_CHECK qvt_status draft_put_silo(struct draft *draft, qvt_slice silo_id, const struct registry_silo *view);
+
+/* A copy of the text with a NUL, for a field of a message. It lives as long as the batch. NULL: out of memory. */
+char *draft_text(struct draft *draft, qvt_slice text);
 
 /* Takes back the put with this index. */
 void draft_take_back(struct draft *draft, size_t index);
 
-/* Puts a record whose value is the message. Its mod_revision and etag must be set: draft->change.position, draft->etag. */
+/* Puts a record whose value is the message. Sets its mod_revision and etag first. The record keeps a copy of the
+ * message. */
 QVT_MUST_CHECK qvt_status draft_put_message(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
-                                            const ProtobufCMessage *message);
+                                            ProtobufCMessage *message);
 QVT_MUST_CHECK qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t number, const char *text);
 
-/* Puts the same record again. It must not be that of a silo. */
+/* Puts the same record again. It must not be that of a silo or of homes. */
 QVT_MUST_CHECK qvt_status draft_put_again(struct draft *draft, const struct image *image);
 
 /* Puts the silo's record with the patch's fields replaced; also notes when the silo died, and ends its drain. */

@@ -32,36 +32,7 @@ enum {
     RECORD_FIELD_HOMES = 10
 };
 
-/* Of Policy, Ramp, ActorTypeState and Setting (proto/quark/version/v1/policy.proto, upgrade.proto, change.proto). */
-enum {
-    POLICY_ACTOR_TYPE = 1,
-    POLICY_MODE = 2,
-    POLICY_SELECTOR = 3,
-    POLICY_RANGE = 4,
-    POLICY_RAMP = 5,
-    POLICY_MIN_READY = 6,
-    POLICY_OTHER_CONTENTS = 7,
-    POLICY_NO_OLDER = 8,
-    POLICY_MOD_REVISION = 19,
-    POLICY_ETAG = 20,
-    RAMP_TARGET_VERSION = 1,
-    RAMP_BASIS_POINTS = 2,
-    TYPE_STATE_CURRENT_VERSION = 2,
-    TYPE_STATE_ROLLOUT = 3,
-    TYPE_STATE_TARGET_VERSION = 4,
-    TYPE_STATE_BASIS_POINTS = 5,
-    TYPE_STATE_STATE_FLOOR = 6,
-    TYPE_STATE_ROLLED_BACK_VERSIONS = 7,
-    TYPE_STATE_MOD_REVISION = 19,
-    TYPE_STATE_ETAG = 20,
-    SETTING_NAME = 1,
-    SETTING_NUMBER = 2,
-    SETTING_TEXT = 3,
-    SETTING_MOD_REVISION = 19,
-    SETTING_ETAG = 20
-};
-
-/* Of HomeBlock (proto/quark/version/v1/homes.proto). rules/home.h encodes its groups. */
-enum { HOMES_MOD_REVISION = 19, HOMES_ETAG = 20 };
+/* These two fields have the same numbers in the values of all records. */
+enum { RECORD_MOD_REVISION = 19, RECORD_ETAG = 20 };
 
 #endif

@@ -77,9 +77,8 @@ bool registry_other_contents(const struct registry_silo *silo, struct registry_o
 
 static int read_action(const struct batch *batch, qvt_slice actor_type)
 {
-    struct registry_policy policy;
     struct image *image = batch_image(batch, RECORD_POLICY, actor_type);
-    return image != NULL && policy_view_parse(&policy, image) == QVT_OK ? policy.other_contents : ACTION(UNSPECIFIED);
+    return policy_view(image).other_contents;
 }
 
 static int action_for(const struct batch *batch, qvt_slice actor_type)

@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/check.h"
+#include "base/message.h"
 #include "base/wire.h"
 #include "base/utf8.h"
 #include "rules/etag.h"
@@ -140,7 +141,7 @@ static qvt_status add_overlay(struct draft *draft, struct image *image)
     return QVT_OK;
 }
 
-qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key)
+qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key, const void *source)
 {
     struct change *change = &draft->change;
     if (record_is_for_upgrades(kind)) {
@@ -153,7 +154,7 @@ qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_sli
     change->puts = puts;
     struct image **image = &puts[change->put_count];
     struct image_origin origin = {change->position.revision, change->time_us};
-    QVT_TRY(image_new(image, kind, field, key, buf_slice(&draft->batch->scratch), origin));
+    QVT_TRY(image_new_encoded(image, kind, field, key, buf_slice(&draft->batch->scratch), source, origin));
     draft->bytes += image_size_bytes(*image);
     change->put_count++;
     return add_overlay(draft, *image);
@@ -161,7 +162,7 @@ qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_sli
 
 qvt_status draft_put_silo(struct draft *draft, qvt_slice silo_id, const struct registry_silo *view)
 {
-    QVT_TRY(draft_put(draft, RECORD_SILO, RECORD_FIELD_SILO, silo_id));
+    QVT_TRY(draft_put(draft, RECORD_SILO, RECORD_FIELD_SILO, silo_id, NULL));
     struct overlay *overlay = draft->overlays;
     overlay->silo = *view;
     silo_view_settle(&overlay->silo, overlay->image, draft->batch->scratch.data);
@@ -187,32 +188,56 @@ void draft_take_back(struct draft *draft, size_t index)
     image_unref(image);
 }
 
+/* The field with this number in the struct of a message. */
+static void *member(ProtobufCMessage *message, unsigned number)
+{
+    return (uint8_t *)message + protobuf_c_message_descriptor_get_field(message->descriptor, number)->offset;
+}
+
 qvt_status draft_put_message(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
-                             const ProtobufCMessage *message)
+                             ProtobufCMessage *message)
 {
     struct buf *value = draft_value(draft);
+    *(uint64_t *)member(message, RECORD_MOD_REVISION) = draft->change.position.revision;
+    *(char **)member(message, RECORD_ETAG) = draft->etag;
     QVT_TRY(buf_reserve(value, protobuf_c_message_get_packed_size(message)));
     value->len = protobuf_c_message_pack(message, value->data);
-    return draft_put(draft, kind, field, key);
+    return draft_put(draft, kind, field, key, message);
+}
+
+char *draft_text(struct draft *draft, qvt_slice text)
+{
+    char *copy = arena_alloc(&draft->batch->memory, text.len + 1);
+    if (copy != NULL) {
+        copy[text.len] = '\0';
+    }
+    return copy == NULL || text.len == 0 ? copy : memcpy(copy, text.data, text.len);
 }
 
 qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t number, const char *text)
 {
-    struct buf *value = draft_value(draft);
-    QVT_TRY(wire_put_text(value, SETTING_NAME, qvt_slice_text(name)));
-    QVT_TRY(wire_put_uint(value, SETTING_NUMBER, number));
-    QVT_TRY(wire_put_text(value, SETTING_TEXT, qvt_slice_text(text)));
-    QVT_TRY(wire_put_uint(value, SETTING_MOD_REVISION, draft->change.position.revision));
-    QVT_TRY(wire_put_text(value, SETTING_ETAG, qvt_slice_text(draft->etag)));
-    return draft_put(draft, RECORD_SETTING, RECORD_FIELD_SETTING, qvt_slice_text(name));
+    Quark__Version__V1__Setting setting;
+    quark__version__v1__setting__init(&setting);
+    setting.name = draft_text(draft, qvt_slice_text(name));
+    setting.number = number;
+    setting.text = draft_text(draft, qvt_slice_text(text));
+    if (setting.name == NULL || setting.text == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    return draft_put_message(draft, RECORD_SETTING, RECORD_FIELD_SETTING, qvt_slice_text(name), &setting.base);
 }
 
 qvt_status draft_put_again(struct draft *draft, const struct image *image)
 {
     const struct silo_patch nothing = {.fields = 0};
-    uint64_t revision = draft->change.position.revision;
-    QVT_TRY(silo_image_patch(image, &nothing, revision, draft->etag, draft_value(draft), NULL));
-    return draft_put(draft, image_kind(image), image_field(image), image_key(image));
+    if (image_message(image) != NULL) {
+        ProtobufCMessage *message = message_clone(&draft->batch->memory, image_message(image));
+        return message == NULL
+                   ? QVT_NO_MEMORY
+                   : draft_put_message(draft, image_kind(image), image_field(image), image_key(image), message);
+    }
+    QVT_TRY(silo_image_patch(image, &nothing, draft->change.position.revision, draft->etag, draft_value(draft), NULL));
+    return draft_put(draft, image_kind(image), image_field(image), image_key(image), NULL);
 }
 
 qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *silo, const struct silo_patch *patch)
@@ -241,11 +266,10 @@ qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *sil
     return draft_put_silo(draft, silo->id, &view);
 }
 
-/* The two fields have the same numbers in every record (change_fields.h, silo_view.h). */
 static bool next_said(qvt_slice *rest, struct wire_field *field)
 {
     while (wire_next(rest, field)) {
-        if (field->number != SILO_MOD_REVISION && field->number != SILO_ETAG) {
+        if (field->number != RECORD_MOD_REVISION && field->number != RECORD_ETAG) {
             return true;
         }
     }

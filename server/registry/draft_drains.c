@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "server/registry/batch_state.h"
 #include "server/registry/change_fields.h"
+#include "server/registry/message_time.h"
 
 void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum drain_phase phase)
 {
@@ -17,9 +18,25 @@ void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum d
 
 qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *drain)
 {
-    struct buf *value = draft_value(draft);
-    QVT_TRY(drain_view_encode(drain, draft->change.position.revision, draft->etag, value));
-    return draft_put(draft, RECORD_DRAIN, RECORD_FIELD_DRAIN, drain->silo_id);
+    Google__Protobuf__Timestamp started_at = timestamp_of(drain->started_at_us);
+    Google__Protobuf__Timestamp changed_at = timestamp_of(drain->changed_at_us);
+    Google__Protobuf__Timestamp announced_at = timestamp_of(drain->announced_at_us);
+    Google__Protobuf__Duration timeout = duration_of(drain->timeout_us);
+    Quark__Version__V1__Drain message;
+    quark__version__v1__drain__init(&message);
+    message.silo_id = draft_text(draft, drain->silo_id);
+    message.incarnation = drain->incarnation;
+    message.phase = (Quark__Version__V1__DrainPhase)drain->phase;
+    message.started_at = &started_at;
+    message.changed_at = &changed_at;
+    message.timeout = &timeout;
+    message.forced = drain->forced;
+    message.announced_revision = drain->announced_revision;
+    message.announced_at = drain->announced_at_us == 0 ? NULL : &announced_at;
+    if (message.silo_id == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    return draft_put_message(draft, RECORD_DRAIN, RECORD_FIELD_DRAIN, drain->silo_id, &message.base);
 }
 
 /* How the open drain of the silo goes on. */
@@ -43,8 +60,7 @@ static qvt_status follow(struct draft *draft, const struct registry_silo *now, u
     if (goes_on ? registry_silo_drains(before) == drains : before == NULL && !drains) {
         return QVT_OK;
     }
-    struct registry_drain drain;
-    QVT_TRY(drain_view_parse(&drain, batch_image(draft->batch, RECORD_DRAIN, now->id)));
+    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, now->id));
     enum drain_phase phase = drain_is_open(drain.phase) ? phase_after(&drain, now, event) : drain.phase;
     if (drains && !drain_runs(phase)) {
         drain = (struct registry_drain){

@@ -1,4 +1,4 @@
-/* Reads and writes the record of a silo's last drain. */
+/* Reads the record of a silo's last drain. */
 #ifndef QVT_SERVER_REGISTRY_DRAIN_VIEW_H
 #define QVT_SERVER_REGISTRY_DRAIN_VIEW_H
 
@@ -24,12 +24,8 @@ struct registry_drain {
 /* Field numbers of Drain that answers add. */
 enum { DRAIN_QUEUE_POSITION = 8, DRAIN_ACTORS = 9, DRAIN_WAITS_FOR = 12 };
 
-/* Fills the view from the image (borrowed; NULL: an empty view). DATA_LOSS: it is no Drain. */
-QVT_MUST_CHECK qvt_status drain_view_parse(struct registry_drain *out, struct image *image);
-
-/* Appends the encoded Drain. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status drain_view_encode(const struct registry_drain *drain, uint64_t mod_revision, const char *etag,
-                                            struct buf *out);
+/* The view borrows from the image. If that is NULL, the view is empty. */
+struct registry_drain drain_view(struct image *image);
 
 /* The last drain of the silo; phase DRAIN_NONE: it never drained. Borrowed until the next apply. */
 struct registry_drain registry_drain(const struct registry *registry, qvt_slice silo_id);

@@ -48,12 +48,8 @@ qvt_status home_edit_begin(struct home_edit **out, struct draft *draft, qvt_slic
     for (uint32_t block = 0; block < HOME_BLOCKS; block++) {
         qvt_slice key;
         QVT_TRY(batch_home_key(batch, actor_type, block, &key));
-        struct image *image = edit->blocks[block] = batch_image(batch, RECORD_HOMES, key);
-        qvt_slice value = image == NULL ? qvt_slice_make(NULL, 0) : image_value(image);
-        if (!home_block_read(value, &edit->slots[(size_t)block * HOME_BLOCK_SLOTS])) {
-            (void)qvt_error_set(draft->error, QVT_DATA_LOSS, NULL, "a record of homes cannot be read");
-            return QVT_DATA_LOSS;
-        }
+        edit->blocks[block] = batch_image(batch, RECORD_HOMES, key);
+        image_homes(edit->blocks[block], &edit->slots[(size_t)block * HOME_BLOCK_SLOTS]);
     }
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         edit->last_term = higher(edit->last_term, higher(edit->slots[i].term, edit->slots[i].target_term));
@@ -65,7 +61,8 @@ qvt_status home_edit_begin(struct home_edit **out, struct draft *draft, qvt_slic
 static bool has_slots(const struct image *image, const struct home_slot slots[HOME_BLOCK_SLOTS])
 {
     struct home_slot stored[HOME_BLOCK_SLOTS];
-    bool is_equal = image != NULL && home_block_read(image_value(image), stored);
+    bool is_equal = image != NULL;
+    image_homes(image, stored);
     for (uint32_t i = 0; is_equal && i < HOME_BLOCK_SLOTS; i++) {
         is_equal = home_slot_equal(&stored[i], &slots[i]);
     }
@@ -82,10 +79,10 @@ static qvt_status put_block(struct home_edit *edit, uint32_t block)
     }
     struct buf *value = draft_value(draft);
     QVT_TRY(home_block_write(value, slots));
-    QVT_TRY(wire_put_uint(value, HOMES_MOD_REVISION, draft->change.position.revision));
-    QVT_TRY(wire_put_text(value, HOMES_ETAG, qvt_slice_text(draft->etag)));
+    QVT_TRY(wire_put_uint(value, RECORD_MOD_REVISION, draft->change.position.revision));
+    QVT_TRY(wire_put_text(value, RECORD_ETAG, qvt_slice_text(draft->etag)));
     QVT_TRY(batch_home_key(draft->batch, edit->actor_type, block, &key));
-    return draft_put(draft, RECORD_HOMES, RECORD_FIELD_HOMES, key);
+    return draft_put(draft, RECORD_HOMES, RECORD_FIELD_HOMES, key, slots);
 }
 
 qvt_status home_edit_put(struct home_edit *edit)

@@ -1,10 +1,10 @@
 #include "server/registry/homes.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/registry/change_fields.h"
 #include "server/registry/home_edit.h"
 
 enum homed registry_silo_homed(const struct registry_silo *silo)
@@ -48,14 +48,8 @@ bool registry_has_homes(const struct registry *registry)
 
 bool homes_are_on_hold(const struct image *setting, const struct position *head)
 {
-    qvt_slice rest = setting == NULL ? qvt_slice_make(NULL, 0) : image_value(setting);
-    struct wire_field field;
-    while (wire_next(&rest, &field)) {
-        if (field.number == SETTING_TEXT) {
-            return !qvt_slice_equal(field.bytes, qvt_slice_text(head->store_id));
-        }
-    }
-    return true;
+    const Quark__Version__V1__Setting *ended = setting == NULL ? NULL : image_message(setting);
+    return ended == NULL || ended->text[0] == '\0' || strcmp(ended->text, head->store_id) != 0;
 }
 
 bool registry_homes_are_on_hold(const struct registry *registry)
@@ -91,7 +85,8 @@ static qvt_status read_block(const struct registry *registry, qvt_slice actor_ty
     if (record == NULL) {
         return status == QVT_OK ? QVT_NOT_FOUND : status;
     }
-    return home_block_read(image_value(record->image), slots) ? QVT_OK : QVT_DATA_LOSS;
+    image_homes(record->image, slots);
+    return QVT_OK;
 }
 
 qvt_status registry_home(const struct registry *registry, qvt_slice actor_type, uint32_t slot, struct home_slot *out)

@@ -1,6 +1,4 @@
 /* The current version of an actor type when no silo offers it any more. */
-#include <stdio.h>
-
 #include "base/check.h"
 #include "server/registry/audit.h"
 #include "server/registry/change_fields.h"
@@ -9,20 +7,12 @@
 
 static qvt_status put_version(struct draft *draft, const struct registry_type_state *state, qvt_slice version)
 {
-    char text[SEMVER_TEXT_MAX + 1];
-    ProtobufCMessage *message = image_message(state->image, &quark__version__v1__actor_type_state__descriptor);
-    if (message == NULL) {
+    type_state_message changed = *(const type_state_message *)image_message(state->image);
+    changed.current_version = draft_text(draft, version);
+    if (changed.current_version == NULL) {
         return QVT_NO_MEMORY;
     }
-    type_state_message changed = *(const type_state_message *)(const void *)message;
-    snprintf(text, sizeof text, "%.*s", (int)version.len, (const char *)version.data);
-    changed.current_version = text;
-    changed.mod_revision = draft->change.position.revision;
-    changed.etag = draft->etag;
-    qvt_status status =
-        draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, state->actor_type, &changed.base);
-    protobuf_c_message_free_unpacked(message, NULL);
-    return status;
+    return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, state->actor_type, &changed.base);
 }
 
 qvt_status propose_change_current(struct draft *draft, const struct current_change *asked, struct proposal *out)

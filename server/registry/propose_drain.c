@@ -38,11 +38,9 @@ struct tally {
 
 static void count(struct tally *tally, struct image *image)
 {
-    struct registry_drain drain;
-    if (drain_view_parse(&drain, image) == QVT_OK) {
-        tally->running += drain_runs(drain.phase) ? 1 : 0;
-        tally->queued += drain.phase == DRAIN_QUEUED ? 1 : 0;
-    }
+    const enum drain_phase phase = drain_view(image).phase;
+    tally->running += drain_runs(phase) ? 1 : 0;
+    tally->queued += phase == DRAIN_QUEUED ? 1 : 0;
 }
 
 /* O(silos that ever drained): only for drains that can wait. */
@@ -107,8 +105,7 @@ static bool is_done(const struct registry_drain *last, const struct registry_sil
 static qvt_status drain_silo(struct draft *draft, const struct registry_silo *silo, const struct drain_command *command,
                              int64_t timeout_us, struct proposal *out)
 {
-    struct registry_drain drain;
-    QVT_TRY(drain_view_parse(&drain, batch_image(draft->batch, RECORD_DRAIN, silo->id)));
+    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, silo->id));
     QVT_TRY(draft_match(draft, drain.etag));
     if (is_done(&drain, silo, command)) {
         draft_keep(draft, drain.image, out);
@@ -153,7 +150,6 @@ qvt_status propose_cancel_drain(struct draft *draft, const cancel_request *reque
 {
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
-    struct registry_drain drain;
     QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
     QVT_TRY(draft_begin(draft, &meta, RECORD_DRAIN, silo_id, out));
     if (draft->repeats) {
@@ -161,7 +157,7 @@ qvt_status propose_cancel_drain(struct draft *draft, const cancel_request *reque
     }
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, 0, false, draft->error));
-    QVT_TRY(drain_view_parse(&drain, batch_image(draft->batch, RECORD_DRAIN, silo_id)));
+    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, silo_id));
     QVT_TRY(draft_match(draft, drain.etag));
     bool is_draining = registry_silo_drains(silo);
     if (!is_draining && !drain_is_open(drain.phase)) {
@@ -188,8 +184,7 @@ qvt_status propose_cancel_drain(struct draft *draft, const cancel_request *reque
 /* tally: of the drains that run, with those that begin by this change. */
 static qvt_status take_step(struct draft *draft, const struct drain_step *step, struct tally *tally)
 {
-    struct registry_drain drain;
-    QVT_TRY(drain_view_parse(&drain, batch_image(draft->batch, RECORD_DRAIN, step->silo_id)));
+    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, step->silo_id));
     if (drain.incarnation != step->incarnation || drain.phase != step->from) {
         return QVT_OK;
     }

@@ -110,8 +110,6 @@ qvt_status policy_put(struct draft *draft, const policy_message *asked, char *ac
     policy.base.n_unknown_fields = 0;
     policy.base.unknown_fields = NULL;
     policy.actor_type = actor_type;
-    policy.mod_revision = draft->change.position.revision;
-    policy.etag = draft->etag;
     return draft_put_message(draft, RECORD_POLICY, RECORD_FIELD_POLICY, qvt_slice_text(actor_type), &policy.base);
 }
 
@@ -162,8 +160,7 @@ static qvt_status check_heirs(const struct batch *batch, const struct inheritanc
     while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
         if (overlay->name.kind == RECORD_POLICY && overlay->name.key.len > 0 && overlay->image != NULL &&
             !is_in(set, overlay->name.key)) {
-            struct registry_policy heir;
-            QVT_TRY(policy_view_parse(&heir, overlay->image));
+            struct registry_policy heir = policy_view(overlay->image);
             QVT_TRY(check_heir(step, &heir, error));
         }
     }
@@ -178,9 +175,8 @@ static qvt_status check_inheritance(const struct batch *batch, qvt_slice actor_t
 {
     static const struct registry_policy nothing;
     struct inheritance step;
-    struct registry_policy own;
-    QVT_TRY(policy_view_parse(&own, next));
-    QVT_TRY(policy_view_parse(&step.before, batch_image(batch, RECORD_POLICY, qvt_slice_make(NULL, 0))));
+    struct registry_policy own = policy_view(next);
+    step.before = policy_view(batch_image(batch, RECORD_POLICY, qvt_slice_make(NULL, 0)));
     step.after = actor_type.len == 0 ? own : step.before;
     if (next != NULL && lacks_range(actor_type.len == 0 ? &nothing : &own, &step.after)) {
         return qvt_error_field(error, "policy.range", "missing: the mode RANGE needs a range");
@@ -194,18 +190,17 @@ qvt_status policy_check_set(const struct batch *batch, const struct images *set,
     struct inheritance step;
     struct image *image = images_find(set, RECORD_POLICY, qvt_slice_make(NULL, 0));
     size_t cursor = 0;
-    QVT_TRY(policy_view_parse(&step.before, batch_image(batch, RECORD_POLICY, qvt_slice_make(NULL, 0))));
+    step.before = policy_view(batch_image(batch, RECORD_POLICY, qvt_slice_make(NULL, 0)));
     step.after = step.before;
     if (image != NULL) {
-        QVT_TRY(policy_view_parse(&step.after, image));
+        step.after = policy_view(image);
         QVT_TRY(check_heirs(batch, &step, set, error));
     }
     while ((image = table_next(&set->table, &cursor)) != NULL) {
-        struct registry_policy own;
         if (image_kind(image) != RECORD_POLICY) {
             continue;
         }
-        QVT_TRY(policy_view_parse(&own, image));
+        struct registry_policy own = policy_view(image);
         if (lacks_range(own.actor_type.len == 0 ? &nothing : &own, &step.after)) {
             return qvt_error_field(error, "snapshot", "the policy of actor type \"%s\" has the mode RANGE and no range",
                                    UTF8_SHORT(own.actor_type));
@@ -226,9 +221,7 @@ qvt_status propose_set_policy(struct draft *draft, const set_request *request, s
         return QVT_OK;
     }
     struct image *image = batch_image(draft->batch, RECORD_POLICY, key);
-    struct registry_policy before;
-    QVT_TRY(policy_view_parse(&before, image));
-    QVT_TRY(draft_match(draft, before.etag));
+    QVT_TRY(draft_match(draft, policy_view(image).etag));
     QVT_TRY(policy_put(draft, request->policy,
                        request->actor_type[0] != 0 ? request->actor_type : request->policy->actor_type));
     QVT_TRY(check_inheritance(draft->batch, key, draft->change.puts[0], draft->error));
@@ -252,12 +245,10 @@ qvt_status propose_delete_policy(struct draft *draft, const delete_request *requ
         return QVT_OK;
     }
     struct image *image = batch_image(draft->batch, RECORD_POLICY, key);
-    struct registry_policy before;
     if (image == NULL) {
         return draft_commit(draft, CHANGE_POLICY_DELETED, out);
     }
-    QVT_TRY(policy_view_parse(&before, image));
-    QVT_TRY(draft_match(draft, before.etag));
+    QVT_TRY(draft_match(draft, policy_view(image).etag));
     QVT_TRY(check_inheritance(draft->batch, key, NULL, draft->error));
     QVT_TRY(draft_delete(draft, RECORD_POLICY, key));
     draft->audit = AUDIT_FIRST;

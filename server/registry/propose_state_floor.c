@@ -21,8 +21,6 @@ static qvt_status put_state(struct draft *draft, const floor_request *request, c
     }
     state.actor_type = request->actor_type;
     state.state_floor = request->state_floor;
-    state.mod_revision = draft->change.position.revision;
-    state.etag = draft->etag;
     return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(request->actor_type),
                              &state.base);
 }
@@ -52,15 +50,6 @@ qvt_status propose_state_floor(struct draft *draft, const floor_request *request
     }
     QVT_TRY(draft_need_upgrades(draft));
     struct image *image = batch_image(draft->batch, RECORD_ACTOR_TYPE, actor_type);
-    if (image == NULL) {
-        quark__version__v1__actor_type_state__init(&none);
-        return change_state(draft, request, NULL, &none, out);
-    }
-    ProtobufCMessage *before = image_message(image, &quark__version__v1__actor_type_state__descriptor);
-    if (before == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    qvt_status status = change_state(draft, request, image, (const state_message *)(const void *)before, out);
-    protobuf_c_message_free_unpacked(before, NULL);
-    return status;
+    quark__version__v1__actor_type_state__init(&none);
+    return change_state(draft, request, image, image == NULL ? &none : image_message(image), out);
 }

@@ -44,8 +44,6 @@ static qvt_status put(struct draft *draft, const state_message *asked, char *act
     }
     state.actor_type = actor_type;
     state.state_floor = asked->state_floor;
-    state.mod_revision = draft->change.position.revision;
-    state.etag = draft->etag;
     return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(actor_type),
                              &state.base);
 }
@@ -54,12 +52,5 @@ qvt_status type_state_put(struct draft *draft, const state_message *asked, char 
 {
     const struct image *image = batch_image(draft->batch, RECORD_ACTOR_TYPE, qvt_slice_text(actor_type));
     QVT_TRY(check(asked, draft->error));
-    ProtobufCMessage *known =
-        image == NULL ? NULL : image_message(image, &quark__version__v1__actor_type_state__descriptor);
-    if (image != NULL && known == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    qvt_status status = put(draft, asked, actor_type, (const state_message *)(const void *)known);
-    protobuf_c_message_free_unpacked(known, NULL);
-    return status;
+    return put(draft, asked, actor_type, image == NULL ? NULL : image_message(image));
 }

@@ -4,27 +4,15 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/message.h"
 #include "server/registry/audit.h"
 #include "server/registry/change_fields.h"
 #include "server/registry/version_facts.h"
-
-static void *allocate(void *arena, size_t size)
-{
-    return arena_alloc(arena, size);
-}
-
-static void keep(void *arena, void *memory)
-{
-    (void)arena;
-    (void)memory;
-}
 
 void rollout_edit_init(struct rollout_edit *edit, struct draft *draft)
 {
     *edit = (struct rollout_edit){.draft = draft};
     arena_init(&edit->arena, SIZE_MAX);
-    google__protobuf__timestamp__init(&edit->changed_at);
-    google__protobuf__duration__init(&edit->step_spent);
 }
 
 void rollout_edit_deinit(struct rollout_edit *edit)
@@ -38,13 +26,6 @@ void *rollout_edit_alloc(struct rollout_edit *edit, size_t size)
     return memory == NULL ? NULL : memset(memory, 0, size);
 }
 
-static void *decode(struct rollout_edit *edit, const struct image *image, const ProtobufCMessageDescriptor *descriptor)
-{
-    ProtobufCAllocator allocator = {.alloc = allocate, .free = keep, .allocator_data = &edit->arena};
-    qvt_slice value = image_value(image);
-    return protobuf_c_message_unpack(descriptor, &allocator, value.len, value.data);
-}
-
 qvt_status rollout_edit_load_states(struct rollout_edit *edit)
 {
     size_t count = edit->rollout->n_actor_types;
@@ -55,8 +36,7 @@ qvt_status rollout_edit_load_states(struct rollout_edit *edit)
     for (size_t i = 0; i < count; i++) {
         char *actor_type = edit->rollout->actor_types[i]->actor_type;
         struct image *image = batch_image(edit->draft->batch, RECORD_ACTOR_TYPE, qvt_slice_text(actor_type));
-        const type_state_message *known =
-            image == NULL ? NULL : decode(edit, image, &quark__version__v1__actor_type_state__descriptor);
+        const type_state_message *known = image == NULL ? NULL : message_clone(&edit->arena, image_message(image));
         if (image != NULL && known == NULL) {
             return QVT_NO_MEMORY;
         }
@@ -70,7 +50,7 @@ qvt_status rollout_edit_load_states(struct rollout_edit *edit)
 qvt_status rollout_edit_open(struct rollout_edit *edit, struct image *image)
 {
     edit->before = image;
-    edit->rollout = decode(edit, image, &quark__version__v1__rollout__descriptor);
+    edit->rollout = message_clone(&edit->arena, image_message(image));
     return edit->rollout == NULL ? QVT_NO_MEMORY : rollout_edit_load_states(edit);
 }
 
@@ -99,16 +79,14 @@ uint64_t rollout_edit_next_number(const struct rollout_edit *edit)
 
 static void spend(struct rollout_edit *edit, int64_t us)
 {
-    edit->step_spent.seconds = us / 1000000;
-    edit->step_spent.nanos = (int32_t)(us % 1000000) * 1000;
+    edit->step_spent = duration_of(us);
     edit->rollout->step_spent = &edit->step_spent;
 }
 
 void rollout_edit_set_state(struct rollout_edit *edit, enum rollout_state state)
 {
     rollout_message *rollout = edit->rollout;
-    spend(edit,
-          rollout_duration_us(rollout->steps[rollout->step]->time) - rollout_left_us(rollout, edit->draft->now_us));
+    spend(edit, duration_us(rollout->steps[rollout->step]->time) - rollout_left_us(rollout, edit->draft->now_us));
     rollout->state = (Quark__Version__V1__RolloutState)state;
 }
 
@@ -225,18 +203,13 @@ static qvt_status put_records(struct rollout_edit *edit)
 {
     struct draft *draft = edit->draft;
     char key[ROLLOUT_KEY_MAX];
-    edit->changed_at.seconds = draft->now_us / 1000000;
-    edit->changed_at.nanos = (int32_t)(draft->now_us % 1000000) * 1000;
+    edit->changed_at = timestamp_of(draft->now_us);
     edit->rollout->changed_at = &edit->changed_at;
-    edit->rollout->mod_revision = draft->change.position.revision;
-    edit->rollout->etag = draft->etag;
     QVT_TRY(draft_put_message(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, edit->rollout->number),
                               &edit->rollout->base));
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
         type_state_message *state = &edit->states[i];
         share_out(edit, state);
-        state->mod_revision = draft->change.position.revision;
-        state->etag = draft->etag;
         QVT_TRY(draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(state->actor_type),
                                   &state->base));
     }

@@ -4,18 +4,8 @@
 #include <stdio.h>
 
 #include "base/check.h"
-#include "base/wire.h"
 #include "base/utf8.h"
 #include "server/registry/version_facts.h"
-
-/* Of Rollout and RolloutType (proto/quark/version/v1/upgrade.proto). */
-enum {
-    ROLLOUT_NUMBER = 1,
-    ROLLOUT_ACTOR_TYPES = 3,
-    ROLLOUT_STATE = 6,
-    ROLLOUT_ROLLED_BACK_AS = 14,
-    TYPE_ACTOR_TYPE = 1
-};
 
 qvt_slice rollout_key(char out[ROLLOUT_KEY_MAX], uint64_t number)
 {
@@ -23,23 +13,11 @@ qvt_slice rollout_key(char out[ROLLOUT_KEY_MAX], uint64_t number)
     return qvt_slice_text(out);
 }
 
-static bool names_type(qvt_slice type, qvt_slice actor_type)
-{
-    struct wire_field field;
-    while (wire_next(&type, &field)) {
-        if (field.number == TYPE_ACTOR_TYPE) {
-            return qvt_slice_equal(field.bytes, actor_type);
-        }
-    }
-    return false;
-}
-
 bool rollout_has_type(const struct image *image, qvt_slice actor_type)
 {
-    qvt_slice rest = image_value(image);
-    struct wire_field field;
-    while (wire_next(&rest, &field)) {
-        if (field.number == ROLLOUT_ACTOR_TYPES && names_type(field.bytes, actor_type)) {
+    const Quark__Version__V1__Rollout *rollout = image_message(image);
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        if (qvt_slice_equal(qvt_slice_text(rollout->actor_types[i]->actor_type), actor_type)) {
             return true;
         }
     }
@@ -48,27 +26,14 @@ bool rollout_has_type(const struct image *image, qvt_slice actor_type)
 
 enum rollout_state rollout_state_of(const struct image *image)
 {
-    qvt_slice rest = image_value(image);
-    struct wire_field field;
-    while (wire_next(&rest, &field)) {
-        if (field.number == ROLLOUT_STATE) {
-            return (enum rollout_state)field.value;
-        }
-    }
-    return ROLLOUT_COMPLETED;
+    const Quark__Version__V1__Rollout *rollout = image_message(image);
+    return rollout->state == 0 ? ROLLOUT_COMPLETED : (enum rollout_state)rollout->state;
 }
 
 uint64_t rollout_last_number(const struct image *image)
 {
-    qvt_slice rest = image_value(image);
-    struct wire_field field;
-    uint64_t last = 0;
-    while (wire_next(&rest, &field)) {
-        if (field.number == ROLLOUT_NUMBER || field.number == ROLLOUT_ROLLED_BACK_AS) {
-            last = field.value > last ? field.value : last;
-        }
-    }
-    return last;
+    const Quark__Version__V1__Rollout *rollout = image_message(image);
+    return rollout->rolled_back_as > rollout->number ? rollout->rolled_back_as : rollout->number;
 }
 
 struct image *registry_last_rollout(const struct registry *registry, qvt_slice actor_type)
@@ -88,22 +53,11 @@ qvt_status rollout_refuse_unknown(const char *actor_type, qvt_error *error)
                          UTF8_SHORT_TEXT(actor_type));
 }
 
-int64_t rollout_time_us(const Google__Protobuf__Timestamp *time)
-{
-    return time == NULL ? 0 : time->seconds * 1000000 + time->nanos / 1000;
-}
-
-int64_t rollout_duration_us(const Google__Protobuf__Duration *duration)
-{
-    return duration == NULL ? 0 : duration->seconds * 1000000 + duration->nanos / 1000;
-}
-
 int64_t rollout_left_us(const Quark__Version__V1__Rollout *rollout, int64_t now_us)
 {
-    int64_t left_us =
-        rollout_duration_us(rollout->steps[rollout->step]->time) - rollout_duration_us(rollout->step_spent);
+    int64_t left_us = duration_us(rollout->steps[rollout->step]->time) - duration_us(rollout->step_spent);
     int64_t passed_us = rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_RUNNING
-                            ? now_us - rollout_time_us(rollout->changed_at)
+                            ? now_us - timestamp_us(rollout->changed_at)
                             : 0;
     left_us = left_us < 0 ? 0 : left_us;
     passed_us = passed_us < 0 ? 0 : passed_us;

@@ -5,6 +5,7 @@
 #include "qvt/error.h"
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "rules/rollout_plan.h"
+#include "server/registry/message_time.h"
 #include "server/registry/registry.h"
 
 #define ROLLOUT_KEY_MAX 21u
@@ -12,11 +13,11 @@
 /* The key of the record: the number with 20 digits, and a NUL. */
 qvt_slice rollout_key(char out[ROLLOUT_KEY_MAX], uint64_t number);
 
-/* Whether the encoded Rollout has the actor type. */
+/* Whether the rollout has the actor type. */
 bool rollout_has_type(const struct image *image, qvt_slice actor_type);
 enum rollout_state rollout_state_of(const struct image *image);
 
-/* The highest number that the encoded Rollout took: its own, or that of its rollback. */
+/* The highest number that the rollout took: its own, or that of its rollback. */
 uint64_t rollout_last_number(const struct image *image);
 
 /* The newest rollout of the actor type, borrowed until the next apply; NULL: it never had one. */
@@ -24,10 +25,6 @@ struct image *registry_last_rollout(const struct registry *registry, qvt_slice a
 
 /* NOT_FOUND ROLLOUT_NOT_FOUND. */
 QVT_MUST_CHECK qvt_status rollout_refuse_unknown(const char *actor_type, qvt_error *error);
-
-/* The message's time in microseconds; NULL: 0. */
-int64_t rollout_time_us(const Google__Protobuf__Timestamp *time);
-int64_t rollout_duration_us(const Google__Protobuf__Duration *duration);
 
 /* How much of the step's time is left at `now_us` by the store's wall clock, from 0 to all of it. */
 int64_t rollout_left_us(const Quark__Version__V1__Rollout *rollout, int64_t now_us);

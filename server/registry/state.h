@@ -182,17 +182,17 @@ void pins_retire(struct registry *registry, struct silo *silo);
 
 /* ---- policy_view.c ---- */
 
-/* Fills the view from the image (borrowed; NULL: an empty view). DATA_LOSS: it is no Policy. */
-QVT_MUST_CHECK qvt_status policy_view_parse(struct registry_policy *out, struct image *image);
+/* The view borrows from the image. If that is NULL, the view is empty. */
+struct registry_policy policy_view(struct image *image);
 
 QVT_MUST_CHECK qvt_status policy_new(struct policy **out, struct image *image);
 
 /* ---- type_state.c ---- */
 
-/* Reads the record's value. NO_MEMORY; DATA_LOSS: it is no ActorTypeState, or a version cannot be read. */
+/* NO_MEMORY; DATA_LOSS: one of the record's versions is invalid. */
 QVT_MUST_CHECK qvt_status type_state_new(struct type_state **out, struct image *image);
 
-/* The number of an encoded Setting. */
+/* The number in the record of a setting. */
 uint64_t setting_number(const struct image *image);
 
 /* ---- walk.c ---- */

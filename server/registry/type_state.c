@@ -1,34 +1,10 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "base/wire.h"
-#include "server/registry/change_fields.h"
+#include "quark/version/v1/upgrade.pb-c.h"
 #include "server/registry/state.h"
 
-static size_t count_versions(qvt_slice value)
-{
-    size_t count = 0;
-    struct wire_field field;
-    while (wire_next(&value, &field)) {
-        count += field.number == TYPE_STATE_CURRENT_VERSION || field.number == TYPE_STATE_TARGET_VERSION ||
-                 field.number == TYPE_STATE_ROLLED_BACK_VERSIONS;
-    }
-    return count;
-}
-
-static void read_field(struct registry_type_state *view, const struct wire_field *field)
-{
-    switch (field->number) {
-    case TYPE_STATE_CURRENT_VERSION: view->current_version = field->bytes; break;
-    case TYPE_STATE_ROLLOUT: view->placement.rollout = field->value; break;
-    case TYPE_STATE_TARGET_VERSION: view->target_version = field->bytes; break;
-    case TYPE_STATE_BASIS_POINTS: view->placement.basis_points = (uint32_t)field->value; break;
-    case TYPE_STATE_STATE_FLOOR: view->placement.state_floor = (uint32_t)field->value; break;
-    case TYPE_STATE_MOD_REVISION: view->mod_revision = field->value; break;
-    case TYPE_STATE_ETAG: view->etag = field->bytes; break;
-    default: break;
-    }
-}
+typedef Quark__Version__V1__ActorTypeState state_message;
 
 /* Parses the version into *next, which moves on. An empty text is no version: *out stays as it is. */
 static qvt_status read_version(const struct semver **out, struct semver **next, qvt_slice text)
@@ -44,47 +20,41 @@ static qvt_status read_version(const struct semver **out, struct semver **next, 
     return QVT_OK;
 }
 
-static qvt_status read_rolled_back(struct placement_state *state, struct semver **next, qvt_slice value)
+static qvt_status read_versions(struct type_state *state, const state_message *message)
 {
-    struct wire_field field;
-    state->rolled_back = *next;
-    while (wire_next(&value, &field)) {
+    struct placement_state *placement = &state->view.placement;
+    struct semver *next = state->versions;
+    QVT_TRY(read_version(&placement->current, &next, state->view.current_version));
+    QVT_TRY(read_version(&placement->target, &next, state->view.target_version));
+    placement->rolled_back = next;
+    for (size_t i = 0; i < message->n_rolled_back_versions; i++) {
         const struct semver *version = NULL;
-        if (field.number == TYPE_STATE_ROLLED_BACK_VERSIONS) {
-            QVT_TRY(read_version(&version, next, field.bytes));
-            state->rolled_back_count += version != NULL;
-        }
+        QVT_TRY(read_version(&version, &next, qvt_slice_text(message->rolled_back_versions[i])));
+        placement->rolled_back_count += version != NULL;
     }
     return QVT_OK;
 }
 
-static qvt_status read_value(struct type_state *state, struct image *image)
-{
-    struct registry_type_state *view = &state->view;
-    struct semver *next = state->versions;
-    struct wire_field field;
-    qvt_slice rest = image_value(image);
-    view->image = image;
-    view->actor_type = image_key(image);
-    while (wire_next(&rest, &field)) {
-        read_field(view, &field);
-    }
-    if (rest.len > 0) {
-        return QVT_DATA_LOSS;
-    }
-    QVT_TRY(read_version(&view->placement.current, &next, view->current_version));
-    QVT_TRY(read_version(&view->placement.target, &next, view->target_version));
-    return read_rolled_back(&view->placement, &next, image_value(image));
-}
-
 qvt_status type_state_new(struct type_state **out, struct image *image)
 {
-    size_t versions = count_versions(image_value(image));
-    struct type_state *state = calloc(1, sizeof *state + versions * sizeof state->versions[0]);
+    const state_message *message = image_message(image);
+    struct type_state *state =
+        malloc(sizeof *state + (2 + message->n_rolled_back_versions) * sizeof state->versions[0]);
     if (state == NULL) {
         return QVT_NO_MEMORY;
     }
-    qvt_status status = read_value(state, image);
+    state->view = (struct registry_type_state){
+        .image = image,
+        .actor_type = image_key(image),
+        .current_version = qvt_slice_text(message->current_version),
+        .target_version = qvt_slice_text(message->target_version),
+        .etag = qvt_slice_text(message->etag),
+        .mod_revision = message->mod_revision,
+        .placement = {.rollout = message->rollout,
+                      .basis_points = message->basis_points,
+                      .state_floor = message->state_floor},
+    };
+    qvt_status status = read_versions(state, message);
     if (status != QVT_OK) {
         free(state);
         return status;

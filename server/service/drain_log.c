@@ -20,9 +20,9 @@ static void write_line(const struct cluster *cluster, const struct change *chang
 
 void drain_log_note(const struct cluster *cluster, const struct change *change)
 {
-    struct registry_drain drain;
     for (size_t i = 0; i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) == RECORD_DRAIN && drain_view_parse(&drain, change->puts[i]) == QVT_OK) {
+        if (image_kind(change->puts[i]) == RECORD_DRAIN) {
+            const struct registry_drain drain = drain_view(change->puts[i]);
             write_line(cluster, change, &drain);
         }
     }

@@ -60,7 +60,8 @@ void find_home_encode_moved(struct encoder *encoder, const struct registry *regi
 {
     uint32_t index = command_moved_slot(request);
     struct home_slot slots[HOME_BLOCK_SLOTS];
-    if (block != NULL && home_block_read(image_value(block), slots)) {
+    if (block != NULL) {
+        image_homes(block, slots);
         const struct home_slot *slot = &slots[index % HOME_BLOCK_SLOTS];
         encode_home(encoder, ANSWER_BODY, registry, index, slot);
         find_home_encode_silo_id(encoder, MOVED_SILO_ID, registry, slot->holder);

@@ -79,9 +79,9 @@ static size_t collect(const struct registry *registry, qvt_slice after, struct l
     struct image *image = registry_record_after(registry, RECORD_DRAIN, qvt_slice_text(""));
     for (; image != NULL && image_kind(image) == RECORD_DRAIN;
          image = registry_record_after(registry, RECORD_DRAIN, image_key(image))) {
-        struct registry_drain drain;
+        const struct registry_drain drain = drain_view(image);
         struct listed listed = {.image = image};
-        if (drain_view_parse(&drain, image) != QVT_OK || !drain_is_open(drain.phase)) {
+        if (!drain_is_open(drain.phase)) {
             continue;
         }
         int len = snprintf(listed.key, sizeof listed.key, "%020" PRId64 "%.*s", drain.started_at_us,

@@ -5,6 +5,18 @@
 #include "server/registry/change_fields.h"
 #include "server/service/page.h"
 
+/* Of Policy and Ramp (proto/quark/version/v1/policy.proto). */
+enum {
+    POLICY_MODE = 2,
+    POLICY_SELECTOR,
+    POLICY_RANGE,
+    POLICY_RAMP,
+    POLICY_MIN_READY,
+    POLICY_OTHER_CONTENTS,
+    POLICY_NO_OLDER
+};
+enum { RAMP_TARGET_VERSION = 1, RAMP_BASIS_POINTS };
+
 static void encode_ramp(struct encoder *encoder, const struct placement_rules *rules)
 {
     size_t mark = encode_begin(encoder);

@@ -68,13 +68,9 @@ static qvt_status get_rollout(struct read *read, const void *message, qvt_error 
         return rollout_refuse_unknown(request->actor_type, error);
     }
     encode_message(&read->encoder, ANSWER_BODY, image_value(image));
-    if (!rollout_is_open(rollout_state_of(image))) {
-        return QVT_OK;
+    if (rollout_is_open(rollout_state_of(image))) {
+        encode_note(&read->encoder, add_progress(read, image, image_message(image)));
     }
-    ProtobufCMessage *rollout = image_message(image, &quark__version__v1__rollout__descriptor);
-    encode_note(&read->encoder,
-                rollout == NULL ? QVT_NO_MEMORY : add_progress(read, image, (rollout_message *)(void *)rollout));
-    protobuf_c_message_free_unpacked(rollout, NULL);
     return QVT_OK;
 }
 

@@ -11,6 +11,9 @@
 #include "server/service/read.h"
 #include "server/service/silo_reasons.h"
 
+/* Of ActorTypeState (proto/quark/version/v1/upgrade.proto). */
+enum { TYPE_STATE_ROLLOUT = 3, TYPE_STATE_TARGET_VERSION, TYPE_STATE_BASIS_POINTS };
+
 /* Fields of Snapshot and SnapshotRecord (proto/quark/version/v1/version_tracker.proto). */
 enum {
     SNAPSHOT_CLUSTER = 1,

@@ -114,11 +114,11 @@ static void count_rollouts(const struct registry *registry, struct service_clust
 static void count_drains(const struct registry *registry, struct service_cluster *out)
 {
     struct image *image = registry_record_after(registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
-    struct registry_drain drain;
     for (; image != NULL && image_kind(image) == RECORD_DRAIN;
          image = registry_record_after(registry, RECORD_DRAIN, image_key(image))) {
         const struct registry_silo *silo = registry_silo(registry, image_key(image));
-        bool is_there = silo != NULL && silo->status != PLACEMENT_DEAD && drain_view_parse(&drain, image) == QVT_OK;
+        const struct registry_drain drain = drain_view(image);
+        bool is_there = silo != NULL && silo->status != PLACEMENT_DEAD;
         if (is_there && (drain_is_open(drain.phase) || registry_silo_drains(silo))) {
             out->drains[drain.phase]++;
         }

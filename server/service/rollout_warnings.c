@@ -139,17 +139,14 @@ static void warn(struct encoder *encoder, uint32_t field, const struct registry 
 void rollout_encode_warnings(struct encoder *encoder, uint32_t field, const struct registry *registry,
                              struct demand *demand, const struct image *image)
 {
-    ProtobufCMessage *message = image_message(image, &quark__version__v1__rollout__descriptor);
+    const rollout_message *rollout = image_message(image);
     struct demanded demanded = {.now_us = demand_now_us(demand)};
-    if (message == NULL || questions_read(&demanded.questions, demand) != QVT_OK) {
-        protobuf_c_message_free_unpacked(message, NULL);
+    if (questions_read(&demanded.questions, demand) != QVT_OK) {
         encode_note(encoder, QVT_NO_MEMORY);
         return;
     }
-    const rollout_message *rollout = (const rollout_message *)(const void *)message;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         warn(encoder, field, registry, &demanded, rollout, rollout->actor_types[i]);
     }
     questions_deinit(&demanded.questions);
-    protobuf_c_message_free_unpacked(message, NULL);
 }

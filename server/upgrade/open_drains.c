@@ -71,8 +71,7 @@ static qvt_status add(struct open_drains *drains, const struct registry_drain *d
  * has just put it. */
 static qvt_status take(struct open_drains *drains, struct image *image, bool is_live)
 {
-    struct registry_drain drain;
-    QVT_TRY(drain_view_parse(&drain, image));
+    struct registry_drain drain = drain_view(image);
     struct open_drain *open = open_drains_find(drains, drain.silo_id);
     if (open != NULL && open->drain.announced_revision == drain.announced_revision && drain_is_open(drain.phase)) {
         image_ref(image);

@@ -175,17 +175,9 @@ static qvt_status look_at_rollouts(struct rollouts *rollouts, int64_t now_us)
     struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
     for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
          image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image))) {
-        if (rollout_state_of(image) != ROLLOUT_RUNNING) {
-            continue;
+        if (rollout_state_of(image) == ROLLOUT_RUNNING) {
+            QVT_TRY(look_at_rollout(rollouts, image, image_message(image), now_us));
         }
-        ProtobufCMessage *message = image_message(image, &quark__version__v1__rollout__descriptor);
-        if (message == NULL) {
-            return QVT_NO_MEMORY;
-        }
-        qvt_status status =
-            look_at_rollout(rollouts, image, (const Quark__Version__V1__Rollout *)(const void *)message, now_us);
-        protobuf_c_message_free_unpacked(message, NULL);
-        QVT_TRY(status);
     }
     return QVT_OK;
 }

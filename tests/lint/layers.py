@@ -49,7 +49,7 @@ ROOTS = {folder.split("/")[0] for folder in MAY_INCLUDE}
 
 # Layers that stand on the C library alone, give or take the headers named.
 PURE_HEADERS = {
-    "base": [],
+    "base": ["protobuf-c/protobuf-c.h"],
     "rules": ["xxhash.h"],
     "rpc/include": ["protobuf-c/protobuf-c.h"],
     "rpc/wire": ["zlib.h"],

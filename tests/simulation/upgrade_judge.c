@@ -111,7 +111,7 @@ static void check_number(struct upgrade_judge *judge, uint64_t number)
 static void check_time(struct upgrade_judge *judge, const Quark__Version__V1__Rollout *before)
 {
     int64_t began_us = judge->step_began_us[before->number % UPGRADE_JUDGE_ROLLOUTS];
-    int64_t time_us = rollout_duration_us(before->steps[before->step]->time);
+    int64_t time_us = duration_us(before->steps[before->step]->time);
     if (began_us != 0 && judge->stepped_us < began_us - CLOCK_HEARD_US && now(judge) < began_us + time_us - CLOCK_US) {
         BROKEN(judge, "step %u of rollout %" PRIu64 " is over after %" PRId64 " of %" PRId64 " ms", before->step,
                before->number, (now(judge) - began_us) / 1000, time_us / 1000);
@@ -327,10 +327,9 @@ static void check_phase(struct upgrade_judge *judge, const struct registry_drain
 
 static void check_drain(struct upgrade_judge *judge, const struct change *change, struct image *image)
 {
-    struct registry_drain before;
-    struct registry_drain after;
-    qvt_status status = drain_view_parse(&before, server_record(&judge->world->server, RECORD_DRAIN, image_key(image)));
-    QVT_ASSERT(status == QVT_OK && drain_view_parse(&after, image) == QVT_OK);
+    const struct registry_drain before =
+        drain_view(server_record(&judge->world->server, RECORD_DRAIN, image_key(image)));
+    const struct registry_drain after = drain_view(image);
     world_trace(judge->world, "  drain of %.*s: %s", (int)after.silo_id.len, (const char *)after.silo_id.data,
                 drain_phase_name(after.phase));
     check_phase(judge, &before, &after);

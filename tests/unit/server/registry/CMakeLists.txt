@@ -7,6 +7,7 @@ set(modules
     drain
     history
     homes
+    image
     many
     memory
     parts
@@ -24,6 +25,7 @@ foreach(module IN LISTS modules)
     qvt_test(server_registry_${module}_test SOURCES ${module}_test.c LINK registry_scene test_support)
 endforeach()
 
+target_link_options(server_registry_image_test PRIVATE -Wl,--wrap=protobuf_c_message_unpack)
 target_link_libraries(server_registry_memory_test PRIVATE test_alloc)
 target_link_libraries(server_registry_many_test PRIVATE test_alloc)
 qvt_repeat_without_memory(server_registry_memory_test)

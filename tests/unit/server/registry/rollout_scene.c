@@ -72,14 +72,12 @@ void scene_expect_rollout(const struct scene *scene, const char *actor_type, con
     const struct image *image = registry_last_rollout(scene->registry, qvt_slice_text(actor_type));
     CU_ASSERT_PTR_NOT_NULL_FATAL(image);
     CU_ASSERT_PTR_NOT_NULL_FATAL(state);
-    ProtobufCMessage *message = image_message(image, &quark__version__v1__rollout__descriptor);
-    const Quark__Version__V1__Rollout *rollout = (const void *)message;
+    const Quark__Version__V1__Rollout *rollout = image_message(image);
     snprintf(found, sizeof found, "%d %s %d %d %.*s>%.*s %d", (int)rollout->number, STATES[rollout->state],
              (int)rollout->step, (int)state->placement.basis_points, (int)state->current_version.len,
              (const char *)state->current_version.data, (int)state->target_version.len,
              (const char *)state->target_version.data, (int)state->placement.state_floor);
     EXPECT_TEXT(found, expected);
-    protobuf_c_message_free_unpacked(message, NULL);
 }
 
 void scene_register_schema(struct scene *scene, const char *silo_id, const char *version, uint32_t reads_max,

@@ -151,10 +151,9 @@ static void pause_keeps_the_time_that_the_step_has_spent(void)
     scene.now_us += 900 * 1000000;
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_OK);
     scene.now_us += 10 * 1000000;
-    ProtobufCMessage *message = image_message(scene.last.image, &quark__version__v1__rollout__descriptor);
-    CU_ASSERT_EQUAL(rollout_left_us((const void *)message, scene.now_us), 80 * 1000000);
-    CU_ASSERT_EQUAL(rollout_left_us((const void *)message, 0), 90 * 1000000);
-    protobuf_c_message_free_unpacked(message, NULL);
+    const Quark__Version__V1__Rollout *rollout = image_message(scene.last.image);
+    CU_ASSERT_EQUAL(rollout_left_us(rollout, scene.now_us), 80 * 1000000);
+    CU_ASSERT_EQUAL(rollout_left_us(rollout, 0), 90 * 1000000);
     scene_deinit(&scene);
 }
 
@@ -215,12 +214,10 @@ static void worse_target_freezes_the_rollout_with_its_numbers(void)
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_move(&scene, "Order", &decision);
     scene_expect_rollout(&scene, "Order", "1 FROZEN 0 100 1.0.0>2.0.0 0");
-    ProtobufCMessage *message = image_message(scene.last.image, &quark__version__v1__rollout__descriptor);
-    const Quark__Version__V1__Rollout *rollout = (const void *)message;
+    const Quark__Version__V1__Rollout *rollout = image_message(scene.last.image);
     CU_ASSERT_PTR_NOT_NULL_FATAL(rollout->decision);
     CU_ASSERT_EQUAL(rollout->decision->slow_above_ms, 64);
     EXPECT_TEXT(rollout->decision->actor_type, "Order");
-    protobuf_c_message_free_unpacked(message, NULL);
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     start.rollout.on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK;
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);

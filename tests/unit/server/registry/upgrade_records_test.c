@@ -17,12 +17,13 @@ static void a_batch_that_lacks_upgrades_names_the_command_that_allows_them(void)
     CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
     draft_init(&draft, batch, scene.now_us, &scene.entropy, &scene.error);
     qvt_error_clear(&scene.error);
-    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("a")), QVT_OK);
+    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("a"), NULL), QVT_OK);
     batch_leave_out_upgrades(batch);
-    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("b")), QVT_FAILED_PRECONDITION);
+    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("b"), NULL),
+                    QVT_FAILED_PRECONDITION);
     CU_ASSERT_STRING_EQUAL(scene.error.reason, "STORE_FORMAT");
     CU_ASSERT_PTR_NOT_NULL(strstr(scene.error.message, "qvtctl store upgrade --yes"));
-    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_POLICY, RECORD_FIELD_POLICY, qvt_slice_text("c")), QVT_OK);
+    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_POLICY, RECORD_FIELD_POLICY, qvt_slice_text("c"), NULL), QVT_OK);
     CU_ASSERT_EQUAL(draft.change.put_count, 2);
     draft_deinit(&draft);
     batch_free(batch);

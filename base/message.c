@@ -1,0 +1,108 @@
+#include "base/message.h"
+
+#include <string.h>
+
+static void *allocate(void *arena, size_t size)
+{
+    return arena_alloc(arena, size);
+}
+
+static void keep(void *arena, void *memory)
+{
+    (void)arena;
+    (void)memory;
+}
+
+ProtobufCAllocator message_allocator(struct arena *arena)
+{
+    return (ProtobufCAllocator){.alloc = allocate, .free = keep, .allocator_data = arena};
+}
+
+/* The same walk measures and copies. To measure, memory is NULL, and the walk reads the original and writes nothing. */
+struct room {
+    uint8_t *memory;
+    size_t used;
+};
+
+/* Copies the bytes that the pointer at `place` points to, and lets it point to the copy. Returns what it points to then. */
+static void *move(struct room *room, void *place, size_t size)
+{
+    void *bytes;
+    memcpy(&bytes, place, sizeof bytes);
+    if (room->memory != NULL) {
+        bytes = size == 0 ? NULL : memcpy(room->memory + room->used, bytes, size);
+        memcpy(place, &bytes, sizeof bytes);
+    }
+    room->used += (size + 7) & ~(size_t)7;
+    return bytes;
+}
+
+static void move_message(struct room *room, void *place);
+
+static void move_value(struct room *room, const ProtobufCFieldDescriptor *field, void *value)
+{
+    if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
+        move_message(room, value);
+    } else if (field->type == PROTOBUF_C_TYPE_BYTES) {
+        ProtobufCBinaryData *binary = value;
+        (void)move(room, &binary->data, binary->len);
+    } else if (field->type == PROTOBUF_C_TYPE_STRING) {
+        const char *text = *(char **)value;
+        if (text != NULL && text != field->default_value) {
+            (void)move(room, value, strlen(text) + 1);
+        }
+    }
+}
+
+static void move_field(struct room *room, const ProtobufCFieldDescriptor *field, uint8_t *message)
+{
+    const void *quantifier = message + field->quantifier_offset;
+    if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+        const size_t count = *(const size_t *)quantifier, size = message_value_size(field->type);
+        uint8_t *values = move(room, message + field->offset, count * size);
+        for (size_t i = 0; i < count; i++) {
+            move_value(room, field, values + i * size);
+        }
+    } else if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0 || *(const uint32_t *)quantifier == field->id) {
+        move_value(room, field, message + field->offset);
+    }
+}
+
+static void move_message(struct room *room, void *place)
+{
+    ProtobufCMessage *message;
+    memcpy(&message, place, sizeof(void *));
+    if (message == NULL) {
+        return;
+    }
+    const ProtobufCMessageDescriptor *type = message->descriptor;
+    message = move(room, place, type->sizeof_message);
+    for (unsigned i = 0; i < type->n_fields; i++) {
+        move_field(room, &type->fields[i], (uint8_t *)message);
+    }
+    ProtobufCMessageUnknownField *unknown =
+        move(room, &message->unknown_fields, message->n_unknown_fields * sizeof *unknown);
+    for (unsigned i = 0; i < message->n_unknown_fields; i++) {
+        (void)move(room, &unknown[i].data, unknown[i].len);
+    }
+}
+
+size_t message_copy_size(const ProtobufCMessage *message)
+{
+    struct room room = {NULL, 0};
+    move_message(&room, &message);
+    return room.used;
+}
+
+ProtobufCMessage *message_copy(void *memory, const ProtobufCMessage *message)
+{
+    struct room room = {memory, 0};
+    move_message(&room, &message);
+    return memory;
+}
+
+void *message_clone(struct arena *arena, const ProtobufCMessage *message)
+{
+    void *memory = arena_alloc(arena, message_copy_size(message));
+    return memory == NULL ? NULL : message_copy(memory, message);
+}
