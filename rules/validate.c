@@ -121,6 +121,16 @@ qvt_status validate_count(size_t count, uint32_t max, const char *things, const 
     return count <= max ? QVT_OK : qvt_error_field(error, field, "%zu %s: at most %" PRIu32, count, things, max);
 }
 
+qvt_status validate_label_count(size_t count, const struct registry_limits *limits, const char *field, qvt_error *error)
+{
+    return validate_count(count, limits->labels, "labels (--max-labels)", field, error);
+}
+
+qvt_status validate_type_count(size_t count, const struct registry_limits *limits, const char *field, qvt_error *error)
+{
+    return validate_count(count, limits->silo_types, "actor types (--max-actor-types)", field, error);
+}
+
 qvt_status validate_new_type(qvt_slice actor_type, uint32_t max, const char *field, qvt_error *error)
 {
     if (actor_type.len > max) {

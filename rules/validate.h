@@ -8,6 +8,7 @@
 #include "qvt/error.h"
 #include "qvt/slice.h"
 #include "base/utf8.h"
+#include "rules/limits.h"
 
 #define ACTOR_ID_MAX 65536u
 
@@ -48,10 +49,15 @@ QVT_MUST_CHECK qvt_status validate_ends(qvt_slice text, const char *field, qvt_e
  * file. */
 QVT_MUST_CHECK qvt_status validate_bare(qvt_slice name, const char *field, qvt_error *error);
 
-/* At most so many labels or actor types; `things` names them, and the flag of qvtd that sets the limit, as in
- * "labels (--max-labels)". */
+/* A list has at most max entries; `things` names them, such as "steps". */
 QVT_MUST_CHECK qvt_status validate_count(size_t count, uint32_t max, const char *things, const char *field,
                                          qvt_error *error);
+
+/* The same for the labels and the actor types of a silo. The message names the flag that sets the limit. */
+QVT_MUST_CHECK qvt_status validate_label_count(size_t count, const struct registry_limits *limits, const char *field,
+                                               qvt_error *error);
+QVT_MUST_CHECK qvt_status validate_type_count(size_t count, const struct registry_limits *limits, const char *field,
+                                              qvt_error *error);
 
 /* The name of an actor type that a write keeps has at most max bytes, and is bare (validate_bare). */
 QVT_MUST_CHECK qvt_status validate_new_type(qvt_slice actor_type, uint32_t max, const char *field, qvt_error *error);

@@ -37,8 +37,7 @@ static qvt_status check_types(const struct registry_limits *limits, const rollou
     if (rollout->n_actor_types == 0) {
         return qvt_error_field(error, "rollout.actor_types", "missing: name at least one actor type");
     }
-    QVT_TRY(validate_count(rollout->n_actor_types, limits->silo_types, "actor types (--max-actor-types)",
-                           "rollout.actor_types", error));
+    QVT_TRY(validate_type_count(rollout->n_actor_types, limits, "rollout.actor_types", error));
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const type_message *type = rollout->actor_types[i];
         qvt_slice name = qvt_slice_text(type->actor_type);

@@ -32,7 +32,7 @@ qvt_status validate_scheduling(int value, bool optional, const char *field, qvt_
 qvt_status validate_labels(const struct map *labels, const struct registry_limits *limits, const char *field,
                            qvt_error *error)
 {
-    QVT_TRY(validate_count(labels->count, limits->labels, "labels (--max-labels)", field, error));
+    QVT_TRY(validate_label_count(labels->count, limits, field, error));
     for (size_t i = 0; i < labels->count; i++) {
         QVT_TRY(validate_label(labels->entries[i].key, labels->entries[i].text, limits->label_bytes, field, error));
     }
@@ -42,7 +42,7 @@ qvt_status validate_labels(const struct map *labels, const struct registry_limit
 qvt_status validate_versions(const struct map *versions, const struct registry_limits *limits, const char *field,
                              qvt_error *error)
 {
-    QVT_TRY(validate_count(versions->count, limits->silo_types, "actor types (--max-actor-types)", field, error));
+    QVT_TRY(validate_type_count(versions->count, limits, field, error));
     for (size_t i = 0; i < versions->count; i++) {
         const struct map_entry *entry = &versions->entries[i];
         qvt_slice text = qvt_slice_text(entry->version == NULL ? NULL : entry->version->version);

@@ -12,8 +12,10 @@
 #include "qvt/answer.h"
 #include "qvt/error.h"
 #include "base/list.h"
+#include "client/src/facts.h"
 #include "client/src/local/silo.h"
 #include "rules/health.h"
+#include "rules/placement.h"
 #include "rules/position.h"
 
 /* What is kept of the changes. */
@@ -29,8 +31,9 @@ struct local_entry {
     uint64_t incarnation; /* whose heartbeats these are */
     uint32_t fit;         /* renewals in a row with a good score */
     struct health health; /* the last that it reported */
-    qvt_scheduling
-        scheduling_after; /* not 0 beside DRAINING: the silo is displaced (rules/address.h), and has this later */
+    /* As in the tracker's record, for the rules of rules/address.h: */
+    char displaced_by[FACTS_SILO_ID_MAX + 1]; /* "": nobody */
+    enum placement_scheduling mark;           /* from before it was displaced */
 };
 
 /* What a change made of one silo. */

@@ -1,3 +1,4 @@
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -11,7 +12,8 @@
 
 static bool is_displaced(const struct local_entry *entry)
 {
-    return entry->scheduling_after != 0 && entry->silo->info.scheduling == QVT_SCHEDULING_DRAINING;
+    return address_is_displaced((enum placement_scheduling)entry->silo->info.scheduling,
+                                qvt_slice_text(entry->displaced_by));
 }
 
 /* For the rules of rules/incarnation.h: as if the silo was not displaced. NULL: there is no record. */
@@ -22,7 +24,7 @@ static struct incarnation incarnation_of(const struct local_entry *entry)
     }
     const qvt_silo_info *info = &entry->silo->info;
     const enum placement_scheduling scheduling =
-        (enum placement_scheduling)(is_displaced(entry) ? entry->scheduling_after : info->scheduling);
+        is_displaced(entry) ? address_scheduling_after(entry->mark) : (enum placement_scheduling)info->scheduling;
     return (struct incarnation){
         .instance_id = qvt_slice_make(entry->silo->instance_id, INSTANCE_ID_BYTES),
         .number = info->incarnation,
@@ -71,8 +73,7 @@ static qvt_status commit(struct local_request *request, qvt_change_event event, 
 
 static qvt_status check_versions(const qvt_silo_info *silo, const char *field, qvt_error *error)
 {
-    QVT_TRY(
-        validate_count(silo->version_count, local_limits.silo_types, "actor types (--max-actor-types)", field, error));
+    QVT_TRY(validate_type_count(silo->version_count, &local_limits, field, error));
     for (size_t i = 0; i < silo->version_count; i++) {
         const qvt_actor_version *version = &silo->versions[i];
         QVT_TRY(validate_type_version(version->actor_type, qvt_slice_text(version->version), field, error));
@@ -89,7 +90,7 @@ static qvt_status check_registration(const qvt_silo_info *silo, size_t bytes, qv
     QVT_TRY(validate_bare(qvt_slice_text(silo->zone_id), "silo.zone_id", error));
     QVT_TRY(validate_address(qvt_slice_text(silo->address), "silo.address", error));
     QVT_TRY(validate_port(silo->port, "silo.port", error));
-    QVT_TRY(validate_count(silo->label_count, local_limits.labels, "labels (--max-labels)", "silo.labels", error));
+    QVT_TRY(validate_label_count(silo->label_count, &local_limits, "silo.labels", error));
     for (size_t i = 0; i < silo->label_count; i++) {
         QVT_TRY(validate_label(qvt_slice_text(silo->labels[i].name), qvt_slice_text(silo->labels[i].value),
                                local_limits.label_bytes, "silo.labels", error));
@@ -170,10 +171,11 @@ static qvt_status commit_registration(struct local_request *request, const qvt_s
         other.scheduling = QVT_SCHEDULING_DRAINING;
         other.suspect = true;
         const struct local_next next = {&other, silo->instance_id};
-        displaced->scheduling_after = silo->info.scheduling;
+        displaced->mark = incarnation_of(displaced).mark;
+        snprintf(displaced->displaced_by, sizeof displaced->displaced_by, "%s", info->silo_id);
         QVT_TRY(commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, &next));
     }
-    local_cluster_find(cluster, info->silo_id)->scheduling_after = 0;
+    local_cluster_find(cluster, info->silo_id)->displaced_by[0] = '\0';
     return QVT_OK;
 }
 
@@ -181,10 +183,10 @@ static qvt_status offer_again(struct local_request *request, struct local_entry 
 {
     qvt_silo_info info = entry->silo->info;
     const struct local_next next = {&info, entry->silo->instance_id};
-    info.scheduling = entry->scheduling_after;
+    info.scheduling = (qvt_scheduling)address_scheduling_after(entry->mark);
     info.suspect = false;
     QVT_TRY(local_cluster_put(request->cluster, QVT_CHANGE_SILO_UPDATED, &next, 1, silo));
-    entry->scheduling_after = 0;
+    entry->displaced_by[0] = '\0';
     return QVT_OK;
 }
 
@@ -258,7 +260,7 @@ qvt_status local_update(struct local_request *request)
     if (strcmp(path, "scheduling") == 0) {
         info.scheduling = (qvt_scheduling)message.silo.scheduling;
         info.suspect = info.suspect && !is_displaced(entry);
-        entry->scheduling_after = 0;
+        entry->displaced_by[0] = '\0';
     } else {
         info.status = (qvt_silo_status)message.silo.status;
         QVT_TRY(incarnation_check_status(incarnation_of(entry), qvt_slice_text(silo_id),
