@@ -72,9 +72,8 @@ static const struct snapshot_question *find_question(struct reader *reader, cons
 }
 
 /* False: the actor id is invalid, or there is no memory. */
-__attribute__((noinline)) static bool answer_for_actor(struct cache *cache, const struct snapshot *snapshot,
-                                                       const struct snapshot_question *slot,
-                                                       const qvt_find_request *request, qvt_find_result **out)
+static bool answer_for_actor(struct cache *cache, const struct snapshot *snapshot, const struct snapshot_question *slot,
+                             const qvt_find_request *request, qvt_find_result **out)
 {
     const qvt_slice actor_type = qvt_slice_make(request->actor_type, slot->question->type_len);
     const qvt_slice actor_id = qvt_slice_text(request->actor_id);

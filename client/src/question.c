@@ -27,6 +27,7 @@ struct question *question_new(const qvt_find_request *request)
     char *texts = (char *)(question + 1);
     question->hash = question_hash(request);
     question->type_len = type_len;
+    question->has_more = find_has_more(request);
     question->request = *request;
     question->request.actor_type = copy(&texts, request->actor_type);
     question->request.version = copy(&texts, request->version);
@@ -37,6 +38,15 @@ struct question *question_new(const qvt_find_request *request)
     question->request.explain = false; /* an explained find counts as the same find without that */
     atomic_init(&question->is_asked, true);
     return question;
+}
+
+bool question_has_same_more(const struct question *question, const qvt_find_request *asked)
+{
+    const qvt_find_request *kept = &question->request;
+    return kept->has_contract_fingerprint == asked->has_contract_fingerprint &&
+           (!asked->has_contract_fingerprint || kept->contract_fingerprint == asked->contract_fingerprint) &&
+           kept->has_no_older == asked->has_no_older && (!asked->has_no_older || kept->no_older == asked->no_older) &&
+           question_text_is(kept->range, asked->range) && question_text_is(kept->caller, asked->caller);
 }
 
 static inline uint64_t mix_text(uint64_t hash, const char *text)

@@ -16,6 +16,7 @@ struct found;
 struct question {
     uint64_t hash;
     size_t type_len;
+    bool has_more;    /* as find_has_more */
     struct list node; /* in cache.questions */
     struct job noting;
     struct cache *cache;
@@ -53,6 +54,16 @@ __attribute__((always_inline)) static inline bool question_text_is(const char *k
     return asked == NULL ? kept[0] == '\0' : strcmp(kept, asked) == 0;
 }
 
+/* Whether the find sets one of the members that most finds leave out. */
+static inline bool find_has_more(const qvt_find_request *request)
+{
+    return ((uintptr_t)request->range | (uintptr_t)request->caller | (uintptr_t)request->has_contract_fingerprint |
+            (uintptr_t)request->has_no_older) != 0;
+}
+
+/* Compares those members. */
+bool question_has_same_more(const struct question *question, const qvt_find_request *asked);
+
 /* Whether the question is this find, whose actor_type is not NULL. Finds for different actors are one question, because an
  * actor id only chooses among prepared answers. Inlined, because each find in the process runs it. */
 __attribute__((always_inline)) static inline bool question_is(const struct question *question,
@@ -61,11 +72,8 @@ __attribute__((always_inline)) static inline bool question_is(const struct quest
     const qvt_find_request *kept = &question->request;
     return kept->mode == asked->mode && kept->selector == asked->selector && kept->limit == asked->limit &&
            (kept->actor_id != NULL) == find_has_text(asked->actor_id) &&
-           kept->has_contract_fingerprint == asked->has_contract_fingerprint &&
-           (!asked->has_contract_fingerprint || kept->contract_fingerprint == asked->contract_fingerprint) &&
-           kept->has_no_older == asked->has_no_older && (!asked->has_no_older || kept->no_older == asked->no_older) &&
            strcmp(kept->actor_type, asked->actor_type) == 0 && question_text_is(kept->version, asked->version) &&
-           question_text_is(kept->range, asked->range) && question_text_is(kept->caller, asked->caller);
+           ((!question->has_more && !find_has_more(asked)) || question_has_same_more(question, asked));
 }
 
 #endif
