@@ -100,7 +100,8 @@ static void begin_find(const char *text)
 
 static void obey_order(qvt_silo *silo, const char *order, const char *argument)
 {
-    long number = strtol(argument, NULL, 10);
+    char *rest;
+    long number = strtol(argument, &rest, 10);
     if (strcmp(order, "trap") == 0) {
         trapped_step = (int)number;
     } else if (strcmp(order, "go") == 0) {
@@ -113,6 +114,8 @@ static void obey_order(qvt_silo *silo, const char *order, const char *argument)
         actor_faults.failing_saves = number;
     } else if (strcmp(order, "fail-starts") == 0) {
         actor_faults.failing_starts = number;
+    } else if (strcmp(order, "damage") == 0) {
+        damage_record(number, rest + 1);
     } else if (strcmp(order, "post") == 0) {
         post_message(silo, argument);
     } else if (strcmp(order, "find") == 0) {

@@ -27,6 +27,9 @@ __attribute__((format(printf, 3, 4))) void print_event(const char *kind, const q
 /* Each posted message gets a stamp after its text, which no other message has: "PROCESS/THREAD NUMBER". */
 const char *stamp_of(qvt_slice bytes);
 
+/* From now on, each TLS record that contains the text gives an event. In the nth of them, the text's last bit flips. */
+void damage_record(long nth, const char *text);
+
 qvt_status __real_qvt_silo_start(qvt_silo **out, const qvt_life_options *options, qvt_error *error);
 qvt_status __wrap_qvt_silo_start(qvt_silo **out, const qvt_life_options *options, qvt_error *error);
 qvt_status __real_qvt_silo_post(qvt_silo *silo, const char *type, const char *id, qvt_slice bytes, void *context);

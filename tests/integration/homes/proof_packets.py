@@ -2,7 +2,7 @@
 
 import time
 
-from case import ACTOR, Case
+from case import ACTOR, OWN_SENDER, Case
 from imports import journal, until
 from silo import Step
 
@@ -55,6 +55,36 @@ class Packets(Case):
         until(target.link.cut, what="a connection")
         self.expect_journal((source, 1), (target, 5))
         self.assertEqual([64 * MIB], [event["padding"] for event in target.seen("restore")])
+        self.conclude()
+
+    def expect_repeated_chunk(self, source, target):
+        source.report()  # all earlier events are read then
+        damaged, = source.seen("record", damaged=1)
+        repeated = source.seen("record", after=damaged["time"])
+        self.assertTrue(repeated, "the holder sent the data again")
+        self.assertGreater(target.expect("move", step=Step.RECEIVED, actors=1)["time"], repeated[-1]["time"])
+        self.assertEqual(["packet"], self.starts(target))
+
+    def test_chunk_with_a_damaged_message_is_refused_and_repeated(self):
+        """The damage turns message 4 into a second message 5."""
+        source, target = self.start_cluster()
+        move = self.begin_busy_move(source, target)
+        target.wait_for(lambda: target.report()["moving"], "the move")  # so the target has no other reason to refuse
+        source.order("damage", f"1 Counter {OWN_SENDER} 4")
+        source.order("unblock")
+        target.expect("move", step=Step.ARRIVED, **move)
+        self.expect_repeated_chunk(source, target)
+        self.expect_journal((source, 1), (target, 5))
+        self.conclude()
+
+    def test_damaged_chunk_in_the_middle_of_a_state_is_refused_and_repeated(self):
+        """A chunk of 1 MiB takes about 64 records, and each of them has the alphabet in its padding."""
+        source, target = self.start_cluster()
+        source.order("pad", 3 * MIB)
+        source.order("damage", "100 ABCDEFGH")
+        self.move_with_messages(source, target)
+        self.assertEqual([3 * MIB], [event["padding"] for event in target.seen("restore")])
+        self.expect_repeated_chunk(source, target)
         self.conclude()
 
     def test_state_beyond_the_limit_is_read_from_storage(self):
