@@ -127,11 +127,12 @@ class Case(harness.TestCase):
         self.waiting = source.enqueue(self.write(5))
         return self.begin_move(source, target)
 
-    def move_until(self, step, source, target):
+    def move_until(self, step, source, target, once_begun=lambda: None):
         """Holds a busy move at the step. Returns the move, and the silo that waits for the order "go"."""
         trapped = target if step in (Step.RECEIVED, Step.ARRIVED) else source
         trapped.order("trap", int(step))
         move = self.begin_busy_move(source, target)
+        once_begun()
         if step == Step.STAYED:
             self.cancel_move()
             trapped.expect("move", trapped=1, **move)
