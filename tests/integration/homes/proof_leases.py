@@ -23,7 +23,7 @@ class Leases(Case):
         self.deliver(self.all_written())
         self.conclude()
 
-    @for_each({step.name: step for step in (Step.PACKED, Step.SENT, Step.RECEIVED, Step.ARRIVED)})
+    @for_each(Step.__members__)
     def test_silo_sleeps_past_its_lease_at(self, step):
         silos = self.start_cluster()
         _, sleeper = self.move_until(step, *silos)
@@ -35,6 +35,22 @@ class Leases(Case):
         self.settle()
         self.deliver(self.write())
         self.conclude()
+
+    def test_with_continue_a_paused_silo_changes_nothing_under_its_old_term(self):
+        """The sleeper may handle the late message before it learns its fate. Storage must refuse that write."""
+        sleeper, other = self.start_cluster(continues=1)
+        with self.paused(sleeper):
+            lines = self.write()
+            self.deliver(lines, among=[other])
+            late = sleeper.send(lines)
+        late.answers(1)
+        sleeper.expect("end", id=ACTOR)
+        counted = journal.query(self.database, "SELECT silo FROM journal WHERE outcome = 'counted' ORDER BY rowid")
+        self.assertEqual([(sleeper.name,), (other.name,)], counted)
+        self.settle()
+        self.deliver(self.write())
+        refused = journal.query(self.database, "SELECT count(*) FROM journal WHERE outcome = 'refused'")[0][0]
+        self.conclude(second_owners=refused)
 
     def cut_off_holder(self, **settings):
         """Returns the holder of all slots, and its way to the tracker, which is closed."""
