@@ -66,10 +66,19 @@ static bool expects_moves(struct qvt_silo *silo)
            (counts.report.moving_slots > 0 || peers_have_taker(silo->homes, silo->copy));
 }
 
+static void await_moves(struct qvt_silo *silo, int64_t until_us)
+{
+    while (expects_moves(silo) && wait_a_moment(silo, until_us)) {}
+}
+
+/* Packets that the silo has taken are lost if it closes before their slot has arrived and moved on. So it takes none in the
+ * second half of its wait. It does take them in the first half, because a refusal makes the holder begin the move again. */
 void life_close_homes(struct qvt_silo *silo, int64_t until_us)
 {
     if (silo->homes != NULL) {
-        while (expects_moves(silo) && wait_a_moment(silo, until_us)) {}
+        await_moves(silo, (silo->stopped_us + until_us) / 2);
+        host_refuse_packets(silo->homes->host);
+        await_moves(silo, until_us);
         host_close(silo->homes->host);
     }
 }

@@ -177,6 +177,8 @@ static void on_sent(qvt_rpc_client_call *call, const qvt_rpc_result *result, voi
     }
     if (status == QVT_OK) {
         host_chunk_taken(sending->homes->host, &sending->move, sending->received);
+    } else if (status == QVT_FAILED_PRECONDITION) {
+        host_chunk_refused(sending->homes->host, &sending->move);
     } else {
         note_failure(sending->homes, &sending->move, result->error);
     }

@@ -276,6 +276,13 @@ int64_t host_advance(struct host *host)
 
 /* --- the end --- */
 
+void host_refuse_packets(struct host *host)
+{
+    pthread_mutex_lock(&host->lock);
+    host->refuses_packets = true;
+    pthread_mutex_unlock(&host->lock);
+}
+
 void host_close(struct host *host)
 {
     pthread_mutex_lock(&host->lock);

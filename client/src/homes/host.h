@@ -35,7 +35,8 @@ struct host_driver {
     const struct clock *clock;
     /* host_advance has work earlier than it said. Called at most once between two host_advance. Any thread. */
     void (*wake)(void *data);
-    /* Sends the chunk, which is borrowed. The driver answers with one host_chunk_taken or host_chunk_failed. */
+    /* Sends the chunk, which is borrowed. The driver answers with one host_chunk_taken, host_chunk_failed or
+     * host_chunk_refused. */
     void (*send)(void *data, uint64_t target, const struct chunk *chunk);
     /* Tells the tracker how a move ends. It may get lost, because the host repeats it. */
     void (*end_move)(void *data, const struct move_name *move, bool is_given_up);
@@ -79,7 +80,8 @@ const char *host_why_given_up(const struct host *host, const struct move_name *m
 /* --- other silos --- */
 
 /* Takes a chunk whose sender has proved who it is. *received: how many bytes of the slot are here.
- *   UNAVAILABLE if the silo has no lease or does not see this move, RESOURCE_EXHAUSTED, INVALID_ARGUMENT, NO_MEMORY. */
+ *   UNAVAILABLE if the silo has no lease or does not see this move, FAILED_PRECONDITION if it is ending,
+ *   RESOURCE_EXHAUSTED, INVALID_ARGUMENT, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status host_receive(struct host *host, const struct chunk *chunk, uint64_t *received,
                                        qvt_error *error);
 
@@ -87,6 +89,9 @@ void host_chunk_taken(struct host *host, const struct move_name *move, uint64_t 
 
 /* Returns the pause before the host sends the chunk again, in ms. 0: the move is over. */
 uint32_t host_chunk_failed(struct host *host, const struct move_name *move);
+
+/* The target answered FAILED_PRECONDITION, so it will never take the packets. The host gives the move up. */
+void host_chunk_refused(struct host *host, const struct move_name *move);
 
 /* --- time --- */
 
@@ -102,6 +107,9 @@ QVT_MUST_CHECK qvt_status host_post(struct host *host, const char *actor_type, c
 /* Calls the application for one actor or one returned message. False: there is nothing to do. With waits, it returns false
  * only after host_end. */
 bool host_work(struct host *host, bool waits);
+
+/* The host takes no chunk any more. Slots whose packets it has taken still arrive. */
+void host_refuse_packets(struct host *host);
 
 /* Saves and ends all actors, and starts none any more. */
 void host_close(struct host *host);

@@ -181,6 +181,17 @@ uint32_t host_chunk_failed(struct host *host, const struct move_name *move)
     return slot == NULL ? 0 : slot->move.pause_ms;
 }
 
+void host_chunk_refused(struct host *host, const struct move_name *move)
+{
+    pthread_mutex_lock(&host->lock);
+    struct slot *slot = find_move(host, move, SLOT_SENDING);
+    if (slot != NULL) {
+        give_up(slot, "the target is ending");
+        move_hurry(slot);
+    }
+    pthread_mutex_unlock(&host->lock);
+}
+
 /* --- the target --- */
 
 /* One slot always fits, so that every move ends. */
@@ -229,8 +240,10 @@ qvt_status host_receive(struct host *host, const struct chunk *chunk, uint64_t *
     struct slot *slot = find_move(host, &chunk->move, SLOT_COMING);
     if (slot == NULL || slot->record.holder != chunk->sender) {
         status = qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the target does not see this move");
-    } else if (!host_has_lease(host) || host->is_closing) {
-        status = qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the target has no lease, or is ending");
+    } else if (host->refuses_packets || host->is_closing) {
+        status = qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL, "the target is ending");
+    } else if (!host_has_lease(host)) {
+        status = qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the target has no lease");
     } else {
         status = put_aside(slot, chunk, error);
         *received = slot->move.packets.len;

@@ -13,7 +13,7 @@
 
 /*   ELSEWHERE --it moves here--> COMING --released--> HELD        ELSEWHERE --its holder is gone--> HELD
  *   HELD --it moves away--> STOPPING --all saved--> SENDING --all taken--> RELEASING --released--> ELSEWHERE
- *   STOPPING, SENDING --a call or a save fails, or an operator cancels--> GIVING_UP
+ *   STOPPING, SENDING --a call or a save fails, the target is ending, or an operator cancels--> GIVING_UP
  *   STOPPING, SENDING, GIVING_UP --the slot stays--> HELD, from memory
  *   RELEASING --the slot stays--> HELD, from storage */
 enum slot_phase { SLOT_ELSEWHERE, SLOT_COMING, SLOT_HELD, SLOT_STOPPING, SLOT_SENDING, SLOT_RELEASING, SLOT_GIVING_UP };
@@ -105,6 +105,7 @@ struct host {
     uint64_t arriving_bytes;
     struct host_counts counts;
     bool is_returning; /* a thread is inside actor_return_next */
+    bool refuses_packets;
     bool is_closing;
     bool is_ended;
     struct host_type types[];
