@@ -11,7 +11,7 @@ struct parcel {
     uint64_t process; /* that waits for the answer; 0: none */
     uint64_t target;
     struct chunk chunk;
-    bool is_taken;
+    qvt_status answer;
     uint64_t received;
     uint8_t data[];
 };
@@ -25,8 +25,10 @@ static void run_answer(struct event *event)
 {
     struct parcel *parcel = (struct parcel *)event;
     struct host *host = parcel->from->process == parcel->process ? parcel->from->host : NULL;
-    if (host != NULL && parcel->is_taken) {
+    if (host != NULL && parcel->answer == QVT_OK) {
         host_chunk_taken(host, &parcel->chunk.move, parcel->received);
+    } else if (host != NULL && parcel->answer == QVT_FAILED_PRECONDITION) {
+        host_chunk_refused(host, &parcel->chunk.move);
     } else if (host != NULL) {
         (void)host_chunk_failed(host, &parcel->chunk.move);
     }
@@ -41,8 +43,9 @@ static void run_arrival(struct event *event)
     for (struct homed_silo *to = world->homed_silos; to < world->homed_silos + world->silo_count; to++) {
         bool is_linked = to->isolated_us <= now_us && parcel->from->isolated_us <= now_us;
         if (to->self.incarnation == parcel->target && homed_silo_listens(to) && is_linked && !world_loses(world)) {
-            parcel->is_taken =
-                host_receive(to->host, &parcel->chunk, &parcel->received, NULL) == QVT_OK && !world_loses(world);
+            const qvt_status answer = host_receive(to->host, &parcel->chunk, &parcel->received, NULL);
+            const bool counts = answer == QVT_OK || answer == QVT_FAILED_PRECONDITION;
+            parcel->answer = counts && !world_loses(world) ? answer : QVT_UNAVAILABLE;
         }
     }
     event->run = run_answer;
@@ -56,7 +59,8 @@ static struct parcel *post(struct homed_silo *from, uint64_t target, const struc
     *parcel = (struct parcel){.event = {.index = EVENT_NONE, .run = run_arrival, .drop = drop_parcel},
                               .from = from,
                               .target = target,
-                              .chunk = *chunk};
+                              .chunk = *chunk,
+                              .answer = QVT_UNAVAILABLE};
     parcel->chunk.data.data = memcpy(parcel->data, chunk->data.data, chunk->data.len);
     timeline_set(&from->world->timeline, &parcel->event, from->world->timeline.now_us + delay_us);
     return parcel;
