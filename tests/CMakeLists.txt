@@ -26,6 +26,7 @@ set(suites
     unit/json
     conformance
     simulation
+    model
     integration
     fuzz
     browser
