@@ -27,6 +27,9 @@ class Leases(Case):
     def test_silo_sleeps_past_its_lease_at(self, step):
         silos = self.start_cluster()
         _, sleeper = self.move_until(step, *silos)
+        if step == Step.BEGUN:
+            # The holder's workers go on at this step. No lease can stop a save that has begun, so the pause must not hit one.
+            sleeper.expect("done", of="save", id=ACTOR)
         awake = [silo for silo in silos if silo is not sleeper]
         with self.paused(sleeper):
             self.write()
