@@ -45,30 +45,28 @@ static inline bool hold(const struct snapshot *snapshot, struct found *found, qv
     return true;
 }
 
-/* NULL: the question was not asked before. */
-__attribute__((noinline)) static const struct snapshot_question *
-search(const struct snapshot *snapshot, const qvt_find_request *request, uint16_t *guess)
-{
-    const uint64_t hash = question_hash(request);
-    const size_t last = snapshot->question_slots - 1;
-    for (size_t i = hash & last; snapshot->questions[i].question != NULL; i = (i + 1) & last) {
-        if (snapshot->questions[i].hash == hash && question_is(snapshot->questions[i].question, request)) {
-            *guess = (uint16_t)i;
-            return &snapshot->questions[i];
-        }
-    }
-    return NULL;
-}
-
-/* Most programs keep the texts of a find at one address. So the thread first tries the slot that it found last for these
+/* NULL: the question was not asked before.
+ *
+ * Most programs keep the texts of a find at one address. So the thread first tries the slot that it found last for these
  * addresses, which saves hashing the texts. The texts themselves decide whether the slot is right. */
 static const struct snapshot_question *find_question(struct reader *reader, const struct snapshot *snapshot,
                                                      const qvt_find_request *request)
 {
+    const size_t last = snapshot->question_slots - 1;
     const uint64_t addresses = text_mix((uintptr_t)request->actor_type, (uintptr_t)request->version << 16);
-    uint16_t *guess = &reader->guesses[addresses % READER_GUESSES];
-    const struct snapshot_question *slot = &snapshot->questions[*guess & (snapshot->question_slots - 1)];
-    return slot->question != NULL && question_is(slot->question, request) ? slot : search(snapshot, request, guess);
+    struct reader_guess *guess = &reader->guesses[addresses % READER_GUESSES];
+    const struct snapshot_question *guessed = &snapshot->questions[guess->slot & last];
+    if (guess->is_steady && guessed->question != NULL && question_is(guessed->question, request)) {
+        return guessed;
+    }
+    const uint64_t hash = question_hash(request);
+    for (size_t i = hash & last; snapshot->questions[i].question != NULL; i = (i + 1) & last) {
+        if (snapshot->questions[i].hash == hash && question_is(snapshot->questions[i].question, request)) {
+            *guess = (struct reader_guess){(uint16_t)i, guess->slot == i};
+            return &snapshot->questions[i];
+        }
+    }
+    return NULL;
 }
 
 /* False: the actor id is invalid, or there is no memory. */

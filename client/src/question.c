@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include "client/src/text_map.h"
-
 static size_t length_of(const char *text)
 {
     return text == NULL ? 0 : strlen(text);
@@ -49,18 +47,13 @@ bool question_has_same_more(const struct question *question, const qvt_find_requ
            question_text_is(kept->range, asked->range) && question_text_is(kept->caller, asked->caller);
 }
 
-static inline uint64_t mix_text(uint64_t hash, const char *text)
+static uint64_t mix_text(uint64_t hash, const char *text)
 {
-    return find_has_text(text) ? text_mix(hash, text_hash(text, strlen(text))) : hash + 1;
+    return find_has_text(text) ? text_mix(hash, text_hash(text, strlen(text))) : hash;
 }
 
-/* Leaves out the flags, because few questions differ only in those. */
-uint64_t question_hash(const qvt_find_request *request)
+uint64_t question_hash_more(uint64_t hash, const qvt_find_request *request)
 {
-    uint64_t hash = (uint64_t)request->limit << 32 | (uint32_t)request->mode << 8 | (uint32_t)request->selector;
     hash += request->has_contract_fingerprint ? request->contract_fingerprint : 0;
-    hash = mix_text(hash, request->actor_type);
-    hash = mix_text(hash, request->version);
-    hash = mix_text(hash, request->range);
-    return mix_text(hash, request->caller);
+    return mix_text(mix_text(hash, request->range), request->caller);
 }

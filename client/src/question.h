@@ -10,6 +10,7 @@
 #include "base/list.h"
 #include "client/src/loop.h"
 #include "client/src/readers.h"
+#include "client/src/text_map.h"
 
 struct found;
 
@@ -35,9 +36,6 @@ struct question {
 /* A copy of the find in one block, which the caller frees. actor_type is not NULL. NULL: out of memory. */
 struct question *question_new(const qvt_find_request *request);
 
-/* The same for all finds that are one question. actor_type is not NULL. */
-uint64_t question_hash(const qvt_find_request *request);
-
 static inline bool find_has_text(const char *text)
 {
     return text != NULL && text[0] != '\0';
@@ -61,8 +59,21 @@ static inline bool find_has_more(const qvt_find_request *request)
             (uintptr_t)request->has_no_older) != 0;
 }
 
-/* Compares those members. */
+/* Compare and hash those members. */
 bool question_has_same_more(const struct question *question, const qvt_find_request *asked);
+uint64_t question_hash_more(uint64_t hash, const qvt_find_request *request);
+
+/* The same for all finds that are one question; actor_type is not NULL. A version is short, so a loop is faster than strlen.
+ * The flags are left out, because few questions differ only in those. */
+static inline uint64_t question_hash(const qvt_find_request *request)
+{
+    uint64_t rest = request->limit + (uint32_t)request->mode * 8 + (uint32_t)request->selector;
+    for (const char *at = request->version; at != NULL && *at != '\0'; at++) {
+        rest = rest * 33 + (unsigned char)*at;
+    }
+    const uint64_t hash = text_mix(text_hash(request->actor_type, strlen(request->actor_type)), rest);
+    return find_has_more(request) ? question_hash_more(hash, request) : hash;
+}
 
 /* Whether the question is this find, whose actor_type is not NULL. Finds for different actors are one question, because an
  * actor id only chooses among prepared answers. Inlined, because each find in the process runs it. */

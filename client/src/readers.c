@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 
@@ -90,6 +91,7 @@ static struct reader *make(void)
     for (size_t i = 0; i < READER_COUNTERS; i++) {
         atomic_init(&reader->counters[i], 0);
     }
+    memset(reader->guesses, 0, sizeof reader->guesses);
     pthread_mutex_lock(&lock);
     reader->next = atomic_load(&readers);
     atomic_store(&readers, reader);

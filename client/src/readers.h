@@ -24,7 +24,10 @@ struct reader {
     _Atomic(uint64_t) entered; /* the era in which its thread entered; 0: it is outside */
     qvt_find_result holds[READER_HOLDS];
     _Atomic(uint32_t) counters[READER_COUNTERS]; /* of reader_counter_take */
-    uint16_t guesses[READER_GUESSES]; /* where the thread last found questions in a snapshot; any value is harmless */
+    struct reader_guess {
+        uint16_t slot;  /* where the thread last found a question in a snapshot; any value is harmless */
+        bool is_steady; /* it found the question before that one there too */
+    } guesses[READER_GUESSES];
     struct reader *next;
     _Atomic(bool) is_taken;
 };

@@ -195,10 +195,11 @@ static void other_text_at_the_same_address_is_another_question(void)
     qvt_client *client = connect_to(serve_changes, 5);
     qvt_find_request by_version = ask_for("Order"), by_range = by_version;
     by_version.version = by_range.range = text;
-    for (unsigned i = 0; i < 6; i++) {
-        snprintf(text, sizeof text, "%u.0.0", 5 + i % 2);
-        CU_ASSERT_EQUAL(count_prepared(client, &by_version), i % 2 == 0);
-        CU_ASSERT_EQUAL(count_prepared(client, &by_range), i % 2 == 0);
+    for (unsigned i = 0; i < 24; i++) {
+        const bool is_other = i / 4 % 2 == 1; /* each text stays until the thread guesses its slot */
+        snprintf(text, sizeof text, "%s", is_other ? "6.0.0" : "5.0.0");
+        CU_ASSERT_EQUAL(count_prepared(client, &by_version), !is_other);
+        CU_ASSERT_EQUAL(count_prepared(client, &by_range), !is_other);
     }
     qvt_client_free(client);
 }
