@@ -28,6 +28,13 @@ static inline uint64_t word_read(const uint8_t *bytes, size_t len)
     return bytes[0] | (uint64_t)bytes[len / 2] << (8 * (len / 2)) | (uint64_t)bytes[len - 1] << (8 * (len - 1));
 }
 
+/* The bytes from `at` to the end, 1 to 8 of them. Faster than word_read if there are bytes before them. */
+static inline uint64_t word_read_last(const uint8_t *bytes, size_t len, size_t at)
+{
+    return len < WORD_BYTES ? word_read(bytes + at, len - at)
+                            : word_read(bytes + len - WORD_BYTES, WORD_BYTES) >> (8 * (at + WORD_BYTES - len));
+}
+
 static inline void word_write(uint8_t bytes[WORD_BYTES], uint64_t word)
 {
 #if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__

@@ -29,12 +29,14 @@ static void join(uint8_t *key, qvt_slice actor_type, qvt_slice actor_id)
     }
     uint64_t carried = word_read(actor_type.data + at, actor_type.len - at);
     const size_t type_bits = 8 * (actor_type.len - at);
-    for (at = 0; at < actor_id.len; at += WORD_BYTES, key += WORD_BYTES) {
-        const uint64_t word = word_read(actor_id.data + at, actor_id.len - at);
+    for (at = 0; at + WORD_BYTES < actor_id.len; at += WORD_BYTES, key += WORD_BYTES) {
+        const uint64_t word = word_read(actor_id.data + at, WORD_BYTES);
         word_write(key, carried | word << type_bits << 8);
         carried = word >> (56 - type_bits);
     }
-    word_write(key, carried);
+    const uint64_t last = word_read_last(actor_id.data, actor_id.len, at);
+    word_write(key, carried | last << type_bits << 8);
+    word_write(key + WORD_BYTES, last >> (56 - type_bits));
 }
 
 /* Each look-up of a home runs this. The hash of one piece is faster than that of three. */
@@ -42,7 +44,7 @@ __attribute__((flatten)) uint32_t rollout_slot(qvt_slice actor_type, qvt_slice a
 {
     uint8_t key[SHORT_KEY_BYTES + 2 * WORD_BYTES];
     const size_t len = actor_type.len + 1 + actor_id.len;
-    if (actor_type.len == 0 || len > SHORT_KEY_BYTES) {
+    if (actor_type.len == 0 || actor_id.len == 0 || len > SHORT_KEY_BYTES) {
         return hash_in_pieces(actor_type, actor_id) % ROLLOUT_SLOTS;
     }
     join(key, actor_type, actor_id);

@@ -128,7 +128,20 @@ static void one_byte_that_does_not_show_is_found_at_every_place(void)
     }
 }
 
-SUITE_MAIN("base/utf8", SUITE_CASE(one_byte_that_does_not_show_is_found_at_every_place),
+static void a_byte_beyond_ascii_is_found_at_every_place_and_length(void)
+{
+    uint8_t text[33];
+    for (size_t len = 0; len < sizeof text; len++) {
+        for (size_t place = 0; place < sizeof text; place++) {
+            memset(text, 0x7f, sizeof text);
+            text[place] = 0x80;
+            CU_ASSERT_EQUAL(utf8_is_ascii(qvt_slice_make(text, len)), place >= len);
+        }
+    }
+}
+
+SUITE_MAIN("base/utf8", SUITE_CASE(a_byte_beyond_ascii_is_found_at_every_place_and_length),
+           SUITE_CASE(one_byte_that_does_not_show_is_found_at_every_place),
            SUITE_CASE(every_length_is_valid_at_its_bounds), SUITE_CASE(overlong_forms_are_invalid),
            SUITE_CASE(surrogates_and_beyond_10ffff_are_invalid),
            SUITE_CASE(cut_and_lone_continuation_bytes_are_invalid),
