@@ -32,17 +32,21 @@ static struct found *choose(const struct snapshot_question *slot, qvt_slice acto
     return placement_home(state, actor_type, actor_id) == state->target ? slot->targeted : slot->found;
 }
 
-/* Inside reader_enter. */
-static inline bool hold(const struct snapshot *snapshot, struct found *found, qvt_find_result **out)
+/* This thread has no free hold, so the result gets memory of its own. NULL: out of memory. */
+__attribute__((cold, noinline)) static qvt_find_result *own_result(const struct snapshot *snapshot, struct found *found)
 {
-    qvt_find_result *result = reader_free_hold(reader_of_thread());
+    qvt_find_result *result;
+    return result_new(&result, found_ref(found), &snapshot->answer) == QVT_OK ? result : NULL;
+}
+
+static inline qvt_find_result *hold(struct reader *reader, const struct snapshot *snapshot, struct found *found)
+{
+    qvt_find_result *result = reader_free_hold(reader);
     if (result == NULL) {
-        /* This thread has no free hold, so the result gets memory of its own. */
-        return result_new(out, found_ref(found), &snapshot->answer) == QVT_OK;
+        return own_result(snapshot, found);
     }
     result_hold(result, found, &snapshot->answer);
-    *out = result;
-    return true;
+    return result;
 }
 
 /* NULL: the question was not asked before.
@@ -69,19 +73,24 @@ static const struct snapshot_question *find_question(struct reader *reader, cons
     return NULL;
 }
 
-/* False: the actor id is invalid, or there is no memory. */
-static bool answer_for_actor(struct cache *cache, const struct snapshot *snapshot, const struct snapshot_question *slot,
-                             const qvt_find_request *request, qvt_find_result **out)
+/* NULL: the actor id is invalid, or there is no memory. */
+static qvt_find_result *answer_for_actor(struct cache *cache, struct reader *reader, const struct snapshot *snapshot,
+                                         const struct snapshot_question *slot, const char *id)
 {
-    const qvt_slice actor_type = qvt_slice_make(request->actor_type, slot->question->type_len);
-    const qvt_slice actor_id = qvt_slice_text(request->actor_id);
-    if (!actor_id_is_valid(actor_id) || !hold(snapshot, choose(slot, actor_type, actor_id), out)) {
-        return false;
+    const qvt_slice actor_type = qvt_slice_make(slot->question->request.actor_type, slot->question->type_len);
+    const qvt_slice actor_id = qvt_slice_make(id, strlen(id));
+    if (!actor_id_is_valid(actor_id)) {
+        return NULL;
     }
-    if (slot->found->verdicts != NULL) {
-        result_locate(*out, actor_type, actor_id, atomic_load(&cache->incarnation));
+    if (slot->found->verdicts == NULL) {
+        return hold(reader, snapshot, choose(slot, actor_type, actor_id));
     }
-    return true;
+    const uint32_t index = rollout_slot(actor_type, actor_id);
+    qvt_find_result *result = hold(reader, snapshot, slot->found);
+    if (result != NULL) {
+        found_locate(slot->found, index, atomic_load(&cache->incarnation), result);
+    }
+    return result;
 }
 
 static void count(struct reader *reader, struct question *question)
@@ -92,27 +101,29 @@ static void count(struct reader *reader, struct question *question)
     }
 }
 
-bool cache_find_prepared(struct cache *cache, const qvt_find_request *request, qvt_find_result **out)
+qvt_find_result *cache_find_prepared(struct cache *cache, const qvt_find_request *request)
 {
     if (request->explain || request->linearizable || request->actor_type == NULL || !cache->is_on) {
-        return false;
+        return NULL;
     }
     struct reader *reader = reader_of_thread();
     if (reader == NULL) {
-        return false;
+        return NULL;
     }
+    qvt_find_result *result = NULL;
     reader_enter(reader);
     const struct snapshot *snapshot = atomic_load(&cache->snapshot);
     const struct snapshot_question *slot = snapshot == NULL ? NULL : find_question(reader, snapshot, request);
-    const bool is_answered =
-        slot != NULL && slot->found != NULL && reaches(snapshot, request->min_position) &&
-        (slot->question->request.actor_id == NULL ? hold(snapshot, slot->found, out)
-                                                  : answer_for_actor(cache, snapshot, slot, request, out));
-    if (is_answered) {
+    if (slot != NULL && slot->found != NULL && reaches(snapshot, request->min_position)) {
+        result = slot->question->request.actor_id == NULL
+                     ? hold(reader, snapshot, slot->found)
+                     : answer_for_actor(cache, reader, snapshot, slot, request->actor_id);
+    }
+    if (result != NULL) {
         count(reader, slot->question);
     }
     reader_leave(reader);
-    return is_answered;
+    return result;
 }
 
 /* NULL: the type is not watched. */
@@ -198,8 +209,8 @@ bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_r
         status = result_new(out, found, &answer);
     }
     if (status == QVT_OK && found->verdicts != NULL) {
-        result_locate(*out, qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id),
-                      atomic_load(&cache->incarnation));
+        const uint32_t index = rollout_slot(qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id));
+        found_locate(found, index, atomic_load(&cache->incarnation), *out);
     }
     if (status == QVT_NO_MEMORY) {
         qvt_error_set(error, status, NULL, "no memory for the result");

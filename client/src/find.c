@@ -192,13 +192,13 @@ static bool find_cached(qvt_client *client, const qvt_find_request *request, qvt
 {
     qvt_find_request wider;
     const uint32_t limit = request->limit;
-    *out = NULL;
     if (silence_is_known(&client->silences)) {
         wider = *request;
         wider.limit = silence_limit(&client->silences, request);
         request = &wider;
     }
-    if (!cache_find_prepared(&client->cache, request, out) && !cache_find(&client->cache, request, out, error)) {
+    *out = cache_find_prepared(&client->cache, request);
+    if (*out == NULL && !cache_find(&client->cache, request, out, error)) {
         return false;
     }
     if (request == &wider && *out != NULL && silence_order(&client->silences, limit, out) != QVT_OK) {
@@ -294,15 +294,14 @@ static qvt_status find(qvt_find_result **out, qvt_client *client, const qvt_find
 /* The short way, for a request of today's size. False: the find needs more than a prepared answer. */
 static inline bool find_prepared(qvt_find_result **out, qvt_client *client, const qvt_find_request *request)
 {
-    if (client_is_foreign(client) || silence_is_known(&client->silences) ||
-        !cache_find_prepared(&client->cache, request, out)) {
+    const bool is_plain = !client_is_foreign(client) && !silence_is_known(&client->silences);
+    qvt_find_result *result = is_plain ? cache_find_prepared(&client->cache, request) : NULL;
+    if (result == NULL || result_is_moving(result)) {
+        qvt_find_result_free(result);
         return false;
     }
-    const bool is_moving = result_is_moving(*out);
-    if (is_moving) {
-        qvt_find_result_free(*out);
-    }
-    return !is_moving;
+    *out = result;
+    return true;
 }
 
 /* The size of qvt_find_request in programs that were compiled with the first headers. */

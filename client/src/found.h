@@ -9,7 +9,6 @@
 #include "base/arena.h"
 #include "client/src/readers.h"
 #include "client/src/type_table.h"
-#include "rules/rollout.h"
 
 struct found {
     _Atomic(uint32_t) refs;
@@ -21,7 +20,7 @@ struct found {
     qvt_empty_reason empty_reason;
     bool is_other_version;
     /* Only for the actors of a type with homes. silos then has every host of the table and an empty one, and verdicts says for
-     * each of them why the caller does not get it as a holder. result_locate picks one. */
+     * each of them why the caller does not get it as a holder. found_locate picks one. */
     const qvt_empty_reason *verdicts;
     struct type_table *table; /* texts are borrowed from it; NULL: from the arena */
     struct arena arena;       /* unused with a table */
@@ -37,11 +36,10 @@ QVT_MUST_CHECK qvt_status found_answer(struct found **out, struct type_table *ta
 QVT_MUST_CHECK qvt_status found_answer_for(struct found **out, struct type_table *table,
                                            const qvt_find_request *request, const struct semver *home);
 
-/* Narrows a result whose found has verdicts to the home of one actor. own: the incarnation of this client's silo, or 0. */
-static inline void result_locate(qvt_find_result *result, qvt_slice actor_type, qvt_slice actor_id, uint64_t own)
+/* Narrows a result of this found, which has verdicts, to the home of the slot with this index. own: the incarnation of this
+ * client's silo, or 0. */
+static inline void found_locate(const struct found *found, uint32_t index, uint64_t own, qvt_find_result *result)
 {
-    const struct found *found = atomic_load_explicit(&result->found, memory_order_relaxed);
-    const uint32_t index = rollout_slot(actor_type, actor_id);
     const struct type_slot *slot = &found->table->slots[index];
     const bool is_here = found->verdicts[slot->host] == QVT_EMPTY_NOT && found->silos[slot->host].incarnation == own;
     result->has_home = true;

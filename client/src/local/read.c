@@ -136,7 +136,7 @@ qvt_status local_find(struct local_request *request)
     QVT_TRY(place(&found, request->cluster, &find, request->error));
     qvt_find_result result = {.found = found};
     if (found->verdicts != NULL) {
-        result_locate(&result, qvt_slice_text(find.actor_type), qvt_slice_text(find.actor_id), 0);
+        found_locate(found, rollout_slot(qvt_slice_text(find.actor_type), qvt_slice_text(find.actor_id)), 0, &result);
     }
     qvt_status status = encode_result(request->answer, &result);
     found_unref(found);
