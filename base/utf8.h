@@ -12,12 +12,12 @@ bool utf8_is_valid(qvt_slice text);
 /* Whether the text is ASCII, and so valid. For short texts, where the call of utf8_is_valid would cost more than the test. */
 static inline bool utf8_is_ascii(qvt_slice text)
 {
-    if (text.len <= WORD_BYTES) {
-        return (word_read(text.data, text.len) & UINT64_C(0x8080808080808080)) == 0;
-    }
-    uint64_t seen = word_read(text.data + text.len - WORD_BYTES, WORD_BYTES);
-    for (size_t at = 0; at + WORD_BYTES < text.len; at += WORD_BYTES) {
-        seen |= word_read(text.data + at, WORD_BYTES);
+    uint64_t seen = word_read(text.data, text.len);
+    if (text.len >= WORD_BYTES) {
+        seen |= word_read(text.data + text.len - WORD_BYTES, WORD_BYTES);
+        for (size_t at = WORD_BYTES; at + WORD_BYTES < text.len; at += WORD_BYTES) {
+            seen |= word_read(text.data + at, WORD_BYTES);
+        }
     }
     return (seen & UINT64_C(0x8080808080808080)) == 0;
 }

@@ -59,6 +59,7 @@ qvt_library(qvt_client
         src/mirror.c
         src/modules.c
         src/options.c
+        src/prepared.c
         src/pursuit.c
         src/query.c
         src/question.c
@@ -87,8 +88,8 @@ qvt_library(qvt_client
 
 # Small, but for what every call of an application runs through.
 target_compile_options(qvt_client PRIVATE "$<$<CONFIG:RelWithDebInfo>:-Os>")
-set_source_files_properties(src/activity.c src/cache_find.c src/call_counts.c src/find.c src/mailbox.c src/question.c
-    src/readers.c src/result.c
+set_source_files_properties(src/activity.c src/cache_find.c src/call_counts.c src/find.c src/mailbox.c src/prepared.c
+    src/question.c src/readers.c src/result.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-O2>")
 
 # The runtime inside stays inside, so that a program may link libqvtrpc too.

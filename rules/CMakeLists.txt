@@ -27,6 +27,7 @@ qvt_library(qvt_rules
         rollout_plan.c
         scan.c
         semver.c
+        slot_key.c
         validate.c
         watch_names.c
     LINK qvt_base)
@@ -35,5 +36,5 @@ qvt_library(qvt_rules
 set_source_files_properties(address.c capabilities.c error_field.c incarnation.c range_emit.c range_parse.c watch_names.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")
 
-# Only the header: rollout.c compiles the hash function itself, so that libqvt needs no further library.
-target_include_directories(qvt_rules PRIVATE "$<TARGET_PROPERTY:dep::xxhash,INTERFACE_INCLUDE_DIRECTORIES>")
+# Only the header: slot_hash.h compiles the hash function into its callers, so that libqvt needs no further library.
+target_include_directories(qvt_rules PUBLIC "$<TARGET_PROPERTY:dep::xxhash,INTERFACE_INCLUDE_DIRECTORIES>")

@@ -83,7 +83,7 @@ static struct question *find_same(const struct cache *cache, const struct questi
 {
     for (struct list *node = cache->questions.next; node != &cache->questions; node = node->next) {
         struct question *each = LIST_ENTRY(node, struct question, node);
-        if (each->hash == question->hash && question_is(each, &question->request)) {
+        if (each->hash == question->hash && question_is(each, &question->request, question->request.actor_id != NULL)) {
             return each;
         }
     }

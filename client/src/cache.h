@@ -80,9 +80,6 @@ void cache_close(struct cache *cache);
 /* After the loop ended. Results stay valid. */
 void cache_deinit(struct cache *cache);
 
-/* Answers a find that was prepared; NULL: it was not, see cache_find. The request has this library's size. */
-qvt_find_result *cache_find_prepared(struct cache *cache, const qvt_find_request *request);
-
 /* Answers a find from the snapshot: OK, INVALID_ARGUMENT or NO_MEMORY in *error. False: only the tracker can answer it.
  * Either way the type is watched and the find prepared from now on. */
 bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_result **out, qvt_error *error);

@@ -5,126 +5,9 @@
 #include "base/utf8.h"
 #include "client/src/cache.h"
 #include "client/src/client.h"
-#include "rules/placement_request.h"
-#include "rules/validate.h"
+#include "rules/rollout.h"
 
 enum { TELLING_MAX = 256 };
-
-/* Whether the snapshot is known to be at the position or after it. Older positions of another history only the tracker
- * can tell. */
-static bool reaches(const struct snapshot *snapshot, const qvt_position *wanted)
-{
-    if (wanted == NULL || wanted->revision == 0) {
-        return true;
-    }
-    const qvt_position *at = &snapshot->answer.position;
-    return wanted->revision == at->revision && wanted->token == at->token &&
-           strcmp(wanted->store_id, at->store_id) == 0;
-}
-
-/* The answer for this actor. */
-static struct found *choose(const struct snapshot_question *slot, qvt_slice actor_type, qvt_slice actor_id)
-{
-    if (slot->targeted == NULL) {
-        return slot->found;
-    }
-    const struct placement_state *state = &slot->targeted->table->state->placement;
-    return placement_home(state, actor_type, actor_id) == state->target ? slot->targeted : slot->found;
-}
-
-/* This thread has no free hold, so the result gets memory of its own. NULL: out of memory. */
-__attribute__((cold, noinline)) static qvt_find_result *own_result(const struct snapshot *snapshot, struct found *found)
-{
-    qvt_find_result *result;
-    return result_new(&result, found_ref(found), &snapshot->answer) == QVT_OK ? result : NULL;
-}
-
-static inline qvt_find_result *hold(struct reader *reader, const struct snapshot *snapshot, struct found *found)
-{
-    qvt_find_result *result = reader_free_hold(reader);
-    if (result == NULL) {
-        return own_result(snapshot, found);
-    }
-    result_hold(result, found, &snapshot->answer);
-    return result;
-}
-
-/* NULL: the question was not asked before.
- *
- * Most programs keep the texts of a find at one address. So the thread first tries the slot that it found last for these
- * addresses, which saves hashing the texts. The texts themselves decide whether the slot is right. */
-static const struct snapshot_question *find_question(struct reader *reader, const struct snapshot *snapshot,
-                                                     const qvt_find_request *request)
-{
-    const size_t last = snapshot->question_slots - 1;
-    const uint64_t addresses = text_mix((uintptr_t)request->actor_type, (uintptr_t)request->version << 16);
-    struct reader_guess *guess = &reader->guesses[addresses % READER_GUESSES];
-    const struct snapshot_question *guessed = &snapshot->questions[guess->slot & last];
-    if (guess->is_steady && guessed->question != NULL && question_is(guessed->question, request)) {
-        return guessed;
-    }
-    const uint64_t hash = question_hash(request);
-    for (size_t i = hash & last; snapshot->questions[i].question != NULL; i = (i + 1) & last) {
-        if (snapshot->questions[i].hash == hash && question_is(snapshot->questions[i].question, request)) {
-            *guess = (struct reader_guess){(uint16_t)i, guess->slot == i};
-            return &snapshot->questions[i];
-        }
-    }
-    return NULL;
-}
-
-/* NULL: the actor id is invalid, or there is no memory. */
-static qvt_find_result *answer_for_actor(struct cache *cache, struct reader *reader, const struct snapshot *snapshot,
-                                         const struct snapshot_question *slot, const char *id)
-{
-    const qvt_slice actor_type = qvt_slice_make(slot->question->request.actor_type, slot->question->type_len);
-    const qvt_slice actor_id = qvt_slice_make(id, strlen(id));
-    if (!actor_id_is_valid(actor_id)) {
-        return NULL;
-    }
-    if (slot->found->verdicts == NULL) {
-        return hold(reader, snapshot, choose(slot, actor_type, actor_id));
-    }
-    const uint32_t index = rollout_slot(actor_type, actor_id);
-    qvt_find_result *result = hold(reader, snapshot, slot->found);
-    if (result != NULL) {
-        found_locate(slot->found, index, atomic_load(&cache->incarnation), result);
-    }
-    return result;
-}
-
-static void count(struct reader *reader, struct question *question)
-{
-    reader_count(reader, question->counter);
-    if (!atomic_load_explicit(&question->is_asked, memory_order_relaxed)) {
-        atomic_store_explicit(&question->is_asked, true, memory_order_relaxed);
-    }
-}
-
-qvt_find_result *cache_find_prepared(struct cache *cache, const qvt_find_request *request)
-{
-    if (request->explain || request->linearizable || request->actor_type == NULL || !cache->is_on) {
-        return NULL;
-    }
-    struct reader *reader = reader_of_thread();
-    if (reader == NULL) {
-        return NULL;
-    }
-    qvt_find_result *result = NULL;
-    reader_enter(reader);
-    const struct snapshot *snapshot = atomic_load(&cache->snapshot);
-    const struct snapshot_question *slot = snapshot == NULL ? NULL : find_question(reader, snapshot, request);
-    if (slot != NULL && slot->found != NULL && reaches(snapshot, request->min_position)) {
-        result = slot->question->request.actor_id == NULL
-                     ? hold(reader, snapshot, slot->found)
-                     : answer_for_actor(cache, reader, snapshot, slot, request->actor_id);
-    }
-    if (result != NULL) {
-        count(reader, slot->question);
-    }
-    reader_leave(reader);
-    return result;
-}
 
 /* NULL: the type is not watched. */
 static struct type_table *find_type(const struct snapshot *snapshot, const char *actor_type)
@@ -149,7 +32,7 @@ static struct type_table *borrow_table(struct cache *cache, const qvt_find_reque
     }
     reader_enter(reader);
     const struct snapshot *snapshot = atomic_load(&cache->snapshot);
-    if (snapshot != NULL && reaches(snapshot, request->min_position)) {
+    if (snapshot != NULL && snapshot_reaches(snapshot, request->min_position)) {
         table = find_type(snapshot, request->actor_type);
         if (table != NULL) {
             type_table_ref(table);

@@ -11,6 +11,7 @@
 #include "client/src/encode.h"
 #include "client/src/found.h"
 #include "client/src/options.h"
+#include "client/src/prepared.h"
 #include "client/src/pursuit.h"
 #include "client/src/query.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
@@ -197,7 +198,7 @@ static bool find_cached(qvt_client *client, const qvt_find_request *request, qvt
         wider.limit = silence_limit(&client->silences, request);
         request = &wider;
     }
-    *out = cache_find_prepared(&client->cache, request);
+    *out = prepared_find(&client->cache, request, find_has_text(request->actor_id));
     if (*out == NULL && !cache_find(&client->cache, request, out, error)) {
         return false;
     }
@@ -272,8 +273,8 @@ static qvt_status read_find(struct call *call, qvt_client *client, const qvt_cal
     return QVT_OK;
 }
 
-static qvt_status find(qvt_find_result **out, qvt_client *client, const qvt_find_request *given,
-                       const qvt_call_options *options)
+__attribute__((noinline)) static qvt_status find(qvt_find_result **out, qvt_client *client,
+                                                 const qvt_find_request *given, const qvt_call_options *options)
 {
     struct call call;
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
@@ -291,39 +292,57 @@ static qvt_status find(qvt_find_result **out, qvt_client *client, const qvt_find
     return QVT_OK;
 }
 
-/* The short way, for a request of today's size. False: the find needs more than a prepared answer. */
-static inline bool find_prepared(qvt_find_result **out, qvt_client *client, const qvt_find_request *request)
+/* The short way, for a request of today's size without call options. If no prepared answer serves, it takes the long way. */
+__attribute__((always_inline)) static inline qvt_status find_quickly(qvt_find_result **out, qvt_client *client,
+                                                                     const qvt_find_request *request, bool has_actor)
 {
     const bool is_plain = !client_is_foreign(client) && !silence_is_known(&client->silences);
-    qvt_find_result *result = is_plain ? cache_find_prepared(&client->cache, request) : NULL;
+    qvt_find_result *result = is_plain ? prepared_find(&client->cache, request, has_actor) : NULL;
     if (result == NULL || result_is_moving(result)) {
         qvt_find_result_free(result);
-        return false;
+        return find(out, client, request, NULL);
     }
     *out = result;
-    return true;
+    return QVT_OK;
+}
+
+/* Two copies, so that each has only the work of its kind of find. */
+__attribute__((noinline, flatten)) static qvt_status find_actor(qvt_find_result **out, qvt_client *client,
+                                                                const qvt_find_request *request)
+{
+    return find_quickly(out, client, request, true);
+}
+
+__attribute__((noinline, flatten)) static qvt_status find_silos(qvt_find_result **out, qvt_client *client,
+                                                                const qvt_find_request *request)
+{
+    return find_quickly(out, client, request, false);
+}
+
+static qvt_status find_without_options(qvt_find_result **out, qvt_client *client, const qvt_find_request *request)
+{
+    return find_has_text(request->actor_id) ? find_actor(out, client, request) : find_silos(out, client, request);
 }
 
 /* The size of qvt_find_request in programs that were compiled with the first headers. */
 #define FIRST_REQUEST_SIZE offsetof(qvt_find_request, caller)
 
-__attribute__((noinline)) static bool find_prepared_for_first(qvt_find_result **out, qvt_client *client,
-                                                              const qvt_find_request *given)
+__attribute__((noinline)) static qvt_status find_for_first(qvt_find_result **out, qvt_client *client,
+                                                           const qvt_find_request *given)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     memcpy(&request, given, FIRST_REQUEST_SIZE);
-    return find_prepared(out, client, &request);
+    return find_without_options(out, client, &request);
 }
 
 qvt_status qvt_client_find(qvt_find_result **out, qvt_client *client, const qvt_find_request *request,
                            const qvt_call_options *call)
 {
     const uint32_t size = call == NULL && request != NULL ? request->size : 0;
-    if (size == sizeof *request ? find_prepared(out, client, request)
-                                : size == FIRST_REQUEST_SIZE && find_prepared_for_first(out, client, request)) {
-        return QVT_OK;
+    if (size == sizeof *request) {
+        return find_without_options(out, client, request);
     }
-    return find(out, client, request, call);
+    return size == FIRST_REQUEST_SIZE ? find_for_first(out, client, request) : find(out, client, request, call);
 }
 
 qvt_status qvt_client_find_async(qvt_client *client, const qvt_find_request *given, const qvt_call_options *options,

@@ -24,10 +24,10 @@ struct question *question_new(const qvt_find_request *request)
     }
     char *texts = (char *)(question + 1);
     question->hash = question_hash(request);
-    question->type_len = type_len;
     question->has_more = find_has_more(request);
     question->request = *request;
     question->request.actor_type = copy(&texts, request->actor_type);
+    question->key = slot_key_make(qvt_slice_make(question->request.actor_type, type_len));
     question->request.version = copy(&texts, request->version);
     question->request.range = copy(&texts, request->range);
     question->request.caller = copy(&texts, request->caller);

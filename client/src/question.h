@@ -11,14 +11,15 @@
 #include "client/src/loop.h"
 #include "client/src/readers.h"
 #include "client/src/text_map.h"
+#include "rules/slot_key.h"
 
 struct found;
 
 struct question {
     uint64_t hash;
-    size_t type_len;
-    bool has_more;    /* as find_has_more */
-    struct list node; /* in cache.questions */
+    struct slot_key key; /* of the actor type */
+    bool has_more;       /* as find_has_more */
+    struct list node;    /* in cache.questions */
     struct job noting;
     struct cache *cache;
     struct retired retired;
@@ -75,15 +76,16 @@ static inline uint64_t question_hash(const qvt_find_request *request)
     return find_has_more(request) ? question_hash_more(hash, request) : hash;
 }
 
-/* Whether the question is this find, whose actor_type is not NULL. Finds for different actors are one question, because an
- * actor id only chooses among prepared answers. Inlined, because each find in the process runs it. */
+/* Whether the question is this find, whose actor_type is not NULL. has_actor: whether the find has an actor id. Finds for
+ * different actors are one question, because an actor id only chooses among prepared answers. Inlined, because each find in
+ * the process runs it. */
 __attribute__((always_inline)) static inline bool question_is(const struct question *question,
-                                                              const qvt_find_request *asked)
+                                                              const qvt_find_request *asked, bool has_actor)
 {
     const qvt_find_request *kept = &question->request;
     return kept->mode == asked->mode && kept->selector == asked->selector && kept->limit == asked->limit &&
-           (kept->actor_id != NULL) == find_has_text(asked->actor_id) &&
-           strcmp(kept->actor_type, asked->actor_type) == 0 && question_text_is(kept->version, asked->version) &&
+           (kept->actor_id != NULL) == has_actor && strcmp(kept->actor_type, asked->actor_type) == 0 &&
+           question_text_is(kept->version, asked->version) &&
            ((!question->has_more && !find_has_more(asked)) || question_has_same_more(question, asked));
 }
 

@@ -10,12 +10,12 @@
 
 _Thread_local struct reader *reader_mine __attribute__((tls_model("initial-exec")));
 _Atomic(uint64_t) reader_era = 1;
+_Atomic(bool) retire_has_abandoned;
 
 static _Atomic(struct reader *) readers;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards what follows, and who takes a reader */
 static uint64_t counters_in_use[READER_COUNTERS / 64];
 static struct retire_list abandoned;
-static _Atomic(bool) has_abandoned;
 
 static pthread_key_t thread_end;
 static bool has_thread_end;
@@ -218,7 +218,7 @@ void retire_sweep(struct retire_list *list)
 static struct retired *take_unused_abandoned(void)
 {
     struct retired *unused = take_unused(&abandoned);
-    atomic_store(&has_abandoned, abandoned.first != NULL);
+    atomic_store(&retire_has_abandoned, abandoned.first != NULL);
     return unused;
 }
 
@@ -237,7 +237,7 @@ void retire_abandon(struct retire_list *list)
     abandoned.first = list->first;
     list->first = NULL;
     /* A thread may have given back the last hold after the sweep above, before these objects were listed. */
-    atomic_store(&has_abandoned, true);
+    atomic_store(&retire_has_abandoned, true);
     struct retired *unused = take_unused_abandoned();
     pthread_mutex_unlock(&lock);
     free_unused(unused);
@@ -245,9 +245,6 @@ void retire_abandon(struct retire_list *list)
 
 void retire_sweep_abandoned(void)
 {
-    if (!atomic_load_explicit(&has_abandoned, memory_order_relaxed)) {
-        return;
-    }
     pthread_mutex_lock(&lock);
     struct retired *unused = take_unused_abandoned();
     pthread_mutex_unlock(&lock);

@@ -17,7 +17,7 @@
 
 #define READER_HOLDS 8u
 #define READER_COUNTERS 512u
-#define READER_GUESSES 256u
+#define READER_GUESS_BITS 8u
 
 /* Has cache lines of its own. Only its thread writes to it, but any thread may give back a hold. */
 struct reader {
@@ -27,7 +27,7 @@ struct reader {
     struct reader_guess {
         uint16_t slot;  /* where the thread last found a question in a snapshot; any value is harmless */
         bool is_steady; /* it found the question before that one there too */
-    } guesses[READER_GUESSES];
+    } guesses[1u << READER_GUESS_BITS];
     struct reader *next;
     _Atomic(bool) is_taken;
 };
@@ -64,6 +64,13 @@ static inline qvt_find_result *reader_free_hold(struct reader *reader)
         }
     }
     return NULL;
+}
+
+/* The guess for the finds whose texts have these addresses. This reader's thread only. */
+static inline struct reader_guess *reader_guess_for(struct reader *reader, const char *actor_type, const char *version)
+{
+    const uint64_t addresses = (uint64_t)(uintptr_t)actor_type + 8 * (uint64_t)(uintptr_t)version;
+    return &reader->guesses[addresses * UINT64_C(0x9E3779B97F4A7C15) >> (64 - READER_GUESS_BITS)];
 }
 
 /* Adds one to a counter that reader_counter_take gave. This reader's thread only. */
@@ -103,7 +110,17 @@ void retire_sweep(struct retire_list *list);
 /* For an owner that ends. Objects that are still in use are freed when their last hold is given back. */
 void retire_abandon(struct retire_list *list);
 
-/* Frees the unused objects of owners that have ended. Called when a hold was given back. */
+/* Private to readers.c and the function below. */
+extern _Atomic(bool) retire_has_abandoned;
 void retire_sweep_abandoned(void);
+
+/* Gives back a hold of any reader, and frees the unused objects of owners that have ended. */
+static inline void reader_give_back(qvt_find_result *hold)
+{
+    atomic_store_explicit(&hold->found, NULL, memory_order_release);
+    if (atomic_load_explicit(&retire_has_abandoned, memory_order_relaxed)) {
+        retire_sweep_abandoned();
+    }
+}
 
 #endif

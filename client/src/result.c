@@ -97,16 +97,20 @@ const qvt_answer *qvt_find_result_answer(const qvt_find_result *result)
     return atomic_load_explicit(&result->answer, memory_order_relaxed);
 }
 
+__attribute__((noinline)) static void free_own(qvt_find_result *result)
+{
+    found_unref(atomic_load_explicit(&result->found, memory_order_relaxed));
+    free((struct own_result *)(void *)result);
+}
+
 void qvt_find_result_free(qvt_find_result *result)
 {
     if (result == NULL) {
         return;
     }
-    if (!result->is_hold) {
-        found_unref(atomic_load_explicit(&result->found, memory_order_relaxed));
-        free((struct own_result *)(void *)result);
-        return;
+    if (result->is_hold) {
+        reader_give_back(result);
+    } else {
+        free_own(result);
     }
-    atomic_store_explicit(&result->found, NULL, memory_order_release);
-    retire_sweep_abandoned();
 }

@@ -3,6 +3,8 @@
 #ifndef QVT_CLIENT_SNAPSHOT_H
 #define QVT_CLIENT_SNAPSHOT_H
 
+#include <string.h>
+
 #include "qvt/answer.h"
 #include "client/src/found.h"
 #include "client/src/question.h"
@@ -28,5 +30,16 @@ struct snapshot {
     size_t question_slots;
     size_t type_slots;
 };
+
+/* Whether the snapshot is known to be at the position or after it. Only the tracker can tell that for older positions. */
+static inline bool snapshot_reaches(const struct snapshot *snapshot, const qvt_position *wanted)
+{
+    if (wanted == NULL || wanted->revision == 0) {
+        return true;
+    }
+    const qvt_position *at = &snapshot->answer.position;
+    return wanted->revision == at->revision && wanted->token == at->token &&
+           strcmp(wanted->store_id, at->store_id) == 0;
+}
 
 #endif

@@ -5,4 +5,3 @@ foreach(module IN ITEMS address comparison drain etag health home_plan incarnati
 endforeach()
 
 target_link_libraries(rules_placement_walk_test PRIVATE test_alloc)
-target_include_directories(rules_rollout_test PRIVATE "$<TARGET_PROPERTY:dep::xxhash,INTERFACE_INCLUDE_DIRECTORIES>")

@@ -5,10 +5,9 @@
 #include <string.h>
 
 #include <CUnit/CUnit.h>
-#define XXH_INLINE_ALL
-#include <xxhash.h>
 
 #include "base/entropy.h"
+#include "rules/slot_hash.h"
 #include "tests/support/suite.h"
 
 static uint32_t count_taken(uint64_t number, uint32_t basis_points)
@@ -115,8 +114,11 @@ static void the_slot_is_the_hash_of_type_zero_and_id_at_every_length(void)
             key[i] = i == type_len ? 0 : (uint8_t)(1 + (i * 89 + type_len) % 255);
         }
         for (size_t id_len = 0; id_len <= LONGEST; id_len++) {
-            uint32_t slot = rollout_slot(qvt_slice_make(key, type_len), qvt_slice_make(key + type_len + 1, id_len));
-            wrong += slot != XXH64(key, type_len + 1 + id_len, 0) % ROLLOUT_SLOTS;
+            const qvt_slice type = qvt_slice_make(key, type_len), id = qvt_slice_make(key + type_len + 1, id_len);
+            const struct slot_key start = slot_key_make(type);
+            const uint64_t hash = XXH64(key, type_len + 1 + id_len, 0);
+            wrong += rollout_slot(type, id) != hash % ROLLOUT_SLOTS;
+            wrong += slot_hash(&start, id) != hash || slot_key_hash(&start, id) != hash;
         }
     }
     CU_ASSERT_EQUAL(wrong, 0);

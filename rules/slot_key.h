@@ -1,0 +1,23 @@
+/* An actor's slot comes from the XXH64 of its key: its type, a zero byte and its id. */
+#ifndef QVT_RULES_SLOT_KEY_H
+#define QVT_RULES_SLOT_KEY_H
+
+#include <stdint.h>
+
+#include "qvt/slice.h"
+
+/* The start of the keys of one type, cut into the words of eight bytes that XXH64 reads. Borrows the type. */
+struct slot_key {
+    qvt_slice actor_type;
+    size_t whole;    /* how many bytes of the type fill whole words */
+    uint64_t rest;   /* the bytes after those; they share a word with the zero byte and the start of the id */
+    size_t room;     /* how many bytes of the id fit into that word: 0 to 7 */
+    uint64_t factor; /* shifts them to their place in it */
+};
+
+struct slot_key slot_key_make(qvt_slice actor_type);
+
+/* The hash of a key of any length. Pure. slot_hash.h is faster for short keys. */
+uint64_t slot_key_hash(const struct slot_key *key, qvt_slice actor_id);
+
+#endif
