@@ -56,7 +56,7 @@ static enum exit_code show_located(const void *message)
         return report(EXIT_NOT_FOUND, "the actor type has no homes; `qvtctl find` shows the silos that can serve it");
     }
     if (answer->n_silos == 0) {
-        return report(EXIT_NOT_FOUND, "no living silo holds slot %" PRIu32 " now; `qvtctl homes` says why",
+        return report(EXIT_NOT_FOUND, "no living silo holds slot %" PRIu32 " now; `qvtctl homes TYPE` says why",
                       answer->home->slot);
     }
     const Quark__Version__V1__CompatibleSilo *silo = answer->silos[0];

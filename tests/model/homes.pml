@@ -161,7 +161,8 @@ inline give_up_incarnation() {
 }
 
 /* host_registers in host.c. A silo whose lease has lapsed must become a new incarnation. Its claim is the record that
- * it last saw, whoever holds the slot. Until the answer it takes no record and no renewal, so the claim stays true. */
+ * it last saw, even if another silo holds the slot.
+ * Until the answer it takes no record and no renewal, so the claim stays true. */
 inline ask_to_register() {
     printf("silo %d sends its registration\n", s);
     if :: !HAS_LEASE(s) && RULE(NEW_AFTER_LAPSE) -> give_up_incarnation() :: else fi;
@@ -417,7 +418,7 @@ end: do
     od
 }
 
-/* Silo 0 holds the slot. The world may become calm at any moment. After that, the steps must come to an end, and the
+/* Silo 0 holds the slot. The world may become calm at any moment. After that, the steps must stop, and the
  * holder must serve the actor. spin reports endless steps as a cycle through the label `accept`. `timeout` is true when
  * no other step is possible. With -DNEVER_CALM, spin checks only the promises that hold at all times. */
 init {

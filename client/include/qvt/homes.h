@@ -40,7 +40,7 @@ typedef struct qvt_homed_state {
 
 /* A message, or a timer that fires. Borrowed. Made by the library; later versions may append members. */
 typedef struct qvt_homed_message {
-    qvt_slice bytes;   /* not aligned; a NUL follows them */
+    qvt_slice bytes;   /* not aligned; a NUL follows them. Empty for a timer */
     void *context;     /* of qvt_silo_post; NULL for a timer, and for a message that came from another silo */
     const char *timer; /* the name of the timer; NULL for a message */
 } qvt_homed_message;
@@ -126,8 +126,8 @@ typedef struct qvt_homes_options {
     uint32_t size;               /* sizeof this struct */
     const qvt_homed_type *types; /* none: those that the macros declare. The silo must have a version of each */
     size_t type_count;
-    /* Gets each message that handle does not get here, in order. If it has travelled, a repeat may double it. May be NULL. Runs
-     * inside qvt_silo_post or qvt_silo_work. */
+    /* Gets each message that handle does not get here, in order. If it has travelled, a repeat may double it. Runs inside
+     * qvt_silo_post or qvt_silo_work. NULL: such messages are dropped without notice. */
     void (*on_returned)(void *data, const qvt_returned_message *message);
     /* Tells of each step of a move, before another process learns of it. May be NULL. Background thread. */
     void (*on_move)(void *data, const qvt_move *move);
@@ -147,7 +147,8 @@ typedef struct qvt_homes_options {
 
 /* Passes a message to an actor, which starts if it must. The bytes are copied. If the function returns OK, exactly one of
  * handle and on_returned gets the message with its context, possibly before the function returns. This silo handles the
- * messages of one thread in order. While the actor moves, they wait. Any thread, also inside the functions of an actor.
+ * messages of one thread in order. While the actor moves, they wait. They are returned at once if this silo does not
+ * hold the actor's slot, or has ended. Any thread, also inside the functions of an actor, until you call qvt_silo_free.
  *   NOT_FOUND if the type has no homes in this silo, INVALID_ARGUMENT for the id, RESOURCE_EXHAUSTED if max_waiting
  *   messages wait, FAILED_PRECONDITION in a process that was forked after the start, NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_silo_post(qvt_silo *silo, const char *actor_type, const char *actor_id,
@@ -161,9 +162,10 @@ QVT_API void qvt_silo_work(qvt_silo *silo);
 QVT_API QVT_MUST_CHECK qvt_status qvt_homed_pack(qvt_homed_actor *actor, const qvt_homed_state *state);
 
 /* Sets the actor's timer of this name, or replaces it. handle gets it after delay_ms, and then every period_ms unless that
- * is 0. A timer travels with the time that it has left. It is lost when the actor ends or its silo dies. Only
- * a message starts the actor again. In restore, set a timer only if state is NULL, or you replace the one that
- * travelled. INVALID_ARGUMENT if the name is empty or not UTF-8, NO_MEMORY. */
+ * is 0. If the actor is busy or moving for several periods, the timer fires once for all of them. A timer travels with the
+ * time that it has left. It is lost when the actor ends or its silo dies. Only a message starts the actor again. In
+ * restore, set a timer only if state is NULL, or you replace the one that travelled.
+ *   INVALID_ARGUMENT if the name is empty or not UTF-8, NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_homed_set_timer(qvt_homed_actor *actor, const char *name, uint32_t delay_ms,
                                                       uint32_t period_ms);
 
