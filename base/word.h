@@ -8,6 +8,12 @@
 
 #define WORD_BYTES 8u
 
+/* Converts between the machine's byte order and little-endian. */
+static inline uint64_t word_swap_if_big(uint64_t word)
+{
+    return __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__ ? __builtin_bswap64(word) : word;
+}
+
 static inline uint64_t word_read_half(const uint8_t *bytes)
 {
     return (uint32_t)bytes[0] | (uint32_t)bytes[1] << 8 | (uint32_t)bytes[2] << 16 | (uint32_t)bytes[3] << 24;
@@ -17,7 +23,9 @@ static inline uint64_t word_read_half(const uint8_t *bytes)
 static inline uint64_t word_read(const uint8_t *bytes, size_t len)
 {
     if (len >= WORD_BYTES) {
-        return word_read_half(bytes) | word_read_half(bytes + 4) << 32;
+        uint64_t word;
+        memcpy(&word, bytes, sizeof word);
+        return word_swap_if_big(word);
     }
     if (len >= 4) {
         return word_read_half(bytes) | word_read_half(bytes + len - 4) << (8 * (len - 4));
@@ -37,9 +45,7 @@ static inline uint64_t word_read_last(const uint8_t *bytes, size_t len, size_t a
 
 static inline void word_write(uint8_t bytes[WORD_BYTES], uint64_t word)
 {
-#if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__
-    word = __builtin_bswap64(word);
-#endif
+    word = word_swap_if_big(word);
     memcpy(bytes, &word, sizeof word);
 }
 

@@ -105,8 +105,8 @@ static qvt_status judge_holders(struct found **out, struct type_table *table, co
     qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
     qvt_empty_reason *verdicts = (qvt_empty_reason *)(void *)(silos + table->count + 1);
     for (uint32_t i = 0; i < table->count; i++) {
-        silos[i] = type_host_show(&table->hosts[i]);
         verdicts[i] = (qvt_empty_reason)home_judge(question, &table->candidates[i]);
+        silos[i] = verdicts[i] == QVT_EMPTY_NOT ? type_host_show(&table->hosts[i]) : (qvt_found_silo){.incarnation = 0};
     }
     silos[table->count] = (qvt_found_silo){.incarnation = 0};
     verdicts[table->count] = (qvt_empty_reason)home_judge(question, NULL);

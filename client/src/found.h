@@ -19,8 +19,8 @@ struct found {
     size_t dropped_count;
     qvt_empty_reason empty_reason;
     bool is_other_version;
-    /* Only for the actors of a type with homes. silos then has every host of the table and an empty one, and verdicts says for
-     * each of them why the caller does not get it as a holder. found_locate picks one. */
+    /* Only for the actors of a type with homes. verdicts and silos then have an entry for each host of the table, and one for
+     * no host. A verdict says why the caller does not get that host as a holder; its silo is then zeroed. found_locate picks one. */
     const qvt_empty_reason *verdicts;
     struct type_table *table; /* texts are borrowed from it; NULL: from the arena */
     struct arena arena;       /* unused with a table */
@@ -41,10 +41,10 @@ QVT_MUST_CHECK qvt_status found_answer_for(struct found **out, struct type_table
 static inline void found_locate(const struct found *found, uint32_t index, uint64_t own, qvt_find_result *result)
 {
     const struct type_slot *slot = &found->table->slots[index];
-    const bool is_here = found->verdicts[slot->host] == QVT_EMPTY_NOT && found->silos[slot->host].incarnation == own;
     result->has_home = true;
     result->holder = slot->host;
-    result->home = (qvt_home){slot->term, index, slot->is_moving, is_here};
+    result->home = slot->home;
+    result->home.is_here = own != 0 && found->silos[slot->host].incarnation == own;
 }
 
 struct found *found_ref(struct found *found);

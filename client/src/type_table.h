@@ -5,6 +5,7 @@
 
 #include <stdatomic.h>
 
+#include "qvt/find.h"
 #include "qvt/record.h"
 #include "client/src/readers.h"
 #include "client/src/text_map.h"
@@ -42,9 +43,8 @@ struct type_host {
 qvt_found_silo type_host_show(const struct type_host *host);
 
 struct type_slot {
-    uint64_t term;
+    qvt_home home; /* as a find shows it, but is_here is false */
     uint32_t host; /* the index of the holder; type_table.count: there is no such silo */
-    bool is_moving;
 };
 
 /* Invariants: hosts in byte order of silo ids; candidates[i] describes hosts[i]. */
