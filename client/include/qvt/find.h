@@ -166,7 +166,8 @@ QVT_API const char *qvt_drop_reason_name(qvt_drop_reason reason);
  * versions. */
 QVT_API bool qvt_find_result_is_other_version(const qvt_find_result *result);
 
-/* The home of the actor. NULL if the request has no actor id, or its type has no homes. Borrowed. */
+/* The home of the actor. NULL if the request has no actor id, or its type has no homes. An empty answer has a home
+ * too, so check the count before you read the silo. Borrowed. */
 QVT_API const qvt_home *qvt_find_result_home(const qvt_find_result *result);
 
 /* The position that the result shows, and how old it is. Borrowed. */

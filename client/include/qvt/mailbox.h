@@ -1,9 +1,25 @@
 /* The queue of one actor: bounded, without locks, for many senders and one receiver. It reports its events to
- * qvt_activity.
+ * qvt_activity. For actors that move between silos, use qvt/homes.h instead.
  *
  * If each actor has a thread of its own, senders use qvt_mailbox_put. If a pool of threads runs all actors, they use
  * qvt_mailbox_post: it says when the mailbox must be scheduled, so that one worker at a time is in it. The functions that
  * a pool needs:
+ *
+ *   qvt_status actor_init(struct actor *actor, const char *type, const char *id) // if qvt_silo_may_activate
+ *   {
+ *       // activity is that of qvt_life_options. deactivate gets only the actors that are in it
+ *       qvt_status status = qvt_activity_actor(&actor->handle, activity, type, id);
+ *       return status != QVT_OK ? status : qvt_mailbox_new(&actor->mailbox, 1024, actor->handle);
+ *   }
+ *
+ *   void actor_end(struct actor *actor)
+ *   {
+ *       qvt_deactivation *deactivation = actor->deactivation;
+ *       qvt_status status = save(actor);
+ *       qvt_actor_end(actor->handle);
+ *       actor_remove(actor);                                // yours: after a cancelled drain, a message makes a new actor
+ *       qvt_deactivation_done(deactivation, status);
+ *   }
  *
  *   void actor_send(struct actor *actor, void *message)     // any thread
  *   {
@@ -27,9 +43,7 @@
  *           switch (qvt_mailbox_leave(actor->mailbox)) {
  *           case QVT_MAILBOX_IDLE: break;                   // the next message schedules it; do not touch it here
  *           case QVT_MAILBOX_READY: run_queue_push(actor); break;
- *           case QVT_MAILBOX_CLOSED:                        // the last message is handled, and nobody else is in it
- *               qvt_deactivation_done(actor->deactivation, save(actor));
- *               break;
+ *           case QVT_MAILBOX_CLOSED: actor_end(actor); break; // the last message is handled, and no other worker is in it
  *           }
  *       }
  *       return NULL;
@@ -112,7 +126,8 @@ typedef enum qvt_mailbox_next {
 QVT_API QVT_MUST_CHECK qvt_mailbox_next qvt_mailbox_leave(qvt_mailbox *mailbox);
 
 /* Refuses messages from now on. Those that were accepted are still handled. After the last one, qvt_mailbox_leave says
- * CLOSED, to one worker and once: it may save the actor. True: the caller schedules the mailbox. Any thread. */
+ * CLOSED, to one worker and once: it may save the actor. True: the caller schedules the mailbox. If the mailbox is closed
+ * already, the function returns false. Any thread. */
 QVT_API QVT_MUST_CHECK bool qvt_mailbox_close(qvt_mailbox *mailbox);
 
 /* Accepts messages again. Call it only after qvt_mailbox_leave has said CLOSED, and before the mailbox is used otherwise.

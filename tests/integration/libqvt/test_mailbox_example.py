@@ -12,7 +12,9 @@ INDENT = " *   "
 # What the example leaves to its reader.
 GIVEN = """
 #include "qvt/qvt.h"
-struct actor { qvt_mailbox *mailbox; qvt_deactivation *deactivation; };
+struct actor { qvt_actor *handle; qvt_mailbox *mailbox; qvt_deactivation *deactivation; };
+extern qvt_activity *activity;
+void actor_remove(struct actor *actor);
 void refuse(void *message);
 void run_queue_push(struct actor *actor);
 struct actor *run_queue_pop(void);

@@ -82,6 +82,7 @@ static void *worker(void *data)
         case QVT_MAILBOX_CLOSED:
             actor->saved = actor->state;
             actor->saves++;
+            qvt_actor_end(actor->activity);
             qvt_deactivation_done(actor->deactivation, QVT_OK);
             break;
         }
