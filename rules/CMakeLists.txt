@@ -27,6 +27,7 @@ qvt_library(qvt_rules
         rollout_plan.c
         scan.c
         semver.c
+        shares.c
         slot_key.c
         validate.c
         watch_names.c

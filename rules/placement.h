@@ -82,13 +82,22 @@ enum placement_drop {
 /* What the tracker remembers of an actor type since its first rollout (ActorTypeState). Everything borrowed. */
 struct placement_state {
     const struct semver *current;     /* NULL: none */
-    const struct semver *target;      /* of the open rollout; NULL: no rollout is open */
+    const struct semver *target;      /* of the open rollout or of an overflow; NULL: there is neither */
     const struct semver *rolled_back; /* an array: the versions that were rolled back */
     uint32_t rolled_back_count;
     uint32_t basis_points; /* the share of actors that belong to the target: 0 to 10000 */
     uint32_t state_floor;  /* the state schema that every silo must be able to read; 0: none */
-    uint64_t rollout;      /* the number of the open rollout; 0: none is open */
+    uint64_t rollout;      /* the number of the open rollout; 0 or PLACEMENT_OVERFLOW: none is open */
 };
+
+/* Stands in place of a rollout's number while the current version has too few silos. The target then takes its overflow. */
+#define PLACEMENT_OVERFLOW UINT32_MAX
+
+/* state NULL: no. */
+static inline bool placement_has_rollout(const struct placement_state *state)
+{
+    return state != NULL && state->rollout != 0 && state->rollout != PLACEMENT_OVERFLOW;
+}
 
 /* Whether the version was rolled back. Pure. */
 bool placement_was_rolled_back(const struct placement_state *state, const struct semver *version);

@@ -41,7 +41,9 @@ enum change_event {
     CHANGE_MOVE_ORDERED = 28,
     CHANGE_MOVE_OVERDUE = 29,
     CHANGE_HOLD_ENDED = 30,
-    CHANGE_MOVE_GIVEN_UP = 31
+    CHANGE_MOVE_GIVEN_UP = 31,
+    CHANGE_ROLLOUT_NOTED = 32,
+    CHANGE_SHARES_CHANGED = 33
 };
 
 struct change_key {

@@ -87,8 +87,8 @@ qvt_status rollout_read_type(const struct registry *registry, const Quark__Versi
     (void)registry_policy_for(registry, actor_type, &rules);
     *out = (struct rollout_plan_type){
         .silos = type->silos,
-        .other_silos = facts.eligible_other,
-        .target_silos = facts.eligible,
+        .other_silos = facts.others.eligible,
+        .target_silos = facts.silos.eligible,
         .min_ready = rules.min_ready,
         .is_unreadable = !version_schema_reads(&before.schema, facts.schema.writes),
     };

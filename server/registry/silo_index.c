@@ -71,9 +71,14 @@ static void count_in_set(const struct silo *silo, bool add)
 {
     const struct registry_silo *view = &silo->view;
     uint32_t one = add ? 1u : UINT32_MAX; /* unsigned minus one */
-    if (silo->view.set != NULL && view->status == PLACEMENT_ACTIVE && view->scheduling <= PLACEMENT_SCHEDULABLE) {
-        silo->view.set->offered += one;
-        silo->view.set->eligible += view->suspect ? 0 : one;
+    if (view->set == NULL || view->status > PLACEMENT_ACTIVE || view->scheduling > PLACEMENT_SCHEDULABLE) {
+        return;
+    }
+    view->set->living += one;
+    if (view->status == PLACEMENT_ACTIVE) {
+        view->set->offered += one;
+        view->set->eligible += view->suspect ? 0 : one;
+        view->set->healthy += view->suspect || view->unhealthy ? 0 : one;
     }
 }
 

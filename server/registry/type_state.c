@@ -50,6 +50,7 @@ qvt_status type_state_new(struct type_state **out, struct image *image)
         .target_version = qvt_slice_text(message->target_version),
         .etag = qvt_slice_text(message->etag),
         .mod_revision = message->mod_revision,
+        .size = message->size,
         .placement = {.rollout = message->rollout,
                       .basis_points = message->basis_points,
                       .state_floor = message->state_floor},

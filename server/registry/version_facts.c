@@ -17,21 +17,37 @@ static void add_schema(struct version_schema *schema, const struct type_set *set
     *schema = (struct version_schema){true, told.reads_min, told.reads_max, told.writes};
 }
 
+static void add_silos(struct shares_silos *silos, const struct version_set *set)
+{
+    silos->living += set->living;
+    silos->offered += set->offered;
+    silos->eligible += set->eligible;
+    silos->healthy += set->healthy;
+}
+
 struct version_facts registry_version_facts(const struct registry *registry, qvt_slice actor_type,
                                             const struct semver *version)
 {
-    struct version_facts facts = {.eligible = 0};
+    struct version_facts facts = {.silos = {.living = 0}};
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
-        const struct version_set *set = type->sets[i].set;
-        if (semver_compare(&type->sets[i].version->semver, version) != 0) {
-            facts.eligible_other += set->eligible;
-            continue;
+        if (semver_compare(&type->sets[i].version->semver, version) == 0) {
+            add_silos(&facts.silos, type->sets[i].set);
+            add_schema(&facts.schema, &type->sets[i]);
+        } else {
+            add_silos(&facts.others, type->sets[i].set);
         }
-        facts.eligible += set->eligible;
-        add_schema(&facts.schema, &type->sets[i]);
     }
     return facts;
+}
+
+uint32_t registry_type_size(const struct registry *registry, const struct registry_type_state *state)
+{
+    if (state == NULL || state->placement.current == NULL) {
+        return 0;
+    }
+    struct version_facts facts = registry_version_facts(registry, state->actor_type, state->placement.current);
+    return shares_size(state->size, facts.silos.eligible, facts.silos.offered + facts.others.offered);
 }
 
 bool registry_version_is_offered(const struct registry *registry, qvt_slice actor_type, const struct semver *version)

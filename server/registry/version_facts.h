@@ -2,6 +2,7 @@
 #ifndef QVT_SERVER_REGISTRY_VERSION_FACTS_H
 #define QVT_SERVER_REGISTRY_VERSION_FACTS_H
 
+#include "rules/shares.h"
 #include "server/registry/registry.h"
 
 /* Which saved states all silos of the version can read, and the newest one that any of them writes. */
@@ -12,16 +13,19 @@ struct version_schema {
     uint32_t writes; /* 0: not told */
 };
 
-/* A silo is eligible if it is ACTIVE and SCHEDULABLE and not suspect. */
 struct version_facts {
-    uint32_t eligible;       /* silos of this version */
-    uint32_t eligible_other; /* silos of the type at other versions */
+    struct shares_silos silos;  /* of this version */
+    struct shares_silos others; /* of the type at other versions */
     struct version_schema schema;
 };
 
 /* Versions are equal if semver_compare says so. */
 struct version_facts registry_version_facts(const struct registry *registry, qvt_slice actor_type,
                                             const struct semver *version);
+
+/* The size of the type by its silos of this moment (rules/shares.h). Its record follows a little later. 0: the type has no
+ * current version. state: NULL is fine. */
+uint32_t registry_type_size(const struct registry *registry, const struct registry_type_state *state);
 
 /* Whether some silo of the version is ACTIVE and SCHEDULABLE. It may be suspect. */
 bool registry_version_is_offered(const struct registry *registry, qvt_slice actor_type, const struct semver *version);

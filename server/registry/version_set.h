@@ -54,8 +54,10 @@ struct version_set {
     uint32_t member_count;
     uint32_t member_capacity;
     uint32_t reserved;         /* members that an apply in progress may add */
-    uint32_t offered;          /* members that are ACTIVE and SCHEDULABLE */
+    uint32_t living;           /* members that are JOINING or ACTIVE, and SCHEDULABLE */
+    uint32_t offered;          /* those of them that are ACTIVE */
     uint32_t eligible;         /* those of them that are not suspect */
+    uint32_t healthy;          /* those of them that are not unhealthy */
     struct silo_groups groups; /* of the members */
     uint32_t type_count;
     struct set_type types[];

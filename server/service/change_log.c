@@ -46,6 +46,8 @@ static const struct {
     [CHANGE_MOVE_OVERDUE] = {"move overdue", LOG_WARN, false},
     [CHANGE_HOLD_ENDED] = {"hold of homes ended", LOG_INFO, false},
     [CHANGE_MOVE_GIVEN_UP] = {"move given up", LOG_WARN, false},
+    [CHANGE_ROLLOUT_NOTED] = {"rollout noted", LOG_DEBUG, false},
+    [CHANGE_SHARES_CHANGED] = {"shares changed", LOG_DEBUG, false},
 };
 
 static const char *const STATUSES[] = {"", "JOINING", "ACTIVE", "SHUTTING_DOWN", "DEAD"};

@@ -148,7 +148,9 @@ typedef enum qvt_change_event {
     QVT_CHANGE_MOVE_ORDERED,
     QVT_CHANGE_MOVE_OVERDUE,
     QVT_CHANGE_HOLD_ENDED,
-    QVT_CHANGE_MOVE_GIVEN_UP
+    QVT_CHANGE_MOVE_GIVEN_UP,
+    QVT_CHANGE_ROLLOUT_NOTED,
+    QVT_CHANGE_SHARES_CHANGED
 } qvt_change_event;
 
 /* One committed step of a cluster. */

@@ -162,8 +162,8 @@ static void expect_counts(const struct scene *scene, const struct semver *versio
         eligible[semver_compare(candidates[i].version, version) == 0] += is_eligible ? 1 : 0;
     }
     struct version_facts facts = registry_version_facts(scene->registry, qvt_slice_text("Order"), version);
-    CU_ASSERT_EQUAL(facts.eligible, eligible[1]);
-    CU_ASSERT_EQUAL(facts.eligible_other, eligible[0]);
+    CU_ASSERT_EQUAL(facts.silos.eligible, eligible[1]);
+    CU_ASSERT_EQUAL(facts.others.eligible, eligible[0]);
 }
 
 static void change_silo(struct scene *scene, const char *id, unsigned choice)

@@ -73,7 +73,11 @@ typedef enum _quark_version_v1_ChangeEvent {
     /* The cluster is new or its store lost data, and silos had the time to claim their slots. Slots may change from now on. */
     quark_version_v1_ChangeEvent_CHANGE_EVENT_HOLD_ENDED = 30,
     /* A holder gave moves up and keeps the slots. It may have released others in the same change. */
-    quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_GIVEN_UP = 31
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_GIVEN_UP = 31,
+    /* The tracker wrote down how far a step is: its time, its calls, a suspicion, or a share that has grown. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_ROLLOUT_NOTED = 32,
+    /* The size of actor types changed, or an overflow began, changed or ended. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_SHARES_CHANGED = 33
 } quark_version_v1_ChangeEvent;
 
 /* Struct definitions */
@@ -202,8 +206,8 @@ extern "C" {
 #define _quark_version_v1_RecordKind_ARRAYSIZE ((quark_version_v1_RecordKind)(quark_version_v1_RecordKind_RECORD_KIND_HOMES+1))
 
 #define _quark_version_v1_ChangeEvent_MIN quark_version_v1_ChangeEvent_CHANGE_EVENT_UNSPECIFIED
-#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_GIVEN_UP
-#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_MOVE_GIVEN_UP+1))
+#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_SHARES_CHANGED
+#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_SHARES_CHANGED+1))
 
 
 

@@ -12,6 +12,15 @@ PB_BIND(quark_version_v1_ActorTypeState, quark_version_v1_ActorTypeState, AUTO)
 PB_BIND(quark_version_v1_RolloutStep, quark_version_v1_RolloutStep, AUTO)
 
 
+PB_BIND(quark_version_v1_CallSum, quark_version_v1_CallSum, AUTO)
+
+
+PB_BIND(quark_version_v1_StepCalls, quark_version_v1_StepCalls, AUTO)
+
+
+PB_BIND(quark_version_v1_Baseline, quark_version_v1_Baseline, AUTO)
+
+
 PB_BIND(quark_version_v1_RolloutType, quark_version_v1_RolloutType, AUTO)
 
 
@@ -19,6 +28,12 @@ PB_BIND(quark_version_v1_ComparedCalls, quark_version_v1_ComparedCalls, AUTO)
 
 
 PB_BIND(quark_version_v1_Comparison, quark_version_v1_Comparison, AUTO)
+
+
+PB_BIND(quark_version_v1_Crashes, quark_version_v1_Crashes, AUTO)
+
+
+PB_BIND(quark_version_v1_StepState, quark_version_v1_StepState, AUTO)
 
 
 PB_BIND(quark_version_v1_Rollout, quark_version_v1_Rollout, 2)

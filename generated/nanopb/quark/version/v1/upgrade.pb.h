@@ -17,7 +17,7 @@ typedef enum _quark_version_v1_RolloutState {
     quark_version_v1_RolloutState_ROLLOUT_STATE_RUNNING = 1,
     /* An operator stopped it. The percentage stays until someone resumes it. */
     quark_version_v1_RolloutState_ROLLOUT_STATE_PAUSED = 2,
-    /* The tracker stopped it, because the target version fails more often or answers more slowly than the current one. */
+    /* The tracker stopped it, because of a finding against the target version. */
     quark_version_v1_RolloutState_ROLLOUT_STATE_FROZEN = 3,
     quark_version_v1_RolloutState_ROLLOUT_STATE_COMPLETED = 4,
     quark_version_v1_RolloutState_ROLLOUT_STATE_ROLLED_BACK = 5
@@ -33,11 +33,13 @@ typedef enum _quark_version_v1_BadVersionAction {
 } quark_version_v1_BadVersionAction;
 
 typedef enum _quark_version_v1_Verdict {
-    /* One of the versions has fewer than 200 calls. */
+    /* Nothing speaks against the target, but one of the versions has fewer than 200 calls. */
     quark_version_v1_Verdict_VERDICT_UNSPECIFIED = 0,
     quark_version_v1_Verdict_VERDICT_NOT_WORSE = 1,
     quark_version_v1_Verdict_VERDICT_FAILS_MORE = 2,
-    quark_version_v1_Verdict_VERDICT_SLOWER = 3
+    quark_version_v1_Verdict_VERDICT_SLOWER = 3,
+    /* Silos of the target crashed three times. The rollout's `crashes` has the numbers. */
+    quark_version_v1_Verdict_VERDICT_CRASHES = 4
 } quark_version_v1_Verdict;
 
 /* Where a drain is. */
@@ -68,9 +70,10 @@ typedef struct _quark_version_v1_ActorTypeState {
     pb_callback_t actor_type;
     /* The version that LATEST selects, and that actors belong to unless an open rollout gives them its target. */
     pb_callback_t current_version;
-    /* The number of the open rollout of this type. 0: none is open. */
+    /* The number of the open rollout of this type. 0: none is open. 4294967295: none is open, but the current version has too few
+ silos, and `target_version` takes its overflow. Finds follow an overflow as they follow a rollout. */
     uint64_t rollout;
-    /* The target of the open rollout. */
+    /* The target of the open rollout, or the version that takes the overflow. */
     pb_callback_t target_version;
     /* The share of actors that belong to the target, in hundredths of a percent: 0 to 10000. */
     uint32_t basis_points;
@@ -78,6 +81,9 @@ typedef struct _quark_version_v1_ActorTypeState {
     uint32_t state_floor;
     /* Versions that were rolled back. Nobody takes one of them for the current version by itself. */
     pb_callback_t rolled_back_versions;
+    /* How many silos all actors of the type need. It is at least the number of the current version's eligible silos, and at most
+ the number of the silos that are offered at any version. */
+    uint32_t size;
     /* Output only: the revision of the record's last change. */
     uint64_t mod_revision;
     /* Output only: pass it as `if_match` to write only if nobody changed the record since. */
@@ -93,14 +99,34 @@ typedef struct _quark_version_v1_RolloutStep {
     google_protobuf_Duration time;
 } quark_version_v1_RolloutStep;
 
-/* An actor type in a rollout. */
-typedef struct _quark_version_v1_RolloutType {
-    pb_callback_t actor_type;
-    /* The version that was current when the rollout started. A rollback makes it current again. */
-    pb_callback_t from_version;
-    /* Output only: how many eligible silos the type had at other versions than the target when the rollout started. */
-    uint32_t silos;
-} quark_version_v1_RolloutType;
+/* A sum of the calls that silos reported for one version. */
+typedef struct _quark_version_v1_CallSum {
+    uint64_t ok;
+    uint64_t failed;
+    /* Bucket i counts the calls that took less than 2^i ms and are in no earlier bucket. */
+    pb_callback_t latency_buckets;
+} quark_version_v1_CallSum;
+
+/* The calls of both versions in one step. */
+typedef struct _quark_version_v1_StepCalls {
+    /* The index of the step. In a rollout with very many types and steps, the first entry also has the calls of earlier steps. */
+    uint32_t step;
+    bool has_target;
+    quark_version_v1_CallSum target;
+    bool has_current;
+    quark_version_v1_CallSum current;
+} quark_version_v1_StepCalls;
+
+/* The calls of the current version in the 10 minutes before a rollout. */
+typedef struct _quark_version_v1_Baseline {
+    bool has_calls;
+    quark_version_v1_CallSum calls;
+    /* In how much time the calls were counted. */
+    bool has_time;
+    google_protobuf_Duration time;
+    /* How many actors were called. */
+    uint32_t actors;
+} quark_version_v1_Baseline;
 
 /* The calls of one version in a comparison. */
 typedef struct _quark_version_v1_ComparedCalls {
@@ -120,7 +146,58 @@ typedef struct _quark_version_v1_Comparison {
     quark_version_v1_ComparedCalls current;
     /* The latency above which a call counts as slow. */
     uint64_t slow_above_ms;
+    /* Only in a suspicion: the revision of the change that raised it. */
+    uint64_t revision;
 } quark_version_v1_Comparison;
+
+/* An actor type in a rollout. */
+typedef struct _quark_version_v1_RolloutType {
+    pb_callback_t actor_type;
+    /* The version that was current when the rollout started. A rollback makes it current again. */
+    pb_callback_t from_version;
+    /* Output only: how many eligible silos the type had at other versions than the target when the rollout started. */
+    uint32_t silos;
+    /* Output only. Absent if no calls were reported. */
+    bool has_baseline;
+    quark_version_v1_Baseline baseline;
+    /* Output only: the steps that had calls. The entry of the step that runs is only brought up to date now and then. */
+    pb_callback_t steps;
+    /* Output only: calls that speak against the target. The step waits until fresh calls confirm this or clear it. */
+    bool has_suspicion;
+    quark_version_v1_Comparison suspicion;
+} quark_version_v1_RolloutType;
+
+/* The silos of one version that ended without leaving in order, while a rollout was open. */
+typedef struct _quark_version_v1_Crashes {
+    /* Leases that expire within one lease time count as one crash, because one machine may have died. */
+    uint32_t count;
+    /* How many processes ended. */
+    uint32_t processes;
+    /* The most silos that the version had at a crash. */
+    uint32_t silos;
+    /* The silo that crashed last. */
+    pb_callback_t silo_id;
+    /* Leases that expire until then belong to the last crash. */
+    bool has_same_until;
+    google_protobuf_Timestamp same_until;
+    /* An operator accepted so many crashes. Only a further one stops the rollout again. */
+    uint32_t accepted;
+} quark_version_v1_Crashes;
+
+/* How far the step of a rollout is. */
+typedef struct _quark_version_v1_StepState {
+    /* The index of the step. If it is not the rollout's `step`, this message is outdated. */
+    uint32_t step;
+    /* How much of the step's time has run. The tracker only writes this now and then. */
+    bool has_time;
+    google_protobuf_Duration time;
+    /* The step has passed, and the next one lacks silos. */
+    bool passed;
+    /* The share of the target, if it has grown beyond that of the step. */
+    uint32_t basis_points;
+    /* Findings of this step that an operator accepted, beside the rollout's `decision`. */
+    pb_callback_t accepted;
+} quark_version_v1_StepState;
 
 /* Takes actor types from one version to another, step by step. */
 typedef struct _quark_version_v1_Rollout {
@@ -147,12 +224,23 @@ typedef struct _quark_version_v1_Rollout {
     /* Each step waits until both versions have enough calls for a comparison. */
     bool require_comparison;
     quark_version_v1_BadVersionAction on_bad_version;
-    /* Output only: the numbers that froze the rollout or rolled it back. If someone resumes it, they stay until the next step, and
- the tracker does not compare the versions before then. */
+    /* Output only: the numbers that froze the rollout or rolled it back. If someone resumes it, they stay until the next step.
+ Until then, the same finding for the same type does not stop the rollout again. */
     bool has_decision;
     quark_version_v1_Comparison decision;
     /* Output only: the number under which the version before became current again. 0: the rollout was not rolled back. */
     uint64_t rolled_back_as;
+    /* Output only. */
+    bool has_step_state;
+    quark_version_v1_StepState step_state;
+    /* Output only: of the target version. */
+    bool has_crashes;
+    quark_version_v1_Crashes crashes;
+    /* Output only: of the current version. */
+    bool has_current_crashes;
+    quark_version_v1_Crashes current_crashes;
+    /* Output only: the rollout completed, and no type had enough calls for a comparison. */
+    bool nothing_compared;
     /* Output only: the revision of the record's last change. */
     uint64_t mod_revision;
     /* Output only: pass it as `if_match` to write only if nobody changed the record since. */
@@ -207,8 +295,8 @@ extern "C" {
 #define _quark_version_v1_BadVersionAction_ARRAYSIZE ((quark_version_v1_BadVersionAction)(quark_version_v1_BadVersionAction_BAD_VERSION_ACTION_ROLL_BACK+1))
 
 #define _quark_version_v1_Verdict_MIN quark_version_v1_Verdict_VERDICT_UNSPECIFIED
-#define _quark_version_v1_Verdict_MAX quark_version_v1_Verdict_VERDICT_SLOWER
-#define _quark_version_v1_Verdict_ARRAYSIZE ((quark_version_v1_Verdict)(quark_version_v1_Verdict_VERDICT_SLOWER+1))
+#define _quark_version_v1_Verdict_MAX quark_version_v1_Verdict_VERDICT_CRASHES
+#define _quark_version_v1_Verdict_ARRAYSIZE ((quark_version_v1_Verdict)(quark_version_v1_Verdict_VERDICT_CRASHES+1))
 
 #define _quark_version_v1_DrainPhase_MIN quark_version_v1_DrainPhase_DRAIN_PHASE_UNSPECIFIED
 #define _quark_version_v1_DrainPhase_MAX quark_version_v1_DrainPhase_DRAIN_PHASE_CANCELLED
@@ -218,7 +306,12 @@ extern "C" {
 
 
 
+
+
+
 #define quark_version_v1_Comparison_verdict_ENUMTYPE quark_version_v1_Verdict
+
+
 
 #define quark_version_v1_Rollout_state_ENUMTYPE quark_version_v1_RolloutState
 #define quark_version_v1_Rollout_on_bad_version_ENUMTYPE quark_version_v1_BadVersionAction
@@ -227,19 +320,29 @@ extern "C" {
 
 
 /* Initializer values for message structs */
-#define quark_version_v1_ActorTypeState_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_ActorTypeState_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_default {0, false, google_protobuf_Duration_init_default}
-#define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_CallSum_init_default    {0, 0, {{NULL}, NULL}}
+#define quark_version_v1_StepCalls_init_default  {0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default}
+#define quark_version_v1_Baseline_init_default   {false, quark_version_v1_CallSum_init_default, false, google_protobuf_Duration_init_default, 0}
+#define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_default, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_default}
 #define quark_version_v1_ComparedCalls_init_default {0, 0, 0}
-#define quark_version_v1_Comparison_init_default {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_default, false, quark_version_v1_ComparedCalls_init_default, 0}
-#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_Comparison_init_default {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_default, false, quark_version_v1_ComparedCalls_init_default, 0, 0}
+#define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0}
+#define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}}
-#define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_zero   {0, false, google_protobuf_Duration_init_zero}
-#define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}}
+#define quark_version_v1_StepCalls_init_zero     {0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero}
+#define quark_version_v1_Baseline_init_zero      {false, quark_version_v1_CallSum_init_zero, false, google_protobuf_Duration_init_zero, 0}
+#define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_zero, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_zero}
 #define quark_version_v1_ComparedCalls_init_zero {0, 0, 0}
-#define quark_version_v1_Comparison_init_zero    {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_zero, false, quark_version_v1_ComparedCalls_init_zero, 0}
-#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_Comparison_init_zero    {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_zero, false, quark_version_v1_ComparedCalls_init_zero, 0, 0}
+#define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0}
+#define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 
 /* Field tags (for use in manual encoding/decoding) */
@@ -250,13 +353,20 @@ extern "C" {
 #define quark_version_v1_ActorTypeState_basis_points_tag 5
 #define quark_version_v1_ActorTypeState_state_floor_tag 6
 #define quark_version_v1_ActorTypeState_rolled_back_versions_tag 7
+#define quark_version_v1_ActorTypeState_size_tag 8
 #define quark_version_v1_ActorTypeState_mod_revision_tag 19
 #define quark_version_v1_ActorTypeState_etag_tag 20
 #define quark_version_v1_RolloutStep_basis_points_tag 1
 #define quark_version_v1_RolloutStep_time_tag    2
-#define quark_version_v1_RolloutType_actor_type_tag 1
-#define quark_version_v1_RolloutType_from_version_tag 2
-#define quark_version_v1_RolloutType_silos_tag   3
+#define quark_version_v1_CallSum_ok_tag          1
+#define quark_version_v1_CallSum_failed_tag      2
+#define quark_version_v1_CallSum_latency_buckets_tag 3
+#define quark_version_v1_StepCalls_step_tag      1
+#define quark_version_v1_StepCalls_target_tag    2
+#define quark_version_v1_StepCalls_current_tag   3
+#define quark_version_v1_Baseline_calls_tag      1
+#define quark_version_v1_Baseline_time_tag       2
+#define quark_version_v1_Baseline_actors_tag     3
 #define quark_version_v1_ComparedCalls_calls_tag 1
 #define quark_version_v1_ComparedCalls_failed_tag 2
 #define quark_version_v1_ComparedCalls_slow_tag  3
@@ -265,6 +375,24 @@ extern "C" {
 #define quark_version_v1_Comparison_target_tag   3
 #define quark_version_v1_Comparison_current_tag  4
 #define quark_version_v1_Comparison_slow_above_ms_tag 5
+#define quark_version_v1_Comparison_revision_tag 6
+#define quark_version_v1_RolloutType_actor_type_tag 1
+#define quark_version_v1_RolloutType_from_version_tag 2
+#define quark_version_v1_RolloutType_silos_tag   3
+#define quark_version_v1_RolloutType_baseline_tag 4
+#define quark_version_v1_RolloutType_steps_tag   5
+#define quark_version_v1_RolloutType_suspicion_tag 6
+#define quark_version_v1_Crashes_count_tag       1
+#define quark_version_v1_Crashes_processes_tag   2
+#define quark_version_v1_Crashes_silos_tag       3
+#define quark_version_v1_Crashes_silo_id_tag     4
+#define quark_version_v1_Crashes_same_until_tag  5
+#define quark_version_v1_Crashes_accepted_tag    6
+#define quark_version_v1_StepState_step_tag      1
+#define quark_version_v1_StepState_time_tag      2
+#define quark_version_v1_StepState_passed_tag    3
+#define quark_version_v1_StepState_basis_points_tag 4
+#define quark_version_v1_StepState_accepted_tag  5
 #define quark_version_v1_Rollout_number_tag      1
 #define quark_version_v1_Rollout_target_version_tag 2
 #define quark_version_v1_Rollout_actor_types_tag 3
@@ -279,6 +407,10 @@ extern "C" {
 #define quark_version_v1_Rollout_on_bad_version_tag 12
 #define quark_version_v1_Rollout_decision_tag    13
 #define quark_version_v1_Rollout_rolled_back_as_tag 14
+#define quark_version_v1_Rollout_step_state_tag  15
+#define quark_version_v1_Rollout_crashes_tag     16
+#define quark_version_v1_Rollout_current_crashes_tag 17
+#define quark_version_v1_Rollout_nothing_compared_tag 18
 #define quark_version_v1_Rollout_mod_revision_tag 19
 #define quark_version_v1_Rollout_etag_tag        20
 #define quark_version_v1_Drain_silo_id_tag       1
@@ -305,6 +437,7 @@ X(a, CALLBACK, SINGULAR, STRING,   target_version,    4) \
 X(a, STATIC,   SINGULAR, UINT32,   basis_points,      5) \
 X(a, STATIC,   SINGULAR, UINT32,   state_floor,       6) \
 X(a, CALLBACK, REPEATED, STRING,   rolled_back_versions,   7) \
+X(a, STATIC,   SINGULAR, UINT32,   size,              8) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
 X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_ActorTypeState_CALLBACK pb_default_field_callback
@@ -317,12 +450,43 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  time,              2)
 #define quark_version_v1_RolloutStep_DEFAULT NULL
 #define quark_version_v1_RolloutStep_time_MSGTYPE google_protobuf_Duration
 
+#define quark_version_v1_CallSum_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, UINT64,   ok,                1) \
+X(a, STATIC,   SINGULAR, UINT64,   failed,            2) \
+X(a, CALLBACK, REPEATED, UINT64,   latency_buckets,   3)
+#define quark_version_v1_CallSum_CALLBACK pb_default_field_callback
+#define quark_version_v1_CallSum_DEFAULT NULL
+
+#define quark_version_v1_StepCalls_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, UINT32,   step,              1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  target,            2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  current,           3)
+#define quark_version_v1_StepCalls_CALLBACK NULL
+#define quark_version_v1_StepCalls_DEFAULT NULL
+#define quark_version_v1_StepCalls_target_MSGTYPE quark_version_v1_CallSum
+#define quark_version_v1_StepCalls_current_MSGTYPE quark_version_v1_CallSum
+
+#define quark_version_v1_Baseline_FIELDLIST(X, a) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  calls,             1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  time,              2) \
+X(a, STATIC,   SINGULAR, UINT32,   actors,            3)
+#define quark_version_v1_Baseline_CALLBACK NULL
+#define quark_version_v1_Baseline_DEFAULT NULL
+#define quark_version_v1_Baseline_calls_MSGTYPE quark_version_v1_CallSum
+#define quark_version_v1_Baseline_time_MSGTYPE google_protobuf_Duration
+
 #define quark_version_v1_RolloutType_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   actor_type,        1) \
 X(a, CALLBACK, SINGULAR, STRING,   from_version,      2) \
-X(a, STATIC,   SINGULAR, UINT32,   silos,             3)
+X(a, STATIC,   SINGULAR, UINT32,   silos,             3) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  baseline,          4) \
+X(a, CALLBACK, REPEATED, MESSAGE,  steps,             5) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  suspicion,         6)
 #define quark_version_v1_RolloutType_CALLBACK pb_default_field_callback
 #define quark_version_v1_RolloutType_DEFAULT NULL
+#define quark_version_v1_RolloutType_baseline_MSGTYPE quark_version_v1_Baseline
+#define quark_version_v1_RolloutType_steps_MSGTYPE quark_version_v1_StepCalls
+#define quark_version_v1_RolloutType_suspicion_MSGTYPE quark_version_v1_Comparison
 
 #define quark_version_v1_ComparedCalls_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT64,   calls,             1) \
@@ -336,11 +500,34 @@ X(a, CALLBACK, SINGULAR, STRING,   actor_type,        1) \
 X(a, STATIC,   SINGULAR, UENUM,    verdict,           2) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  target,            3) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  current,           4) \
-X(a, STATIC,   SINGULAR, UINT64,   slow_above_ms,     5)
+X(a, STATIC,   SINGULAR, UINT64,   slow_above_ms,     5) \
+X(a, STATIC,   SINGULAR, UINT64,   revision,          6)
 #define quark_version_v1_Comparison_CALLBACK pb_default_field_callback
 #define quark_version_v1_Comparison_DEFAULT NULL
 #define quark_version_v1_Comparison_target_MSGTYPE quark_version_v1_ComparedCalls
 #define quark_version_v1_Comparison_current_MSGTYPE quark_version_v1_ComparedCalls
+
+#define quark_version_v1_Crashes_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, UINT32,   count,             1) \
+X(a, STATIC,   SINGULAR, UINT32,   processes,         2) \
+X(a, STATIC,   SINGULAR, UINT32,   silos,             3) \
+X(a, CALLBACK, SINGULAR, STRING,   silo_id,           4) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  same_until,        5) \
+X(a, STATIC,   SINGULAR, UINT32,   accepted,          6)
+#define quark_version_v1_Crashes_CALLBACK pb_default_field_callback
+#define quark_version_v1_Crashes_DEFAULT NULL
+#define quark_version_v1_Crashes_same_until_MSGTYPE google_protobuf_Timestamp
+
+#define quark_version_v1_StepState_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, UINT32,   step,              1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  time,              2) \
+X(a, STATIC,   SINGULAR, BOOL,     passed,            3) \
+X(a, STATIC,   SINGULAR, UINT32,   basis_points,      4) \
+X(a, CALLBACK, REPEATED, MESSAGE,  accepted,          5)
+#define quark_version_v1_StepState_CALLBACK pb_default_field_callback
+#define quark_version_v1_StepState_DEFAULT NULL
+#define quark_version_v1_StepState_time_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_StepState_accepted_MSGTYPE quark_version_v1_Comparison
 
 #define quark_version_v1_Rollout_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT64,   number,            1) \
@@ -357,6 +544,10 @@ X(a, STATIC,   SINGULAR, BOOL,     require_comparison,  11) \
 X(a, STATIC,   SINGULAR, UENUM,    on_bad_version,   12) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  decision,         13) \
 X(a, STATIC,   SINGULAR, UINT64,   rolled_back_as,   14) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  step_state,       15) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  crashes,          16) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  current_crashes,  17) \
+X(a, STATIC,   SINGULAR, BOOL,     nothing_compared,  18) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
 X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_Rollout_CALLBACK pb_default_field_callback
@@ -367,6 +558,9 @@ X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_Rollout_changed_at_MSGTYPE google_protobuf_Timestamp
 #define quark_version_v1_Rollout_step_spent_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_Rollout_decision_MSGTYPE quark_version_v1_Comparison
+#define quark_version_v1_Rollout_step_state_MSGTYPE quark_version_v1_StepState
+#define quark_version_v1_Rollout_crashes_MSGTYPE quark_version_v1_Crashes
+#define quark_version_v1_Rollout_current_crashes_MSGTYPE quark_version_v1_Crashes
 
 #define quark_version_v1_Drain_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           1) \
@@ -392,25 +586,40 @@ X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 
 extern const pb_msgdesc_t quark_version_v1_ActorTypeState_msg;
 extern const pb_msgdesc_t quark_version_v1_RolloutStep_msg;
+extern const pb_msgdesc_t quark_version_v1_CallSum_msg;
+extern const pb_msgdesc_t quark_version_v1_StepCalls_msg;
+extern const pb_msgdesc_t quark_version_v1_Baseline_msg;
 extern const pb_msgdesc_t quark_version_v1_RolloutType_msg;
 extern const pb_msgdesc_t quark_version_v1_ComparedCalls_msg;
 extern const pb_msgdesc_t quark_version_v1_Comparison_msg;
+extern const pb_msgdesc_t quark_version_v1_Crashes_msg;
+extern const pb_msgdesc_t quark_version_v1_StepState_msg;
 extern const pb_msgdesc_t quark_version_v1_Rollout_msg;
 extern const pb_msgdesc_t quark_version_v1_Drain_msg;
 
 /* Defines for backwards compatibility with code written before nanopb-0.4.0 */
 #define quark_version_v1_ActorTypeState_fields &quark_version_v1_ActorTypeState_msg
 #define quark_version_v1_RolloutStep_fields &quark_version_v1_RolloutStep_msg
+#define quark_version_v1_CallSum_fields &quark_version_v1_CallSum_msg
+#define quark_version_v1_StepCalls_fields &quark_version_v1_StepCalls_msg
+#define quark_version_v1_Baseline_fields &quark_version_v1_Baseline_msg
 #define quark_version_v1_RolloutType_fields &quark_version_v1_RolloutType_msg
 #define quark_version_v1_ComparedCalls_fields &quark_version_v1_ComparedCalls_msg
 #define quark_version_v1_Comparison_fields &quark_version_v1_Comparison_msg
+#define quark_version_v1_Crashes_fields &quark_version_v1_Crashes_msg
+#define quark_version_v1_StepState_fields &quark_version_v1_StepState_msg
 #define quark_version_v1_Rollout_fields &quark_version_v1_Rollout_msg
 #define quark_version_v1_Drain_fields &quark_version_v1_Drain_msg
 
 /* Maximum encoded size of messages (where known) */
 /* quark_version_v1_ActorTypeState_size depends on runtime parameters */
+/* quark_version_v1_CallSum_size depends on runtime parameters */
+/* quark_version_v1_StepCalls_size depends on runtime parameters */
+/* quark_version_v1_Baseline_size depends on runtime parameters */
 /* quark_version_v1_RolloutType_size depends on runtime parameters */
 /* quark_version_v1_Comparison_size depends on runtime parameters */
+/* quark_version_v1_Crashes_size depends on runtime parameters */
+/* quark_version_v1_StepState_size depends on runtime parameters */
 /* quark_version_v1_Rollout_size depends on runtime parameters */
 /* quark_version_v1_Drain_size depends on runtime parameters */
 #define quark_version_v1_ComparedCalls_size      33

@@ -275,10 +275,13 @@ typedef struct _quark_version_v1_CallCount {
     pb_callback_t actor_type;
     pb_callback_t version;
     uint64_t ok;
+    /* Calls that failed. An activation or a save that fails counts as one. So does, once, a call that runs for too long. */
     uint64_t failed;
     /* The calls by latency: bucket i counts the calls that took less than 2^i ms. A call may be counted in its first bucket
  only, or in all later ones too. */
     pb_callback_t latency_buckets;
+    /* About how many different actors of the type were called in the last minute. Left out: `actors` of `activity` counts. */
+    uint32_t actors;
 } quark_version_v1_CallCount;
 
 typedef struct _quark_version_v1_HeartbeatRequest {
@@ -291,10 +294,13 @@ typedef struct _quark_version_v1_HeartbeatRequest {
     /* The silo's incarnation, as the caller knows it. If the record has a newer one, the call gets ABORTED, reason
  SUPERSEDED. Left out: the current one. */
     uint64_t incarnation;
-    /* The calls since the last heartbeat that was answered. */
+    /* The calls since the last heartbeat that was answered. The calls of a refused heartbeat do not count. */
     pb_callback_t calls;
     /* The silo drains and has no actors left. */
     bool empty;
+    /* The number of this report of `calls`. A process counts its reports from 1. If a heartbeat gets no answer, send the same calls
+ with the same number again, and the tracker counts them once. Left out: the tracker counts the calls of every heartbeat. */
+    uint64_t report;
 } quark_version_v1_HeartbeatRequest;
 
 typedef struct _quark_version_v1_HeartbeatResponse {
@@ -801,7 +807,7 @@ typedef struct _quark_version_v1_StartRolloutResponse {
     google_protobuf_Duration age;
     bool has_rollout;
     quark_version_v1_Rollout rollout;
-    /* What may keep callers from the target version. */
+    /* What may keep callers from the target version, or keep the tracker from judging it. */
     pb_callback_t warnings;
 } quark_version_v1_StartRolloutResponse;
 
@@ -814,10 +820,12 @@ typedef struct _quark_version_v1_RolloutProgress {
     google_protobuf_Duration step_left;
     /* Eligible silos of the target version, for the actor type that has the fewest. */
     uint32_t target_silos;
-    /* How many of these the next step needs. */
+    /* How many of these the step needs. If it has passed: how many the next one needs. */
     uint32_t target_silos_needed;
     /* One for each actor type. */
     pb_callback_t comparisons;
+    /* The rollout has waited for silos or for evidence for longer than the tracker's --stalled-after. */
+    bool stalled;
 } quark_version_v1_RolloutProgress;
 
 typedef struct _quark_version_v1_GetRolloutRequest {
@@ -839,6 +847,8 @@ typedef struct _quark_version_v1_GetRolloutResponse {
     quark_version_v1_Rollout rollout;
     bool has_progress;
     quark_version_v1_RolloutProgress progress;
+    /* For people: types whose current version has too few silos for its actors. */
+    pb_callback_t warnings;
 } quark_version_v1_GetRolloutResponse;
 
 typedef struct _quark_version_v1_ListRolloutsRequest {
@@ -885,6 +895,8 @@ typedef struct _quark_version_v1_ControlRolloutResponse {
     google_protobuf_Duration age;
     bool has_rollout;
     quark_version_v1_Rollout rollout;
+    /* For people: a finding that the action overrode, and versions that have too few silos now. */
+    pb_callback_t warnings;
 } quark_version_v1_ControlRolloutResponse;
 
 typedef struct _quark_version_v1_CheckSiloReadyRequest {
@@ -1337,7 +1349,9 @@ typedef struct _quark_version_v1_WatchEnd {
 } quark_version_v1_WatchEnd;
 
 typedef struct _quark_version_v1_WatchProgress {
-    char dummy_field;
+    /* Only if the store is out of reach: how old the tracker's state is. Another tracker may know more. */
+    bool has_age;
+    google_protobuf_Duration age;
 } quark_version_v1_WatchProgress;
 
 typedef struct _quark_version_v1_WatchResponse {
@@ -1530,8 +1544,8 @@ extern "C" {
 #define quark_version_v1_UpdateSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_UnregisterSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
-#define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_HeartbeatResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloVersionsRequest_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
@@ -1577,13 +1591,13 @@ extern "C" {
 #define quark_version_v1_ResumeExpiryResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_StartRolloutRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}}
-#define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
-#define quark_version_v1_GetRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, false, quark_version_v1_RolloutProgress_init_default}
+#define quark_version_v1_GetRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, false, quark_version_v1_RolloutProgress_init_default, {{NULL}, NULL}}
 #define quark_version_v1_ListRolloutsRequest_init_default {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListRolloutsResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ControlRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_ControlRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default}
+#define quark_version_v1_ControlRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_Caller_init_default     {{{NULL}, NULL}, 0}
@@ -1621,7 +1635,7 @@ extern "C" {
 #define quark_version_v1_WatchResponse_init_default {false, quark_version_v1_Position_init_default, {{NULL}, NULL}, 0, {quark_version_v1_WatchReset_init_default}}
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
 #define quark_version_v1_WatchEnd_init_default   {0}
-#define quark_version_v1_WatchProgress_init_default {0}
+#define quark_version_v1_WatchProgress_init_default {false, google_protobuf_Duration_init_default}
 #define quark_version_v1_HeldIncarnation_init_zero {0, {{NULL}, NULL}, 0}
 #define quark_version_v1_RegisterSiloRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_zero, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
@@ -1633,8 +1647,8 @@ extern "C" {
 #define quark_version_v1_UpdateSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_UnregisterSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
-#define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_HeartbeatResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloVersionsRequest_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
@@ -1680,13 +1694,13 @@ extern "C" {
 #define quark_version_v1_ResumeExpiryResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_StartRolloutRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}}
-#define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
-#define quark_version_v1_GetRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, false, quark_version_v1_RolloutProgress_init_zero}
+#define quark_version_v1_GetRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, false, quark_version_v1_RolloutProgress_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_ListRolloutsRequest_init_zero {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListRolloutsResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ControlRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_ControlRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero}
+#define quark_version_v1_ControlRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_Caller_init_zero        {{{NULL}, NULL}, 0}
@@ -1724,7 +1738,7 @@ extern "C" {
 #define quark_version_v1_WatchResponse_init_zero {false, quark_version_v1_Position_init_zero, {{NULL}, NULL}, 0, {quark_version_v1_WatchReset_init_zero}}
 #define quark_version_v1_WatchReset_init_zero    {false, quark_version_v1_Position_init_zero}
 #define quark_version_v1_WatchEnd_init_zero      {0}
-#define quark_version_v1_WatchProgress_init_zero {0}
+#define quark_version_v1_WatchProgress_init_zero {false, google_protobuf_Duration_init_zero}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_HeldIncarnation_incarnation_tag 1
@@ -1796,6 +1810,7 @@ extern "C" {
 #define quark_version_v1_CallCount_ok_tag        3
 #define quark_version_v1_CallCount_failed_tag    4
 #define quark_version_v1_CallCount_latency_buckets_tag 5
+#define quark_version_v1_CallCount_actors_tag    6
 #define quark_version_v1_HeartbeatRequest_cluster_tag 1
 #define quark_version_v1_HeartbeatRequest_silo_id_tag 2
 #define quark_version_v1_HeartbeatRequest_health_tag 3
@@ -1803,6 +1818,7 @@ extern "C" {
 #define quark_version_v1_HeartbeatRequest_incarnation_tag 5
 #define quark_version_v1_HeartbeatRequest_calls_tag 6
 #define quark_version_v1_HeartbeatRequest_empty_tag 7
+#define quark_version_v1_HeartbeatRequest_report_tag 8
 #define quark_version_v1_HeartbeatResponse_position_tag 1
 #define quark_version_v1_HeartbeatResponse_cache_ttl_tag 2
 #define quark_version_v1_HeartbeatResponse_age_tag 3
@@ -2018,6 +2034,7 @@ extern "C" {
 #define quark_version_v1_RolloutProgress_target_silos_tag 3
 #define quark_version_v1_RolloutProgress_target_silos_needed_tag 4
 #define quark_version_v1_RolloutProgress_comparisons_tag 5
+#define quark_version_v1_RolloutProgress_stalled_tag 6
 #define quark_version_v1_GetRolloutRequest_cluster_tag 1
 #define quark_version_v1_GetRolloutRequest_actor_type_tag 2
 #define quark_version_v1_GetRolloutRequest_min_position_tag 15
@@ -2027,6 +2044,7 @@ extern "C" {
 #define quark_version_v1_GetRolloutResponse_age_tag 3
 #define quark_version_v1_GetRolloutResponse_rollout_tag 4
 #define quark_version_v1_GetRolloutResponse_progress_tag 5
+#define quark_version_v1_GetRolloutResponse_warnings_tag 6
 #define quark_version_v1_ListRolloutsRequest_cluster_tag 1
 #define quark_version_v1_ListRolloutsRequest_open_only_tag 2
 #define quark_version_v1_ListRolloutsRequest_page_size_tag 7
@@ -2049,6 +2067,7 @@ extern "C" {
 #define quark_version_v1_ControlRolloutResponse_cache_ttl_tag 2
 #define quark_version_v1_ControlRolloutResponse_age_tag 3
 #define quark_version_v1_ControlRolloutResponse_rollout_tag 4
+#define quark_version_v1_ControlRolloutResponse_warnings_tag 5
 #define quark_version_v1_CheckSiloReadyRequest_cluster_tag 1
 #define quark_version_v1_CheckSiloReadyRequest_silo_id_tag 2
 #define quark_version_v1_CheckSiloReadyResponse_position_tag 1
@@ -2246,6 +2265,7 @@ extern "C" {
 #define quark_version_v1_WatchRequest_record_kinds_tag 9
 #define quark_version_v1_WatchRequest_answers_finds_tag 10
 #define quark_version_v1_WatchReset_position_tag 1
+#define quark_version_v1_WatchProgress_age_tag   1
 #define quark_version_v1_WatchResponse_position_tag 1
 #define quark_version_v1_WatchResponse_reset_tag 2
 #define quark_version_v1_WatchResponse_record_tag 3
@@ -2395,7 +2415,8 @@ X(a, CALLBACK, SINGULAR, STRING,   actor_type,        1) \
 X(a, CALLBACK, SINGULAR, STRING,   version,           2) \
 X(a, STATIC,   SINGULAR, UINT64,   ok,                3) \
 X(a, STATIC,   SINGULAR, UINT64,   failed,            4) \
-X(a, CALLBACK, REPEATED, UINT64,   latency_buckets,   5)
+X(a, CALLBACK, REPEATED, UINT64,   latency_buckets,   5) \
+X(a, STATIC,   SINGULAR, UINT32,   actors,            6)
 #define quark_version_v1_CallCount_CALLBACK pb_default_field_callback
 #define quark_version_v1_CallCount_DEFAULT NULL
 
@@ -2406,7 +2427,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  health,            3) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  activity,          4) \
 X(a, STATIC,   SINGULAR, UINT64,   incarnation,       5) \
 X(a, CALLBACK, REPEATED, MESSAGE,  calls,             6) \
-X(a, STATIC,   SINGULAR, BOOL,     empty,             7)
+X(a, STATIC,   SINGULAR, BOOL,     empty,             7) \
+X(a, STATIC,   SINGULAR, UINT64,   report,            8)
 #define quark_version_v1_HeartbeatRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_HeartbeatRequest_DEFAULT NULL
 #define quark_version_v1_HeartbeatRequest_health_MSGTYPE quark_version_v1_Health
@@ -2900,7 +2922,8 @@ X(a, CALLBACK, SINGULAR, STRING,   waits_for,         1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  step_left,         2) \
 X(a, STATIC,   SINGULAR, UINT32,   target_silos,      3) \
 X(a, STATIC,   SINGULAR, UINT32,   target_silos_needed,   4) \
-X(a, CALLBACK, REPEATED, MESSAGE,  comparisons,       5)
+X(a, CALLBACK, REPEATED, MESSAGE,  comparisons,       5) \
+X(a, STATIC,   SINGULAR, BOOL,     stalled,           6)
 #define quark_version_v1_RolloutProgress_CALLBACK pb_default_field_callback
 #define quark_version_v1_RolloutProgress_DEFAULT NULL
 #define quark_version_v1_RolloutProgress_step_left_MSGTYPE google_protobuf_Duration
@@ -2920,8 +2943,9 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  rollout,           4) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  progress,          5)
-#define quark_version_v1_GetRolloutResponse_CALLBACK NULL
+X(a, STATIC,   OPTIONAL, MESSAGE,  progress,          5) \
+X(a, CALLBACK, REPEATED, STRING,   warnings,          6)
+#define quark_version_v1_GetRolloutResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_GetRolloutResponse_DEFAULT NULL
 #define quark_version_v1_GetRolloutResponse_position_MSGTYPE quark_version_v1_Position
 #define quark_version_v1_GetRolloutResponse_cache_ttl_MSGTYPE google_protobuf_Duration
@@ -2968,8 +2992,9 @@ X(a, CALLBACK, SINGULAR, STRING,   why,              14)
 X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  rollout,           4)
-#define quark_version_v1_ControlRolloutResponse_CALLBACK NULL
+X(a, STATIC,   OPTIONAL, MESSAGE,  rollout,           4) \
+X(a, CALLBACK, REPEATED, STRING,   warnings,          5)
+#define quark_version_v1_ControlRolloutResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_ControlRolloutResponse_DEFAULT NULL
 #define quark_version_v1_ControlRolloutResponse_position_MSGTYPE quark_version_v1_Position
 #define quark_version_v1_ControlRolloutResponse_cache_ttl_MSGTYPE google_protobuf_Duration
@@ -3411,9 +3436,10 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1)
 #define quark_version_v1_WatchEnd_DEFAULT NULL
 
 #define quark_version_v1_WatchProgress_FIELDLIST(X, a) \
-
+X(a, STATIC,   OPTIONAL, MESSAGE,  age,               1)
 #define quark_version_v1_WatchProgress_CALLBACK NULL
 #define quark_version_v1_WatchProgress_DEFAULT NULL
+#define quark_version_v1_WatchProgress_age_MSGTYPE google_protobuf_Duration
 
 extern const pb_msgdesc_t quark_version_v1_HeldIncarnation_msg;
 extern const pb_msgdesc_t quark_version_v1_RegisterSiloRequest_msg;
@@ -3626,7 +3652,7 @@ extern const pb_msgdesc_t quark_version_v1_WatchProgress_msg;
 
 /* Maximum encoded size of messages (where known) */
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_Record_size) && defined(quark_version_v1_RecordKey_size) && defined(quark_version_v1_Change_size)
-union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_version_v1_Position_size)]; char f3[(6 + quark_version_v1_Record_size)]; char f4[(6 + quark_version_v1_RecordKey_size)]; char f6[(6 + quark_version_v1_Change_size)]; char f0[2];};
+union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_version_v1_Position_size)]; char f3[(6 + quark_version_v1_Record_size)]; char f4[(6 + quark_version_v1_RecordKey_size)]; char f6[(6 + quark_version_v1_Change_size)]; char f0[26];};
 #endif
 /* quark_version_v1_HeldIncarnation_size depends on runtime parameters */
 /* quark_version_v1_RegisterSiloRequest_size depends on runtime parameters */
@@ -3680,6 +3706,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_ListRolloutsRequest_size depends on runtime parameters */
 /* quark_version_v1_ListRolloutsResponse_size depends on runtime parameters */
 /* quark_version_v1_ControlRolloutRequest_size depends on runtime parameters */
+/* quark_version_v1_ControlRolloutResponse_size depends on runtime parameters */
 /* quark_version_v1_CheckSiloReadyRequest_size depends on runtime parameters */
 /* quark_version_v1_Caller_size depends on runtime parameters */
 /* quark_version_v1_ActorTypeVersion_size depends on runtime parameters */
@@ -3732,10 +3759,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #endif
 #define quark_version_v1_StatusCount_size        8
 #define quark_version_v1_WatchEnd_size           0
-#define quark_version_v1_WatchProgress_size      0
-#if defined(quark_version_v1_Position_size) && defined(quark_version_v1_Rollout_size)
-#define quark_version_v1_ControlRolloutResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_Rollout_size)
-#endif
+#define quark_version_v1_WatchProgress_size      24
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_Drain_size)
 #define quark_version_v1_CancelDrainResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_Drain_size)
 #define quark_version_v1_GetDrainResponse_size   (60 + quark_version_v1_Position_size + quark_version_v1_Drain_size)

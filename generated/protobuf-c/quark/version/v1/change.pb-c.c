@@ -1223,7 +1223,7 @@ const ProtobufCEnumDescriptor quark__version__v1__record_kind__descriptor =
   quark__version__v1__record_kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[32] =
+static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[34] =
 {
   { "CHANGE_EVENT_UNSPECIFIED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_UNSPECIFIED", 0 },
   { "CHANGE_EVENT_CLUSTER_CREATED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CLUSTER_CREATED", 1 },
@@ -1257,11 +1257,13 @@ static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by
   { "CHANGE_EVENT_MOVE_OVERDUE", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_OVERDUE", 29 },
   { "CHANGE_EVENT_HOLD_ENDED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_HOLD_ENDED", 30 },
   { "CHANGE_EVENT_MOVE_GIVEN_UP", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_GIVEN_UP", 31 },
+  { "CHANGE_EVENT_ROLLOUT_NOTED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_NOTED", 32 },
+  { "CHANGE_EVENT_SHARES_CHANGED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SHARES_CHANGED", 33 },
 };
 static const ProtobufCIntRange quark__version__v1__change_event__value_ranges[] = {
-{0, 0},{0, 32}
+{0, 0},{0, 34}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[32] =
+static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[34] =
 {
   { "CHANGE_EVENT_CLUSTER_CREATED", 1 },
   { "CHANGE_EVENT_CLUSTER_DELETED", 15 },
@@ -1278,11 +1280,13 @@ static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_valu
   { "CHANGE_EVENT_POLICY_SET", 12 },
   { "CHANGE_EVENT_ROLLOUT_COMPLETED", 21 },
   { "CHANGE_EVENT_ROLLOUT_FROZEN", 20 },
+  { "CHANGE_EVENT_ROLLOUT_NOTED", 32 },
   { "CHANGE_EVENT_ROLLOUT_PAUSED", 18 },
   { "CHANGE_EVENT_ROLLOUT_RESUMED", 19 },
   { "CHANGE_EVENT_ROLLOUT_ROLLED_BACK", 22 },
   { "CHANGE_EVENT_ROLLOUT_STARTED", 16 },
   { "CHANGE_EVENT_ROLLOUT_STEPPED", 17 },
+  { "CHANGE_EVENT_SHARES_CHANGED", 33 },
   { "CHANGE_EVENT_SILO_EXPIRED", 6 },
   { "CHANGE_EVENT_SILO_HEALTH", 8 },
   { "CHANGE_EVENT_SILO_LEFT", 5 },
@@ -1303,9 +1307,9 @@ const ProtobufCEnumDescriptor quark__version__v1__change_event__descriptor =
   "ChangeEvent",
   "Quark__Version__V1__ChangeEvent",
   "quark.version.v1",
-  32,
+  34,
   quark__version__v1__change_event__enum_values_by_number,
-  32,
+  34,
   quark__version__v1__change_event__enum_values_by_name,
   1,
   quark__version__v1__change_event__value_ranges,

@@ -111,7 +111,15 @@ typedef enum _Quark__Version__V1__ChangeEvent {
   /*
    * A holder gave moves up and keeps the slots. It may have released others in the same change.
    */
-  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_GIVEN_UP = 31
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_GIVEN_UP = 31,
+  /*
+   * The tracker wrote down how far a step is: its time, its calls, a suspicion, or a share that has grown.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_NOTED = 32,
+  /*
+   * The size of actor types changed, or an overflow began, changed or ended.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SHARES_CHANGED = 33
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__CHANGE_EVENT)
 } Quark__Version__V1__ChangeEvent;
 

@@ -97,6 +97,141 @@ void   quark__version__v1__rollout_step__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__rollout_step__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__call_sum__init
+                     (Quark__Version__V1__CallSum         *message)
+{
+  static const Quark__Version__V1__CallSum init_value = QUARK__VERSION__V1__CALL_SUM__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__call_sum__get_packed_size
+                     (const Quark__Version__V1__CallSum *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__call_sum__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__call_sum__pack
+                     (const Quark__Version__V1__CallSum *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__call_sum__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__call_sum__pack_to_buffer
+                     (const Quark__Version__V1__CallSum *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__call_sum__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__CallSum *
+       quark__version__v1__call_sum__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__CallSum *)
+     protobuf_c_message_unpack (&quark__version__v1__call_sum__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__call_sum__free_unpacked
+                     (Quark__Version__V1__CallSum *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__call_sum__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__step_calls__init
+                     (Quark__Version__V1__StepCalls         *message)
+{
+  static const Quark__Version__V1__StepCalls init_value = QUARK__VERSION__V1__STEP_CALLS__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__step_calls__get_packed_size
+                     (const Quark__Version__V1__StepCalls *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__step_calls__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__step_calls__pack
+                     (const Quark__Version__V1__StepCalls *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__step_calls__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__step_calls__pack_to_buffer
+                     (const Quark__Version__V1__StepCalls *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__step_calls__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__StepCalls *
+       quark__version__v1__step_calls__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__StepCalls *)
+     protobuf_c_message_unpack (&quark__version__v1__step_calls__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__step_calls__free_unpacked
+                     (Quark__Version__V1__StepCalls *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__step_calls__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__baseline__init
+                     (Quark__Version__V1__Baseline         *message)
+{
+  static const Quark__Version__V1__Baseline init_value = QUARK__VERSION__V1__BASELINE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__baseline__get_packed_size
+                     (const Quark__Version__V1__Baseline *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__baseline__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__baseline__pack
+                     (const Quark__Version__V1__Baseline *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__baseline__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__baseline__pack_to_buffer
+                     (const Quark__Version__V1__Baseline *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__baseline__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__Baseline *
+       quark__version__v1__baseline__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__Baseline *)
+     protobuf_c_message_unpack (&quark__version__v1__baseline__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__baseline__free_unpacked
+                     (Quark__Version__V1__Baseline *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__baseline__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__rollout_type__init
                      (Quark__Version__V1__RolloutType         *message)
 {
@@ -232,6 +367,96 @@ void   quark__version__v1__comparison__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__comparison__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__crashes__init
+                     (Quark__Version__V1__Crashes         *message)
+{
+  static const Quark__Version__V1__Crashes init_value = QUARK__VERSION__V1__CRASHES__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__crashes__get_packed_size
+                     (const Quark__Version__V1__Crashes *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__crashes__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__crashes__pack
+                     (const Quark__Version__V1__Crashes *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__crashes__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__crashes__pack_to_buffer
+                     (const Quark__Version__V1__Crashes *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__crashes__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__Crashes *
+       quark__version__v1__crashes__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__Crashes *)
+     protobuf_c_message_unpack (&quark__version__v1__crashes__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__crashes__free_unpacked
+                     (Quark__Version__V1__Crashes *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__crashes__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__step_state__init
+                     (Quark__Version__V1__StepState         *message)
+{
+  static const Quark__Version__V1__StepState init_value = QUARK__VERSION__V1__STEP_STATE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__step_state__get_packed_size
+                     (const Quark__Version__V1__StepState *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__step_state__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__step_state__pack
+                     (const Quark__Version__V1__StepState *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__step_state__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__step_state__pack_to_buffer
+                     (const Quark__Version__V1__StepState *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__step_state__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__StepState *
+       quark__version__v1__step_state__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__StepState *)
+     protobuf_c_message_unpack (&quark__version__v1__step_state__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__step_state__free_unpacked
+                     (Quark__Version__V1__StepState *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__step_state__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__rollout__init
                      (Quark__Version__V1__Rollout         *message)
 {
@@ -322,7 +547,7 @@ void   quark__version__v1__drain__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__drain__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor quark__version__v1__actor_type_state__field_descriptors[9] =
+static const ProtobufCFieldDescriptor quark__version__v1__actor_type_state__field_descriptors[10] =
 {
   {
     "actor_type",
@@ -409,6 +634,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__actor_type_state__fiel
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "size",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ActorTypeState, size),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "mod_revision",
     19,
     PROTOBUF_C_LABEL_NONE,
@@ -437,18 +674,19 @@ static const unsigned quark__version__v1__actor_type_state__field_indices_by_nam
   0,   /* field[0] = actor_type */
   4,   /* field[4] = basis_points */
   1,   /* field[1] = current_version */
-  8,   /* field[8] = etag */
-  7,   /* field[7] = mod_revision */
+  9,   /* field[9] = etag */
+  8,   /* field[8] = mod_revision */
   6,   /* field[6] = rolled_back_versions */
   2,   /* field[2] = rollout */
+  7,   /* field[7] = size */
   5,   /* field[5] = state_floor */
   3,   /* field[3] = target_version */
 };
 static const ProtobufCIntRange quark__version__v1__actor_type_state__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 19, 7 },
-  { 0, 9 }
+  { 19, 8 },
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__actor_type_state__descriptor =
 {
@@ -458,7 +696,7 @@ const ProtobufCMessageDescriptor quark__version__v1__actor_type_state__descripto
   "Quark__Version__V1__ActorTypeState",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ActorTypeState),
-  9,
+  10,
   quark__version__v1__actor_type_state__field_descriptors,
   quark__version__v1__actor_type_state__field_indices_by_name,
   2,  quark__version__v1__actor_type_state__number_ranges,
@@ -516,7 +754,199 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_step__descriptor =
   (ProtobufCMessageInit) quark__version__v1__rollout_step__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout_type__field_descriptors[3] =
+static const ProtobufCFieldDescriptor quark__version__v1__call_sum__field_descriptors[3] =
+{
+  {
+    "ok",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CallSum, ok),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "failed",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CallSum, failed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "latency_buckets",
+    3,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Quark__Version__V1__CallSum, n_latency_buckets),
+    offsetof(Quark__Version__V1__CallSum, latency_buckets),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__call_sum__field_indices_by_name[] = {
+  1,   /* field[1] = failed */
+  2,   /* field[2] = latency_buckets */
+  0,   /* field[0] = ok */
+};
+static const ProtobufCIntRange quark__version__v1__call_sum__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__call_sum__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.CallSum",
+  "CallSum",
+  "Quark__Version__V1__CallSum",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__CallSum),
+  3,
+  quark__version__v1__call_sum__field_descriptors,
+  quark__version__v1__call_sum__field_indices_by_name,
+  1,  quark__version__v1__call_sum__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__call_sum__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__step_calls__field_descriptors[3] =
+{
+  {
+    "step",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StepCalls, step),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "target",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StepCalls, target),
+    &quark__version__v1__call_sum__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "current",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StepCalls, current),
+    &quark__version__v1__call_sum__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__step_calls__field_indices_by_name[] = {
+  2,   /* field[2] = current */
+  0,   /* field[0] = step */
+  1,   /* field[1] = target */
+};
+static const ProtobufCIntRange quark__version__v1__step_calls__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__step_calls__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.StepCalls",
+  "StepCalls",
+  "Quark__Version__V1__StepCalls",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__StepCalls),
+  3,
+  quark__version__v1__step_calls__field_descriptors,
+  quark__version__v1__step_calls__field_indices_by_name,
+  1,  quark__version__v1__step_calls__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__step_calls__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__baseline__field_descriptors[3] =
+{
+  {
+    "calls",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Baseline, calls),
+    &quark__version__v1__call_sum__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "time",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Baseline, time),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "actors",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Baseline, actors),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__baseline__field_indices_by_name[] = {
+  2,   /* field[2] = actors */
+  0,   /* field[0] = calls */
+  1,   /* field[1] = time */
+};
+static const ProtobufCIntRange quark__version__v1__baseline__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__baseline__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.Baseline",
+  "Baseline",
+  "Quark__Version__V1__Baseline",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__Baseline),
+  3,
+  quark__version__v1__baseline__field_descriptors,
+  quark__version__v1__baseline__field_indices_by_name,
+  1,  quark__version__v1__baseline__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__baseline__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__rollout_type__field_descriptors[6] =
 {
   {
     "actor_type",
@@ -554,16 +984,55 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_type__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "baseline",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutType, baseline),
+    &quark__version__v1__baseline__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "steps",
+    5,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__RolloutType, n_steps),
+    offsetof(Quark__Version__V1__RolloutType, steps),
+    &quark__version__v1__step_calls__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "suspicion",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutType, suspicion),
+    &quark__version__v1__comparison__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__rollout_type__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
+  3,   /* field[3] = baseline */
   1,   /* field[1] = from_version */
   2,   /* field[2] = silos */
+  4,   /* field[4] = steps */
+  5,   /* field[5] = suspicion */
 };
 static const ProtobufCIntRange quark__version__v1__rollout_type__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 3 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout_type__descriptor =
 {
@@ -573,7 +1042,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_type__descriptor =
   "Quark__Version__V1__RolloutType",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RolloutType),
-  3,
+  6,
   quark__version__v1__rollout_type__field_descriptors,
   quark__version__v1__rollout_type__field_indices_by_name,
   1,  quark__version__v1__rollout_type__number_ranges,
@@ -644,7 +1113,7 @@ const ProtobufCMessageDescriptor quark__version__v1__compared_calls__descriptor 
   (ProtobufCMessageInit) quark__version__v1__compared_calls__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__comparison__field_descriptors[5] =
+static const ProtobufCFieldDescriptor quark__version__v1__comparison__field_descriptors[6] =
 {
   {
     "actor_type",
@@ -706,10 +1175,23 @@ static const ProtobufCFieldDescriptor quark__version__v1__comparison__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "revision",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Comparison, revision),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__comparison__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
   3,   /* field[3] = current */
+  5,   /* field[5] = revision */
   4,   /* field[4] = slow_above_ms */
   2,   /* field[2] = target */
   1,   /* field[1] = verdict */
@@ -717,7 +1199,7 @@ static const unsigned quark__version__v1__comparison__field_indices_by_name[] = 
 static const ProtobufCIntRange quark__version__v1__comparison__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__comparison__descriptor =
 {
@@ -727,14 +1209,207 @@ const ProtobufCMessageDescriptor quark__version__v1__comparison__descriptor =
   "Quark__Version__V1__Comparison",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Comparison),
-  5,
+  6,
   quark__version__v1__comparison__field_descriptors,
   quark__version__v1__comparison__field_indices_by_name,
   1,  quark__version__v1__comparison__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__comparison__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[16] =
+static const ProtobufCFieldDescriptor quark__version__v1__crashes__field_descriptors[6] =
+{
+  {
+    "count",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Crashes, count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "processes",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Crashes, processes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "silos",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Crashes, silos),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "silo_id",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Crashes, silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "same_until",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Crashes, same_until),
+    &google__protobuf__timestamp__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "accepted",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Crashes, accepted),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__crashes__field_indices_by_name[] = {
+  5,   /* field[5] = accepted */
+  0,   /* field[0] = count */
+  1,   /* field[1] = processes */
+  4,   /* field[4] = same_until */
+  3,   /* field[3] = silo_id */
+  2,   /* field[2] = silos */
+};
+static const ProtobufCIntRange quark__version__v1__crashes__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 6 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__crashes__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.Crashes",
+  "Crashes",
+  "Quark__Version__V1__Crashes",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__Crashes),
+  6,
+  quark__version__v1__crashes__field_descriptors,
+  quark__version__v1__crashes__field_indices_by_name,
+  1,  quark__version__v1__crashes__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__crashes__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__step_state__field_descriptors[5] =
+{
+  {
+    "step",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StepState, step),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "time",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StepState, time),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "passed",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StepState, passed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "basis_points",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StepState, basis_points),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "accepted",
+    5,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__StepState, n_accepted),
+    offsetof(Quark__Version__V1__StepState, accepted),
+    &quark__version__v1__comparison__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__step_state__field_indices_by_name[] = {
+  4,   /* field[4] = accepted */
+  3,   /* field[3] = basis_points */
+  2,   /* field[2] = passed */
+  0,   /* field[0] = step */
+  1,   /* field[1] = time */
+};
+static const ProtobufCIntRange quark__version__v1__step_state__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 5 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__step_state__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.StepState",
+  "StepState",
+  "Quark__Version__V1__StepState",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__StepState),
+  5,
+  quark__version__v1__step_state__field_descriptors,
+  quark__version__v1__step_state__field_indices_by_name,
+  1,  quark__version__v1__step_state__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__step_state__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[20] =
 {
   {
     "number",
@@ -905,6 +1580,54 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descrip
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "step_state",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, step_state),
+    &quark__version__v1__step_state__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "crashes",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, crashes),
+    &quark__version__v1__crashes__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "current_crashes",
+    17,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, current_crashes),
+    &quark__version__v1__crashes__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "nothing_compared",
+    18,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, nothing_compared),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "mod_revision",
     19,
     PROTOBUF_C_LABEL_NONE,
@@ -932,9 +1655,12 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descrip
 static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   2,   /* field[2] = actor_types */
   7,   /* field[7] = changed_at */
+  15,   /* field[15] = crashes */
+  16,   /* field[16] = current_crashes */
   12,   /* field[12] = decision */
-  15,   /* field[15] = etag */
-  14,   /* field[14] = mod_revision */
+  19,   /* field[19] = etag */
+  18,   /* field[18] = mod_revision */
+  17,   /* field[17] = nothing_compared */
   0,   /* field[0] = number */
   11,   /* field[11] = on_bad_version */
   9,   /* field[9] = one_way */
@@ -944,14 +1670,14 @@ static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   5,   /* field[5] = state */
   4,   /* field[4] = step */
   8,   /* field[8] = step_spent */
+  14,   /* field[14] = step_state */
   3,   /* field[3] = steps */
   1,   /* field[1] = target_version */
 };
-static const ProtobufCIntRange quark__version__v1__rollout__number_ranges[2 + 1] =
+static const ProtobufCIntRange quark__version__v1__rollout__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 19, 14 },
-  { 0, 16 }
+  { 0, 20 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
 {
@@ -961,10 +1687,10 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   "Quark__Version__V1__Rollout",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Rollout),
-  16,
+  20,
   quark__version__v1__rollout__field_descriptors,
   quark__version__v1__rollout__field_indices_by_name,
-  2,  quark__version__v1__rollout__number_ranges,
+  1,  quark__version__v1__rollout__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__rollout__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -1242,18 +1968,20 @@ const ProtobufCEnumDescriptor quark__version__v1__bad_version_action__descriptor
   quark__version__v1__bad_version_action__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_number[4] =
+static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_number[5] =
 {
   { "VERDICT_UNSPECIFIED", "QUARK__VERSION__V1__VERDICT__VERDICT_UNSPECIFIED", 0 },
   { "VERDICT_NOT_WORSE", "QUARK__VERSION__V1__VERDICT__VERDICT_NOT_WORSE", 1 },
   { "VERDICT_FAILS_MORE", "QUARK__VERSION__V1__VERDICT__VERDICT_FAILS_MORE", 2 },
   { "VERDICT_SLOWER", "QUARK__VERSION__V1__VERDICT__VERDICT_SLOWER", 3 },
+  { "VERDICT_CRASHES", "QUARK__VERSION__V1__VERDICT__VERDICT_CRASHES", 4 },
 };
 static const ProtobufCIntRange quark__version__v1__verdict__value_ranges[] = {
-{0, 0},{0, 4}
+{0, 0},{0, 5}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__verdict__enum_values_by_name[4] =
+static const ProtobufCEnumValueIndex quark__version__v1__verdict__enum_values_by_name[5] =
 {
+  { "VERDICT_CRASHES", 4 },
   { "VERDICT_FAILS_MORE", 2 },
   { "VERDICT_NOT_WORSE", 1 },
   { "VERDICT_SLOWER", 3 },
@@ -1266,9 +1994,9 @@ const ProtobufCEnumDescriptor quark__version__v1__verdict__descriptor =
   "Verdict",
   "Quark__Version__V1__Verdict",
   "quark.version.v1",
-  4,
+  5,
   quark__version__v1__verdict__enum_values_by_number,
-  4,
+  5,
   quark__version__v1__verdict__enum_values_by_name,
   1,
   quark__version__v1__verdict__value_ranges,

@@ -19,9 +19,14 @@ PROTOBUF_C__BEGIN_DECLS
 
 typedef struct Quark__Version__V1__ActorTypeState Quark__Version__V1__ActorTypeState;
 typedef struct Quark__Version__V1__RolloutStep Quark__Version__V1__RolloutStep;
+typedef struct Quark__Version__V1__CallSum Quark__Version__V1__CallSum;
+typedef struct Quark__Version__V1__StepCalls Quark__Version__V1__StepCalls;
+typedef struct Quark__Version__V1__Baseline Quark__Version__V1__Baseline;
 typedef struct Quark__Version__V1__RolloutType Quark__Version__V1__RolloutType;
 typedef struct Quark__Version__V1__ComparedCalls Quark__Version__V1__ComparedCalls;
 typedef struct Quark__Version__V1__Comparison Quark__Version__V1__Comparison;
+typedef struct Quark__Version__V1__Crashes Quark__Version__V1__Crashes;
+typedef struct Quark__Version__V1__StepState Quark__Version__V1__StepState;
 typedef struct Quark__Version__V1__Rollout Quark__Version__V1__Rollout;
 typedef struct Quark__Version__V1__Drain Quark__Version__V1__Drain;
 
@@ -36,7 +41,7 @@ typedef enum _Quark__Version__V1__RolloutState {
    */
   QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_PAUSED = 2,
   /*
-   * The tracker stopped it, because the target version fails more often or answers more slowly than the current one.
+   * The tracker stopped it, because of a finding against the target version.
    */
   QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_FROZEN = 3,
   QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED = 4,
@@ -60,12 +65,16 @@ typedef enum _Quark__Version__V1__BadVersionAction {
 } Quark__Version__V1__BadVersionAction;
 typedef enum _Quark__Version__V1__Verdict {
   /*
-   * One of the versions has fewer than 200 calls.
+   * Nothing speaks against the target, but one of the versions has fewer than 200 calls.
    */
   QUARK__VERSION__V1__VERDICT__VERDICT_UNSPECIFIED = 0,
   QUARK__VERSION__V1__VERDICT__VERDICT_NOT_WORSE = 1,
   QUARK__VERSION__V1__VERDICT__VERDICT_FAILS_MORE = 2,
-  QUARK__VERSION__V1__VERDICT__VERDICT_SLOWER = 3
+  QUARK__VERSION__V1__VERDICT__VERDICT_SLOWER = 3,
+  /*
+   * Silos of the target crashed three times. The rollout's `crashes` has the numbers.
+   */
+  QUARK__VERSION__V1__VERDICT__VERDICT_CRASHES = 4
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__VERDICT)
 } Quark__Version__V1__Verdict;
 /*
@@ -123,11 +132,12 @@ struct  Quark__Version__V1__ActorTypeState
    */
   char *current_version;
   /*
-   * The number of the open rollout of this type. 0: none is open.
+   * The number of the open rollout of this type. 0: none is open. 4294967295: none is open, but the current version has too few
+   * silos, and `target_version` takes its overflow. Finds follow an overflow as they follow a rollout.
    */
   uint64_t rollout;
   /*
-   * The target of the open rollout.
+   * The target of the open rollout, or the version that takes the overflow.
    */
   char *target_version;
   /*
@@ -144,6 +154,11 @@ struct  Quark__Version__V1__ActorTypeState
   size_t n_rolled_back_versions;
   char **rolled_back_versions;
   /*
+   * How many silos all actors of the type need. It is at least the number of the current version's eligible silos, and at most
+   * the number of the silos that are offered at any version.
+   */
+  uint32_t size;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -154,7 +169,7 @@ struct  Quark__Version__V1__ActorTypeState
 };
 #define QUARK__VERSION__V1__ACTOR_TYPE_STATE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__actor_type_state__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -178,6 +193,64 @@ struct  Quark__Version__V1__RolloutStep
 
 
 /*
+ * A sum of the calls that silos reported for one version.
+ */
+struct  Quark__Version__V1__CallSum
+{
+  ProtobufCMessage base;
+  uint64_t ok;
+  uint64_t failed;
+  /*
+   * Bucket i counts the calls that took less than 2^i ms and are in no earlier bucket.
+   */
+  size_t n_latency_buckets;
+  uint64_t *latency_buckets;
+};
+#define QUARK__VERSION__V1__CALL_SUM__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__call_sum__descriptor) \
+    , 0, 0, 0,NULL }
+
+
+/*
+ * The calls of both versions in one step.
+ */
+struct  Quark__Version__V1__StepCalls
+{
+  ProtobufCMessage base;
+  /*
+   * The index of the step. In a rollout with very many types and steps, the first entry also has the calls of earlier steps.
+   */
+  uint32_t step;
+  Quark__Version__V1__CallSum *target;
+  Quark__Version__V1__CallSum *current;
+};
+#define QUARK__VERSION__V1__STEP_CALLS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__step_calls__descriptor) \
+    , 0, NULL, NULL }
+
+
+/*
+ * The calls of the current version in the 10 minutes before a rollout.
+ */
+struct  Quark__Version__V1__Baseline
+{
+  ProtobufCMessage base;
+  Quark__Version__V1__CallSum *calls;
+  /*
+   * In how much time the calls were counted.
+   */
+  Google__Protobuf__Duration *time;
+  /*
+   * How many actors were called.
+   */
+  uint32_t actors;
+};
+#define QUARK__VERSION__V1__BASELINE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__baseline__descriptor) \
+    , NULL, NULL, 0 }
+
+
+/*
  * An actor type in a rollout.
  */
 struct  Quark__Version__V1__RolloutType
@@ -192,10 +265,23 @@ struct  Quark__Version__V1__RolloutType
    * Output only: how many eligible silos the type had at other versions than the target when the rollout started.
    */
   uint32_t silos;
+  /*
+   * Output only. Absent if no calls were reported.
+   */
+  Quark__Version__V1__Baseline *baseline;
+  /*
+   * Output only: the steps that had calls. The entry of the step that runs is only brought up to date now and then.
+   */
+  size_t n_steps;
+  Quark__Version__V1__StepCalls **steps;
+  /*
+   * Output only: calls that speak against the target. The step waits until fresh calls confirm this or clear it.
+   */
+  Quark__Version__V1__Comparison *suspicion;
 };
 #define QUARK__VERSION__V1__ROLLOUT_TYPE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout_type__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, NULL, 0,NULL, NULL }
 
 
 /*
@@ -230,10 +316,83 @@ struct  Quark__Version__V1__Comparison
    * The latency above which a call counts as slow.
    */
   uint64_t slow_above_ms;
+  /*
+   * Only in a suspicion: the revision of the change that raised it.
+   */
+  uint64_t revision;
 };
 #define QUARK__VERSION__V1__COMPARISON__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__comparison__descriptor) \
-    , (char *)protobuf_c_empty_string, QUARK__VERSION__V1__VERDICT__VERDICT_UNSPECIFIED, NULL, NULL, 0 }
+    , (char *)protobuf_c_empty_string, QUARK__VERSION__V1__VERDICT__VERDICT_UNSPECIFIED, NULL, NULL, 0, 0 }
+
+
+/*
+ * The silos of one version that ended without leaving in order, while a rollout was open.
+ */
+struct  Quark__Version__V1__Crashes
+{
+  ProtobufCMessage base;
+  /*
+   * Leases that expire within one lease time count as one crash, because one machine may have died.
+   */
+  uint32_t count;
+  /*
+   * How many processes ended.
+   */
+  uint32_t processes;
+  /*
+   * The most silos that the version had at a crash.
+   */
+  uint32_t silos;
+  /*
+   * The silo that crashed last.
+   */
+  char *silo_id;
+  /*
+   * Leases that expire until then belong to the last crash.
+   */
+  Google__Protobuf__Timestamp *same_until;
+  /*
+   * An operator accepted so many crashes. Only a further one stops the rollout again.
+   */
+  uint32_t accepted;
+};
+#define QUARK__VERSION__V1__CRASHES__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__crashes__descriptor) \
+    , 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0 }
+
+
+/*
+ * How far the step of a rollout is.
+ */
+struct  Quark__Version__V1__StepState
+{
+  ProtobufCMessage base;
+  /*
+   * The index of the step. If it is not the rollout's `step`, this message is outdated.
+   */
+  uint32_t step;
+  /*
+   * How much of the step's time has run. The tracker only writes this now and then.
+   */
+  Google__Protobuf__Duration *time;
+  /*
+   * The step has passed, and the next one lacks silos.
+   */
+  protobuf_c_boolean passed;
+  /*
+   * The share of the target, if it has grown beyond that of the step.
+   */
+  uint32_t basis_points;
+  /*
+   * Findings of this step that an operator accepted, beside the rollout's `decision`.
+   */
+  size_t n_accepted;
+  Quark__Version__V1__Comparison **accepted;
+};
+#define QUARK__VERSION__V1__STEP_STATE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__step_state__descriptor) \
+    , 0, NULL, 0, 0, 0,NULL }
 
 
 /*
@@ -281,14 +440,30 @@ struct  Quark__Version__V1__Rollout
   protobuf_c_boolean require_comparison;
   Quark__Version__V1__BadVersionAction on_bad_version;
   /*
-   * Output only: the numbers that froze the rollout or rolled it back. If someone resumes it, they stay until the next step, and
-   * the tracker does not compare the versions before then.
+   * Output only: the numbers that froze the rollout or rolled it back. If someone resumes it, they stay until the next step.
+   * Until then, the same finding for the same type does not stop the rollout again.
    */
   Quark__Version__V1__Comparison *decision;
   /*
    * Output only: the number under which the version before became current again. 0: the rollout was not rolled back.
    */
   uint64_t rolled_back_as;
+  /*
+   * Output only.
+   */
+  Quark__Version__V1__StepState *step_state;
+  /*
+   * Output only: of the target version.
+   */
+  Quark__Version__V1__Crashes *crashes;
+  /*
+   * Output only: of the current version.
+   */
+  Quark__Version__V1__Crashes *current_crashes;
+  /*
+   * Output only: the rollout completed, and no type had enough calls for a comparison.
+   */
+  protobuf_c_boolean nothing_compared;
   /*
    * Output only: the revision of the record's last change.
    */
@@ -300,7 +475,7 @@ struct  Quark__Version__V1__Rollout
 };
 #define QUARK__VERSION__V1__ROLLOUT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, 0, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -400,6 +575,63 @@ Quark__Version__V1__RolloutStep *
 void   quark__version__v1__rollout_step__free_unpacked
                      (Quark__Version__V1__RolloutStep *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__CallSum methods */
+void   quark__version__v1__call_sum__init
+                     (Quark__Version__V1__CallSum         *message);
+size_t quark__version__v1__call_sum__get_packed_size
+                     (const Quark__Version__V1__CallSum   *message);
+size_t quark__version__v1__call_sum__pack
+                     (const Quark__Version__V1__CallSum   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__call_sum__pack_to_buffer
+                     (const Quark__Version__V1__CallSum   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__CallSum *
+       quark__version__v1__call_sum__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__call_sum__free_unpacked
+                     (Quark__Version__V1__CallSum *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__StepCalls methods */
+void   quark__version__v1__step_calls__init
+                     (Quark__Version__V1__StepCalls         *message);
+size_t quark__version__v1__step_calls__get_packed_size
+                     (const Quark__Version__V1__StepCalls   *message);
+size_t quark__version__v1__step_calls__pack
+                     (const Quark__Version__V1__StepCalls   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__step_calls__pack_to_buffer
+                     (const Quark__Version__V1__StepCalls   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__StepCalls *
+       quark__version__v1__step_calls__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__step_calls__free_unpacked
+                     (Quark__Version__V1__StepCalls *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__Baseline methods */
+void   quark__version__v1__baseline__init
+                     (Quark__Version__V1__Baseline         *message);
+size_t quark__version__v1__baseline__get_packed_size
+                     (const Quark__Version__V1__Baseline   *message);
+size_t quark__version__v1__baseline__pack
+                     (const Quark__Version__V1__Baseline   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__baseline__pack_to_buffer
+                     (const Quark__Version__V1__Baseline   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__Baseline *
+       quark__version__v1__baseline__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__baseline__free_unpacked
+                     (Quark__Version__V1__Baseline *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__RolloutType methods */
 void   quark__version__v1__rollout_type__init
                      (Quark__Version__V1__RolloutType         *message);
@@ -457,6 +689,44 @@ Quark__Version__V1__Comparison *
 void   quark__version__v1__comparison__free_unpacked
                      (Quark__Version__V1__Comparison *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__Crashes methods */
+void   quark__version__v1__crashes__init
+                     (Quark__Version__V1__Crashes         *message);
+size_t quark__version__v1__crashes__get_packed_size
+                     (const Quark__Version__V1__Crashes   *message);
+size_t quark__version__v1__crashes__pack
+                     (const Quark__Version__V1__Crashes   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__crashes__pack_to_buffer
+                     (const Quark__Version__V1__Crashes   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__Crashes *
+       quark__version__v1__crashes__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__crashes__free_unpacked
+                     (Quark__Version__V1__Crashes *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__StepState methods */
+void   quark__version__v1__step_state__init
+                     (Quark__Version__V1__StepState         *message);
+size_t quark__version__v1__step_state__get_packed_size
+                     (const Quark__Version__V1__StepState   *message);
+size_t quark__version__v1__step_state__pack
+                     (const Quark__Version__V1__StepState   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__step_state__pack_to_buffer
+                     (const Quark__Version__V1__StepState   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__StepState *
+       quark__version__v1__step_state__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__step_state__free_unpacked
+                     (Quark__Version__V1__StepState *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__Rollout methods */
 void   quark__version__v1__rollout__init
                      (Quark__Version__V1__Rollout         *message);
@@ -503,6 +773,15 @@ typedef void (*Quark__Version__V1__ActorTypeState_Closure)
 typedef void (*Quark__Version__V1__RolloutStep_Closure)
                  (const Quark__Version__V1__RolloutStep *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__CallSum_Closure)
+                 (const Quark__Version__V1__CallSum *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__StepCalls_Closure)
+                 (const Quark__Version__V1__StepCalls *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__Baseline_Closure)
+                 (const Quark__Version__V1__Baseline *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__RolloutType_Closure)
                  (const Quark__Version__V1__RolloutType *message,
                   void *closure_data);
@@ -511,6 +790,12 @@ typedef void (*Quark__Version__V1__ComparedCalls_Closure)
                   void *closure_data);
 typedef void (*Quark__Version__V1__Comparison_Closure)
                  (const Quark__Version__V1__Comparison *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__Crashes_Closure)
+                 (const Quark__Version__V1__Crashes *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__StepState_Closure)
+                 (const Quark__Version__V1__StepState *message,
                   void *closure_data);
 typedef void (*Quark__Version__V1__Rollout_Closure)
                  (const Quark__Version__V1__Rollout *message,
@@ -530,9 +815,14 @@ extern const ProtobufCEnumDescriptor    quark__version__v1__verdict__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__drain_phase__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__actor_type_state__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__rollout_step__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__call_sum__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__step_calls__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__baseline__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__rollout_type__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__compared_calls__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__comparison__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__crashes__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__step_state__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor;
 

@@ -5677,7 +5677,7 @@ const ProtobufCMessageDescriptor quark__version__v1__unregister_silo_response__d
   (ProtobufCMessageInit) quark__version__v1__unregister_silo_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__call_count__field_descriptors[5] =
+static const ProtobufCFieldDescriptor quark__version__v1__call_count__field_descriptors[6] =
 {
   {
     "actor_type",
@@ -5739,9 +5739,22 @@ static const ProtobufCFieldDescriptor quark__version__v1__call_count__field_desc
     0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "actors",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CallCount, actors),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__call_count__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
+  5,   /* field[5] = actors */
   3,   /* field[3] = failed */
   4,   /* field[4] = latency_buckets */
   2,   /* field[2] = ok */
@@ -5750,7 +5763,7 @@ static const unsigned quark__version__v1__call_count__field_indices_by_name[] = 
 static const ProtobufCIntRange quark__version__v1__call_count__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__call_count__descriptor =
 {
@@ -5760,14 +5773,14 @@ const ProtobufCMessageDescriptor quark__version__v1__call_count__descriptor =
   "Quark__Version__V1__CallCount",
   "quark.version.v1",
   sizeof(Quark__Version__V1__CallCount),
-  5,
+  6,
   quark__version__v1__call_count__field_descriptors,
   quark__version__v1__call_count__field_indices_by_name,
   1,  quark__version__v1__call_count__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__call_count__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_request__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_request__field_descriptors[8] =
 {
   {
     "cluster",
@@ -5853,6 +5866,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_request__fie
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "report",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HeartbeatRequest, report),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__heartbeat_request__field_indices_by_name[] = {
   3,   /* field[3] = activity */
@@ -5861,12 +5886,13 @@ static const unsigned quark__version__v1__heartbeat_request__field_indices_by_na
   6,   /* field[6] = empty */
   2,   /* field[2] = health */
   4,   /* field[4] = incarnation */
+  7,   /* field[7] = report */
   1,   /* field[1] = silo_id */
 };
 static const ProtobufCIntRange quark__version__v1__heartbeat_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__heartbeat_request__descriptor =
 {
@@ -5876,7 +5902,7 @@ const ProtobufCMessageDescriptor quark__version__v1__heartbeat_request__descript
   "Quark__Version__V1__HeartbeatRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__HeartbeatRequest),
-  7,
+  8,
   quark__version__v1__heartbeat_request__field_descriptors,
   quark__version__v1__heartbeat_request__field_indices_by_name,
   1,  quark__version__v1__heartbeat_request__number_ranges,
@@ -9757,7 +9783,7 @@ const ProtobufCMessageDescriptor quark__version__v1__start_rollout_response__des
   (ProtobufCMessageInit) quark__version__v1__start_rollout_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__field_descriptors[5] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__field_descriptors[6] =
 {
   {
     "waits_for",
@@ -9819,9 +9845,22 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__fiel
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "stalled",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutProgress, stalled),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__rollout_progress__field_indices_by_name[] = {
   4,   /* field[4] = comparisons */
+  5,   /* field[5] = stalled */
   1,   /* field[1] = step_left */
   2,   /* field[2] = target_silos */
   3,   /* field[3] = target_silos_needed */
@@ -9830,7 +9869,7 @@ static const unsigned quark__version__v1__rollout_progress__field_indices_by_nam
 static const ProtobufCIntRange quark__version__v1__rollout_progress__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout_progress__descriptor =
 {
@@ -9840,7 +9879,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_progress__descripto
   "Quark__Version__V1__RolloutProgress",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RolloutProgress),
-  5,
+  6,
   quark__version__v1__rollout_progress__field_descriptors,
   quark__version__v1__rollout_progress__field_indices_by_name,
   1,  quark__version__v1__rollout_progress__number_ranges,
@@ -9925,7 +9964,7 @@ const ProtobufCMessageDescriptor quark__version__v1__get_rollout_request__descri
   (ProtobufCMessageInit) quark__version__v1__get_rollout_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__get_rollout_response__field_descriptors[5] =
+static const ProtobufCFieldDescriptor quark__version__v1__get_rollout_response__field_descriptors[6] =
 {
   {
     "position",
@@ -9987,6 +10026,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__get_rollout_response__
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "warnings",
+    6,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__GetRolloutResponse, n_warnings),
+    offsetof(Quark__Version__V1__GetRolloutResponse, warnings),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__get_rollout_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
@@ -9994,11 +10045,12 @@ static const unsigned quark__version__v1__get_rollout_response__field_indices_by
   0,   /* field[0] = position */
   4,   /* field[4] = progress */
   3,   /* field[3] = rollout */
+  5,   /* field[5] = warnings */
 };
 static const ProtobufCIntRange quark__version__v1__get_rollout_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__get_rollout_response__descriptor =
 {
@@ -10008,7 +10060,7 @@ const ProtobufCMessageDescriptor quark__version__v1__get_rollout_response__descr
   "Quark__Version__V1__GetRolloutResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__GetRolloutResponse),
-  5,
+  6,
   quark__version__v1__get_rollout_response__field_descriptors,
   quark__version__v1__get_rollout_response__field_indices_by_name,
   1,  quark__version__v1__get_rollout_response__number_ranges,
@@ -10327,7 +10379,7 @@ const ProtobufCMessageDescriptor quark__version__v1__control_rollout_request__de
   (ProtobufCMessageInit) quark__version__v1__control_rollout_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__control_rollout_response__field_descriptors[4] =
+static const ProtobufCFieldDescriptor quark__version__v1__control_rollout_response__field_descriptors[5] =
 {
   {
     "position",
@@ -10377,17 +10429,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__control_rollout_respon
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "warnings",
+    5,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__ControlRolloutResponse, n_warnings),
+    offsetof(Quark__Version__V1__ControlRolloutResponse, warnings),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__control_rollout_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
   1,   /* field[1] = cache_ttl */
   0,   /* field[0] = position */
   3,   /* field[3] = rollout */
+  4,   /* field[4] = warnings */
 };
 static const ProtobufCIntRange quark__version__v1__control_rollout_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 4 }
+  { 0, 5 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__control_rollout_response__descriptor =
 {
@@ -10397,7 +10462,7 @@ const ProtobufCMessageDescriptor quark__version__v1__control_rollout_response__d
   "Quark__Version__V1__ControlRolloutResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ControlRolloutResponse),
-  4,
+  5,
   quark__version__v1__control_rollout_response__field_descriptors,
   quark__version__v1__control_rollout_response__field_indices_by_name,
   1,  quark__version__v1__control_rollout_response__number_ranges,
@@ -13989,9 +14054,29 @@ const ProtobufCMessageDescriptor quark__version__v1__watch_end__descriptor =
   (ProtobufCMessageInit) quark__version__v1__watch_end__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-#define quark__version__v1__watch_progress__field_descriptors NULL
-#define quark__version__v1__watch_progress__field_indices_by_name NULL
-#define quark__version__v1__watch_progress__number_ranges NULL
+static const ProtobufCFieldDescriptor quark__version__v1__watch_progress__field_descriptors[1] =
+{
+  {
+    "age",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__WatchProgress, age),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__watch_progress__field_indices_by_name[] = {
+  0,   /* field[0] = age */
+};
+static const ProtobufCIntRange quark__version__v1__watch_progress__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
 const ProtobufCMessageDescriptor quark__version__v1__watch_progress__descriptor =
 {
   PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
@@ -14000,10 +14085,10 @@ const ProtobufCMessageDescriptor quark__version__v1__watch_progress__descriptor 
   "Quark__Version__V1__WatchProgress",
   "quark.version.v1",
   sizeof(Quark__Version__V1__WatchProgress),
-  0,
+  1,
   quark__version__v1__watch_progress__field_descriptors,
   quark__version__v1__watch_progress__field_indices_by_name,
-  0,  quark__version__v1__watch_progress__number_ranges,
+  1,  quark__version__v1__watch_progress__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__watch_progress__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -550,6 +550,9 @@ struct  Quark__Version__V1__CallCount
   char *actor_type;
   char *version;
   uint64_t ok;
+  /*
+   * Calls that failed. An activation or a save that fails counts as one. So does, once, a call that runs for too long.
+   */
   uint64_t failed;
   /*
    * The calls by latency: bucket i counts the calls that took less than 2^i ms. A call may be counted in its first bucket
@@ -557,10 +560,14 @@ struct  Quark__Version__V1__CallCount
    */
   size_t n_latency_buckets;
   uint64_t *latency_buckets;
+  /*
+   * About how many different actors of the type were called in the last minute. Left out: `actors` of `activity` counts.
+   */
+  uint32_t actors;
 };
 #define QUARK__VERSION__V1__CALL_COUNT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__call_count__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0 }
 
 
 struct  Quark__Version__V1__HeartbeatRequest
@@ -576,7 +583,7 @@ struct  Quark__Version__V1__HeartbeatRequest
    */
   uint64_t incarnation;
   /*
-   * The calls since the last heartbeat that was answered.
+   * The calls since the last heartbeat that was answered. The calls of a refused heartbeat do not count.
    */
   size_t n_calls;
   Quark__Version__V1__CallCount **calls;
@@ -584,10 +591,15 @@ struct  Quark__Version__V1__HeartbeatRequest
    * The silo drains and has no actors left.
    */
   protobuf_c_boolean empty;
+  /*
+   * The number of this report of `calls`. A process counts its reports from 1. If a heartbeat gets no answer, send the same calls
+   * with the same number again, and the tracker counts them once. Left out: the tracker counts the calls of every heartbeat.
+   */
+  uint64_t report;
 };
 #define QUARK__VERSION__V1__HEARTBEAT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__heartbeat_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0,NULL, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0,NULL, 0, 0 }
 
 
 struct  Quark__Version__V1__HeartbeatResponse
@@ -1447,7 +1459,7 @@ struct  Quark__Version__V1__StartRolloutResponse
   Google__Protobuf__Duration *age;
   Quark__Version__V1__Rollout *rollout;
   /*
-   * What may keep callers from the target version.
+   * What may keep callers from the target version, or keep the tracker from judging it.
    */
   size_t n_warnings;
   char **warnings;
@@ -1476,7 +1488,7 @@ struct  Quark__Version__V1__RolloutProgress
    */
   uint32_t target_silos;
   /*
-   * How many of these the next step needs.
+   * How many of these the step needs. If it has passed: how many the next one needs.
    */
   uint32_t target_silos_needed;
   /*
@@ -1484,10 +1496,14 @@ struct  Quark__Version__V1__RolloutProgress
    */
   size_t n_comparisons;
   Quark__Version__V1__Comparison **comparisons;
+  /*
+   * The rollout has waited for silos or for evidence for longer than the tracker's --stalled-after.
+   */
+  protobuf_c_boolean stalled;
 };
 #define QUARK__VERSION__V1__ROLLOUT_PROGRESS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout_progress__descriptor) \
-    , (char *)protobuf_c_empty_string, NULL, 0, 0, 0,NULL }
+    , (char *)protobuf_c_empty_string, NULL, 0, 0, 0,NULL, 0 }
 
 
 struct  Quark__Version__V1__GetRolloutRequest
@@ -1511,10 +1527,15 @@ struct  Quark__Version__V1__GetRolloutResponse
   Google__Protobuf__Duration *age;
   Quark__Version__V1__Rollout *rollout;
   Quark__Version__V1__RolloutProgress *progress;
+  /*
+   * For people: types whose current version has too few silos for its actors.
+   */
+  size_t n_warnings;
+  char **warnings;
 };
 #define QUARK__VERSION__V1__GET_ROLLOUT_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_rollout_response__descriptor) \
-    , NULL, NULL, NULL, NULL, NULL }
+    , NULL, NULL, NULL, NULL, NULL, 0,NULL }
 
 
 struct  Quark__Version__V1__ListRolloutsRequest
@@ -1582,10 +1603,15 @@ struct  Quark__Version__V1__ControlRolloutResponse
   Google__Protobuf__Duration *cache_ttl;
   Google__Protobuf__Duration *age;
   Quark__Version__V1__Rollout *rollout;
+  /*
+   * For people: a finding that the action overrode, and versions that have too few silos now.
+   */
+  size_t n_warnings;
+  char **warnings;
 };
 #define QUARK__VERSION__V1__CONTROL_ROLLOUT_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__control_rollout_response__descriptor) \
-    , NULL, NULL, NULL, NULL }
+    , NULL, NULL, NULL, NULL, 0,NULL }
 
 
 struct  Quark__Version__V1__CheckSiloReadyRequest
@@ -2438,10 +2464,14 @@ struct  Quark__Version__V1__WatchEnd
 struct  Quark__Version__V1__WatchProgress
 {
   ProtobufCMessage base;
+  /*
+   * Only if the store is out of reach: how old the tracker's state is. Another tracker may know more.
+   */
+  Google__Protobuf__Duration *age;
 };
 #define QUARK__VERSION__V1__WATCH_PROGRESS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__watch_progress__descriptor) \
-     }
+    , NULL }
 
 
 /* Quark__Version__V1__HeldIncarnation methods */

@@ -11,6 +11,7 @@ static const struct json_field quark_version_v1_actor_type_state_fields[] = {
     {"basisPoints", ",\"basisPoints\":", NULL, NULL},
     {"stateFloor", ",\"stateFloor\":", NULL, NULL},
     {"rolledBackVersions", ",\"rolledBackVersions\":", NULL, NULL},
+    {"size", ",\"size\":", NULL, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
 };
@@ -24,10 +25,37 @@ static const struct json_field quark_version_v1_rollout_step_fields[] = {
 const struct json_message_type quark_version_v1_rollout_step_json_type = {
     &quark__version__v1__rollout_step__descriptor, quark_version_v1_rollout_step_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_call_sum_fields[] = {
+    {"ok", ",\"ok\":", NULL, NULL},
+    {"failed", ",\"failed\":", NULL, NULL},
+    {"latencyBuckets", ",\"latencyBuckets\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_call_sum_json_type = {
+    &quark__version__v1__call_sum__descriptor, quark_version_v1_call_sum_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_step_calls_fields[] = {
+    {"step", ",\"step\":", NULL, NULL},
+    {"target", ",\"target\":", &quark_version_v1_call_sum_json_type, NULL},
+    {"current", ",\"current\":", &quark_version_v1_call_sum_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_step_calls_json_type = {
+    &quark__version__v1__step_calls__descriptor, quark_version_v1_step_calls_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_baseline_fields[] = {
+    {"calls", ",\"calls\":", &quark_version_v1_call_sum_json_type, NULL},
+    {"time", ",\"time\":", &google_protobuf_duration_json_type, NULL},
+    {"actors", ",\"actors\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_baseline_json_type = {
+    &quark__version__v1__baseline__descriptor, quark_version_v1_baseline_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_rollout_type_fields[] = {
     {"actorType", ",\"actorType\":", NULL, NULL},
     {"fromVersion", ",\"fromVersion\":", NULL, NULL},
     {"silos", ",\"silos\":", NULL, NULL},
+    {"baseline", ",\"baseline\":", &quark_version_v1_baseline_json_type, NULL},
+    {"steps", ",\"steps\":", &quark_version_v1_step_calls_json_type, NULL},
+    {"suspicion", ",\"suspicion\":", &quark_version_v1_comparison_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_rollout_type_json_type = {
     &quark__version__v1__rollout_type__descriptor, quark_version_v1_rollout_type_fields, false, NULL, NULL};
@@ -46,9 +74,31 @@ static const struct json_field quark_version_v1_comparison_fields[] = {
     {"target", ",\"target\":", &quark_version_v1_compared_calls_json_type, NULL},
     {"current", ",\"current\":", &quark_version_v1_compared_calls_json_type, NULL},
     {"slowAboveMs", ",\"slowAboveMs\":", NULL, NULL},
+    {"revision", ",\"revision\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_comparison_json_type = {
     &quark__version__v1__comparison__descriptor, quark_version_v1_comparison_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_crashes_fields[] = {
+    {"count", ",\"count\":", NULL, NULL},
+    {"processes", ",\"processes\":", NULL, NULL},
+    {"silos", ",\"silos\":", NULL, NULL},
+    {"siloId", ",\"siloId\":", NULL, NULL},
+    {"sameUntil", ",\"sameUntil\":", &google_protobuf_timestamp_json_type, NULL},
+    {"accepted", ",\"accepted\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_crashes_json_type = {
+    &quark__version__v1__crashes__descriptor, quark_version_v1_crashes_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_step_state_fields[] = {
+    {"step", ",\"step\":", NULL, NULL},
+    {"time", ",\"time\":", &google_protobuf_duration_json_type, NULL},
+    {"passed", ",\"passed\":", NULL, NULL},
+    {"basisPoints", ",\"basisPoints\":", NULL, NULL},
+    {"accepted", ",\"accepted\":", &quark_version_v1_comparison_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_step_state_json_type = {
+    &quark__version__v1__step_state__descriptor, quark_version_v1_step_state_fields, false, NULL, NULL};
 
 static const struct json_field quark_version_v1_rollout_fields[] = {
     {"number", ",\"number\":", NULL, NULL},
@@ -65,6 +115,10 @@ static const struct json_field quark_version_v1_rollout_fields[] = {
     {"onBadVersion", ",\"onBadVersion\":", NULL, NULL},
     {"decision", ",\"decision\":", &quark_version_v1_comparison_json_type, NULL},
     {"rolledBackAs", ",\"rolledBackAs\":", NULL, NULL},
+    {"stepState", ",\"stepState\":", &quark_version_v1_step_state_json_type, NULL},
+    {"crashes", ",\"crashes\":", &quark_version_v1_crashes_json_type, NULL},
+    {"currentCrashes", ",\"currentCrashes\":", &quark_version_v1_crashes_json_type, NULL},
+    {"nothingCompared", ",\"nothingCompared\":", NULL, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
 };
@@ -93,9 +147,14 @@ const struct json_message_type quark_version_v1_drain_json_type = {
 const struct json_message_type *const quark_version_v1_upgrade_json_types[] = {
     &quark_version_v1_actor_type_state_json_type,
     &quark_version_v1_rollout_step_json_type,
+    &quark_version_v1_call_sum_json_type,
+    &quark_version_v1_step_calls_json_type,
+    &quark_version_v1_baseline_json_type,
     &quark_version_v1_rollout_type_json_type,
     &quark_version_v1_compared_calls_json_type,
     &quark_version_v1_comparison_json_type,
+    &quark_version_v1_crashes_json_type,
+    &quark_version_v1_step_state_json_type,
     &quark_version_v1_rollout_json_type,
     &quark_version_v1_drain_json_type,
     NULL,

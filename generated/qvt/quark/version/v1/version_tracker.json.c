@@ -133,6 +133,7 @@ static const struct json_field quark_version_v1_call_count_fields[] = {
     {"ok", ",\"ok\":", NULL, NULL},
     {"failed", ",\"failed\":", NULL, NULL},
     {"latencyBuckets", ",\"latencyBuckets\":", NULL, NULL},
+    {"actors", ",\"actors\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_call_count_json_type = {
     &quark__version__v1__call_count__descriptor, quark_version_v1_call_count_fields, false, NULL, NULL};
@@ -145,6 +146,7 @@ static const struct json_field quark_version_v1_heartbeat_request_fields[] = {
     {"incarnation", ",\"incarnation\":", NULL, NULL},
     {"calls", ",\"calls\":", &quark_version_v1_call_count_json_type, NULL},
     {"empty", ",\"empty\":", NULL, NULL},
+    {"report", ",\"report\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_heartbeat_request_json_type = {
     &quark__version__v1__heartbeat_request__descriptor, quark_version_v1_heartbeat_request_fields, false, NULL, NULL};
@@ -576,6 +578,7 @@ static const struct json_field quark_version_v1_rollout_progress_fields[] = {
     {"targetSilos", ",\"targetSilos\":", NULL, NULL},
     {"targetSilosNeeded", ",\"targetSilosNeeded\":", NULL, NULL},
     {"comparisons", ",\"comparisons\":", &quark_version_v1_comparison_json_type, NULL},
+    {"stalled", ",\"stalled\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_rollout_progress_json_type = {
     &quark__version__v1__rollout_progress__descriptor, quark_version_v1_rollout_progress_fields, false, NULL, NULL};
@@ -595,6 +598,7 @@ static const struct json_field quark_version_v1_get_rollout_response_fields[] = 
     {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
     {"rollout", ",\"rollout\":", &quark_version_v1_rollout_json_type, NULL},
     {"progress", ",\"progress\":", &quark_version_v1_rollout_progress_json_type, NULL},
+    {"warnings", ",\"warnings\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_get_rollout_response_json_type = {
     &quark__version__v1__get_rollout_response__descriptor, quark_version_v1_get_rollout_response_fields, false, NULL, NULL};
@@ -637,6 +641,7 @@ static const struct json_field quark_version_v1_control_rollout_response_fields[
     {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
     {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
     {"rollout", ",\"rollout\":", &quark_version_v1_rollout_json_type, NULL},
+    {"warnings", ",\"warnings\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_control_rollout_response_json_type = {
     &quark__version__v1__control_rollout_response__descriptor, quark_version_v1_control_rollout_response_fields, false, NULL, NULL};
@@ -1028,8 +1033,11 @@ const struct json_message_type quark_version_v1_watch_reset_json_type = {
 const struct json_message_type quark_version_v1_watch_end_json_type = {
     &quark__version__v1__watch_end__descriptor, NULL, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_watch_progress_fields[] = {
+    {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
+};
 const struct json_message_type quark_version_v1_watch_progress_json_type = {
-    &quark__version__v1__watch_progress__descriptor, NULL, false, NULL, NULL};
+    &quark__version__v1__watch_progress__descriptor, quark_version_v1_watch_progress_fields, false, NULL, NULL};
 
 const struct json_message_type *const quark_version_v1_version_tracker_json_types[] = {
     &quark_version_v1_held_incarnation_json_type,
