@@ -21,14 +21,13 @@ static void tell(const struct exchange *exchange)
     buf_deinit(&value);
 }
 
-static void on_collect(void *data, qvt_status status, const struct store_soft *values, size_t count)
+/* Hands the values of the other trackers to the subject. */
+static qvt_status hear(const struct exchange *exchange, const struct store_soft *values, size_t count)
 {
-    struct exchange *exchange = data;
     size_t others = 0;
-    struct store_soft *heard = status == QVT_OK ? malloc((count + 1) * sizeof *heard) : NULL;
-    exchange->is_asking = false;
+    struct store_soft *heard = malloc((count + 1) * sizeof *heard);
     if (heard == NULL) {
-        return;
+        return QVT_NO_MEMORY;
     }
     for (size_t i = 0; i < count; i++) {
         if (strcmp(values[i].replica, exchange->tracker) != 0) {
@@ -37,6 +36,50 @@ static void on_collect(void *data, qvt_status status, const struct store_soft *v
     }
     exchange->subject->hear(exchange->data, heard, others);
     free(heard);
+    return QVT_OK;
+}
+
+/* One call of exchange_ask. */
+struct asking {
+    struct exchange *exchange;
+    exchange_on_heard on_heard;
+    void *data;
+};
+
+static void on_collect(void *data, qvt_status status, const struct store_soft *values, size_t count)
+{
+    const struct asking asking = *(struct asking *)data;
+    free(data);
+    asking.on_heard(asking.data, status == QVT_OK ? hear(asking.exchange, values, count) : status);
+}
+
+static bool may_have_others(const struct exchange *exchange)
+{
+    return store_is_shared(exchange->store) && registry_head(replica_registry(exchange->replica))->revision > 0;
+}
+
+void exchange_ask(struct exchange *exchange, exchange_on_heard on_heard, void *data)
+{
+    if (!may_have_others(exchange)) {
+        on_heard(data, QVT_OK);
+        return;
+    }
+    struct asking *asking = malloc(sizeof *asking);
+    if (asking == NULL) {
+        on_heard(data, QVT_NO_MEMORY);
+        return;
+    }
+    *asking = (struct asking){exchange, on_heard, data};
+    tell(exchange);
+    replica_collect(exchange->replica, exchange->subject->key, on_collect, asking);
+}
+
+/* If the store failed, the next turn asks again. */
+static void end_turn(void *data, qvt_status status)
+{
+    struct exchange *exchange = data;
+    (void)status;
+    exchange->is_asking = false;
 }
 
 void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us)
@@ -48,13 +91,10 @@ void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us)
     }
     exchange->next_us = next_us;
     exchange->is_asking = true;
-    tell(exchange);
-    replica_collect(exchange->replica, exchange->subject->key, on_collect, exchange);
+    exchange_ask(exchange, end_turn, exchange);
 }
 
 int64_t exchange_deadline_us(const struct exchange *exchange)
 {
-    bool may_ask = store_is_shared(exchange->store) && !exchange->is_asking &&
-                   registry_head(replica_registry(exchange->replica))->revision > 0;
-    return may_ask ? exchange->next_us : INT64_MAX;
+    return may_have_others(exchange) && !exchange->is_asking ? exchange->next_us : INT64_MAX;
 }

@@ -32,6 +32,13 @@ struct exchange {
 void exchange_init(struct exchange *exchange, const struct exchange_subject *subject, void *data,
                    struct replica *replica, struct store *store, const char *tracker);
 
+/* OK: the subject has heard what the other trackers last told. UNAVAILABLE: the store did not answer. NO_MEMORY. */
+typedef void (*exchange_on_heard)(void *data, qvt_status status);
+
+/* Tells and asks now. The callback comes exactly once, also if the replica is being closed. It may run before this returns, and
+ * it does so if the store is not shared or the cluster is not loaded. */
+void exchange_ask(struct exchange *exchange, exchange_on_heard on_heard, void *data);
+
 /* Tells and asks if it last did so at least every_us ago. */
 void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us);
 
