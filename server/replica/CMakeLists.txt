@@ -19,6 +19,7 @@ qvt_library(qvt_replica
         rest.c
         restore.c
         soft.c
+        steps.c
         sync.c
         terms.c
         tick.c

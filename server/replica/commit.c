@@ -34,7 +34,8 @@ static void propose(struct replica *replica, struct flight *flight)
     size_t before;
     (void)batch_changes(replica->batch, &before);
     flight->depends = before > 0;
-    if (batch_propose(replica->batch, &flight->command, store_wall_us(replica->store), replica->entropy,
+    if (replica_check_step(replica, &flight->command, &error) != QVT_OK ||
+        batch_propose(replica->batch, &flight->command, store_wall_us(replica->store), replica->entropy,
                       &flight->proposal, &error) != QVT_OK) {
         flight->refusal = malloc(sizeof *flight->refusal);
         if (flight->refusal == NULL) {

@@ -33,6 +33,7 @@ void replica_answered(struct replica *replica)
 {
     if (replica_is_degraded(replica)) {
         replica_assume_heard(replica);
+        replica_hold_steps(replica);
         replica->deleted_us = 0; /* other replicas may not have seen the deletion either */
     }
     replica->answered_us = replica_now_us(replica);

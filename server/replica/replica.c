@@ -169,6 +169,10 @@ static qvt_status take_snapshot(struct replica *replica, const struct store_snap
     if (replica->observer.on_unload != NULL) {
         replica->observer.on_unload(replica->observer.data);
     }
+    if (snapshot->head.revision > 0 &&
+        strcmp(registry_head(replica->registry)->store_id, snapshot->head.store_id) != 0) {
+        replica_hold_steps(replica);
+    }
     keep_view(replica, snapshot);
     registry_free(replica->registry);
     replica->registry = registry;
@@ -242,6 +246,7 @@ static void loaded(struct replica *replica, qvt_status status, const struct stor
         return;
     }
     replica->phase = REPLICA_READY;
+    replica->loaded_us = replica->loaded ? replica->loaded_us : replica_now_us(replica);
     replica->loaded = true;
     replica->behind.revision = 0;
     replica_answered(replica);

@@ -63,6 +63,11 @@ uint32_t replica_age_ms(const struct replica *replica);
 /* The same for the mirror itself: 0 while the store answers. */
 uint32_t replica_mirror_age_ms(const struct replica *replica);
 
+/* Whether a rollout may take a step, or a queued drain may begin. False while the store may have lost a decision that this
+ * tracker or another one still has to put back. Nobody is told when it is true again, so ask again after a moment. While it
+ * is false, commands that would take such a step are refused with UNAVAILABLE. */
+bool replica_may_step(const struct replica *replica);
+
 /* error NULL: the mirror shows it, or the position is of another history. */
 typedef void (*replica_on_synced)(void *data, qvt_status status, const qvt_error *error);
 

@@ -75,6 +75,8 @@ struct replica {
     struct change *refill; /* makes the emptied store anew; while repairing */
     bool restoring;        /* the command that puts them back is on its way */
     int64_t restore_us;    /* no such command before */
+    int64_t loaded_us;     /* steps.c: when the first mirror was loaded, monotonic */
+    int64_t steps_us;      /* no step before */
 
     struct list queue;
     struct list flying;
@@ -178,6 +180,15 @@ uint64_t replica_keep_from(const struct replica *replica);
 /* Puts back what was lost. */
 void replica_restore(struct replica *replica);
 int64_t replica_next_restore_us(const struct replica *replica);
+
+/* ---- steps.c ---- */
+
+/* The store may have lost writes: steps wait until the other trackers had the time to put theirs back. */
+void replica_hold_steps(struct replica *replica);
+
+/* OK, or UNAVAILABLE if the command takes a step and replica_may_step is false. */
+QVT_MUST_CHECK qvt_status replica_check_step(const struct replica *replica, const struct command *command,
+                                             qvt_error *error);
 
 /* ---- sync.c ---- */
 
