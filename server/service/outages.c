@@ -36,6 +36,7 @@ static void note_degraded(struct cluster *cluster)
     }
     cluster->degraded = age_ms > 0;
     cluster->generation++;
+    cluster->has_news = true;
     if (cluster->degraded) {
         log_write(log, LOG_WARN, "store out of reach", log_text("cluster", cluster->name), log_uint("age_ms", age_ms));
     } else {

@@ -83,6 +83,11 @@ void watcher_take_counts(struct watcher *watcher, Quark__Version__V1__DemandCoun
     }
 }
 
+static bool takes_progress(const struct watcher *watcher)
+{
+    return !watcher_has_more(watcher) && watcher->sink.is_open(watcher->sink.data);
+}
+
 /* Sends until nothing is left, or the sink is full. If that fails, or if `status`, the result of the message before, is
  * not OK, the watcher is ended and freed. Returns the steps. */
 static unsigned pump(struct watcher *watcher, qvt_status status)
@@ -93,6 +98,10 @@ static unsigned pump(struct watcher *watcher, qvt_status status)
            watcher->sink.is_open(watcher->sink.data)) {
         status = watcher_step(watcher);
         steps++;
+    }
+    /* A caller hears at once that the store is out of reach, so that it can turn to another tracker. */
+    if (status == QVT_OK && watcher->was_told_age != watcher->cluster->degraded && takes_progress(watcher)) {
+        status = watcher_send_progress(watcher);
     }
     if (status != QVT_OK) {
         end(watcher, status, explain(status));
@@ -115,7 +124,7 @@ static unsigned start(struct watcher *watcher)
     enlist(watcher);
     registry_trim(registry, now_us(watcher));
     watcher->has_seen = watcher->has_seen && registry_resume(registry, &watcher->seen) == RESUME_LIVE;
-    return pump(watcher, watcher_has_more(watcher) ? QVT_OK : watcher_send_position(watcher, WATCH_PROGRESS));
+    return pump(watcher, watcher_has_more(watcher) ? QVT_OK : watcher_send_progress(watcher));
 }
 
 /* Whether the caller may begin to watch the cluster, or go on. */
@@ -244,8 +253,7 @@ static void tick(struct watcher *watcher, int64_t now)
         return;
     }
     enlist(watcher);
-    if (!watcher_has_more(watcher) && watcher->sink.is_open(watcher->sink.data) &&
-        watcher_send_position(watcher, WATCH_PROGRESS) != QVT_OK) {
+    if (takes_progress(watcher) && watcher_send_progress(watcher) != QVT_OK) {
         end(watcher, QVT_CANCELLED, "the client is gone");
     }
 }

@@ -6,14 +6,17 @@
 #include "server/registry/change_fields.h"
 #include "server/service/answer.h"
 
-/* Field numbers of WatchResponse and WatchReset (proto/quark/version/v1/version_tracker.proto). */
+/* Field numbers of WatchResponse, WatchReset and WatchProgress (proto/quark/version/v1/version_tracker.proto). */
 enum {
     RESPONSE_POSITION = 1,
     RESPONSE_RESET = 2,
     RESPONSE_RECORD = 3,
     RESPONSE_REMOVED = 4,
+    RESPONSE_WALK_END = 5,
     RESPONSE_CHANGE = 6,
-    RESET_POSITION = 1
+    RESPONSE_PROGRESS = 7,
+    RESET_POSITION = 1,
+    PROGRESS_AGE = 1
 };
 
 void watch_message_reset(struct encoder *encoder, const struct position *position)
@@ -23,10 +26,20 @@ void watch_message_reset(struct encoder *encoder, const struct position *positio
     encode_end(encoder, RESPONSE_RESET, mark);
 }
 
-void watch_message_position(struct encoder *encoder, enum watch_event event, const struct position *position)
+void watch_message_walk_end(struct encoder *encoder, const struct position *position)
 {
     answer_position(encoder, RESPONSE_POSITION, position);
-    encode_message(encoder, event, qvt_slice_make(NULL, 0));
+    encode_message(encoder, RESPONSE_WALK_END, qvt_slice_make(NULL, 0));
+}
+
+void watch_message_progress(struct encoder *encoder, const struct position *position, uint32_t age_ms)
+{
+    answer_position(encoder, RESPONSE_POSITION, position);
+    size_t mark = encode_begin(encoder);
+    if (age_ms > 0) {
+        encode_time_us(encoder, PROGRESS_AGE, (int64_t)age_ms * 1000);
+    }
+    encode_end(encoder, RESPONSE_PROGRESS, mark);
 }
 
 static void put_record(struct encoder *encoder, const struct image *image)

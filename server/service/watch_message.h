@@ -13,9 +13,9 @@ void watch_message_reset(struct encoder *encoder, const struct position *positio
 void watch_message_step(struct encoder *encoder, const struct watch_filter *filter, const struct registry_step *step,
                         uint64_t began);
 
-/* Events that say nothing but where the watcher stands. */
-enum watch_event { WATCH_WALK_END = 5, WATCH_PROGRESS = 7 };
-void watch_message_position(struct encoder *encoder, enum watch_event event, const struct position *position);
+/* Events that say where the watcher stands. age_ms is 0 unless the store is out of reach. */
+void watch_message_walk_end(struct encoder *encoder, const struct position *position);
+void watch_message_progress(struct encoder *encoder, const struct position *position, uint32_t age_ms);
 
 /* The change as the filter sees it, encoded once for all watchers with that filter and format (NULL: as it is).
  * *out is borrowed until the filter encodes another change; NULL: nothing in it matches. NO_MEMORY. */

@@ -28,10 +28,12 @@ static qvt_status send_message(struct watcher *watcher, const struct encoder *en
     return status;
 }
 
-qvt_status watcher_send_position(struct watcher *watcher, enum watch_event event)
+qvt_status watcher_send_progress(struct watcher *watcher)
 {
+    uint32_t age_ms = replica_mirror_age_ms(watcher->cluster->replica);
     struct encoder encoder = begin_message(watcher);
-    watch_message_position(&encoder, event, &watcher->seen);
+    watcher->was_told_age = age_ms > 0;
+    watch_message_progress(&encoder, &watcher->seen, age_ms);
     return send_message(watcher, &encoder, &watcher->seen);
 }
 
@@ -73,7 +75,9 @@ static qvt_status end_walk(struct watcher *watcher)
     watcher->walk = NULL;
     watcher_note_seen(watcher, registry_head(watcher_registry(watcher)));
     watcher->told = watcher->seen.revision;
-    return watcher_send_position(watcher, WATCH_WALK_END);
+    struct encoder encoder = begin_message(watcher);
+    watch_message_walk_end(&encoder, &watcher->seen);
+    return send_message(watcher, &encoder, &watcher->seen);
 }
 
 static qvt_status send_change(struct watcher *watcher, struct change *change)

@@ -26,6 +26,7 @@ struct watcher {
     bool has_seen;
     bool is_blind; /* the client answers finds, and does not know the states or the homes of actor types */
     bool answers_finds;
+    bool was_told_age;     /* its last progress message said that the store is out of reach */
     uint64_t told;         /* the last change that it was sent, or the end of the last walk */
     uint64_t acknowledged; /* the last change that it has applied */
 };
@@ -49,6 +50,7 @@ bool watcher_has_more(const struct watcher *watcher);
  * that of the sink. UNIMPLEMENTED: the client would give wrong answers with what it understands. */
 QVT_MUST_CHECK qvt_status watcher_step(struct watcher *watcher);
 
-QVT_MUST_CHECK qvt_status watcher_send_position(struct watcher *watcher, enum watch_event event);
+/* Sends the position. If the store is out of reach, the message also has the age of the records. */
+QVT_MUST_CHECK qvt_status watcher_send_progress(struct watcher *watcher);
 
 #endif
