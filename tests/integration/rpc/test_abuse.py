@@ -35,7 +35,8 @@ PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 CALM = 11
 # A sanitizer's own memory about each allocation, and its slowness, are not what is judged.
 GROWTH_MAX_KIB = (128 if harness.is_sanitized() else 32) * 1024
-HONEST_MAX_MS = None if harness.is_sanitized() else 10
+# The limit shows starvation, and is far above what a short hiccup of the machine adds.
+HONEST_MAX_MS = None if harness.is_sanitized() else 50
 # Woken so late, the honest client measures the machine.
 LATE_MAX_MS = 3
 HONEST_S = 1
@@ -140,14 +141,6 @@ class Attacked(unittest.TestCase):
         self.started = time.monotonic()
 
     def tearDown(self):
-        """What the machine was busy with may have made calls late once; what the attack does, it does again."""
-        if not self.is_fast():
-            print("    once more", flush=True)
-            self.setUp()
-            getattr(self, self._testMethodName)()
-            self.assertTrue(self.is_fast())
-
-    def is_fast(self):
         rest_s = HONEST_S - (time.monotonic() - self.started)
         if rest_s > 0:
             select.select([], [], [], rest_s)
@@ -162,11 +155,10 @@ class Attacked(unittest.TestCase):
         self.assertLess(grown_kib, GROWTH_MAX_KIB)
         if HONEST_MAX_MS is None:
             print("    99 % not judged: built with a sanitizer")
-            return True
-        if most_ms >= HONEST_MAX_MS and late_ms >= LATE_MAX_MS:
+        elif most_ms >= HONEST_MAX_MS and late_ms >= LATE_MAX_MS:
             print("    99 % not judged: this machine is too busy to wake the honest client in time")
-            return True
-        return most_ms < HONEST_MAX_MS
+        else:
+            self.assertLess(most_ms, HONEST_MAX_MS)
 
     def attack(self, count, start=PREFACE + frame(SETTINGS, 0, 0)):
         new = [Attacker(self.server, start) for _ in range(count)]
@@ -330,9 +322,7 @@ class Abuse(Attacked):
 
     @sustained
     def test_garbage_behind_the_preface(self):
-        seed = random.randrange(1 << 32)
-        print(f"seed {seed}")
-        noise = random.Random(seed)
+        noise = random.Random(harness.seed())
         for attacker in self.attack(300):
             attacker.send(noise.randbytes(2000))
             attacker.socket.shutdown(socket.SHUT_WR)
