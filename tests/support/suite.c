@@ -46,7 +46,7 @@ int suite_run(const char *name, const struct suite_case *cases, size_t count, in
 uint64_t suite_seed(void)
 {
     const char *given = getenv("QVT_SEED");
-    uint64_t seed = given != NULL ? strtoull(given, NULL, 10) : entropy_u64(entropy_system());
+    uint64_t seed = given != NULL ? strtoull(given, NULL, 10) : entropy_u64(entropy_system()) % 999999999 + 1;
     (void)printf(" QVT_SEED=%" PRIu64 " ", seed);
     return seed;
 }

@@ -5,7 +5,7 @@ import random
 import time
 
 from case import ACTOR, SLOTS, Case, for_each
-from imports import frozen, until
+from imports import frozen, harness, until
 from silo import Step
 
 
@@ -161,9 +161,7 @@ class Moves(Case):
         self.conclude()
 
     def test_silos_come_and_go_at_random(self):
-        seed = random.randrange(1 << 32)
-        print(f"seed {seed}")
-        dice = random.Random(seed)
+        dice = random.Random(harness.seed())
         self.start_cluster(3)
         self.start_load(actors=200, pause_ms=5)
         for number in range(8):

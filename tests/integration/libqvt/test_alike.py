@@ -2,7 +2,6 @@
 """The local tracker of libqvt against a qvtd: told and asked the same at random, both answer alike."""
 
 import os
-import random
 import subprocess
 import sys
 from pathlib import Path
@@ -18,10 +17,9 @@ WALKS = 2
 
 class LocalTrackerTest(harness.TestCase):
     def test_local_tracker_answers_as_one_of_the_cluster(self):
-        for _ in range(WALKS):
-            seed = int(os.environ.get("QVT_SEED") or random.randrange(1, 1 << 62))
+        first = harness.seed()
+        for seed in range(first, first + 2 * WALKS, 2):  # libqvt_alike ignores the lowest bit
             with self.subTest(seed=seed):
-                print(f"QVT_SEED={seed}", flush=True)
                 server = self.serve()
                 done = subprocess.run([ALIKE, server.grpc, str(seed), str(STEPS)], capture_output=True, text=True)
                 self.assertEqual(0, done.returncode, done.stdout + done.stderr)

@@ -89,8 +89,7 @@ class SnapshotTest(harness.TestCase):
         return sum(float(line.split()[-1]) for line in lines if line.startswith("qvt_finds_total"))
 
     def test_same_question_same_position_same_answer(self):
-        seed = int(os.environ.get("QVT_SEED") or random.randrange(1, 1 << 62))
-        print(f"QVT_SEED={seed}", flush=True)
+        seed = harness.seed()
         server = self.serve()
         operator = Operator(server, seed)
         operator.start()

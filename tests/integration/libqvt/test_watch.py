@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """A watch of libqvt against real trackers: in order, without gap, across broken connections, restarts and trackers."""
 
-import os
 import random
 import sys
 import threading
@@ -58,9 +57,7 @@ class Watch(harness.TestCase):
         self.assertEqual("closed OK", watcher.close()[-1])
 
     def test_every_change_once_in_order_however_often_the_connection_breaks(self):
-        seed = int(os.environ.get("QVT_SEED", random.randrange(1 << 32)))
-        print(f"QVT_SEED={seed}", flush=True)
-        chance = random.Random(seed)
+        chance = random.Random(harness.seed())
         server = self.serve(harness.LONG_LEASES, PROGRESS)
         first = self.register(server, "silo-0", Order="1.0.0").revision
         proxy = self.proxy(server)

@@ -12,6 +12,7 @@ import functools
 import importlib
 import json
 import os
+import random
 import re
 import select
 import shutil
@@ -42,6 +43,13 @@ def is_sanitized():
     """Whether qvtd was built with a sanitizer, whose own memory and slowness no limit is meant for."""
     program = (BIN_DIR / "qvtd").read_bytes()
     return b"__asan_init" in program or b"__tsan_init" in program
+
+
+def seed():
+    """The seed of a random test: $QVT_SEED, or else a new one. It is printed, so that a failure can be repeated."""
+    value = int(os.environ.get("QVT_SEED") or random.randrange(1, 10**9))
+    print(f"QVT_SEED={value}", flush=True)
+    return value
 
 
 class Answer:

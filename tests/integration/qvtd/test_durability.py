@@ -115,8 +115,7 @@ class KillNine(harness.TestCase):
                 return
 
     def test_every_acknowledged_write_survives(self):
-        seed = int(os.environ.get("QVT_TEST_SEED", time.time_ns() % 1000000))
-        print(f"seed {seed}")
+        seed = harness.seed()
         rng = random.Random(seed)
         server = self.serve(harness.LONG_LEASES, "--history-changes=1000", store=self.sqlite())
         workers = [Worker(server, i, random.Random(rng.random())) for i in range(WORKERS)]

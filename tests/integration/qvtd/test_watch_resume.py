@@ -153,8 +153,7 @@ class Resume(harness.TestCase):
             raise faults[0]
 
     def test_every_change_once_and_in_order_while_watchers_disconnect(self):
-        seed = int(os.environ.get("QVT_TEST_SEED", time.time_ns() % 1000000))
-        print(f"seed {seed}")
+        seed = harness.seed()
         server = self.serve(harness.LONG_LEASES)
         writer = Writer(server)
         writer.write(1)

@@ -255,12 +255,13 @@ struct storm {
     qvt_activity *activity;
     unsigned actors, events;
     atomic_uint threads_left;
+    atomic_uint next_seed;
 };
 
 static void *blow(void *data)
 {
     struct storm *storm = data;
-    unsigned seed = (unsigned)(uintptr_t)&seed ^ atomic_load(&storm->threads_left) * 2654435761u;
+    unsigned seed = atomic_fetch_add(&storm->next_seed, 1) * 2654435761u;
     for (unsigned i = 0; i < storm->events; i++) {
         char id[16];
         qvt_actor *actor;
@@ -288,7 +289,7 @@ static void *blow(void *data)
 static void run_storm(unsigned actors, unsigned events)
 {
     pthread_t threads[THREADS];
-    struct storm storm = {new_activity(), actors, events, THREADS};
+    struct storm storm = {new_activity(), actors, events, THREADS, (unsigned)suite_seed()};
     qvt_activity_totals totals;
     qvt_activity_list *list;
     for (size_t i = 0; i < THREADS; i++) {

@@ -207,9 +207,9 @@ def check(driver, messages, name):
 
 
 def main():
-    seed = int(sys.argv[2]) if len(sys.argv) > 2 else random.SystemRandom().getrandbits(32)
+    seed = int(sys.argv[2]) if len(sys.argv) > 2 else int(os.environ.get("QVT_SEED") or random.randrange(1, 10**9))
     count = int(sys.argv[3]) if len(sys.argv) > 3 else 20
-    print(f"seed {seed}")
+    print(f"QVT_SEED={seed}")
     pool, names = load_pool()
     messages = Messages(pool, seed)
     driver = Driver(sys.argv[1])
