@@ -79,6 +79,7 @@ if(QVT_TESTS)
     qvt_script_test(packaging_run_packages
         COMMAND tests/packaging/run_packages.sh "$<TARGET_FILE:qvtd>" "$<TARGET_FILE:qvtctl>")
     qvt_script_test(packaging_cmake COMMAND /usr/bin/python3 -B tests/packaging/test_cmake.py LABELS slow)
+    qvt_script_test(packaging_dev_failures COMMAND tests/packaging/dev_failures.sh)
     qvt_script_test(packaging_docker_skip COMMAND tests/packaging/docker_skip.sh)
     qvt_script_test(packaging_manual COMMAND tests/packaging/manual.sh ${pages})
     qvt_script_test(packaging_systemd

@@ -43,9 +43,8 @@ PATH=$bin:$PATH docker/daemon.sh sh -c 'exit 5' || status=$?
 
 # And ./dev counts it as skipped, with the reason.
 cat >"$work/check.sh" <<'SH'
-eval "$(sed -n '/^\(check\|attempt\|report\|passed_before\|totals\)() {/,/^}/p' dev)"
-say() { printf '%s\n' "$*" >&2; }
-root=$1 passed=0 failed=0 skipped=0 reuse=no tree=
+source ./dev
+root=$1 tree=
 mkdir -p "$root/build/log" "$root/build/passed"
 cannot() { echo "docker: no kernel for it" >&2; exit 77; }
 check docker cannot
