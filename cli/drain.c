@@ -283,8 +283,7 @@ static enum exit_code drain(const struct invocation *invocation)
 static const struct flag drain_flags[] = {
     {"--wait", NULL, "ask first whether the silo may stop, and return when it is empty",
      OPTION(BOOL, struct options, wait)},
-    {"--force", NULL, "with --wait: drain it even if callers would have no silo left",
-     OPTION(BOOL, struct options, force)},
+    {"--force", NULL, "with --wait: drain it even if the stop check says BLOCKED", OPTION(BOOL, struct options, force)},
     {"--drain-time", "DURATION", "with --wait: how long the silo may take (60s)",
      OPTION(MESSAGE, struct options, time)},
     {"--who", "NAME", "who makes this change; kept in the audit log", OPTION(STRING, struct options, who)},
@@ -300,13 +299,12 @@ const struct command command_silo_drain = {
     .words = "silo drain",
     .argument = "SILO-ID",
     .summary = "Let a silo empty itself, and keep new actors away from it",
-    .details =
-        "Without --wait, the silo drains at once, and qvtctl prints who will miss it.\n"
-        "With --wait, the tracker refuses if callers would have no silo left (exit code 11), and few silos drain "
-        "at once: the\nothers wait in a queue. The exit code is 0 only if the silo is empty.\n"
-        "Ctrl-C ends the waiting, but not the drain; `qvtctl drain cancel SILO-ID` does.\n"
-        "The drain ends when the silo starts again. It is then as before: schedulable, cordoned or staged.\n"
-        "example: qvtctl silo drain orders-1 --wait --why 'new kernel'\n",
+    .details = "Without --wait, the silo drains at once, and qvtctl prints who will miss it.\n"
+               "With --wait, the tracker refuses if `silo can-stop` says BLOCKED (exit code 11), and few silos drain "
+               "at once: the\nothers wait in a queue. The exit code is 0 only if the silo is empty.\n"
+               "Ctrl-C ends the waiting, but not the drain; `qvtctl drain cancel SILO-ID` does.\n"
+               "The drain ends when the silo starts again. It is then as before: schedulable, cordoned or staged.\n"
+               "example: qvtctl silo drain orders-1 --wait --why 'new kernel'\n",
     .flags = drain_flags,
     .options_size = sizeof(struct options),
     .question = {QUESTION(UPDATE_SILO, update_silo), NULL, NULL},

@@ -64,6 +64,7 @@ void stop_show(int result, Quark__Version__V1__StopCheckRow *const *rows, size_t
     static const char *const header[] = {"RESULT", "TYPE", "VERSION", "MODE", "SILOS", "LEFT", "ASKED-BY"};
     struct table verdict = TABLE_INIT(1);
     struct table table = TABLE_INIT(7);
+    struct table reasons = TABLE_INIT(1);
     char room[12];
     table_add_styled(&verdict, style_of(result), "%s",
                      show_enum(&quark__version__v1__stop_result__descriptor, result, room));
@@ -86,6 +87,12 @@ void stop_show(int result, Quark__Version__V1__StopCheckRow *const *rows, size_t
         }
     }
     table_print(&table, stdout);
+    for (size_t i = 0; i < count; i++) {
+        if (rows[i]->why[0] != '\0') {
+            table_add(&reasons, rows[i]->why);
+        }
+    }
+    table_print(&reasons, stdout);
 }
 
 enum exit_code stop_code(int result)
@@ -140,8 +147,11 @@ const struct command command_silo_can_stop = {
         "SILOS\nanswered it, and LEFT would remain.\n"
         "  SAFE      exit code 0   everybody keeps enough silos\n"
         "  DEGRADED  exit code 10  some callers keep fewer than the policy's min_ready, or nobody was seen to ask "
-        "yet\n"
-        "  BLOCKED   exit code 11  some callers keep none\n"
+        "yet;\n"
+        "                          or a version keeps less than half of the silos that its share needs\n"
+        "  BLOCKED   exit code 11  some callers keep none; or the actors of the current version would go to the "
+        "target\n"
+        "                          of an open rollout, to a version that was rolled back, or nowhere\n"
         "The result says nothing about actors that still run on these silos. To save them, drain the silos first.\n"
         "example: qvtctl silo can-stop orders-1 orders-2 --assume-silo OrderActor=2.0.0\n",
     .flags = what_if_flags,
@@ -213,7 +223,7 @@ const struct command command_versions = {
     .summary = "List the versions of actor types, who asks for them, and which may be retired",
     .details = "  CURRENT    what actors get, unless an open rollout gives them its target\n"
                "  RAMPING    the target of an open rollout\n"
-               "  IN_USE     somebody asked for it in the last 10 minutes\n"
+               "  IN_USE     somebody asked for it in the last 10 minutes, or it takes an overflow\n"
                "  RETIRABLE  nobody did\n"
                "  UNKNOWN    the tracker has not counted for 10 minutes yet\n",
     .question = {QUESTION(LIST_VERSIONS, list_versions), "versions", show_versions_of_types},

@@ -14,21 +14,35 @@ const MEANINGS = {
   blocked: 'No. Some callers would have no silo left. Start another silo for them first.',
 };
 
-/** @param {string} result @param {Message<'StopCheckRow'>[]} rows */
-const meaningOf = (result, rows) => MEANINGS[result === 'degraded' && rows.some(row => !row.silosLeft) ? 'degraded to none' : result];
+/** @type {Record<string, string>} */
+const VERDICTS = { degraded: 'With a risk.', blocked: 'No.' };
+
+/** @param {string} text */
+const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
+
+/**
+ * The rows about versions bring their own words. So do the warnings, which are the only reason if there is no row.
+ * @param {string} result @param {Message<'StopCheckRow'>[]} rows @param {string[]} warnings
+ */
+function meaningOf(result, rows, warnings) {
+  const questions = rows.filter(row => !row.why && words(row.result) === result);
+  const reasons = rows.length === 0 ? warnings : rows.flatMap(row => (row.why ? [row.why] : []));
+  const meaning = MEANINGS[result === 'degraded' && questions.some(row => !row.silosLeft) ? 'degraded to none' : result];
+  return [result === 'safe' || questions.length > 0 ? meaning : VERDICTS[result], ...reasons.map(sentence)].join(' ');
+}
 
 /** @param {string[]} siloIds */
 export function stopCheck(siloIds) {
   /** @type {Answer<Message<'CheckStopResponse'>>} */
   const answer = ask({ siloIds }, () => send('POST', inCluster('stop-check'), { siloIds }));
   const mayHaveActors = !siloIds.map(siloNamed).every(isDrained);
-  return whenAnswered(answer, ({ result, rows }) => [
+  return whenAnswered(answer, ({ result, rows, warnings }) => [
     words(result) === 'safe' && mayHaveActors
       ? h('p.notice.busy', {}, 'After a complete drain. Every caller keeps enough silos, but actors may still run there.')
-      : h(`p.notice.${toneOf(words(result))}`, {}, meaningOf(words(result), rows),
+      : h(`p.notice.${toneOf(words(result))}`, {}, meaningOf(words(result), rows, warnings ?? []),
         mayHaveActors && ' Actors may still run there until a drain is complete.'),
     table('Who would miss the silos', ['Result', 'Asked for', 'Silos left', 'Callers'], rows.map(row => [
       badge(words(row.result)), `${row.actorType} ${row.range || row.version || 'at any version'}`,
-      `${row.silosLeft ?? 0} of ${row.silosBefore ?? 0}`, row.assumed ? 'none seen yet' : callerList(row.callers)])),
+      `${row.silosLeft ?? 0} of ${row.silosBefore ?? 0}`, row.why ? 'its actors' : row.assumed ? 'none seen yet' : callerList(row.callers)])),
   ]);
 }

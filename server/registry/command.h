@@ -78,7 +78,8 @@ struct drain_command {
     uint64_t offers_revision; /* registry_offers_revision when it was asked */
 };
 
-/* Takes a silo's drain from one phase to the next. If it is no longer in the phase `from`, nothing changes. */
+/* Takes a silo's drain from one phase to the next. If it is no longer in the phase `from`, nothing changes. A step from
+ * QUEUED to QUEUED notes that callers need the silo. */
 struct drain_step {
     qvt_slice silo_id;
     uint64_t incarnation;

@@ -31,6 +31,7 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
     message.changed_at = &changed_at;
     message.timeout = &timeout;
     message.forced = drain->forced;
+    message.needed = drain->needed;
     message.announced_revision = drain->announced_revision;
     message.announced_at = drain->announced_at_us == 0 ? NULL : &announced_at;
     if (message.silo_id == NULL) {

@@ -17,6 +17,7 @@ struct registry_drain drain_view(struct image *image)
         .incarnation = drain->incarnation,
         .phase = (enum drain_phase)drain->phase,
         .forced = drain->forced != 0,
+        .needed = drain->needed != 0,
         .started_at_us = timestamp_us(drain->started_at),
         .changed_at_us = timestamp_us(drain->changed_at),
         .announced_at_us = timestamp_us(drain->announced_at),

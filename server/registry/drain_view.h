@@ -12,6 +12,7 @@ struct registry_drain {
     uint64_t incarnation;
     enum drain_phase phase;
     bool forced;
+    bool needed;
     int64_t started_at_us;
     int64_t changed_at_us;
     int64_t announced_at_us; /* 0: the silo is not DRAINING yet */

@@ -98,7 +98,8 @@ static bool is_done(const struct registry_drain *last, const struct registry_sil
     if (last->incarnation != silo->incarnation) {
         return false;
     }
-    bool waits_on = last->phase == DRAIN_QUEUED && command->request->careful && last->forced >= command->forced;
+    bool waits_on =
+        last->phase == DRAIN_QUEUED && command->request->careful && (last->forced || !command->request->force);
     return waits_on || drain_runs(last->phase) || (last->phase == DRAIN_EMPTY && registry_silo_drains(silo));
 }
 
@@ -116,9 +117,11 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
         drain = (struct registry_drain){
             .silo_id = silo->id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};
     }
-    drain.forced = command->forced;
+    bool waits = command->request->careful && (is_queued || must_wait(draft, command));
+    drain.forced = drain.forced || command->forced || (waits && command->request->force);
+    draft->forced = drain.forced;
     drain.timeout_us = timeout_us;
-    if (command->request->careful && (is_queued || must_wait(draft, command))) {
+    if (waits) {
         draft_enter_phase(draft, &drain, DRAIN_QUEUED);
         QVT_TRY(draft_put_drain(draft, &drain));
     } else {
@@ -142,7 +145,6 @@ qvt_status propose_drain(struct draft *draft, const struct drain_command *comman
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, true, draft->error));
     draft->audit = audit_is_by_silo(&meta, request->incarnation) ? AUDIT_NOTHING : AUDIT_FIRST;
-    draft->forced = command->forced;
     return drain_silo(draft, silo, command, timeout_us, out);
 }
 
@@ -187,6 +189,11 @@ static qvt_status take_step(struct draft *draft, const struct drain_step *step, 
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, step->silo_id));
     if (drain.incarnation != step->incarnation || drain.phase != step->from) {
         return QVT_OK;
+    }
+    if (step->to == DRAIN_QUEUED) {
+        bool is_news = !drain.needed;
+        drain.needed = true;
+        return is_news ? draft_put_drain(draft, &drain) : QVT_OK;
     }
     if (step->to != DRAIN_ANNOUNCED) {
         draft_enter_phase(draft, &drain, step->to);

@@ -149,5 +149,6 @@ bool answer_cache_put(struct answer_cache *cache, uint64_t caller, qvt_slice req
     drop(cache, slot);
     *slot = cached;
     cache->bytes += size;
+    count(cache, cached); /* the question may be new, and other trackers must hear of it soon */
     return true;
 }

@@ -212,7 +212,7 @@ static qvt_status make_cluster(struct service *service, const char *name, bool l
         .store = service->options.store,
         .tracker = service->tracker,
         .callers = {watch_look_at_callers, cluster, service->options.cache_ttl_ms},
-        .gate = {drain_check_stop, cluster},
+        .gate = {drain_check_stop, drain_ask_others, cluster},
     };
     status = upgrade_new(&cluster->upgrade, &upgrade);
     if (status != QVT_OK) {

@@ -8,7 +8,7 @@
 QVT_MUST_CHECK qvt_status drain_check(struct stop_check *out, const struct cluster *cluster, const qvt_slice *silo_id,
                                       qvt_error *error);
 
-/* Writes which callers would have no silo left, as many as have room. */
+/* Writes why the check is BLOCKED, as far as there is room. */
 void drain_describe_blocked(const struct stop_check *check, char out[OPEN_DRAIN_WHY_MAX]);
 
 #endif

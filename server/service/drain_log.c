@@ -4,7 +4,10 @@
 static void write_line(const struct cluster *cluster, const struct change *change, const struct registry_drain *drain)
 {
     const struct log *log = cluster->service->options.log;
-    if (drain->phase == DRAIN_QUEUED || drain->phase == DRAIN_ANNOUNCED) {
+    if (drain->phase == DRAIN_QUEUED && drain->needed && !drain->forced) {
+        log_write(log, LOG_INFO, "queued silo has callers", log_text("cluster", cluster->name),
+                  log_slice("silo", drain->silo_id));
+    } else if (drain->phase == DRAIN_QUEUED || drain->phase == DRAIN_ANNOUNCED) {
         log_write(log, LOG_INFO, drain->phase == DRAIN_QUEUED ? "drain queued" : "drain began",
                   log_text("cluster", cluster->name), log_slice("silo", drain->silo_id),
                   log_int("timeout_ms", drain->timeout_us / 1000), log_uint("forced", drain->forced ? 1 : 0),

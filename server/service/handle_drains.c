@@ -159,7 +159,7 @@ static bool is_to_check(const struct registry_silo *silo, const struct registry_
     return silo != NULL && !is_running && !registry_silo_drains(silo);
 }
 
-/* Asks who would be left without a silo. FAILED_PRECONDITION, reason BLOCKED: somebody would, and the request is careful. */
+/* Runs the stop check. FAILED_PRECONDITION, reason BLOCKED: it says so, and the request is careful. */
 static qvt_status check_stop(struct service *service, qvt_rpc_unary *unary, struct drain_command *command,
                              qvt_error *error)
 {
@@ -175,7 +175,8 @@ static qvt_status check_stop(struct service *service, qvt_rpc_unary *unary, stru
     }
     const struct registry *registry = replica_registry(cluster->replica);
     const struct registry_drain last = registry_drain(registry, silo_id);
-    command->offers_revision = registry_offers_revision(registry);
+    /* Without this revision, a careful drain waits in the queue. */
+    command->offers_revision = replica_may_step(cluster->replica) ? registry_offers_revision(registry) : 0;
     if (!is_to_check(registry_silo(registry, silo_id), &last)) {
         return QVT_OK;
     }
@@ -191,15 +192,30 @@ static qvt_status check_stop(struct service *service, qvt_rpc_unary *unary, stru
     return status;
 }
 
-SERVICE_HANDLER(handle_drain_silo, DrainSilo)
+static void serve_drain(struct service *service, qvt_rpc_unary *unary, const void *message, bool has_heard)
 {
+    const Quark__Version__V1__DrainSiloRequest *request = message;
     struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {.request = request}};
     qvt_error error;
-    if (check_stop(self, unary, &command.drain_silo, &error) != QVT_OK) {
+    qvt_status status = check_stop(service, unary, &command.drain_silo, &error);
+    if (status == QVT_OK && !has_heard && !request->force) {
+        status = qvt_error_set(&error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE",
+                               "the store does not answer, so the other trackers cannot be asked for their callers");
+    }
+    if (status != QVT_OK) {
         answer_fail(unary, &error);
         return;
     }
-    write_serve(self, unary, request->cluster, request->request_id, &command);
+    write_serve(service, unary, request->cluster, request->request_id, &command);
+}
+
+SERVICE_HANDLER(handle_drain_silo, DrainSilo)
+{
+    if (request->careful) {
+        stop_ask_others(self, unary, request->cluster, request, serve_drain);
+    } else {
+        serve_drain(self, unary, request, true);
+    }
 }
 
 SERVICE_HANDLER(handle_cancel_drain, CancelDrain)

@@ -139,7 +139,7 @@ static qvt_status read_share(struct asked_plan *asked, const Quark__Version__V1_
         return qvt_error_field(error, "shares.basis_points", "%u: 0 to %u", (unsigned)share->basis_points,
                                ROLLOUT_BASIS_POINTS_ALL);
     }
-    if (state == NULL || state->placement.target == NULL) {
+    if (state == NULL || !placement_has_rollout(&state->placement)) {
         return qvt_error_field(error, "shares.actor_type", "\"%s\" has no open rollout",
                                UTF8_SHORT_TEXT(share->actor_type));
     }
@@ -168,7 +168,7 @@ static qvt_status read_plan(struct asked_plan *asked, const stop_request *reques
 
 /* ---- the answer ---- */
 
-static qvt_status judge(struct read *read, struct stop_plan *plan, qvt_error *error)
+static qvt_status judge(struct read *read, struct stop_plan *plan, bool has_heard, qvt_error *error)
 {
     struct stop_check check;
     struct encoder *encoder = &read->encoder;
@@ -177,24 +177,44 @@ static qvt_status judge(struct read *read, struct stop_plan *plan, qvt_error *er
         return QVT_OK;
     }
     QVT_TRY(stop_judge(&check, read->cluster, plan, error));
-    encode_uint(encoder, STOP_RESULT, check.result);
+    encode_uint(encoder, STOP_RESULT, check.result == STOP_SAFE && !has_heard ? STOP_DEGRADED : check.result);
     stop_encode_rows(encoder, STOP_ROWS, &check);
     encode_time_us(encoder, STOP_COUNTED_SINCE, check.counted_since_us);
     stop_encode_warnings(encoder, STOP_WARNINGS, &check);
+    if (!has_heard) {
+        encode_bytes(encoder, STOP_WARNINGS,
+                     qvt_slice_text("the store does not answer, so the callers of other trackers may be missing"));
+    }
     stop_check_deinit(&check);
     return QVT_OK;
 }
 
-static qvt_status check_stop(struct read *read, const void *message, qvt_error *error)
+static qvt_status check_stop(struct read *read, const stop_request *request, bool has_heard, qvt_error *error)
 {
     struct asked_plan asked = {.plan = {.registry = read->registry}};
-    qvt_status status = read_plan(&asked, message, error);
-    status = status == QVT_OK ? judge(read, &asked.plan, error) : status;
+    qvt_status status = read_plan(&asked, request, error);
+    status = status == QVT_OK ? judge(read, &asked.plan, has_heard, error) : status;
     free_plan(&asked);
     return status;
 }
 
+static qvt_status check_with_others(struct read *read, const void *message, qvt_error *error)
+{
+    return check_stop(read, message, true, error);
+}
+
+static qvt_status check_alone(struct read *read, const void *message, qvt_error *error)
+{
+    return check_stop(read, message, false, error);
+}
+
+static void serve(struct service *service, qvt_rpc_unary *unary, const void *message, bool has_heard)
+{
+    const stop_request *request = message;
+    read_serve(service, unary, &READ_PLAN(request, has_heard ? check_with_others : check_alone));
+}
+
 SERVICE_HANDLER(handle_check_stop, CheckStop)
 {
-    read_serve(self, unary, &READ_PLAN(request, check_stop));
+    stop_ask_others(self, unary, request->cluster, request, serve);
 }

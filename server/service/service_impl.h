@@ -172,8 +172,9 @@ void drain_log_note(const struct cluster *cluster, const struct change *change);
 /* A record of a drain as the answer's body, with what this tracker knows of it. cluster: NULL if nobody created it. */
 void drain_encode(struct encoder *encoder, const struct cluster *cluster, const struct image *image);
 
-/* Whether a queued silo may begin to drain: the `check` of a drains_gate, whose data is the cluster. */
-void drain_check_stop(void *data, qvt_slice silo_id, char *why);
+/* The functions of a drains_gate, whose data is the cluster. */
+void drain_check_stop(void *data, struct open_drain *open);
+void drain_ask_others(void *data, exchange_on_heard on_heard, void *on_heard_data);
 
 /* Removes the cluster from the service and closes its replica. When that is done, service_closed_one is called. */
 void cluster_close(struct cluster *cluster);

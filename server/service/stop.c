@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
+#include "server/service/answer.h"
 #include "server/service/finds.h"
 
 /* Fields of StopCheckRow and Caller (proto/quark/version/v1/version_tracker.proto). */
@@ -14,9 +15,56 @@ enum {
     ROW_CALLERS = 6,
     ROW_SILOS_BEFORE = 7,
     ROW_SILOS_LEFT = 8,
-    ROW_ASSUMED = 9
+    ROW_ASSUMED = 9,
+    ROW_WHY = 10
 };
 enum { CALLER_NAME = 1, CALLER_FINDS = 2 };
+
+/* A request that waits for the other trackers. Lives in the call's memory. */
+struct waiting_request {
+    struct cluster *cluster;
+    qvt_rpc_unary *unary;
+    const void *request;
+    stop_go_on go_on;
+};
+
+static void on_heard(void *data, qvt_status status)
+{
+    const struct waiting_request *waiting = data;
+    struct service *service = waiting->cluster->service;
+    qvt_error error;
+    waiting->cluster->reading--;
+    if (service->on_closed != NULL) {
+        (void)service_refuse_stopping(&error);
+        answer_fail(waiting->unary, &error);
+        return;
+    }
+    waiting->go_on(service, waiting->unary, waiting->request, status == QVT_OK);
+}
+
+void stop_ask_others(struct service *service, qvt_rpc_unary *unary, const char *cluster_requested, const void *request,
+                     stop_go_on go_on)
+{
+    const char *name = NULL;
+    struct cluster *cluster = NULL;
+    qvt_error error;
+    if (cluster_look_up(service, cluster_requested, &name, &cluster, &error) != QVT_OK) {
+        answer_fail(unary, &error);
+        return;
+    }
+    if (cluster == NULL) {
+        go_on(service, unary, request, true);
+        return;
+    }
+    struct waiting_request *waiting = qvt_rpc_unary_alloc(unary, sizeof *waiting);
+    if (waiting == NULL) {
+        answer_fail_without_memory(unary);
+        return;
+    }
+    *waiting = (struct waiting_request){cluster, unary, request, go_on};
+    cluster->reading++;
+    exchange_ask(&finds_demand(cluster)->exchange, on_heard, waiting);
+}
 
 qvt_status stop_judge(struct stop_check *out, const struct cluster *cluster, struct stop_plan *plan, qvt_error *error)
 {
@@ -35,6 +83,27 @@ void stop_encode_caller(struct encoder *encoder, uint32_t field, const struct qu
     encode_end(encoder, field, mark);
 }
 
+static const char *words_of(enum stop_cause cause)
+{
+    switch (cause) {
+    case STOP_CAUSE_TO_TARGET: return "would go to the target of the open rollout, which has not earned them yet";
+    case STOP_CAUSE_TO_THIRD: return "would go to a version that the open rollout does not try";
+    case STOP_CAUSE_TO_ROLLED_BACK: return "would go to a version that was rolled back";
+    case STOP_CAUSE_LAST_OF_TARGET: return "would lose their last silo, so the rollout could not go on";
+    default: return "would have no silo left";
+    }
+}
+
+qvt_status stop_describe_cause(const struct stop_row *row, struct buf *out)
+{
+    QVT_TRY(buf_printf(out, "the actors of \"%s\" %s ", UTF8_SHORT(row->actor_type), UTF8_SHORT(row->version)));
+    if (row->cause == STOP_CAUSE_BELOW_HALF) {
+        return buf_printf(out, "would keep less than half of the silos that they need (%u)",
+                          (unsigned)row->silos_needed);
+    }
+    return buf_printf(out, "%s", words_of(row->cause));
+}
+
 static void encode_row(struct encoder *encoder, const struct stop_check *check, const struct stop_row *row)
 {
     encode_uint(encoder, ROW_RESULT, row->result);
@@ -48,6 +117,11 @@ static void encode_row(struct encoder *encoder, const struct stop_check *check, 
     encode_uint(encoder, ROW_SILOS_BEFORE, row->silos_before);
     encode_uint(encoder, ROW_SILOS_LEFT, row->silos_left);
     encode_uint(encoder, ROW_ASSUMED, row->assumed);
+    if (row->cause != STOP_CAUSE_QUESTION) {
+        size_t mark = encode_begin(encoder);
+        encode_note(encoder, stop_describe_cause(row, encoder->out));
+        encode_end(encoder, ROW_WHY, mark);
+    }
 }
 
 void stop_encode_rows(struct encoder *encoder, uint32_t field, const struct stop_check *check)

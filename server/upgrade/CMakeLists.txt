@@ -11,6 +11,7 @@ qvt_library(qvt_upgrade
         rollout_view.c
         rollouts.c
         stop_check.c
+        stop_shares.c
         type_silos.c
         upgrade.c
         versions.c

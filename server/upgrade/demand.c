@@ -192,14 +192,23 @@ void demand_deinit(struct demand *demand)
     table_deinit(&demand->callers);
 }
 
+/* A tracker always tells all its callers. So the pause between two news grows with their number. */
+#define NEWS_PAUSE_US INT64_C(20000)
+#define NEWS_PAUSE_PER_CALLER_US INT64_C(30)
+
 void demand_turn(struct demand *demand, int64_t now_us)
 {
+    if (demand->has_news && demand_deadline_us(demand) <= now_us) {
+        demand->news_us = now_us + NEWS_PAUSE_US + NEWS_PAUSE_PER_CALLER_US * (int64_t)demand->callers.count;
+        demand->exchange.next_us = now_us;
+    }
     exchange_turn(&demand->exchange, now_us, demand->questions.count > 0 ? EXCHANGE_EVERY_US : DEMAND_WINDOW_US);
 }
 
 int64_t demand_deadline_us(const struct demand *demand)
 {
-    return exchange_deadline_us(&demand->exchange);
+    int64_t due_us = exchange_deadline_us(&demand->exchange);
+    return demand->has_news && due_us != INT64_MAX && demand->news_us < due_us ? demand->news_us : due_us;
 }
 
 /* ---- counting ---- */

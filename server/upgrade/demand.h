@@ -41,6 +41,7 @@ struct demand_caller {
     uint64_t sum;          /* of finds */
     int64_t others_window; /* the same for the other trackers */
     uint64_t others_finds;
+    bool is_heard; /* the newest values of the others name it */
 };
 
 /* A question and everybody who asked it. */
@@ -60,6 +61,7 @@ struct demand {
     int64_t swept_window; /* callers who had asked nothing for 10 minutes were last forgotten in it */
     int64_t told_window;  /* this tracker last told the others in it */
     bool has_news;        /* somebody has asked a new question since then */
+    int64_t news_us;      /* news are not told before then; store_monotonic_us */
     uint64_t heard_hash;  /* of all that the others told */
     int64_t clock_gap_us; /* between the store's two clocks, when they were last read */
     struct exchange exchange;

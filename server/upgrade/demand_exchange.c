@@ -108,7 +108,8 @@ static void hear_caller(struct demand *demand, const struct demand_question *que
     struct demand_caller *caller = demand_caller(demand, question, name);
     if (caller != NULL) {
         caller->others_window = window > caller->others_window ? window : caller->others_window;
-        caller->others_finds += finds;
+        caller->others_finds = (caller->is_heard ? caller->others_finds : 0) + finds;
+        caller->is_heard = true;
     }
 }
 
@@ -160,15 +161,15 @@ static void hear_value(struct demand *demand, qvt_slice value, int64_t last)
     }
 }
 
-static void forget_heard(struct demand *demand)
+/* A caller that the others no longer name stays until its 10 minutes are over, because the store may have lost their values. */
+static void begin_hearing(struct demand *demand)
 {
     struct demand_caller *caller = NULL;
     size_t cursor = 0;
     demand->others_since_us = INT64_MAX;
     demand->others_lost_us = 0;
     while ((caller = table_next(&demand->callers, &cursor)) != NULL) {
-        caller->others_window = 0;
-        caller->others_finds = 0;
+        caller->is_heard = false;
     }
 }
 
@@ -185,7 +186,7 @@ static void hear(void *data, const struct store_soft *values, size_t count)
         return;
     }
     demand->heard_hash = hash;
-    forget_heard(demand);
+    begin_hearing(demand);
     for (size_t i = 0; i < count; i++) {
         hear_value(demand, values[i].value, last);
     }

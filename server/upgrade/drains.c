@@ -94,26 +94,34 @@ static struct open_drain *next_queued(const struct drains *drains, const struct 
     return next;
 }
 
-/* A silo that callers need is checked again after a while, which is longer in a long queue. */
-static bool may_begin(const struct drains *drains, struct open_drain *open, int64_t now_us, unsigned *checks)
+/* The pause between two checks of a silo is longer in a long queue. */
+static bool is_check_due(const struct drains *drains, const struct open_drain *open, int64_t now_us)
 {
     int64_t pause_us = CHECK_EVERY_US * (1 + (int64_t)drains->open.table.count / CHECKS_MAX);
-    uint64_t revision = registry_offers_revision(replica_registry(drains->replica));
-    if (open->drain.forced || drains->gate.check == NULL) {
-        open->offers_revision = revision;
+    return open->checked_us == INT64_MIN || now_us - open->checked_us >= pause_us;
+}
+
+/* False: this turn has had enough checks. */
+static bool check(const struct drains *drains, struct open_drain *open, int64_t now_us, unsigned *checks)
+{
+    if (*checks == CHECKS_MAX) {
+        return false;
+    }
+    ++*checks;
+    open->checked_us = now_us;
+    drains->gate.check(drains->gate.data, open);
+    return true;
+}
+
+/* A refusal holds until the next check is due. A permission never holds beyond this turn. */
+static bool may_begin(const struct drains *drains, struct open_drain *open, int64_t now_us, unsigned *checks)
+{
+    open->offers_revision = registry_offers_revision(replica_registry(drains->replica));
+    if (open->drain.forced) {
         return true;
     }
-    bool is_outdated = open->why[0] == '\0' && open->offers_revision != revision;
-    if (open->checked_us == INT64_MIN || is_outdated || now_us - open->checked_us >= pause_us) {
-        if (*checks == CHECKS_MAX) {
-            return false;
-        }
-        ++*checks;
-        open->checked_us = now_us;
-        open->offers_revision = revision;
-        drains->gate.check(drains->gate.data, open->drain.silo_id, open->why);
-    }
-    return open->why[0] == '\0';
+    bool is_held = open->why[0] != '\0' && !is_check_due(drains, open, now_us);
+    return !is_held && check(drains, open, now_us, checks) && open->why[0] == '\0';
 }
 
 static uint32_t most_at_once(const struct drains *drains)
@@ -122,19 +130,66 @@ static uint32_t most_at_once(const struct drains *drains)
     return drain_most_at_once(counts->silos - counts->silos_by_status[PLACEMENT_DEAD]);
 }
 
-/* Lets the first silo of the queue begin that may stop now, if there is room. The next one is checked when this one drains: each
- * could be the other's last replacement. */
-static void call_next(struct drains *drains, uint32_t running, int64_t now_us, struct drains_steps *steps)
+static void on_heard(void *data, qvt_status status)
 {
-    uint32_t most = most_at_once(drains);
-    struct open_drain *open = running < most ? next_queued(drains, NULL) : NULL;
-    unsigned checks = 0;
-    while (open != NULL && !may_begin(drains, open, now_us, &checks)) {
+    struct drains *drains = data;
+    drains->is_asking = false;
+    drains->has_heard = status == QVT_OK;
+    drains->cannot_ask = status != QVT_OK;
+    drains->next_us = drains->has_heard ? INT64_MIN : drains->next_us;
+}
+
+/* The first silo of the queue that may stop now; NULL: none. If its turn has come by what this tracker knows, the other trackers
+ * are asked for their callers first, and the next turn checks again. */
+static struct open_drain *choose_next(struct drains *drains, bool has_heard, int64_t now_us, unsigned *checks)
+{
+    struct open_drain *open = next_queued(drains, NULL);
+    while (open != NULL && !may_begin(drains, open, now_us, checks)) {
         open = next_queued(drains, open);
     }
-    if (open != NULL) {
-        add_step(steps, open, DRAIN_ANNOUNCED);
-    } else if (checks == CHECKS_MAX) {
+    if (open == NULL || open->drain.forced || has_heard) {
+        return open;
+    }
+    if (!drains->is_asking) {
+        drains->is_asking = true;
+        drains->gate.ask_others(drains->gate.data, on_heard, drains);
+    }
+    return NULL;
+}
+
+/* The record of a drain notes that callers need the silo, because a tracker forgets its callers when it restarts. */
+static void note_needs(const struct drains *drains, const struct open_drain *begins, int64_t now_us, unsigned *checks,
+                       struct drains_steps *steps)
+{
+    size_t cursor = 0;
+    struct open_drain *open;
+    while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
+        if (open == begins || open->drain.phase != DRAIN_QUEUED || open->drain.forced) {
+            continue;
+        }
+        if (is_check_due(drains, open, now_us)) {
+            (void)check(drains, open, now_us, checks);
+        }
+        if (open->is_needed && !open->drain.needed) {
+            add_step(steps, open, DRAIN_QUEUED);
+        }
+    }
+}
+
+/* Lets one silo of the queue begin, if there is room. The next one is checked when this one drains: each could be the other's
+ * last replacement. */
+static void call_next(struct drains *drains, uint32_t running, bool has_heard, int64_t now_us,
+                      struct drains_steps *steps)
+{
+    unsigned checks = 0;
+    bool may_step = replica_may_step(drains->replica);
+    bool has_turn = may_step && running < most_at_once(drains);
+    struct open_drain *begins = has_turn ? choose_next(drains, has_heard, now_us, &checks) : NULL;
+    if (begins != NULL) {
+        add_step(steps, begins, DRAIN_ANNOUNCED);
+    }
+    note_needs(drains, begins, now_us, &checks, steps);
+    if (checks == CHECKS_MAX || !may_step) {
         drains->next_us = earlier(drains->next_us, now_us + LOOK_EVERY_US);
     }
 }
@@ -155,6 +210,7 @@ static void on_outcome(void *data, const struct replica_outcome *outcome)
     struct drains *drains = steps->drains;
     int64_t pause_us = outcome->status != QVT_OK ? RETRY_US : outcome->changed ? 0 : LOOK_EVERY_US;
     drains->is_stepping = false;
+    drains->has_heard = drains->has_heard && pause_us == 0;
     drains->next_us = store_monotonic_us(drains->store) + pause_us;
     for (size_t i = 0; i < steps->count; i++) {
         image_unref(steps->images[i]);
@@ -170,7 +226,7 @@ static void submit(struct drains *drains, struct drains_steps *steps)
 }
 
 /* Gathers the steps that are due, and sets when to look again. */
-static void gather(struct drains *drains, int64_t now_us, struct drains_steps *steps)
+static void gather(struct drains *drains, bool has_heard, int64_t now_us, struct drains_steps *steps)
 {
     size_t cursor = 0;
     uint32_t running = 0;
@@ -186,7 +242,7 @@ static void gather(struct drains *drains, int64_t now_us, struct drains_steps *s
     }
     if (running < drains->open.table.count) {
         drains->next_us = earlier(drains->next_us, now_us + CHECK_EVERY_US);
-        call_next(drains, running, now_us, steps);
+        call_next(drains, running, has_heard, now_us, steps);
     }
 }
 
@@ -201,6 +257,8 @@ void drains_turn(struct drains *drains, int64_t now_us)
     if (!is_due(drains, now_us)) {
         return;
     }
+    bool has_heard = drains->has_heard;
+    drains->has_heard = false;
     open_drains_refresh(&drains->open);
     bool is_idle = drains->open.table.count == 0;
     if (drains->steps == NULL && !is_idle) {
@@ -215,7 +273,7 @@ void drains_turn(struct drains *drains, int64_t now_us)
     steps->drains = drains;
     steps->count = 0;
     acks_look(&drains->acks);
-    gather(drains, now_us, steps);
+    gather(drains, has_heard, now_us, steps);
     if (steps->count > 0) {
         submit(drains, steps);
     }
@@ -246,6 +304,19 @@ struct drains_answer drains_hear(struct drains *drains, const struct registry_si
     return (struct drains_answer){open->drain.phase, left_us < 0 ? 0 : left_us};
 }
 
+static const char *why_held(const struct drains *drains, const struct open_drain *open)
+{
+    if (!replica_may_step(drains->replica)) {
+        return "the store, which may have lost a decision";
+    }
+    if (open->drain.forced) {
+        return "";
+    }
+    return open->why[0] == '\0' && drains->cannot_ask
+               ? "the store: the other trackers cannot be asked for their callers"
+               : open->why;
+}
+
 struct drains_place drains_place(const struct drains *drains, qvt_slice silo_id)
 {
     const struct open_drain *asked = open_drains_find(&drains->open, silo_id);
@@ -256,7 +327,7 @@ struct drains_place drains_place(const struct drains *drains, qvt_slice silo_id)
         return place;
     }
     place.position = 1;
-    place.why = asked->why;
+    place.why = why_held(drains, asked);
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
         bool is_queued = open->drain.phase == DRAIN_QUEUED;
         place.running += is_queued ? 0 : 1;

@@ -8,8 +8,10 @@
 
 /* Whether a silo may stop now. */
 struct drains_gate {
-    /* Says in `why` (with room for OPEN_DRAIN_WHY_MAX bytes) whom the stop would leave without a silo, or "" for nobody. */
-    void (*check)(void *data, qvt_slice silo_id, char *why);
+    /* Runs the stop check for a drain of the queue, and sets its `why` ("": it may begin) and `is_needed`. */
+    void (*check)(void *data, struct open_drain *open);
+    /* Asks the other trackers for their callers, as exchange_ask. */
+    void (*ask_others)(void *data, exchange_on_heard on_heard, void *on_heard_data);
     void *data;
 };
 
@@ -22,6 +24,9 @@ struct drains {
     struct drains_steps *steps; /* room for those of one command; NULL: none yet */
     bool is_waiting;            /* a drain waits for callers */
     bool is_stepping;           /* a command waits for its outcome */
+    bool is_asking;             /* the other trackers are being asked for their callers */
+    bool has_heard;             /* they were heard just before this turn */
+    bool cannot_ask;            /* the last try failed */
     int64_t next_us;            /* when a step may be due; INT64_MAX: never */
 };
 
@@ -49,7 +54,7 @@ struct drains_place {
     uint32_t position; /* from 1 on; 0: it does not wait */
     uint32_t running;  /* silos that drain */
     uint32_t most;     /* that may do so at once */
-    const char *why;   /* whom its stop would leave without a silo; "": nobody. Borrowed until the next turn */
+    const char *why;   /* what holds it beside other drains; "": nothing. Borrowed until the next turn */
 };
 
 struct drains_place drains_place(const struct drains *drains, qvt_slice silo_id);

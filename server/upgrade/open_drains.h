@@ -19,6 +19,7 @@ struct open_drain {
     bool is_empty;                /* it said so afterwards */
     int64_t checked_us;           /* when the gate was last asked; INT64_MIN: never */
     uint64_t offers_revision;     /* registry_offers_revision then */
+    bool is_needed;               /* the gate saw callers that need the silo's version */
     char why[OPEN_DRAIN_WHY_MAX]; /* what the gate said */
 };
 

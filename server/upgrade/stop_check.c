@@ -4,7 +4,7 @@
 
 #include "base/array.h"
 #include "base/check.h"
-#include "server/upgrade/type_silos.h"
+#include "server/upgrade/stop_shares.h"
 
 /* A judgement under way. */
 struct judge {
@@ -224,22 +224,6 @@ static qvt_status assume_type(struct judge *judge, qvt_slice actor_type)
     return type_silos_left(&judge->silos, &question, &judge->then).all > 0 ? QVT_OK : judge_assumed(judge, &question);
 }
 
-/* Whether the last silos of a good version stop, and callers then get a version that was rolled back. */
-static bool undoes_rollback(const struct type_silos *silos)
-{
-    bool loses_good = false, keeps_good = false, keeps_bad = false;
-    for (uint32_t i = 0; silos->state != NULL && i < silos->stopping + silos->staying + silos->added; i++) {
-        const struct placement_candidate *silo = &silos->candidates[i];
-        if (silo->status == PLACEMENT_ACTIVE && silo->scheduling <= PLACEMENT_SCHEDULABLE) {
-            bool is_bad = placement_was_rolled_back(silos->state, silo->version);
-            loses_good |= i < silos->stopping && !is_bad;
-            keeps_good |= i >= silos->stopping && !is_bad;
-            keeps_bad |= i >= silos->stopping && is_bad;
-        }
-    }
-    return loses_good && keeps_bad && !keeps_good;
-}
-
 static qvt_status add_rolled_back(struct stop_check *out, qvt_slice actor_type)
 {
     qvt_slice *types = array_grow(out->rolled_back, out->rolled_back_count, sizeof(*types));
@@ -251,16 +235,90 @@ static qvt_status add_rolled_back(struct stop_check *out, qvt_slice actor_type)
     return QVT_OK;
 }
 
+static bool is_type_blocked(const struct judge *judge)
+{
+    for (size_t i = judge->first; i < judge->out->row_count; i++) {
+        if (judge->out->rows[i].result == STOP_BLOCKED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* If callers keep no silo, their rows say already that actors go nowhere. */
+static qvt_status judge_shares(struct judge *judge, qvt_slice actor_type)
+{
+    const struct stop_shares shares = stop_shares_judge(&judge->silos, actor_type, &judge->then);
+    bool is_said = shares.current.cause == STOP_CAUSE_NOWHERE && is_type_blocked(judge);
+    if (shares.current.result != STOP_SAFE && !is_said) {
+        QVT_TRY(add_row(judge, &shares.current));
+    }
+    if (shares.target.result != STOP_SAFE) {
+        QVT_TRY(add_row(judge, &shares.target));
+    }
+    return shares.undoes_rollback ? add_rolled_back(judge->out, actor_type) : QVT_OK;
+}
+
+static bool has_callers(const struct judge *judge, const struct demand_asked *asked)
+{
+    for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+        const struct question_caller counted = {caller->name, demand_finds(caller, judge->plan->wall_us)};
+        if (counted.finds > 0 && counts(judge, &counted)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* How many staying groups served the last question with the version of this group, or with another one. The registry keeps
+ * each version with its fingerprint and schema once, so equal ones are at one address. */
+static uint32_t count_stand_ins(const struct type_silos *silos, uint32_t group, bool of_same_version)
+{
+    uint32_t count = 0;
+    for (uint32_t i = silos->stopping; i < silos->stopping + silos->staying; i++) {
+        bool is_same = silos->candidates[i].version == silos->candidates[group].version;
+        count += type_silos_serves(silos, i) && is_same == of_same_version ? 1 : 0;
+    }
+    return count;
+}
+
+/* Whether some group that stops served the last question, and has no such stand-in. */
+static bool lacks_stand_in(const struct type_silos *silos, bool of_same_version)
+{
+    for (uint32_t i = 0; i < silos->stopping; i++) {
+        if (type_silos_serves(silos, i) && count_stand_ins(silos, i, of_same_version) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void look_for_need(struct judge *judge, qvt_slice actor_type, struct questions asked)
+{
+    struct stop_check *out = judge->out;
+    for (size_t i = 0; !out->is_needed && i < asked.count; i++) {
+        (void)type_silos_before(&judge->silos, &asked.list[i]->question, &judge->rules);
+        out->is_needed = lacks_stand_in(&judge->silos, false) && has_callers(judge, asked.list[i]);
+    }
+    for (uint32_t i = 0; !out->is_last_of_version && i < judge->silos.stopping; i++) {
+        const struct demand_question exactly = {
+            .actor_type = actor_type, .version = judge->silos.groups[i].version, .mode = PLACEMENT_STRICT};
+        (void)type_silos_before(&judge->silos, &exactly, &judge->rules);
+        out->is_last_of_version = lacks_stand_in(&judge->silos, true);
+    }
+}
+
 static qvt_status judge_type(struct judge *judge, qvt_slice actor_type, struct questions asked)
 {
     judge->first = judge->out->row_count;
     read_rules(judge, actor_type);
     QVT_TRY(type_silos_read(&judge->silos, actor_type));
-    if (undoes_rollback(&judge->silos)) {
-        QVT_TRY(add_rolled_back(judge->out, actor_type));
-    }
     for (size_t i = 0; i < asked.count; i++) {
         QVT_TRY(judge_asked(judge, asked.list[i]));
+    }
+    QVT_TRY(judge_shares(judge, actor_type));
+    if (judge->plan->looks_for_need) {
+        look_for_need(judge, actor_type, asked);
     }
     if (!demand_is_known(judge->plan->demand, judge->plan->wall_us)) {
         return assume_versions(judge, actor_type);
@@ -305,6 +363,7 @@ static int compare_rows(const void *a, const void *b)
         return left->assumed ? 1 : -1;
     }
     int order = qvt_slice_compare(left->actor_type, right->actor_type);
+    order = order != 0 ? order : (int)left->cause - (int)right->cause;
     order = order != 0 ? order : qvt_slice_compare(left->version, right->version);
     order = order != 0 ? order : qvt_slice_compare(left->range, right->range);
     return order != 0 ? order : (int)left->mode - (int)right->mode;

@@ -1,5 +1,5 @@
-/* May these silos stop? Asks every question of the last 10 minutes again, as if they were dead. One pure function: it reads
- * the mirror and the demand, and changes nothing. */
+/* May these silos stop? Asks every question of the last 10 minutes again, as if they were dead, and looks where the actors of
+ * each version would go. One pure function: it reads the mirror and the demand, and changes nothing. */
 #ifndef QVT_SERVER_UPGRADE_STOP_CHECK_H
 #define QVT_SERVER_UPGRADE_STOP_CHECK_H
 
@@ -10,8 +10,21 @@
 enum stop_result {
     STOP_UNSPECIFIED,
     STOP_SAFE,
-    STOP_DEGRADED, /* callers keep fewer silos than min_ready, or a type that nobody called loses its last silo */
-    STOP_BLOCKED   /* callers keep no silo */
+    STOP_DEGRADED, /* callers or a version keep too few silos */
+    STOP_BLOCKED   /* callers keep no silo, or actors go where they must not */
+};
+
+/* Why a row is not SAFE. */
+enum stop_cause {
+    STOP_CAUSE_QUESTION, /* a question keeps fewer silos than min_ready, or none */
+    /* The actors of the current version would go ... */
+    STOP_CAUSE_TO_TARGET,      /* to the target of the open rollout */
+    STOP_CAUSE_TO_THIRD,       /* to a version that is not part of the open rollout */
+    STOP_CAUSE_TO_ROLLED_BACK, /* to a version that was rolled back */
+    STOP_CAUSE_NOWHERE,
+    /* The row's version ... */
+    STOP_CAUSE_LAST_OF_TARGET, /* is the target of the open rollout, and loses its last silo */
+    STOP_CAUSE_BELOW_HALF      /* keeps less than half of the silos that its share needs */
 };
 
 /* What if this silo were there too: one entry for each of its actor types. */
@@ -45,18 +58,21 @@ struct stop_plan {
     size_t policy_count;
     const struct stop_share *shares;
     size_t share_count;
+    bool looks_for_need; /* set is_needed and is_last_of_version, which takes more time */
 };
 
-/* A question that keeps too few silos. */
+/* A question or a version that keeps too few silos. Only a question has callers. */
 struct stop_row {
     enum stop_result result;
+    enum stop_cause cause;
     qvt_slice actor_type;
     qvt_slice version;
     qvt_slice range;
     enum placement_mode mode; /* that applies; UNSPECIFIED: the question names no version */
     uint32_t silos_before;
     uint32_t silos_left;
-    bool assumed; /* nobody was seen to ask this */
+    uint32_t silos_needed; /* for BELOW_HALF */
+    bool assumed;          /* nobody was seen to ask this */
     size_t first_caller;
     size_t caller_count;
 };
@@ -71,6 +87,8 @@ struct stop_check {
     qvt_slice *rolled_back; /* the actor types that keep only silos of versions that were rolled back */
     size_t rolled_back_count;
     int64_t counted_since_us; /* wall clock */
+    bool is_needed;           /* some caller can only be served by a version that the stopping silos have */
+    bool is_last_of_version;  /* for some actor type, no other silo can take calls for such a version */
 };
 
 /* Judges. Slices in *out are borrowed from the plan, its registry and its demand: use them before those change. NO_MEMORY:

@@ -251,11 +251,18 @@ struct type_served type_silos_before(const struct type_silos *silos, const struc
     return ask(silos, question, &under, 0, silos->stopping + silos->staying);
 }
 
-static const struct stop_share *find_share(const struct type_silos *silos, qvt_slice actor_type)
+void type_silos_ask_all(const struct type_silos *silos, qvt_slice actor_type, const struct placement_rules *rules)
+{
+    const struct demand_question question = {.actor_type = actor_type};
+    const struct asked_under under = {.rules = rules, .state = silos->state};
+    (void)ask(silos, &question, &under, 0, silos->stopping + silos->staying + silos->added);
+}
+
+const struct stop_share *type_silos_share(const struct type_silos *silos, qvt_slice actor_type)
 {
     for (size_t i = silos->plan->share_count; i-- > 0;) {
         if (qvt_slice_equal(silos->plan->shares[i].actor_type, actor_type)) {
-            return silos->state == NULL ? NULL : &silos->plan->shares[i];
+            return placement_has_rollout(silos->state) ? &silos->plan->shares[i] : NULL;
         }
     }
     return NULL;
@@ -281,7 +288,7 @@ static struct type_served ask_for_actors(const struct type_silos *silos, const s
 struct type_served type_silos_left(const struct type_silos *silos, const struct demand_question *question,
                                    const struct placement_rules *rules)
 {
-    const struct stop_share *share = find_share(silos, question->actor_type);
+    const struct stop_share *share = type_silos_share(silos, question->actor_type);
     const struct asked_under under = {.rules = rules, .state = silos->state};
     return share != NULL ? ask_for_actors(silos, question, rules, share->basis_points)
                          : ask(silos, question, &under, silos->stopping, silos->staying + silos->added);

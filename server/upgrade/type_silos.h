@@ -54,6 +54,12 @@ struct type_served type_silos_before(const struct type_silos *silos, const struc
 struct type_served type_silos_left(const struct type_silos *silos, const struct demand_question *question,
                                    const struct placement_rules *rules);
 
+/* Asks for any version of the type, of all groups: those that stop, stay and are added. type_silos_serves has the result. */
+void type_silos_ask_all(const struct type_silos *silos, qvt_slice actor_type, const struct placement_rules *rules);
+
+/* The share that the plan assumes for the open rollout of the type; NULL: none. */
+const struct stop_share *type_silos_share(const struct type_silos *silos, qvt_slice actor_type);
+
 /* Whether the group with this index, of those that were asked last, can serve the question. */
 bool type_silos_serves(const struct type_silos *silos, uint32_t index);
 

@@ -127,14 +127,14 @@ static void set_states(struct versions *versions, const struct registry_type_sta
     bool is_known = demand_is_known(versions->demand, versions->wall_us);
     bool has_current = state != NULL && state->placement.current != NULL;
     struct version *current = has_current ? find_version(versions, state->placement.current) : most_offered(versions);
-    bool is_ramping = state != NULL && state->placement.target != NULL;
-    struct version *target = is_ramping ? find_version(versions, state->placement.target) : NULL;
+    bool has_target = state != NULL && state->placement.target != NULL;
+    struct version *target = has_target ? find_version(versions, state->placement.target) : NULL;
     for (size_t i = 0; i < versions->count; i++) {
         struct version *version = &versions->list[i];
         version->state = version->finds > 0 ? VERSION_IN_USE : is_known ? VERSION_RETIRABLE : VERSION_UNKNOWN;
     }
     if (target != NULL) {
-        target->state = VERSION_RAMPING;
+        target->state = placement_has_rollout(&state->placement) ? VERSION_RAMPING : VERSION_IN_USE;
     }
     if (current != NULL) {
         current->state = VERSION_CURRENT;

@@ -42,7 +42,8 @@ struct versions {
  * - CURRENT: as the last rollout left it. If the type never had a rollout: the version that most eligible silos offer, and
  *   of several such versions the newest.
  * - RAMPING: the target of the open rollout.
- * - IN_USE: somebody asked for exactly this version, or it is the last one that can serve a question.
+ * - IN_USE: somebody asked for exactly this version, it takes the overflow of the current one, or it is the last
+ *   one that can serve a question.
  * - RETIRABLE: the rest, or UNKNOWN until finds were counted for 10 minutes.
  * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status versions_read(struct versions *versions, qvt_slice actor_type);

@@ -318,8 +318,9 @@ static void check_phase(struct upgrade_judge *judge, const struct registry_drain
 {
     bool goes_on = before->incarnation == after->incarnation && drain_is_open(before->phase);
     bool begins = after->phase == DRAIN_QUEUED || after->phase == DRAIN_ANNOUNCED;
-    bool is_forced = before->phase == DRAIN_QUEUED && after->phase == DRAIN_QUEUED && after->forced;
-    if (goes_on ? after->phase <= before->phase && !is_forced : !begins && after->phase != DRAIN_CANCELLED) {
+    bool is_marked = before->phase == DRAIN_QUEUED && after->phase == DRAIN_QUEUED &&
+                     (after->forced || after->needed > before->needed);
+    if (goes_on ? after->phase <= before->phase && !is_marked : !begins && after->phase != DRAIN_CANCELLED) {
         BROKEN(judge, "the drain of %.*s goes from phase %s to %s", (int)after->silo_id.len,
                (const char *)after->silo_id.data, drain_phase_name(before->phase), drain_phase_name(after->phase));
     }

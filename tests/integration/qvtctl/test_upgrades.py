@@ -53,18 +53,21 @@ class Rollouts(UpgradeCase):
         self.run_ok("find", "Order", "--version", "1.0.0", "--mode", "major")
         self.assertEqual("", self.start()[1])
 
-    def test_a_drain_warns_if_only_a_version_that_was_rolled_back_remains(self):
+    def test_a_careful_drain_is_refused_and_another_warns_if_only_a_version_that_was_rolled_back_remains(self):
         warning = 'warning: the silos of "Order" that remain have a version that was rolled back'
         self.register("new", "Order=2.0.0", port="9999")
         self.start()
         self.run_ok("rollout", "rollback", "Order")
-        self.assertIn(warning, self.ends(DEGRADED, "silo", "can-stop", "a", "b", "c")[1])
+        why = 'the actors of "Order" 1.0.0 would go to a version that was rolled back'
+        out, err = self.ends(BLOCKED, "silo", "can-stop", "a", "b", "c")
+        self.assertIn(warning, err)
+        self.assertEqual(why, out.splitlines()[-1])
         self.run_ok("silo", "cordon", "a")
         self.assertEqual("", self.ends(DONE, "silo", "drain", "b")[1])
         self.run_ok("silo", "cordon", "b")
         self.assertIn(warning, self.ends(DONE, "silo", "drain", "c")[1])
         self.run_ok("drain", "cancel", "c")
-        self.assertIn(warning, self.ends(REFUSED, "silo", "drain", "c", "--wait", "--drain-time", "1s")[1])
+        self.assertIn(why, self.ends(BLOCKED, "silo", "drain", "c", "--wait")[1])
 
     def test_several_types_go_together(self):
         self.run_ok("policy", "set", "--mode", "major")

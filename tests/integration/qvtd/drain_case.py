@@ -44,6 +44,12 @@ class DrainCase(harness.TestCase):
     def until_drain(self, server, silo_id, phase):
         harness.until(lambda: self.phase(server, silo_id) == phase, what=f"the drain of {silo_id} in phase {phase}")
 
+    def until_waits_for(self, server, silo_id, words):
+        def waits():
+            return words in server.curl("GET", f"/v1/silos/{silo_id}/drain").json["drain"].get("waitsFor", "")
+
+        harness.until(waits, what=f"the drain of {silo_id} to wait for {words}")
+
     def open_drains(self, server):
         return [drain["siloId"] for drain in server.curl("GET", "/v1/drains").json["drains"]]
 

@@ -150,6 +150,71 @@ class Drains(DrainCase):
         self.until_phase(server, "b", "DRAIN_PHASE_EMPTYING")
 
 
+class Queue(DrainCase):
+    """The silo `first` drains, and `old` waits behind it. The policy lets `new` serve the callers of `old`."""
+
+    def begin(self, *old, **more):
+        server = self.start(harness.LONG_LEASES, **more)
+        self.assertEqual(200, server.curl("PUT", "/v1/actor-types/Order/policy", {"policy": {"mode": "COMPATIBILITY_MODE_MAJOR"}}).status)
+        self.register(server, "first", actorTypeVersions={"Cart": {"version": "1.0.0"}})
+        self.register(server, "old", *old)
+        self.register(server, "new", actorTypeVersions={"Order": {"version": "2.0.0"}})
+        self.drain(server, "first")
+        return server
+
+    def find(self, server, mode):
+        query = f"version=1.0.0&caller=web&mode=COMPATIBILITY_MODE_{mode}"
+        self.assertEqual(200, server.curl("GET", f"/v1/actor-types/Order/compatible-silos?{query}").status)
+
+    def test_a_drain_stays_held_for_a_caller_that_the_tracker_forgot(self):
+        server = self.begin("spare", store=self.sqlite())
+        self.find(server, "STRICT")
+        self.drain(server, "old", careful=True)
+        harness.until(lambda: server.curl("GET", "/v1/silos/old/drain").json["drain"].get("needed"))
+        server.restart(crash=True)
+        for silo_id in ("spare", "first"):
+            server.curl("DELETE", f"/v1/silos/{silo_id}")
+        self.until_waits_for(server, "old", "callers needed this silo")
+        self.register(server, "another")
+        harness.until(lambda: self.phase(server, "old") != "QUEUED", what="the drain of old")
+
+    def test_a_restart_does_not_hold_a_silo_that_nobody_needed(self):
+        server = self.begin(store=self.sqlite())
+        self.find(server, "MAJOR")
+        self.assertEqual("DRAIN_PHASE_QUEUED", self.drain(server, "old", careful=True).json["drain"]["phase"])
+        server.restart(crash=True)
+        server.curl("DELETE", "/v1/silos/first")
+        harness.until(lambda: self.phase(server, "old") != "QUEUED", what="the drain of old")
+
+    def test_a_caller_that_comes_just_before_the_turn_holds_the_drain(self):
+        server = self.begin()
+        self.drain(server, "old", careful=True)
+        self.find(server, "STRICT")
+        server.curl("DELETE", "/v1/silos/first")
+        self.until_waits_for(server, "old", '"Order" 1.0.0 for web')
+
+    def test_force_stays_with_a_drain_that_waits(self):
+        server = self.begin()
+        asked = self.drain(server, "old", careful=True, force=True).json
+        self.assertEqual("DRAIN_PHASE_QUEUED", asked["drain"]["phase"])
+        self.assertNotEqual("STOP_RESULT_BLOCKED", asked["result"])
+        self.find(server, "STRICT")
+        self.drain(server, "old", careful=True)
+        server.curl("DELETE", "/v1/silos/first")
+        harness.until(lambda: self.phase(server, "old") != "QUEUED", what="the drain of old")
+
+    def test_a_rollback_holds_the_last_old_silo(self):
+        server = self.begin()
+        steps = [{"basisPoints": 10000, "time": "3600s"}]
+        types = [{"actorType": "Order", "fromVersion": "1.0.0"}]
+        started = server.curl("POST", "/v1/rollouts", {"rollout": {"targetVersion": "2.0.0", "actorTypes": types, "steps": steps}})
+        self.assertEqual(200, started.status, started)
+        self.drain(server, "old", careful=True)
+        self.assertEqual(200, server.curl("POST", "/v1/actor-types/Order/rollout", {"action": "ROLLOUT_ACTION_ROLLBACK"}).status)
+        server.curl("DELETE", "/v1/silos/first")
+        self.until_waits_for(server, "old", "would go to a version that was rolled back")
+
+
 class Callers(DrainCase):
     """When a silo is UNREACHABLE: nobody may still hold an answer that names it."""
 

@@ -41,6 +41,32 @@ class TestDrains(redis_harness.TestCase, DrainCase):
         self.until_drain(two, "d", "TIMED_OUT")
         self.assertEqual([("a", "EMPTY"), ("b", "TIMED_OUT"), ("c", "TIMED_OUT"), ("d", "TIMED_OUT")], self.ended(two))
 
+    def test_a_tracker_knows_the_callers_of_the_other_and_does_not_guess_without_the_store(self):
+        redis = self.use(RedisServer())
+        one, two = (self.start(harness.LONG_LEASES, store=redis.url) for _ in range(2))
+        self.register(one, "a")
+        self.register(one, "b", "c", "d", actorTypeVersions={"Order": {"version": "2.0.0"}})
+        until(lambda: two.curl("GET", "/v1/silos/d").status == 200)
+
+        def check(silo_id):
+            return two.curl("POST", "/v1/stop-check", {"siloIds": [silo_id]}).json
+
+        self.assertEqual("STOP_RESULT_SAFE", check("b")["result"])
+        request = harness.messages().FindCompatibleSilosRequest(actor_type="Order", version="1.0.0", caller="web")
+        one.stub().FindCompatibleSilos(request, timeout=harness.PATIENCE_S)
+        one.curl("POST", "/v1/stop-check", {"siloIds": ["a"]})  # when this is answered, the store has the caller
+        self.assertEqual("BLOCKED", self.drain(two, "a", status=400, careful=True).reason)
+
+        one.kill()
+        redis.cli("DEL", *redis.cli("KEYS", "*soft:demand").split())
+        self.assertEqual("STOP_RESULT_BLOCKED", check("a")["result"])
+
+        redis.kill()
+        unsure = check("b")
+        self.assertEqual("STOP_RESULT_DEGRADED", unsure["result"])
+        self.assertIn("callers of other trackers", unsure["warnings"][0])
+        self.assertIn("cannot be asked", self.drain(two, "b", status=503, careful=True).json["message"])
+
 
 if __name__ == "__main__":
     redis_harness.main()

@@ -107,7 +107,7 @@ static void every_answer_counts_as_demand(void)
     cluster.generation++;
     CU_ASSERT_FALSE(get("a", &answer));
     put("a", "two");
-    CU_ASSERT_EQUAL(demand[0], 3);
+    CU_ASSERT_EQUAL(demand[0], 4);
     answer_cache_deinit(&cache);
     CU_ASSERT_EQUAL(demand[0], 4);
     CU_ASSERT_EQUAL(demand[1], 1);

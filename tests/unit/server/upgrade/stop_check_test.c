@@ -6,6 +6,7 @@
 #include <CUnit/CUnit.h>
 
 #include "tests/support/suite.h"
+#include "tests/unit/server/registry/rollout_scene.h"
 #include "tests/unit/server/upgrade/asking.h"
 
 enum { IDS_MAX = 8, TEXT_MAX = 1024 };
@@ -15,6 +16,7 @@ static struct asking asking;
 /* ---- a check as text ---- */
 
 static const char *const RESULTS[] = {"", "SAFE", "DEGRADED", "BLOCKED"};
+static const char *const CAUSES[] = {"", " to-target", " to-third", " to-rolled-back", " nowhere", " last", " half"};
 
 static void add(struct buf *out, const char *before, qvt_slice text)
 {
@@ -30,7 +32,7 @@ static void show_row(struct buf *out, const struct stop_check *check, const stru
     add(out, RESULTS[row->result], qvt_slice_text(" "));
     add(out, "", row->actor_type);
     add(out, row->version.len == 0 ? "" : " ", row->version);
-    add(out, counts, qvt_slice_text(""));
+    add(out, counts, qvt_slice_text(CAUSES[row->cause]));
     for (size_t i = 0; i < row->caller_count; i++) {
         qvt_slice name = check->callers[row->first_caller + i].name;
         add(out, " ", name.len == 0 ? qvt_slice_text("?") : name);
@@ -45,6 +47,7 @@ static void show(const struct stop_check *check, struct buf *out)
         add(out, i == 0 ? ": " : "; ", qvt_slice_text(""));
         show_row(out, check, &check->rows[i]);
     }
+    add(out, check->is_needed ? ", needed" : "", qvt_slice_text(check->is_last_of_version ? ", last of version" : ""));
     CU_ASSERT_EQUAL_FATAL(buf_append_byte(out, 0), QVT_OK);
 }
 
@@ -225,9 +228,122 @@ static void other_policies_and_more_silos_are_taken_into_account(void)
     asking_close(&asking);
 }
 
+/* ---- rollouts ---- */
+
+static const char *stop(const char *silo_ids)
+{
+    return judge((struct stop_plan){.silo_count = 0}, silo_ids);
+}
+
+/* Six silos `old1`... of Order 1.0.0, and a rollout to 2.0.0 at this share with so many silos `new1`... Nobody calls. */
+static void begin_rollout(uint32_t basis_points, int new_silos)
+{
+    struct start start;
+    asking_open(&asking);
+    scene_register_many(&asking.scene, "old", 6, "Order=1.0.0");
+    given_start(&start, "2.0.0", "Order");
+    given_step(&start, basis_points, 3600);
+    if (basis_points < 10000) {
+        given_step(&start, 10000, 3600);
+    }
+    CU_ASSERT_EQUAL_FATAL(scene_start(&asking.scene, &start), QVT_OK);
+    scene_register_many(&asking.scene, "new", new_silos, "Order=2.0.0");
+    asking_wait(&asking);
+}
+
+#define ALL_OLD "old1 old2 old3 old4 old5 old6"
+
+static void a_canary_does_not_get_the_actors_of_the_current_version(void)
+{
+    begin_rollout(100, 2);
+    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 to-target");
+    EXPECT_TEXT(stop("old1 old2 old3 old4"), "DEGRADED: DEGRADED Order 1.0.0 6>2 half");
+    EXPECT_TEXT(stop("old1 old2 old3"), "SAFE");
+    EXPECT_TEXT(stop("new1"), "SAFE");
+    EXPECT_TEXT(stop("new1 new2"), "DEGRADED: DEGRADED Order 2.0.0 2>0 last");
+    EXPECT_TEXT(stop(ALL_OLD " new1 new2"), "BLOCKED: BLOCKED Order 1.0.0 8>0 nowhere; DEGRADED Order 2.0.0 2>0 last");
+    asking_close(&asking);
+}
+
+static void a_third_version_does_not_get_them_either(void)
+{
+    begin_rollout(100, 0);
+    asking_register(&asking, "third Order=3.0.0");
+    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 to-third");
+    asking_close(&asking);
+}
+
+static void at_the_full_share_the_old_silos_may_stop(void)
+{
+    begin_rollout(10000, 6);
+    EXPECT_TEXT(stop(ALL_OLD), "SAFE");
+    EXPECT_TEXT(stop("new1 new2 new3"), "SAFE");
+    EXPECT_TEXT(stop("new1 new2 new3 new4"), "DEGRADED: DEGRADED Order 2.0.0 6>2 half");
+    asking_close(&asking);
+}
+
+static void what_if_questions_follow_the_shares(void)
+{
+    struct stop_share share = {qvt_slice_text("Order"), 10000};
+    const struct stop_plan with_share = {.shares = &share, .share_count = 1};
+    begin_rollout(100, 2);
+    EXPECT_TEXT(judge(with_share, ALL_OLD), "DEGRADED: DEGRADED Order 2.0.0 2>2 half");
+    share.basis_points = 5000;
+    EXPECT_TEXT(judge(with_share, ""), "SAFE");
+    EXPECT_TEXT(judge(with_share, ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 to-target");
+    const struct semver *current = registry_type_state(asking.scene.registry, share.actor_type)->placement.current;
+    const struct stop_added added = {share.actor_type, {.version = current, .status = PLACEMENT_ACTIVE}};
+    EXPECT_TEXT(judge((struct stop_plan){.added = &added, .added_count = 1}, ALL_OLD),
+                "DEGRADED: DEGRADED Order 1.0.0 6>1 half");
+    asking_close(&asking);
+}
+
+static void after_a_rollback_only_good_versions_replace_the_current_one(void)
+{
+    begin_rollout(100, 2);
+    CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLLBACK)), QVT_OK);
+    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 to-rolled-back");
+    EXPECT_TEXT(stop("old1 old2 old3 old4"), "DEGRADED: DEGRADED Order 1.0.0 6>2 half");
+    EXPECT_TEXT(stop("new1 new2"), "SAFE");
+    scene_register_many(&asking.scene, "later", 3, "Order=2.0.1");
+    EXPECT_TEXT(stop(ALL_OLD), "SAFE");
+    asking_close(&asking);
+}
+
+static void a_type_retires_only_if_it_is_known_that_nobody_calls_it(void)
+{
+    begin_rollout(100, 0);
+    CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLLBACK)), QVT_OK);
+    EXPECT_TEXT(stop(ALL_OLD), "DEGRADED: DEGRADED Order 6>0 assumed");
+    demand_begin_anew(&asking.demand);
+    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 nowhere");
+    asking_ask(&asking, "web Order 1.0.0");
+    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 web");
+    asking_close(&asking);
+}
+
+static void a_silo_is_needed_if_no_other_version_serves_a_caller(void)
+{
+    const struct stop_plan plan = {.looks_for_need = true};
+    asking_open(&asking);
+    asking_register(&asking, "a Order=1.0.0; b Order=1.0.0; c Order=1.0.0; d Order=1.1.0");
+    asking_wait(&asking);
+    asking_ask(&asking, "web Order 1.0.0 MINOR; a Order 1.0.0");
+    EXPECT_TEXT(judge(plan, "a"), "SAFE");
+    EXPECT_TEXT(judge(plan, "b"), "SAFE, needed");
+    EXPECT_TEXT(judge(plan, "d"), "SAFE, last of version");
+    asking_close(&asking);
+}
+
 SUITE_MAIN("server/upgrade/stop_check", SUITE_CASE(a_question_that_keeps_too_few_silos_is_told),
            SUITE_CASE(callers_that_stop_too_do_not_count), SUITE_CASE(a_type_that_nobody_called_may_keep_one_silo),
            SUITE_CASE(an_unknown_demand_makes_every_version_count),
            SUITE_CASE(silos_that_take_no_calls_do_not_count_as_left), SUITE_CASE(callers_that_died_do_not_count),
            SUITE_CASE(questions_of_more_than_10_minutes_ago_do_not_count),
-           SUITE_CASE(other_policies_and_more_silos_are_taken_into_account))
+           SUITE_CASE(other_policies_and_more_silos_are_taken_into_account),
+           SUITE_CASE(a_canary_does_not_get_the_actors_of_the_current_version),
+           SUITE_CASE(a_third_version_does_not_get_them_either), SUITE_CASE(at_the_full_share_the_old_silos_may_stop),
+           SUITE_CASE(what_if_questions_follow_the_shares),
+           SUITE_CASE(after_a_rollback_only_good_versions_replace_the_current_one),
+           SUITE_CASE(a_type_retires_only_if_it_is_known_that_nobody_calls_it),
+           SUITE_CASE(a_silo_is_needed_if_no_other_version_serves_a_caller))

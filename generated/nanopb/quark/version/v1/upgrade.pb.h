@@ -261,7 +261,7 @@ typedef struct _quark_version_v1_Drain {
     /* How long the silo may take once it is DRAINING. */
     bool has_timeout;
     google_protobuf_Duration timeout;
-    /* The stop check said BLOCKED, and `force` overrode it. */
+    /* `force` overrode a stop check that said BLOCKED, or the drain was asked for with `force` and had to wait in the queue. */
     bool forced;
     /* Output only: how many silos are before this one in the queue, and this one. 0: it does not wait. */
     uint32_t queue_position;
@@ -274,6 +274,9 @@ typedef struct _quark_version_v1_Drain {
     google_protobuf_Timestamp announced_at;
     /* Output only: why the silo still waits in the queue, in words. Empty: it does not wait. */
     pb_callback_t waits_for;
+    /* Output only: while the drain waited in the queue, a caller was seen that only this silo's version could serve. A tracker
+ that has not counted finds since then assumes for 10 minutes that the caller is still there. */
+    bool needed;
     /* Output only: the revision of the record's last change. */
     uint64_t mod_revision;
     /* Output only: pass it as `if_match` to write only if nobody changed the record since. */
@@ -331,7 +334,7 @@ extern "C" {
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_zero   {0, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}}
@@ -343,7 +346,7 @@ extern "C" {
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_ActorTypeState_actor_type_tag 1
@@ -425,6 +428,7 @@ extern "C" {
 #define quark_version_v1_Drain_announced_revision_tag 10
 #define quark_version_v1_Drain_announced_at_tag  11
 #define quark_version_v1_Drain_waits_for_tag     12
+#define quark_version_v1_Drain_needed_tag        15
 #define quark_version_v1_Drain_mod_revision_tag  19
 #define quark_version_v1_Drain_etag_tag          20
 
@@ -575,6 +579,7 @@ X(a, STATIC,   SINGULAR, UINT32,   actors,            9) \
 X(a, STATIC,   SINGULAR, UINT64,   announced_revision,  10) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  announced_at,     11) \
 X(a, CALLBACK, SINGULAR, STRING,   waits_for,        12) \
+X(a, STATIC,   SINGULAR, BOOL,     needed,           15) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
 X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_Drain_CALLBACK pb_default_field_callback

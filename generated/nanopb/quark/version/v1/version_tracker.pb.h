@@ -117,9 +117,11 @@ typedef enum _quark_version_v1_VersionState {
 typedef enum _quark_version_v1_StopResult {
     quark_version_v1_StopResult_STOP_RESULT_UNSPECIFIED = 0,
     quark_version_v1_StopResult_STOP_RESULT_SAFE = 1,
-    /* Some callers keep fewer silos than `min_ready`, or a type that nobody called loses its last silo. */
+    /* Some callers keep fewer silos than `min_ready`, or a type that nobody called loses its last silo. Or the target of an open
+ rollout loses its last silo, or a version keeps less than half of the silos that its share needs. */
     quark_version_v1_StopResult_STOP_RESULT_DEGRADED = 2,
-    /* Some callers would have no silo left. */
+    /* Some callers would have no silo left. Or the actors of the current version would go to the target of an open rollout, to
+ a version that was rolled back, or nowhere. */
     quark_version_v1_StopResult_STOP_RESULT_BLOCKED = 3
 } quark_version_v1_StopResult;
 
@@ -984,7 +986,8 @@ typedef struct _quark_version_v1_CheckStopRequest {
     bool linearizable;
 } quark_version_v1_CheckStopRequest;
 
-/* A question that callers asked, and how many silos would be left for it. */
+/* A question that callers asked, and how many silos would be left for it. A row with `why` is about the actors of one
+ version instead, and has no callers. */
 typedef struct _quark_version_v1_StopCheckRow {
     quark_version_v1_StopResult result;
     pb_callback_t actor_type;
@@ -1000,6 +1003,8 @@ typedef struct _quark_version_v1_StopCheckRow {
     /* Nobody was seen to ask this. The tracker assumes it, because it has not counted finds for 10 minutes yet, or because
  nobody called the type. */
     bool assumed;
+    /* For people: what the stop would mean for the actors of `version`. */
+    pb_callback_t why;
 } quark_version_v1_StopCheckRow;
 
 typedef struct _quark_version_v1_CheckStopResponse {
@@ -1015,7 +1020,8 @@ typedef struct _quark_version_v1_CheckStopResponse {
     /* Since when the tracker counts finds without a gap. */
     bool has_counted_since;
     google_protobuf_Timestamp counted_since;
-    /* For people: the actor types that would keep only silos of versions that were rolled back. */
+    /* For people: the actor types that would keep only silos of versions that were rolled back. There is also a warning if
+ the other trackers could not be asked for their callers. The result is then at least DEGRADED. */
     pb_callback_t warnings;
 } quark_version_v1_CheckStopResponse;
 
@@ -1025,7 +1031,7 @@ typedef struct _quark_version_v1_DrainSiloRequest {
     /* Refuse with FAILED_PRECONDITION, reason BLOCKED, if the stop check says BLOCKED, and wait in the queue if too many silos
  drain. Otherwise the silo drains at once. */
     bool careful;
-    /* Drain even if the stop check says BLOCKED. The record says so. */
+    /* Drain even if the stop check says BLOCKED, now or when the turn of the drain comes. The record says so. */
     bool force;
     /* The silo's incarnation, as the caller knows it. If the record has a newer one, the call gets ABORTED, reason
  SUPERSEDED. Left out: the current one. */
@@ -1606,7 +1612,7 @@ extern "C" {
 #define quark_version_v1_ListVersionsResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
 #define quark_version_v1_AssumedShare_init_default {{{NULL}, NULL}, 0}
 #define quark_version_v1_CheckStopRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
-#define quark_version_v1_StopCheckRow_init_default {_quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, 0, 0, 0}
+#define quark_version_v1_StopCheckRow_init_default {_quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_CheckStopResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Drain_init_default, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -1709,7 +1715,7 @@ extern "C" {
 #define quark_version_v1_ListVersionsResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
 #define quark_version_v1_AssumedShare_init_zero  {{{NULL}, NULL}, 0}
 #define quark_version_v1_CheckStopRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
-#define quark_version_v1_StopCheckRow_init_zero  {_quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, 0, 0, 0}
+#define quark_version_v1_StopCheckRow_init_zero  {_quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_CheckStopResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Drain_init_zero, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2112,6 +2118,7 @@ extern "C" {
 #define quark_version_v1_StopCheckRow_silos_before_tag 7
 #define quark_version_v1_StopCheckRow_silos_left_tag 8
 #define quark_version_v1_StopCheckRow_assumed_tag 9
+#define quark_version_v1_StopCheckRow_why_tag    10
 #define quark_version_v1_CheckStopResponse_position_tag 1
 #define quark_version_v1_CheckStopResponse_cache_ttl_tag 2
 #define quark_version_v1_CheckStopResponse_age_tag 3
@@ -3091,7 +3098,8 @@ X(a, STATIC,   SINGULAR, UENUM,    mode,              5) \
 X(a, CALLBACK, REPEATED, MESSAGE,  callers,           6) \
 X(a, STATIC,   SINGULAR, UINT32,   silos_before,      7) \
 X(a, STATIC,   SINGULAR, UINT32,   silos_left,        8) \
-X(a, STATIC,   SINGULAR, BOOL,     assumed,           9)
+X(a, STATIC,   SINGULAR, BOOL,     assumed,           9) \
+X(a, CALLBACK, SINGULAR, STRING,   why,              10)
 #define quark_version_v1_StopCheckRow_CALLBACK pb_default_field_callback
 #define quark_version_v1_StopCheckRow_DEFAULT NULL
 #define quark_version_v1_StopCheckRow_callers_MSGTYPE quark_version_v1_Caller

@@ -1694,7 +1694,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   (ProtobufCMessageInit) quark__version__v1__rollout__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descriptors[14] =
+static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descriptors[15] =
 {
   {
     "silo_id",
@@ -1841,6 +1841,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descripto
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "needed",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Drain, needed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "mod_revision",
     19,
     PROTOBUF_C_LABEL_NONE,
@@ -1870,10 +1882,11 @@ static const unsigned quark__version__v1__drain__field_indices_by_name[] = {
   10,   /* field[10] = announced_at */
   9,   /* field[9] = announced_revision */
   4,   /* field[4] = changed_at */
-  13,   /* field[13] = etag */
+  14,   /* field[14] = etag */
   6,   /* field[6] = forced */
   1,   /* field[1] = incarnation */
-  12,   /* field[12] = mod_revision */
+  13,   /* field[13] = mod_revision */
+  12,   /* field[12] = needed */
   2,   /* field[2] = phase */
   7,   /* field[7] = queue_position */
   0,   /* field[0] = silo_id */
@@ -1881,11 +1894,12 @@ static const unsigned quark__version__v1__drain__field_indices_by_name[] = {
   5,   /* field[5] = timeout */
   11,   /* field[11] = waits_for */
 };
-static const ProtobufCIntRange quark__version__v1__drain__number_ranges[2 + 1] =
+static const ProtobufCIntRange quark__version__v1__drain__number_ranges[3 + 1] =
 {
   { 1, 0 },
-  { 19, 12 },
-  { 0, 14 }
+  { 15, 12 },
+  { 19, 13 },
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
 {
@@ -1895,10 +1909,10 @@ const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
   "Quark__Version__V1__Drain",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Drain),
-  14,
+  15,
   quark__version__v1__drain__field_descriptors,
   quark__version__v1__drain__field_indices_by_name,
-  2,  quark__version__v1__drain__number_ranges,
+  3,  quark__version__v1__drain__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__drain__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -500,7 +500,7 @@ struct  Quark__Version__V1__Drain
    */
   Google__Protobuf__Duration *timeout;
   /*
-   * The stop check said BLOCKED, and `force` overrode it.
+   * `force` overrode a stop check that said BLOCKED, or the drain was asked for with `force` and had to wait in the queue.
    */
   protobuf_c_boolean forced;
   /*
@@ -524,6 +524,11 @@ struct  Quark__Version__V1__Drain
    */
   char *waits_for;
   /*
+   * Output only: while the drain waited in the queue, a caller was seen that only this silo's version could serve. A tracker
+   * that has not counted finds since then assumes for 10 minutes that the caller is still there.
+   */
+  protobuf_c_boolean needed;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -534,7 +539,7 @@ struct  Quark__Version__V1__Drain
 };
 #define QUARK__VERSION__V1__DRAIN__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__drain__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /* Quark__Version__V1__ActorTypeState methods */

@@ -11127,7 +11127,7 @@ const ProtobufCMessageDescriptor quark__version__v1__check_stop_request__descrip
   (ProtobufCMessageInit) quark__version__v1__check_stop_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__stop_check_row__field_descriptors[9] =
+static const ProtobufCFieldDescriptor quark__version__v1__stop_check_row__field_descriptors[10] =
 {
   {
     "result",
@@ -11237,6 +11237,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__stop_check_row__field_
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "why",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StopCheckRow, why),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__stop_check_row__field_indices_by_name[] = {
   1,   /* field[1] = actor_type */
@@ -11248,11 +11260,12 @@ static const unsigned quark__version__v1__stop_check_row__field_indices_by_name[
   6,   /* field[6] = silos_before */
   7,   /* field[7] = silos_left */
   2,   /* field[2] = version */
+  9,   /* field[9] = why */
 };
 static const ProtobufCIntRange quark__version__v1__stop_check_row__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__stop_check_row__descriptor =
 {
@@ -11262,7 +11275,7 @@ const ProtobufCMessageDescriptor quark__version__v1__stop_check_row__descriptor 
   "Quark__Version__V1__StopCheckRow",
   "quark.version.v1",
   sizeof(Quark__Version__V1__StopCheckRow),
-  9,
+  10,
   quark__version__v1__stop_check_row__field_descriptors,
   quark__version__v1__stop_check_row__field_indices_by_name,
   1,  quark__version__v1__stop_check_row__number_ranges,

@@ -296,11 +296,13 @@ typedef enum _Quark__Version__V1__StopResult {
   QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_UNSPECIFIED = 0,
   QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_SAFE = 1,
   /*
-   * Some callers keep fewer silos than `min_ready`, or a type that nobody called loses its last silo.
+   * Some callers keep fewer silos than `min_ready`, or a type that nobody called loses its last silo. Or the target of an open
+   * rollout loses its last silo, or a version keeps less than half of the silos that its share needs.
    */
   QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_DEGRADED = 2,
   /*
-   * Some callers would have no silo left.
+   * Some callers would have no silo left. Or the actors of the current version would go to the target of an open rollout, to
+   * a version that was rolled back, or nowhere.
    */
   QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_BLOCKED = 3
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__STOP_RESULT)
@@ -1779,7 +1781,8 @@ struct  Quark__Version__V1__CheckStopRequest
 
 
 /*
- * A question that callers asked, and how many silos would be left for it.
+ * A question that callers asked, and how many silos would be left for it. A row with `why` is about the actors of one
+ * version instead, and has no callers.
  */
 struct  Quark__Version__V1__StopCheckRow
 {
@@ -1807,10 +1810,14 @@ struct  Quark__Version__V1__StopCheckRow
    * nobody called the type.
    */
   protobuf_c_boolean assumed;
+  /*
+   * For people: what the stop would mean for the actors of `version`.
+   */
+  char *why;
 };
 #define QUARK__VERSION__V1__STOP_CHECK_ROW__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__stop_check_row__descriptor) \
-    , QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, 0,NULL, 0, 0, 0 }
+    , QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, 0,NULL, 0, 0, 0, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__CheckStopResponse
@@ -1830,7 +1837,8 @@ struct  Quark__Version__V1__CheckStopResponse
    */
   Google__Protobuf__Timestamp *counted_since;
   /*
-   * For people: the actor types that would keep only silos of versions that were rolled back.
+   * For people: the actor types that would keep only silos of versions that were rolled back. There is also a warning if
+   * the other trackers could not be asked for their callers. The result is then at least DEGRADED.
    */
   size_t n_warnings;
   char **warnings;
@@ -1851,7 +1859,7 @@ struct  Quark__Version__V1__DrainSiloRequest
    */
   protobuf_c_boolean careful;
   /*
-   * Drain even if the stop check says BLOCKED. The record says so.
+   * Drain even if the stop check says BLOCKED, now or when the turn of the drain comes. The record says so.
    */
   protobuf_c_boolean force;
   /*

@@ -138,6 +138,7 @@ static const struct json_field quark_version_v1_drain_fields[] = {
     {"announcedRevision", ",\"announcedRevision\":", NULL, NULL},
     {"announcedAt", ",\"announcedAt\":", &google_protobuf_timestamp_json_type, NULL},
     {"waitsFor", ",\"waitsFor\":", NULL, NULL},
+    {"needed", ",\"needed\":", NULL, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
 };

@@ -731,6 +731,7 @@ static const struct json_field quark_version_v1_stop_check_row_fields[] = {
     {"silosBefore", ",\"silosBefore\":", NULL, NULL},
     {"silosLeft", ",\"silosLeft\":", NULL, NULL},
     {"assumed", ",\"assumed\":", NULL, NULL},
+    {"why", ",\"why\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_stop_check_row_json_type = {
     &quark__version__v1__stop_check_row__descriptor, quark_version_v1_stop_check_row_fields, false, NULL, NULL};
