@@ -136,7 +136,7 @@ static void on_heard(void *data, qvt_status status)
     drains->is_asking = false;
     drains->has_heard = status == QVT_OK;
     drains->cannot_ask = status != QVT_OK;
-    drains->next_us = drains->has_heard ? INT64_MIN : drains->next_us;
+    drains->next_us = drains->has_heard ? store_monotonic_us(drains->store) : drains->next_us;
 }
 
 /* The first silo of the queue that may stop now; NULL: none. If its turn has come by what this tracker knows, the other trackers

@@ -87,12 +87,13 @@ static struct stop_row make_row(const struct judged *type, qvt_slice version, st
                              .silos_left = tally.left.all};
 }
 
-/* DEGRADED if the silos that are left are fewer than half of what the share needs, and the plan is the reason. */
+/* DEGRADED if the silos that are left are fewer than half of what the share needs, and the plan is the reason. An assumed share
+ * means nothing for a version without silos, because its actors stay where they are. */
 static struct stop_row judge_half(const struct judged *type, qvt_slice version, struct tally tally,
                                   uint32_t basis_points)
 {
     uint32_t needed = shares_needed(type->size, basis_points);
-    bool is_worse = tally.left.ready < tally.before.ready || type->is_share_assumed;
+    bool is_worse = tally.left.ready < tally.before.ready || (type->is_share_assumed && tally.left.all > 0);
     bool is_short = is_worse && 2 * tally.left.ready < needed;
     struct stop_row row = make_row(type, version, tally, is_short ? STOP_DEGRADED : STOP_SAFE, STOP_CAUSE_BELOW_HALF);
     row.silos_needed = needed;

@@ -210,7 +210,7 @@ class Queue(DrainCase):
         started = server.curl("POST", "/v1/rollouts", {"rollout": {"targetVersion": "2.0.0", "actorTypes": types, "steps": steps}})
         self.assertEqual(200, started.status, started)
         self.drain(server, "old", careful=True)
-        self.assertEqual(200, server.curl("POST", "/v1/actor-types/Order/rollout", {"action": "ROLLOUT_ACTION_ROLLBACK"}).status)
+        self.assertEqual(200, server.curl("POST", "/v1/actor-types/Order/rollout", {"action": "ROLLOUT_ACTION_ROLL_BACK"}).status)
         server.curl("DELETE", "/v1/silos/first")
         self.until_waits_for(server, "old", "would go to a version that was rolled back")
 

@@ -33,7 +33,9 @@ class SmallUpgrades(DrainCase):
         return [silo_id for silo_id in silos if silo_id.startswith(prefix)]
 
     def leave(self, silo_id):
-        """The silo is drained with care, and goes when it is empty."""
+        """The silo is drained with care, and goes when it is empty. The last old silo has to wait for the rollout."""
+        check = {"siloIds": [silo_id]}
+        harness.until(lambda: self.server.curl("POST", "/v1/stop-check", check).json["result"] != "STOP_RESULT_BLOCKED")
         self.drain(self.server, silo_id, careful=True)
         self.until_phase(self.server, silo_id, "DRAIN_PHASE_EMPTY", empty=True)
         self.assertEqual(200, self.server.curl("DELETE", f"/v1/silos/{silo_id}").status)

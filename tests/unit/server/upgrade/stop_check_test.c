@@ -301,7 +301,7 @@ static void what_if_questions_follow_the_shares(void)
 static void after_a_rollback_only_good_versions_replace_the_current_one(void)
 {
     begin_rollout(100, 2);
-    CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLLBACK)), QVT_OK);
+    CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 to-rolled-back");
     EXPECT_TEXT(stop("old1 old2 old3 old4"), "DEGRADED: DEGRADED Order 1.0.0 6>2 half");
     EXPECT_TEXT(stop("new1 new2"), "SAFE");
@@ -313,7 +313,7 @@ static void after_a_rollback_only_good_versions_replace_the_current_one(void)
 static void a_type_retires_only_if_it_is_known_that_nobody_calls_it(void)
 {
     begin_rollout(100, 0);
-    CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLLBACK)), QVT_OK);
+    CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     EXPECT_TEXT(stop(ALL_OLD), "DEGRADED: DEGRADED Order 6>0 assumed");
     demand_begin_anew(&asking.demand);
     EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 nowhere");
