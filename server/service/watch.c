@@ -137,6 +137,21 @@ static qvt_status check_caller(const struct service *service, uint64_t caller, c
     return guard == NULL ? QVT_OK : guard_admit_read(guard, caller, "Watch", cluster, error);
 }
 
+/* A tracker that is cut from its store may know less than the caller. A walk would then make the caller forget what it has
+ * learned elsewhere, such as a rollback. */
+static qvt_status check_resume(const struct cluster *cluster, const struct position *seen, qvt_error *error)
+{
+    if (seen == NULL || replica_mirror_age_ms(cluster->replica) == 0) {
+        return QVT_OK;
+    }
+    const enum resume resume = registry_resume(replica_registry(cluster->replica), seen);
+    if (resume == RESUME_LIVE || resume == RESUME_WALK) {
+        return QVT_OK;
+    }
+    return qvt_error_set(error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE",
+                         "the store is out of reach, and this tracker does not know the position of resume_after");
+}
+
 static qvt_status find_cluster(struct service *service, const struct watch_query *query, struct cluster **out,
                                qvt_error *error)
 {
@@ -147,7 +162,7 @@ static qvt_status find_cluster(struct service *service, const struct watch_query
     if (!(*out)->known_empty) {
         QVT_TRY(replica_ready((*out)->replica, error));
     }
-    return QVT_OK;
+    return check_resume(*out, query->resume_after, error);
 }
 
 qvt_status watcher_new(struct watcher **out, struct service *service, const struct watch_query *query,

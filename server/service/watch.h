@@ -48,8 +48,8 @@ struct watch_query {
     uint64_t caller;                     /* who watches, for the guard */
 };
 
-/* Begins a watch; messages may be sent before it returns, on_end not. INVALID_ARGUMENT, UNAVAILABLE (not loaded, or
- * shutting down), RESOURCE_EXHAUSTED, NO_MEMORY. */
+/* Begins a watch; messages may be sent before it returns, on_end not. INVALID_ARGUMENT, UNAVAILABLE (not loaded,
+ * shutting down, or cut from the store and behind the caller), RESOURCE_EXHAUSTED, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status watcher_new(struct watcher **out, struct service *service, const struct watch_query *query,
                                       const struct watch_sink *sink, qvt_error *error);
 
