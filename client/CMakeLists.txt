@@ -5,12 +5,14 @@ qvt_library(qvt_client
         src/activity.c
         src/activity_clean.c
         src/activity_list.c
+        src/actor_census.c
         src/cache.c
         src/cache_feed.c
         src/cache_find.c
         src/cache_publish.c
         src/call.c
         src/call_counts.c
+        src/call_report.c
         src/capabilities.c
         src/client.c
         src/decode.c
@@ -20,6 +22,7 @@ qvt_library(qvt_client
         src/fork_count.c
         src/found.c
         src/headers.c
+        src/heartbeat.c
         src/holder.c
         src/homes/actor.c
         src/homes/chunks.c
@@ -35,6 +38,7 @@ qvt_library(qvt_client
         src/homes/turn.c
         src/homes/types.c
         src/init.c
+        src/last_reports.c
         src/lease.c
         src/link.c
         src/life.c

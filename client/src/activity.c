@@ -189,9 +189,11 @@ void *qvt_actor_data(const qvt_actor *actor)
     return actor == NULL ? NULL : atomic_load_explicit(&actor->data, memory_order_acquire);
 }
 
-static inline void touch(qvt_actor *actor)
+static inline int64_t touch(qvt_actor *actor)
 {
-    atomic_store_explicit(&actor->active_ms, activity_now_ms(), memory_order_relaxed);
+    const int64_t now_ms = activity_now_ms();
+    atomic_store_explicit(&actor->active_ms, now_ms, memory_order_relaxed);
+    return now_ms;
 }
 
 static inline void raise(_Atomic(uint32_t) *counter)
@@ -217,10 +219,38 @@ static inline void lower(_Atomic(uint32_t) *counter)
 
 DEFINE_EVENT(enqueued, raise, queue)
 DEFINE_EVENT(dequeued, lower, queue)
-DEFINE_EVENT(call_began, raise, calls)
-DEFINE_EVENT(call_ended, lower, calls)
 DEFINE_EVENT(stream_opened, raise, streams)
 DEFINE_EVENT(stream_closed, lower, streams)
+
+/* The moments are set before the counter, so that nobody sees a new call with the moments of an old one. */
+void qvt_actor_call_began(qvt_actor *actor)
+{
+    if (actor == NULL) {
+        return;
+    }
+    const uint32_t now_ms = (uint32_t)touch(actor);
+    atomic_store_explicit(&actor->called_ms, now_ms, memory_order_relaxed);
+    if (atomic_load_explicit(&actor->calls, memory_order_relaxed) == 0) {
+        atomic_store_explicit(&actor->waiting_ms, now_ms, memory_order_relaxed);
+    }
+    atomic_fetch_add_explicit(&actor->calls, 1, memory_order_release);
+    census_mark(&actor->counts->marks, actor->hash);
+}
+
+static inline int64_t end_call(qvt_actor *actor)
+{
+    const int64_t now_ms = touch(actor);
+    atomic_store_explicit(&actor->waiting_ms, (uint32_t)now_ms, memory_order_relaxed);
+    lower(&actor->calls);
+    return now_ms;
+}
+
+void qvt_actor_call_ended(qvt_actor *actor)
+{
+    if (actor != NULL) {
+        (void)end_call(actor);
+    }
+}
 
 int64_t activity_call_began(qvt_actor *actor)
 {
@@ -233,15 +263,19 @@ int64_t activity_call_began(qvt_actor *actor)
 
 void activity_call_over(qvt_actor *actor, int64_t began_us, bool failed)
 {
-    if (actor != NULL) {
-        call_type_note(actor->counts, call_clock_latency_us(began_us), failed);
-        qvt_actor_call_ended(actor);
+    if (actor == NULL) {
+        return;
     }
+    /* The coarse clock tells that a call hung, also if its latency is not measured. */
+    const uint64_t took_ms = activity_since_ms(&actor->called_ms, end_call(actor));
+    const bool has_hung = took_ms >= call_counts_hang_ms(actor->counts->owner);
+    call_type_note(actor->counts, has_hung ? took_ms * 1000 : call_clock_latency_us(began_us), failed);
 }
 
 void qvt_actor_note_call(qvt_actor *actor, uint64_t latency_us, bool failed)
 {
     if (actor != NULL) {
+        census_mark(&actor->counts->marks, actor->hash);
         call_type_note(actor->counts, latency_us, failed);
     }
 }

@@ -24,7 +24,10 @@ struct qvt_actor {
     _Atomic(uint32_t) streams;
     uint32_t type_size;         /* with its NUL */
     _Atomic(int64_t) active_ms; /* the last event, by the coarse clock */
-    struct call_type *counts;   /* of its type */
+    /* The low bits of that clock: */
+    _Atomic(uint32_t) called_ms;  /* the last call began */
+    _Atomic(uint32_t) waiting_ms; /* the oldest call that runs began then or earlier, and no call has ended since */
+    struct call_type *counts;     /* of its type */
     uint64_t hash;
     _Atomic(struct qvt_actor *) next;
     _Atomic(void *) data; /* the application's */
@@ -58,6 +61,17 @@ int64_t activity_call_began(qvt_actor *actor);
 
 /* As qvt_actor_call_ended, and counts how the call ended. */
 void activity_call_over(qvt_actor *actor, int64_t began_us, bool failed);
+
+/* The milliseconds since called_ms or waiting_ms. Another thread may have set them after now_ms. */
+static inline uint64_t activity_since_ms(const _Atomic(uint32_t) *moment_ms, int64_t now_ms)
+{
+    const uint32_t since_ms = (uint32_t)now_ms - atomic_load_explicit(moment_ms, memory_order_relaxed);
+    return since_ms > INT32_MAX ? 0 : since_ms;
+}
+
+/* Calls back for each actor with calls that have certainly run for longer than the hang time. Finds none if memory is out. */
+void activity_find_hanging(qvt_activity *activity, int64_t now_ms,
+                           void (*found)(void *data, const char *actor_type, uint32_t calls), void *data);
 
 /* Nobody has a handle of the actor, nothing of it is open, and its last event was not after before_ms. *seen is for
  * activity_end. */

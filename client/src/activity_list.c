@@ -40,11 +40,9 @@ static void describe(const qvt_actor *actor, int64_t now_ms, qvt_actor_activity 
     out->is_hot = out->score > 0.5 || out->calls_in_flight > 0 || out->queue_depth > 0;
 }
 
-/* Visits every actor that is not gone; texts are borrowed. False: out of memory. */
-static bool visit_all(qvt_activity *activity, visit_actor *visit, void *data)
+/* Visits every actor of the table, also one that has ended. False: out of memory. */
+static bool visit_table(qvt_activity *activity, void (*visit)(void *data, const qvt_actor *actor), void *data)
 {
-    qvt_actor_activity now;
-    const int64_t now_ms = activity_now_ms();
     struct reader *reader = reader_of_thread();
     if (reader == NULL) {
         return false;
@@ -52,14 +50,33 @@ static bool visit_all(qvt_activity *activity, visit_actor *visit, void *data)
     reader_enter(reader);
     for (size_t i = 0; activity != NULL && i < activity->bucket_count; i++) {
         for (qvt_actor *actor = atomic_load(&activity->buckets[i]); actor != NULL; actor = atomic_load(&actor->next)) {
-            if ((atomic_load_explicit(&actor->handles, memory_order_relaxed) & ACTOR_GONE) == 0) {
-                describe(actor, now_ms, &now);
-                visit(data, &now);
-            }
+            visit(data, actor);
         }
     }
     reader_leave(reader);
     return true;
+}
+
+struct visitor {
+    visit_actor *visit;
+    void *data;
+    int64_t now_ms;
+};
+
+static void visit_if_active(void *data, const qvt_actor *actor)
+{
+    const struct visitor *visitor = data;
+    qvt_actor_activity now;
+    if ((atomic_load_explicit(&actor->handles, memory_order_relaxed) & ACTOR_GONE) == 0) {
+        describe(actor, visitor->now_ms, &now);
+        visitor->visit(visitor->data, &now);
+    }
+}
+
+/* Visits every actor that is not gone; texts are borrowed. False: out of memory. */
+static bool visit_all(qvt_activity *activity, visit_actor *visit, void *data)
+{
+    return visit_table(activity, visit_if_active, &(struct visitor){visit, data, activity_now_ms()});
 }
 
 static void keep(void *data, const qvt_actor_activity *actor)
@@ -139,4 +156,33 @@ void qvt_activity_read_totals(qvt_activity *activity, qvt_activity_totals *out)
 {
     *out = (qvt_activity_totals){0, 0, 0, 0, 0};
     (void)visit_all(activity, add, out);
+}
+
+/* The application measures a call with another clock, and a little later. With this margin, it finds each call too long
+ * that was seen hanging. */
+#define HANG_MARGIN_MS 50
+
+struct hang_search {
+    void (*found)(void *data, const char *actor_type, uint32_t calls);
+    void *data;
+    int64_t before_ms;
+    uint64_t hang_ms;
+};
+
+static void check_hanging(void *data, const qvt_actor *actor)
+{
+    const struct hang_search *search = data;
+    const uint32_t calls = atomic_load_explicit(&actor->calls, memory_order_acquire);
+    if (calls > 0 && activity_since_ms(&actor->called_ms, search->before_ms) >= search->hang_ms) {
+        search->found(search->data, actor->type, calls);
+    } else if (calls > 0 && activity_since_ms(&actor->waiting_ms, search->before_ms) >= search->hang_ms) {
+        search->found(search->data, actor->type, 1);
+    }
+}
+
+void activity_find_hanging(qvt_activity *activity, int64_t now_ms,
+                           void (*found)(void *data, const char *actor_type, uint32_t calls), void *data)
+{
+    struct hang_search search = {found, data, now_ms - HANG_MARGIN_MS, call_counts_hang_ms(&activity->counts)};
+    (void)visit_table(activity, check_hanging, &search);
 }

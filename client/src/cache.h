@@ -61,7 +61,7 @@ struct cache {
     bool is_refused;     /* the tracker has no watch for us */
     bool is_publishing;  /* the job waits, or rests after the last time */
     bool is_due;         /* something changed since */
-    bool is_interrupted; /* nothing was heard since heard_us */
+    bool is_interrupted; /* nothing was heard since heard_us, or the tracker has not heard its store since */
     bool ticks_fast;
 };
 

@@ -88,15 +88,17 @@ static void keep_ticking(struct cache *cache)
     }
 }
 
-/* The tracker was heard, so what is shown is current. */
+/* The tracker was heard, so what is shown is as old as the tracker's own records. */
 static void hear(struct feed *feed)
 {
     struct cache *cache = feed->cache;
+    const uint32_t age_ms = feed->watch->age_ms;
     if (feed == cache->shown) {
-        cache->heard_us = monotonic_us();
-        if (cache->is_interrupted) {
-            cache->is_interrupted = false;
+        cache->heard_us = monotonic_us() - (int64_t)age_ms * 1000;
+        if (cache->is_interrupted != (age_ms > 0)) {
+            cache->is_interrupted = age_ms > 0;
             cache_publish(cache);
+            keep_ticking(cache);
         }
     }
 }

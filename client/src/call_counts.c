@@ -3,11 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "client/src/encode.h"
 #include "client/src/loop.h"
 #include "client/src/text_map.h"
-#include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "rules/comparison.h"
 
 _Static_assert((int)CALL_BUCKETS == (int)COMPARISON_BUCKETS, "the tracker keeps as many buckets");
@@ -28,7 +25,9 @@ struct caller {
 static _Thread_local struct caller mine __attribute__((tls_model("initial-exec")));
 static _Atomic(uint32_t) callers;
 
-static struct call_type others; /* of types beyond the limit */
+/* Of types beyond the limit. */
+static struct call_counts unreported;
+static struct call_type others = {.owner = &unreported};
 
 /* ---- types ---- */
 
@@ -84,6 +83,7 @@ struct call_type *call_counts_type(struct call_counts *counts, const char *actor
     if (type == NULL) {
         return NULL;
     }
+    type->owner = counts;
     type->next = first;
     while (!atomic_compare_exchange_strong(chain, &first, type)) {
         found = find_between(first, type->next, hash, actor_type);
@@ -95,6 +95,21 @@ struct call_type *call_counts_type(struct call_counts *counts, const char *actor
     }
     atomic_fetch_add_explicit(&counts->type_count, 1, memory_order_relaxed);
     return type;
+}
+
+struct call_type *call_counts_own_type(struct call_counts *counts, const char *actor_type)
+{
+    struct call_type *type = call_counts_type(counts, actor_type);
+    return type == &others ? NULL : type;
+}
+
+struct call_type *call_counts_next(struct call_counts *counts, const struct call_type *type)
+{
+    struct call_type *next = type == NULL ? NULL : type->next;
+    for (size_t i = type == NULL ? 0 : type->hash % CALL_TYPE_CHAINS + 1; next == NULL && i < CALL_TYPE_CHAINS; i++) {
+        next = atomic_load_explicit(&counts->chains[i], memory_order_acquire);
+    }
+    return next;
 }
 
 /* ---- counting ---- */
@@ -116,7 +131,19 @@ void call_type_note(struct call_type *type, uint64_t latency_us, bool failed)
     }
     struct call_stripe *stripe = &type->stripes[mine.stripe - 1];
     _Atomic(uint64_t) *lists = failed ? stripe->failed : stripe->ok;
-    atomic_fetch_add_explicit(&lists[bucket_of(latency_us)], 1, memory_order_relaxed);
+    if (latency_us != CALL_LATENCY_UNKNOWN && latency_us / 1000 >= call_counts_hang_ms(type->owner)) {
+        atomic_fetch_add_explicit(&stripe->overdue, 1, memory_order_release);
+    } else {
+        atomic_fetch_add_explicit(&lists[bucket_of(latency_us)], 1, memory_order_relaxed);
+    }
+}
+
+void call_counts_note(struct call_counts *counts, const char *actor_type, uint64_t latency_us, bool failed)
+{
+    struct call_type *type = call_counts_type(counts, actor_type);
+    if (type != NULL) {
+        call_type_note(type, latency_us, failed);
+    }
 }
 
 static void begin_window(struct caller *caller, int64_t now_ms)
@@ -144,93 +171,23 @@ uint64_t call_clock_latency_us(int64_t began_us)
     return began_us == 0 ? CALL_LATENCY_UNKNOWN : (uint64_t)(monotonic_us() - began_us);
 }
 
-/* ---- reporting ---- */
+/* ---- taking ---- */
 
-static struct call_sums add_up(const struct call_type *type)
+/* Most counters are 0, and reading one leaves its cache line with the thread that counts. */
+static uint64_t take_counter(_Atomic(uint64_t) *counter)
 {
-    struct call_sums sums = {.ok = {0}};
-    for (size_t i = 0; i < CALL_STRIPES; i++) {
-        const struct call_stripe *stripe = &type->stripes[i];
-        for (size_t j = 0; j < CALL_LISTS; j++) {
-            sums.ok[j] += atomic_load_explicit(&stripe->ok[j], memory_order_relaxed);
-            sums.failed[j] += atomic_load_explicit(&stripe->failed[j], memory_order_relaxed);
+    return atomic_load_explicit(counter, memory_order_relaxed) == 0 ? 0 : atomic_exchange(counter, 0);
+}
+
+void call_type_take(struct call_type *type, struct call_sums *sums)
+{
+    for (struct call_stripe *stripe = type->stripes; stripe < type->stripes + CALL_STRIPES; stripe++) {
+        for (size_t i = 0; i < CALL_LISTS; i++) {
+            const uint64_t ok = take_counter(&stripe->ok[i]), failed = take_counter(&stripe->failed[i]);
+            sums->ok += ok;
+            sums->failed += failed;
+            sums->buckets[i] += ok + failed;
         }
-    }
-    return sums;
-}
-
-/* What a CallCount says. */
-struct report {
-    uint64_t ok;
-    uint64_t failed;
-    uint64_t buckets[CALL_LISTS]; /* the last one is not reported */
-};
-
-static struct report subtract(const struct call_sums *now, const struct call_sums *before)
-{
-    struct report report = {.ok = 0};
-    for (size_t i = 0; i < CALL_LISTS; i++) {
-        const uint64_t ok = now->ok[i] - before->ok[i], failed = now->failed[i] - before->failed[i];
-        report.ok += ok;
-        report.failed += failed;
-        report.buckets[i] = ok + failed;
-    }
-    return report;
-}
-
-static bool write_buckets(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
-{
-    const struct report *report = *arg;
-    size_t count = CALL_BUCKETS;
-    while (count > 0 && report->buckets[count - 1] == 0) {
-        count--;
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (!pb_encode_tag_for_field(stream, field) || !pb_encode_varint(stream, report->buckets[i])) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static qvt_status encode(struct call_type *type, const char *version, struct buf *out)
-{
-    type->sent = add_up(type);
-    struct report report = subtract(&type->sent, &type->answered);
-    char room[SEMVER_TEXT_MAX + 1];
-    if (report.ok + report.failed == 0) {
-        return QVT_OK;
-    }
-    quark_version_v1_CallCount count = quark_version_v1_CallCount_init_zero;
-    count.actor_type = encode_text(type->name);
-    count.version = encode_text(encode_plain_version(version, room));
-    count.ok = report.ok;
-    count.failed = report.failed;
-    count.latency_buckets.funcs.encode = write_buckets;
-    count.latency_buckets.arg = &report;
-    return encode_field(out, quark_version_v1_HeartbeatRequest_calls_tag, quark_version_v1_CallCount_fields, &count);
-}
-
-qvt_status call_counts_encode(struct call_counts *counts, const struct version_set *versions, struct buf *out)
-{
-    for (size_t i = 0; i < CALL_TYPE_CHAINS; i++) {
-        struct call_type *type = atomic_load_explicit(&counts->chains[i], memory_order_acquire);
-        for (; type != NULL; type = type->next) {
-            const qvt_actor_version *version = version_find(versions->versions, versions->count, type->name);
-            if (version != NULL) {
-                QVT_TRY(encode(type, version->version, out));
-            }
-        }
-    }
-    return QVT_OK;
-}
-
-void call_counts_answered(struct call_counts *counts)
-{
-    for (size_t i = 0; i < CALL_TYPE_CHAINS; i++) {
-        struct call_type *type = atomic_load_explicit(&counts->chains[i], memory_order_acquire);
-        for (; type != NULL; type = type->next) {
-            type->answered = type->sent;
-        }
+        sums->overdue += take_counter(&stripe->overdue);
     }
 }

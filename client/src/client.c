@@ -15,6 +15,9 @@
 #define PATIENCE_MS 900
 #define LONG_PATIENCE_MS 4500
 
+/* The time between two moves away from a cut tracker, after a first quick round through all trackers. */
+#define HOP_US INT64_C(3000000)
+
 static void on_begin(struct job *job)
 {
     qvt_client *client = LIST_ENTRY(job, struct qvt_client, beginning);
@@ -161,6 +164,7 @@ static void say_farewell(qvt_client *client)
 {
     client->is_saying_farewell = true;
     client->farewell.kind = WRITE_UNREGISTER;
+    client->farewell.deadline_us = 0;
     client->farewell.timeout_ms = client->farewell_ms;
     client->farewell.on_done = on_farewell;
     registration_write(&client->registration, &client->farewell);
@@ -260,11 +264,23 @@ void client_leave_endpoint(qvt_client *client)
     }
 }
 
+void client_leave_cut_tracker(qvt_client *client)
+{
+    const int64_t now_us = monotonic_us();
+    /* A name with many addresses is one endpoint, and chance picks the address. So the round has two more moves. */
+    const int64_t round_us = ((int64_t)client->options.endpoint_count + 1) * HOP_US;
+    if (!client->link.has_many_trackers || client->is_leaving || client->hops_until_us > now_us + round_us) {
+        return;
+    }
+    client->hops_until_us = (client->hops_until_us > now_us ? client->hops_until_us : now_us) + HOP_US;
+    client_leave_endpoint(client);
+    lease_follow_channel(&client->registration.lease);
+}
+
 void client_connect(qvt_client *client)
 {
-    qvt_rpc_channel *channel = client->link.channel;
-    if (channel != NULL && qvt_rpc_channel_get_state(channel) == QVT_RPC_CHANNEL_TRANSIENT_FAILURE) {
-        qvt_rpc_channel_connect(channel);
+    if (link_is_failing(&client->link)) {
+        qvt_rpc_channel_connect(client->link.channel);
     }
 }
 

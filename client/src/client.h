@@ -35,6 +35,7 @@ struct qvt_client {
     struct headers headers;
     struct link link;
     unsigned channel_moves; /* how often the state of the channel changed */
+    int64_t hops_until_us;  /* each move away from a cut tracker adds to this moment; see client_leave_cut_tracker */
     struct registration registration;
     struct holder_notice notice;
     struct said said;
@@ -109,6 +110,10 @@ void client_on_notice(qvt_client *client);
 
 /* Goes to the next endpoint, with the watches, when there is a connection or an attempt to leave. Loop thread. */
 void client_leave_endpoint(qvt_client *client);
+
+/* The tracker says that it is cut from its store. Moves watches, questions and heartbeats to another tracker, if there may
+ * be one. If all are cut, it moves only every few seconds. Loop thread. */
+void client_leave_cut_tracker(qvt_client *client);
 
 /* Tries to connect now, where a pause is kept between attempts. Loop thread. */
 void client_connect(qvt_client *client);

@@ -10,6 +10,7 @@
 void facts_init(struct facts *facts)
 {
     *facts = (struct facts){.registration = QVT_REGISTRATION_INIT};
+    list_init(&facts->saves);
     QVT_ASSERT(uv_mutex_init(&facts->lock) == 0);
     QVT_ASSERT(uv_mutex_init(&facts->activity_lock) == 0);
 }
@@ -87,10 +88,30 @@ bool facts_read_health(struct facts *facts, qvt_health *out)
     return has_health;
 }
 
+/* With activity_lock. */
+static void share_hang_time(struct facts *facts)
+{
+    if (facts->activity != NULL) {
+        atomic_store(&facts->activity->counts.hang_ms, atomic_load(&facts->counts.hang_ms));
+    }
+}
+
+void facts_set_hang_time(struct facts *facts, uint64_t hang_ms)
+{
+    uv_mutex_lock(&facts->activity_lock);
+    atomic_store(&facts->counts.hang_ms, hang_ms);
+    share_hang_time(facts);
+    uv_mutex_unlock(&facts->activity_lock);
+}
+
 void facts_set_activity(struct facts *facts, qvt_activity *activity)
 {
     uv_mutex_lock(&facts->activity_lock);
+    if (facts->activity != NULL) {
+        call_report_take(&facts->counts, &facts->activity->counts, activity_now_ms());
+    }
     facts->activity = activity;
+    share_hang_time(facts);
     uv_mutex_unlock(&facts->activity_lock);
 }
 
@@ -105,25 +126,58 @@ bool facts_read_activity(struct facts *facts, qvt_activity_totals *out)
     return has_activity;
 }
 
-qvt_status facts_encode_calls(struct facts *facts, const struct version_set *versions, struct buf *out)
+void facts_begin_save(struct facts *facts, struct running_save *save, const char *actor_type)
 {
-    qvt_status status = call_counts_encode(&facts->counts, versions, out);
-    uv_mutex_lock(&facts->activity_lock);
-    if (status == QVT_OK && facts->activity != NULL) {
-        status = call_counts_encode(&facts->activity->counts, versions, out);
-    }
-    uv_mutex_unlock(&facts->activity_lock);
-    return status;
+    uv_mutex_lock(&facts->lock);
+    *save = (struct running_save){.actor_type = actor_type, .began_ms = activity_now_ms()};
+    list_push_back(&facts->saves, &save->node);
+    uv_mutex_unlock(&facts->lock);
 }
 
-void facts_calls_answered(struct facts *facts)
+static bool save_hangs(const struct facts *facts, const struct running_save *save, int64_t now_ms)
 {
-    call_counts_answered(&facts->counts);
-    uv_mutex_lock(&facts->activity_lock);
-    if (facts->activity != NULL) {
-        call_counts_answered(&facts->activity->counts);
+    return now_ms > save->began_ms && (uint64_t)(now_ms - save->began_ms) >= call_counts_hang_ms(&facts->counts);
+}
+
+/* With the lock. */
+static void fail_save(struct facts *facts, struct running_save *save)
+{
+    list_remove(&save->node);
+    call_counts_note(&facts->counts, save->actor_type, CALL_LATENCY_UNKNOWN, true);
+}
+
+void facts_end_save(struct facts *facts, struct running_save *save, bool failed)
+{
+    uv_mutex_lock(&facts->lock);
+    if (!list_is_empty(&save->node) && (failed || save_hangs(facts, save, activity_now_ms()))) {
+        fail_save(facts, save);
     }
+    list_remove(&save->node);
+    uv_mutex_unlock(&facts->lock);
+}
+
+static void fail_hanging_saves(struct facts *facts, int64_t now_ms)
+{
+    uv_mutex_lock(&facts->lock);
+    while (!list_is_empty(&facts->saves)) {
+        struct running_save *oldest = LIST_ENTRY(facts->saves.next, struct running_save, node);
+        if (!save_hangs(facts, oldest, now_ms)) {
+            break;
+        }
+        fail_save(facts, oldest);
+    }
+    uv_mutex_unlock(&facts->lock);
+}
+
+qvt_status facts_open_report(struct facts *facts, const struct version_set *versions, int64_t now_ms,
+                             struct call_report *report)
+{
+    fail_hanging_saves(facts, now_ms);
+    uv_mutex_lock(&facts->activity_lock);
+    const struct call_sources sources = {&facts->counts, facts->activity, versions, now_ms};
+    const qvt_status status = call_report_open(report, &sources);
     uv_mutex_unlock(&facts->activity_lock);
+    return status;
 }
 
 void facts_set_error(struct facts *facts, const qvt_error *error)

@@ -10,17 +10,25 @@
 #include "qvt/activity.h"
 #include "qvt/error.h"
 #include "qvt/silo.h"
-#include "client/src/call_counts.h"
+#include "base/list.h"
+#include "client/src/call_report.h"
 
 #define FACTS_SILO_ID_MAX 128u
 
 struct silo_copy;
 struct version_set;
 
+/* A save of the application that runs. */
+struct running_save {
+    struct list node;       /* in facts.saves until it is counted as failed or ends */
+    const char *actor_type; /* borrowed */
+    int64_t began_ms;       /* activity_now_ms */
+};
+
 /* Written by the loop thread (last_error, health and activity: by any thread), read by all, under a lock. */
 struct facts {
     struct call_counts counts; /* of qvt_client_note_call; locks itself */
-    uv_mutex_t activity_lock;  /* guards activity; held while its sums are read */
+    uv_mutex_t activity_lock;  /* guards activity; held while its sums are read or a report is made */
     qvt_activity *activity;    /* whose sums are reported; NULL: none */
     uv_mutex_t lock;           /* guards what follows; held for a few instructions */
     qvt_registration registration;
@@ -29,6 +37,7 @@ struct facts {
     qvt_health health;                  /* to report; while has_health */
     bool has_health;
     atomic_bool is_empty; /* to report: the silo drains and has no actors left */
+    struct list saves;    /* running_save.node, the oldest first */
     qvt_error last_error;
 };
 
@@ -61,18 +70,22 @@ static inline bool facts_is_empty(const struct facts *facts)
     return atomic_load(&facts->is_empty);
 }
 
-/* Returns when nobody reads the activity before any more. NULL: none. */
+/* Returns when nobody reads the activity before any more. Its calls are kept for the next report. NULL: none. */
 void facts_set_activity(struct facts *facts, qvt_activity *activity);
 
 /* False: there is nothing to report. */
 bool facts_read_activity(struct facts *facts, qvt_activity_totals *out);
 
-/* Appends the calls since the last heartbeat that was answered to a HeartbeatRequest: those of the activity, and those that
- * the application noted. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status facts_encode_calls(struct facts *facts, const struct version_set *versions, struct buf *out);
+/* The silo's hang time; 0: the default. */
+void facts_set_hang_time(struct facts *facts, uint64_t hang_ms);
 
-/* The heartbeat with them is answered. */
-void facts_calls_answered(struct facts *facts);
+/* A save counts once as a failed call if it fails or hangs. */
+void facts_begin_save(struct facts *facts, struct running_save *save, const char *actor_type);
+void facts_end_save(struct facts *facts, struct running_save *save, bool failed);
+
+/* As call_report_open, with the calls of the activity, the saves, and the calls that were noted at the client. */
+QVT_MUST_CHECK qvt_status facts_open_report(struct facts *facts, const struct version_set *versions, int64_t now_ms,
+                                            struct call_report *report);
 
 void facts_set_error(struct facts *facts, const qvt_error *error);
 void facts_read_error(struct facts *facts, qvt_error *out);

@@ -88,6 +88,7 @@ static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error
                                           : QVT_EMPTY_NONE_ELIGIBLE;
     found->is_other_version = response.other_version;
     const bool is_here = silos.count > 0 && found->silos[0].incarnation == query->client->registration.held.incarnation;
+    query->is_aged = response.has_age;
     finding->has_home = response.has_home;
     finding->home = (qvt_home){response.home.term, response.home.slot, response.home.moving, is_here};
     decode_answer(&response.position, store_id, &response.cache_ttl, response.has_age ? &response.age : NULL,

@@ -4,6 +4,7 @@
 #include "base/entropy.h"
 #include "base/list.h"
 #include "client/src/client.h"
+#include "client/src/heartbeat.h"
 #include "client/src/homes/homes.h"
 
 #define RETRY_MIN_MS 100
@@ -41,6 +42,15 @@ void lease_hurry(struct lease *lease)
 {
     if (!lease->is_asking && lease->registration->shown.state == QVT_SILO_REGISTERED) {
         tick_in(lease, 0);
+    }
+}
+
+void lease_follow_channel(struct lease *lease)
+{
+    if (stream_is_open(&lease->stream)) {
+        stream_drop(&lease->stream);
+        lease->is_asking = false;
+        lease_hurry(lease);
     }
 }
 
@@ -121,30 +131,10 @@ static void hold(struct lease *lease, int64_t sent_us, uint32_t remaining_ms)
 
 static qvt_status send_heartbeat(struct lease *lease)
 {
-    const struct registration *registration = lease->registration;
     qvt_client *client = client_of(lease);
     struct buf request = BUF_INIT;
-    struct silo_name name = {.cluster = client->cluster,
-                             .silo_id = registration->silo->options.silo_id,
-                             .incarnation = registration->held.incarnation};
-    qvt_health health;
-    bool has_health = facts_read_health(&client->facts, &health);
-    qvt_activity_totals totals = {.actors = 0};
-    bool has_activity = facts_read_activity(&client->facts, &totals);
-    bool is_empty = facts_is_empty(&client->facts);
-    if (client->homes != NULL) {
-        const struct host_counts homed = host_count(client->homes->host);
-        totals.actors += homed.report.actors;
-        totals.queue_depth += homed.waiting;
-        totals.calls_in_flight += homed.busy;
-        has_activity = true;
-        is_empty = is_empty && homed.report.slots == 0 && homed.report.moving_slots == 0;
-    }
-    const struct silo_pulse pulse = {has_health ? &health : NULL, has_activity ? &totals : NULL, is_empty};
-    qvt_status status = silo_encode_heartbeat(&request, &name, &pulse);
-    if (status == QVT_OK) {
-        status = facts_encode_calls(&client->facts, registration->silo->versions, &request);
-    }
+    qvt_status status = heartbeat_encode(client, &request);
+    lease->report = lease->registration->report.number;
     if (status == QVT_OK && !stream_is_open(&lease->stream)) {
         status = stream_open(&lease->stream, &client->link, METHOD(HEARTBEAT_STREAM));
     }
@@ -237,7 +227,7 @@ static void on_answer(struct stream *stream, qvt_slice wire)
         return;
     }
     lease->is_asking = false;
-    facts_calls_answered(&client_of(lease)->facts);
+    call_report_answered(&registration->report, lease->report);
     if (homes != NULL && homes_renewed(homes, &answer, lease->sent_us, &error) != QVT_OK) {
         registration_refused(registration, &error);
         return;
@@ -246,10 +236,13 @@ static void on_answer(struct stream *stream, qvt_slice wire)
     registration->shown.lease_remaining_ms = answer.lease_remaining_ms;
     hold(lease, lease->sent_us, answer.lease_remaining_ms);
     note_drain(lease, &answer);
-    if (answer.lease_remaining_ms < ttl_ms(lease) / 2 && client_of(lease)->options.endpoint_count > 1) {
+    if (answer.lease_remaining_ms < ttl_ms(lease) / 2 && client_of(lease)->link.has_many_trackers) {
         leave_weak_endpoint(lease);
     } else {
         rest(lease);
+        if (answer.is_aged) {
+            client_leave_cut_tracker(client_of(lease));
+        }
     }
 }
 
@@ -264,7 +257,7 @@ static void on_end(struct stream *stream, const qvt_error *error)
     /* While nothing is asked, the next heartbeat opens another stream in time. */
     if (lease->is_asking) {
         if (link_is_connected(&client->link) && lease->moves == client->channel_moves &&
-            client->options.endpoint_count > 1) {
+            client->link.has_many_trackers) {
             client_leave_endpoint(client);
         }
         lease_retry_after(lease, "heartbeat failed", error);

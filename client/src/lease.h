@@ -30,6 +30,7 @@ struct lease {
     uv_timer_t expiry; /* runs while held */
     bool is_asking;
     int64_t sent_us;             /* when the heartbeat under way was sent, by the monotonic clock */
+    uint64_t report;             /* the number of its report */
     unsigned moves;              /* of the channel when the wait began */
     qvt_drain_phase drain_phase; /* as the last answer said */
     bool is_held;
@@ -47,6 +48,9 @@ void lease_retry(struct lease *lease);
 
 /* The next heartbeat is due now. */
 void lease_hurry(struct lease *lease);
+
+/* The channel has gone to another tracker. If heartbeats still go to the one before, the next one goes to the new one now. */
+void lease_follow_channel(struct lease *lease);
 
 /* A watch delivered this record, which may be NULL. If it says that the client's silo drains, the next heartbeat is due now,
  * because its answer says more. */

@@ -12,6 +12,7 @@ struct qvt_deactivation {
     struct text_node node; /* in silo->asked */
     struct qvt_silo *silo;
     qvt_actor_activity actor;
+    struct running_save save;
     bool is_done;
     char key[]; /* the length of the type, a blank, type, id; then the type again */
 };
@@ -27,6 +28,7 @@ void qvt_deactivation_done(qvt_deactivation *deactivation, qvt_status status)
     if (client_is_foreign(silo->client)) {
         return;
     }
+    facts_end_save(&silo->client->facts, &deactivation->save, status != QVT_OK);
     pthread_mutex_lock(&silo->lock);
     QVT_ASSERT(!deactivation->is_done);
     deactivation->is_done = true;
@@ -117,6 +119,7 @@ static bool ask(struct qvt_silo *silo, const qvt_actor_activity *actor)
         free(deactivation);
         return false;
     }
+    facts_begin_save(&silo->client->facts, &deactivation->save, deactivation->actor.actor_type);
     silo->options.deactivate(silo->options.data, &deactivation->actor, deactivation);
     if (!begin_progress(silo)) {
         return false;

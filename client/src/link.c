@@ -79,6 +79,7 @@ static qvt_status open_channel(qvt_client *client, const char *const *endpoints,
         status = qvt_rpc_channel_new(&client->link.channel, client->runtime, endpoints, count, &channel, error);
     }
     qvt_rpc_tls_unref(channel.tls);
+    client->link.has_many_trackers = status == QVT_OK && (count > 1 || strncmp(endpoints[0], "dns:", 4) == 0);
     return status;
 }
 

@@ -18,6 +18,7 @@ struct link {
     struct local_cluster *local;
     struct headers *headers; /* of calls over the channel */
     struct loop *loop;       /* where answers arrive */
+    bool has_many_trackers;  /* there are several endpoints, or a name that stands for several trackers */
 };
 
 /* Opens the client's link by its options: to the endpoints in them, else to those in QVT_ENDPOINTS, else to the local
@@ -29,6 +30,12 @@ QVT_MUST_CHECK qvt_status link_open(qvt_client *client, qvt_error *error);
 static inline bool link_is_connected(const struct link *link)
 {
     return link->channel != NULL && qvt_rpc_channel_get_state(link->channel) == QVT_RPC_CHANNEL_READY;
+}
+
+/* Whether the last attempt to connect has failed, and the next one has not begun. */
+static inline bool link_is_failing(const struct link *link)
+{
+    return link->channel != NULL && qvt_rpc_channel_get_state(link->channel) == QVT_RPC_CHANNEL_TRANSIENT_FAILURE;
 }
 
 #endif

@@ -22,6 +22,7 @@ static void send_round(struct query *query)
 {
     query->moves = query->client->channel_moves;
     query->is_answered = false;
+    query->is_aged = false;
     unary_start(&query->unary, &query->client->link, query->method, buf_slice(&query->request), query->timeout_ms,
                 query->fail_fast);
 }
@@ -87,6 +88,8 @@ static void on_round(struct unary *unary, const qvt_error *error)
     } else {
         if (error->status == QVT_DEADLINE_EXCEEDED) {
             client_blame_endpoint(query->client, query->timeout_ms, query->moves);
+        } else if (query->is_aged && query->moves == query->client->channel_moves) {
+            client_leave_cut_tracker(query->client);
         }
         finish(query, error);
     }

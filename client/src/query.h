@@ -27,6 +27,7 @@ struct query {
     unsigned moves;      /* of the channel when the round began */
     unsigned attempts_left;
     bool fail_fast;
+    bool is_aged; /* decode sets it if the answer has an age */
     bool again;
     bool is_answered; /* the round brought a message */
 };

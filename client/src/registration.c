@@ -1,7 +1,5 @@
 #include "client/src/registration.h"
 
-#include <string.h>
-
 #include "base/check.h"
 #include "base/entropy.h"
 #include "client/src/client.h"
@@ -9,6 +7,7 @@
 #include "client/src/tracker_error.h"
 
 static void pump(struct registration *registration);
+static void send_current(struct registration *registration);
 
 void registration_publish(struct registration *registration)
 {
@@ -85,6 +84,7 @@ static void on_registered(struct registration *registration, struct write *write
     registration->shown.lease_remaining_ms = registration->held.lease_ttl_ms;
     registration->shown.registrations++;
     if (write->silo != NULL) {
+        facts_set_hang_time(&registration->client->facts, write->silo->options.hang_ms);
         adopt_silo(registration, write->silo);
         write->silo = NULL;
     }
@@ -126,7 +126,7 @@ static bool may_register_elsewhere(const struct registration *registration, cons
                                    const qvt_error *error)
 {
     const qvt_client *client = registration->client;
-    return write->kind == WRITE_REGISTER && client->options.endpoint_count > 1 &&
+    return write->kind == WRITE_REGISTER && client->link.has_many_trackers &&
            registration->write_moves == client->channel_moves && refusal_of(error) == REFUSAL_OF_ENDPOINT;
 }
 
@@ -175,46 +175,27 @@ static qvt_status on_write_answer(struct unary *unary, qvt_slice answer, qvt_err
     return homes_registered(homes, &registration->granted, registration->write_sent_us, error);
 }
 
+/* A silo that fails to unregister counts as crashed. So it goes once round the trackers, while it has time. */
+static bool may_unregister_elsewhere(const struct registration *registration, const qvt_error *error)
+{
+    const struct write *write = registration->current;
+    const qvt_client *client = registration->client;
+    return write->kind == WRITE_UNREGISTER && !write->fail_fast && refusal_of(error) == REFUSAL_OF_ENDPOINT &&
+           client->link.has_many_trackers && registration->write_detours < client->options.endpoint_count;
+}
+
 static void on_write_done(struct unary *unary, const qvt_error *error)
 {
-    finish(LIST_ENTRY(unary, struct registration, write_call), error);
-}
-
-static bool is_other_silo(const struct silo_copy *known, const struct silo_copy *given)
-{
-    return known != NULL && given != NULL && given->options.silo_id != NULL &&
-           strcmp(known->options.silo_id, given->options.silo_id) != 0;
-}
-
-/* Whether the write has to be sent; if not, *error is how it ends. */
-static bool is_due(struct registration *registration, const struct write *write, qvt_error *error)
-{
-    const struct version_set *versions = write->silo != NULL ? write->silo->versions : write->versions;
-    if (homes_check_versions(registration->client->homes, versions, error) != QVT_OK) {
-        return false;
+    struct registration *registration = LIST_ENTRY(unary, struct registration, write_call);
+    if (!may_unregister_elsewhere(registration, error)) {
+        finish(registration, error);
+        return;
     }
-    switch (write->kind) {
-    case WRITE_REGISTER:
-        if (is_other_silo(registration->silo, write->silo)) {
-            qvt_error_set(error, QVT_ALREADY_EXISTS, NULL, "this client has registered silo %s; one silo a client",
-                          registration->silo->options.silo_id);
-            return false;
-        }
-        if (write->silo == NULL && registration->shown.state != QVT_SILO_LOST) {
-            qvt_error_set(error, QVT_CANCELLED, NULL, "the silo is not lost");
-            return false;
-        }
-        return true;
-    case WRITE_VERSIONS:
-    case WRITE_PHASE:
-        if (registration->silo == NULL) {
-            qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL, "this client has registered no silo");
-            return false;
-        }
-        return true;
-    case WRITE_UNREGISTER: break;
+    registration->write_detours++;
+    if (registration->write_moves == registration->client->channel_moves) {
+        client_leave_endpoint(registration->client);
     }
-    return registration->silo != NULL && registration->shown.state != QVT_SILO_SUPERSEDED;
+    send_current(registration);
 }
 
 static void send_write(struct registration *registration, const struct write *write, uint32_t timeout_ms)
@@ -236,17 +217,39 @@ static void send_write(struct registration *registration, const struct write *wr
     buf_deinit(&request);
 }
 
+static void send_current(struct registration *registration)
+{
+    qvt_error error;
+    const uint32_t timeout_ms = write_time_left(registration->current, &error);
+    if (timeout_ms == 0) {
+        finish(registration, &error);
+    } else {
+        send_write(registration, registration->current, timeout_ms);
+    }
+}
+
+static void on_last_reports(struct registration *registration, const qvt_error *error)
+{
+    if (error->status == QVT_CANCELLED) {
+        finish(registration, error);
+    } else {
+        send_current(registration);
+    }
+}
+
 static void begin(struct registration *registration, struct write *write)
 {
     qvt_error error;
     qvt_error_clear(&error);
     registration->current = write;
     registration->write_timeout_ms = 0;
-    uint32_t timeout_ms = is_due(registration, write, &error) ? write_time_left(write, &error) : 0;
-    if (timeout_ms == 0) {
+    registration->write_detours = 0;
+    if (!registration_is_due(registration, write, &error)) {
         finish(registration, &error);
+    } else if (write->kind == WRITE_UNREGISTER) {
+        last_reports_send(registration, write_begin_time(write), on_last_reports);
     } else {
-        send_write(registration, write, timeout_ms);
+        send_current(registration);
     }
 }
 
@@ -264,12 +267,6 @@ static void pump(struct registration *registration)
     registration->is_pumping = false;
 }
 
-static bool is_failing(const struct registration *registration)
-{
-    const qvt_rpc_channel *channel = registration->client->link.channel;
-    return channel != NULL && qvt_rpc_channel_get_state(channel) == QVT_RPC_CHANNEL_TRANSIENT_FAILURE;
-}
-
 static void explain_failure(const struct registration *registration, qvt_error *error)
 {
     qvt_error_set(error, QVT_UNAVAILABLE, NULL, "%s", qvt_rpc_channel_failure(registration->client->link.channel));
@@ -277,7 +274,7 @@ static void explain_failure(const struct registration *registration, qvt_error *
 
 void registration_write(struct registration *registration, struct write *write)
 {
-    if (registration->current != NULL && write->fail_fast && is_failing(registration)) {
+    if (registration->current != NULL && write->fail_fast && link_is_failing(&registration->client->link)) {
         qvt_error error;
         explain_failure(registration, &error);
         write->on_done(write, &error);
@@ -312,8 +309,7 @@ void registration_init(struct registration *registration, qvt_client *client)
 
 static void on_out_of_patience(uv_timer_t *timer)
 {
-    struct registration *registration = timer->data;
-    qvt_rpc_client_call_cancel(registration->write_call.call);
+    qvt_rpc_client_call_cancel(((struct registration *)timer->data)->write_call.call);
 }
 
 static void end_current(struct registration *registration)
@@ -321,6 +317,8 @@ static void end_current(struct registration *registration)
     if (registration->current->kind == WRITE_REGISTER && link_is_connected(&registration->client->link)) {
         uv_timer_start(&registration->patience, on_out_of_patience, registration->client->options.default_timeout_ms,
                        0);
+    } else if (registration->last_reports.is_asking) {
+        qvt_rpc_client_call_cancel(registration->last_reports.call.call);
     } else {
         qvt_rpc_client_call_cancel(registration->write_call.call);
     }
@@ -348,4 +346,5 @@ void registration_close(struct registration *registration)
 void registration_deinit(struct registration *registration)
 {
     silo_copy_free(registration->silo);
+    call_report_deinit(&registration->report);
 }

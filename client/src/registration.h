@@ -15,6 +15,8 @@
 
 #include "qvt/silo.h"
 #include "base/buf.h"
+#include "client/src/call_report.h"
+#include "client/src/last_reports.h"
 #include "client/src/lease.h"
 #include "client/src/silo_copy.h"
 #include "client/src/silo_messages.h"
@@ -29,6 +31,8 @@ struct registration {
     struct silo_grant held;
     qvt_registration shown;
     struct lease lease;
+    struct call_report report;
+    struct last_reports last_reports;
 
     struct write_queue queue;
     struct write *current; /* the write under way, until its on_done returned; NULL: none */
@@ -37,6 +41,7 @@ struct registration {
     int64_t write_sent_us;     /* by the monotonic clock */
     uint32_t write_timeout_ms; /* that it was sent with; 0: it was not sent */
     unsigned write_moves;      /* of the channel when it was sent */
+    size_t write_detours;      /* how often it was sent again, to another endpoint */
     struct silo_grant granted; /* by the answer to the write under way */
 
     struct write recovery; /* the library's own */
@@ -50,6 +55,9 @@ void registration_init(struct registration *registration, qvt_client *client);
 
 /* Queues a write, which is the caller's again when on_done is called, possibly before this returns. */
 void registration_write(struct registration *registration, struct write *write);
+
+/* Whether the write has to be sent; if not, *error is how it ends. */
+bool registration_is_due(const struct registration *registration, const struct write *write, qvt_error *error);
 
 /* Appends the request of a write that is about to be sent. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registration_encode(struct registration *registration, const struct write *write,

@@ -1,7 +1,45 @@
-/* The request of each write. */
+/* The request of each write, and whether it is sent at all. */
+#include <string.h>
+
 #include "base/check.h"
 #include "client/src/homes/homes.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
+
+static bool is_other_silo(const struct silo_copy *known, const struct silo_copy *given)
+{
+    return known != NULL && given != NULL && given->options.silo_id != NULL &&
+           strcmp(known->options.silo_id, given->options.silo_id) != 0;
+}
+
+bool registration_is_due(const struct registration *registration, const struct write *write, qvt_error *error)
+{
+    const struct version_set *versions = write->silo != NULL ? write->silo->versions : write->versions;
+    if (homes_check_versions(registration->client->homes, versions, error) != QVT_OK) {
+        return false;
+    }
+    switch (write->kind) {
+    case WRITE_REGISTER:
+        if (is_other_silo(registration->silo, write->silo)) {
+            qvt_error_set(error, QVT_ALREADY_EXISTS, NULL, "this client has registered silo %s; one silo a client",
+                          registration->silo->options.silo_id);
+            return false;
+        }
+        if (write->silo == NULL && registration->shown.state != QVT_SILO_LOST) {
+            qvt_error_set(error, QVT_CANCELLED, NULL, "the silo is not lost");
+            return false;
+        }
+        return true;
+    case WRITE_VERSIONS:
+    case WRITE_PHASE:
+        if (registration->silo == NULL) {
+            qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL, "this client has registered no silo");
+            return false;
+        }
+        return true;
+    case WRITE_UNREGISTER: break;
+    }
+    return registration->silo != NULL && registration->shown.state != QVT_SILO_SUPERSEDED;
+}
 
 static struct silo_homes describe_homes(const struct homes *homes)
 {

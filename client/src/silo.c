@@ -179,10 +179,8 @@ void qvt_client_set_empty(qvt_client *client, bool is_empty)
 
 void qvt_client_note_call(qvt_client *client, const char *actor_type, uint64_t latency_us, bool failed)
 {
-    bool counts = actor_type != NULL && !client_is_foreign(client);
-    struct call_type *type = counts ? call_counts_type(&client->facts.counts, actor_type) : NULL;
-    if (type != NULL) {
-        call_type_note(type, latency_us, failed);
+    if (actor_type != NULL && !client_is_foreign(client)) {
+        call_counts_note(&client->facts.counts, actor_type, latency_us, failed);
     }
 }
 

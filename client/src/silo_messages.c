@@ -106,6 +106,7 @@ qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name, 
         request.activity.streams = activity->streams;
     }
     request.empty = pulse->is_empty;
+    request.report = pulse->report;
     return encode_message(out, quark_version_v1_HeartbeatRequest_fields, &request);
 }
 
@@ -167,6 +168,7 @@ qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out
         .lease_remaining_ms = response.lease_remaining_ms,
         .drain_phase = (qvt_drain_phase)decode_enum((int)response.drain_phase, QVT_DRAIN_CANCELLED),
         .drain_left_ms = decode_duration_ms(&response.drain_left),
+        .is_aged = response.has_age,
     };
     memcpy(out->store_id, store_id, sizeof store_id);
     return QVT_OK;

@@ -62,6 +62,7 @@ struct silo_pulse {
     const qvt_health *health;            /* NULL: nothing */
     const qvt_activity_totals *activity; /* NULL: nothing */
     bool is_empty;
+    uint64_t report; /* its number */
 };
 QVT_MUST_CHECK qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name,
                                                 const struct silo_pulse *pulse);
@@ -75,6 +76,7 @@ struct silo_pulse_answer {
     uint32_t lease_remaining_ms;
     qvt_drain_phase drain_phase;
     uint32_t drain_left_ms;
+    bool is_aged; /* the tracker is cut from its store */
     char store_id[QVT_STORE_ID_MAX + 1];
 };
 QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out);

@@ -34,6 +34,7 @@ struct qvt_watch {
     uv_timer_t timer;
     unsigned moves;        /* of the channel when the stream was opened, or first heard */
     bool is_heard;         /* the stream brought a message */
+    uint32_t age_ms;       /* of the last message; 0 unless the tracker is cut from its store */
     qvt_position position; /* goes on after it; without store_id: a walk */
     char store_id[QVT_STORE_ID_MAX + 1];
     qvt_position acknowledged; /* on this stream */

@@ -20,6 +20,16 @@ static bool read_reset(pb_istream_t *stream, qvt_position *out)
     return true;
 }
 
+static bool read_progress(pb_istream_t *stream, uint32_t *age_ms)
+{
+    quark_version_v1_WatchProgress progress = quark_version_v1_WatchProgress_init_zero;
+    if (!pb_decode(stream, quark_version_v1_WatchProgress_fields, &progress)) {
+        return false;
+    }
+    *age_ms = decode_duration_ms(&progress.age);
+    return true;
+}
+
 struct event_reader {
     struct watch_message *message;
     struct decode_list states;
@@ -42,7 +52,9 @@ static bool read_event(pb_istream_t *stream, const pb_field_t *field, void **arg
         out->event = WATCH_CHANGE;
         return decode_change(stream, &out->change, &reader->states);
     case quark_version_v1_WatchResponse_walk_end_tag: out->event = WATCH_WALK_END; return true;
-    case quark_version_v1_WatchResponse_progress_tag: out->event = WATCH_PROGRESS; return true;
+    case quark_version_v1_WatchResponse_progress_tag:
+        out->event = WATCH_PROGRESS;
+        return read_progress(stream, &out->age_ms);
     default: return true;
     }
 }

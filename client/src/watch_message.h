@@ -20,6 +20,7 @@ struct watch_message {
         WATCH_CHANGE,
         WATCH_PROGRESS
     } event;
+    uint32_t age_ms; /* PROGRESS; 0 unless the tracker is cut from its store */
     qvt_position reset;
     qvt_record record;
     qvt_record_key removed;

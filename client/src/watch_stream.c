@@ -103,6 +103,16 @@ static void on_silence(struct qvt_watch *watch)
     }
 }
 
+/* As above, the stream may still be on a connection that the channel has left. */
+static void on_cut_tracker(struct qvt_watch *watch)
+{
+    if (watch->moves == watch->client->channel_moves) {
+        client_leave_cut_tracker(watch->client);
+    } else {
+        restart(watch, "the tracker is cut from its store");
+    }
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct qvt_watch *watch = timer->data;
@@ -203,10 +213,14 @@ static void on_message(struct stream *stream, qvt_slice wire)
     watch->moves = watch->is_heard ? watch->moves : watch->client->channel_moves;
     watch->is_heard = true;
     watch->pause_ms = 0;
+    watch->age_ms = message.age_ms;
     await_message(watch);
     deliver(watch, &message);
     if (message.has_position && !watch->is_closing && stream_is_open(stream)) {
         note_position(watch, &message.position);
+        if (message.age_ms > 0) {
+            on_cut_tracker(watch);
+        }
     }
 }
 
@@ -238,7 +252,7 @@ static void on_end(struct stream *stream, const qvt_error *error)
     uint32_t least_ms = refusal == REFUSAL_OF_CALLER ? client->options.reconnect_max_ms : 0;
     back_off(watch, error->retry_delay_ms > least_ms ? error->retry_delay_ms : least_ms);
     log_attempt(client, "watch interrupted", error, (uint32_t)uv_timer_get_due_in(&watch->timer));
-    if (refusal == REFUSAL_OF_ENDPOINT && client->options.endpoint_count > 1 && watch->pause_ms > PAUSE_FIRST_MS &&
+    if (refusal == REFUSAL_OF_ENDPOINT && client->link.has_many_trackers && watch->pause_ms > PAUSE_FIRST_MS &&
         link_is_connected(&client->link)) {
         client_leave_endpoint(client);
     }

@@ -71,6 +71,14 @@ uint32_t write_time_left(const struct write *write, qvt_error *error)
     return (uint32_t)((left_us + 999) / 1000);
 }
 
+uint32_t write_begin_time(struct write *write)
+{
+    if (write->deadline_us == 0) {
+        write->deadline_us = monotonic_us() + (int64_t)write->timeout_ms * 1000;
+    }
+    return write_time_left(write, NULL);
+}
+
 void write_queue_end(struct write_queue *queue, bool only_hasty, const qvt_error *error)
 {
     struct list *next;

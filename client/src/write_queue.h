@@ -46,6 +46,9 @@ struct write *write_queue_pop(struct write_queue *queue);
 /* The milliseconds that the write has left, at least 1; 0: its time is over, which *error says. */
 uint32_t write_time_left(const struct write *write, qvt_error *error);
 
+/* Gives the write a deadline if it has none, so that several calls can share its time. Returns write_time_left. */
+uint32_t write_begin_time(struct write *write);
+
 /* Ends the writes that wait with this error: all, or only those with fail_fast. */
 void write_queue_end(struct write_queue *queue, bool only_hasty, const qvt_error *error);
 

@@ -35,6 +35,7 @@ static void handle_one(qvt_activity *activity, const char *id)
     if (qvt_activity_actor(&actor, activity, "OrderActor", id) == QVT_OK) {
         qvt_actor_call_began(actor);
         qvt_actor_call_ended(actor);
+        qvt_actor_note_call(actor, 0, false); /* its microseconds, and whether it failed: rollouts need this */
         qvt_actor_release(actor);
     }
 }

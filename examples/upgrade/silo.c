@@ -41,14 +41,14 @@ static void handle(struct host *host, int caller)
         qvt_activity_actor(&actor, host->activity, "OrderActor", order) != QVT_OK) {
         return; /* the caller gets no answer */
     }
-    qvt_actor_call_began(actor);
+    qvt_actor_call_began(actor); /* if it never ends, the library counts it as failed */
     clock_gettime(CLOCK_MONOTONIC, &began);
     nanosleep(&host->delay, NULL);
     bool is_answered = write(caller, host->version, strlen(host->version)) > 0;
     clock_gettime(CLOCK_MONOTONIC, &ended);
     int64_t took_us = (ended.tv_sec - began.tv_sec) * 1000000 + (ended.tv_nsec - began.tv_nsec) / 1000;
-    qvt_actor_note_call(actor, (uint64_t)took_us, !is_answered); /* the tracker compares the versions */
     qvt_actor_call_ended(actor);
+    qvt_actor_note_call(actor, (uint64_t)took_us, !is_answered); /* the tracker compares the versions */
     qvt_actor_release(actor);
 }
 

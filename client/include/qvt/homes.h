@@ -51,19 +51,21 @@ typedef enum qvt_without_lease {
     QVT_WITHOUT_LEASE_CONTINUE  /* they go on, so your storage must refuse old etags or terms */
 } qvt_without_lease;
 
-/* An actor type with homes. All members are required. Its layout is final. */
+/* An actor type with homes. All members are required. If one of its functions has not returned after
+ * qvt_silo_options.hang_ms, that counts once as a failed call in a rollout. Its layout is final. */
 typedef struct qvt_homed_type {
     const char *actor_type;
     qvt_without_lease without_lease;
     /* Starts the actor from the state that came with it, or from storage if state is NULL. If it fails with a state, the
-     * library calls it again with NULL. If it fails with NULL, the waiting messages are returned. */
+     * library calls it again with NULL. If it fails with NULL, the waiting messages are returned, and a rollout counts a
+     * failed call. */
     qvt_status (*restore)(qvt_homed_actor *actor, const qvt_homed_state *state);
     /* Handles one message. Return ABORTED if storage has another etag: the actor then ends without save, and starts from
      * storage for its next message. Every status but OK counts as a failed call in a rollout. */
     qvt_status (*handle)(qvt_homed_actor *actor, const qvt_homed_message *message);
     /* Writes the state to storage under the etag that the actor last read, and then calls qvt_homed_pack. The actor may
      * go on afterwards. Return ABORTED if storage has another etag: the actor then ends, and nothing of it travels. After
-     * any other error, the silo gives the move up. */
+     * any other error, the silo gives the move up. Every status but OK counts as a failed call in a rollout. */
     qvt_status (*save)(qvt_homed_actor *actor);
     /* Frees the object, and writes nothing, because the actor may run elsewhere by now. Called once for each restore that
      * succeeded. */

@@ -41,8 +41,8 @@ typedef struct qvt_deactivation qvt_deactivation;
  * ACTIVE again (qvt_silo_may_activate). Then actors that have ended may be handed over once more. */
 typedef void qvt_deactivate(void *data, const qvt_actor_activity *actor, qvt_deactivation *deactivation);
 
-/* Tells the library that the actor has ended. Any other status than OK means that its state could not be saved. Any
- * thread. */
+/* Tells the library that the actor has ended. Any other status than OK means that its state could not be saved. That
+ * counts as a failed call in a rollout, and so does a deactivation that takes qvt_silo_options.hang_ms. Any thread. */
 QVT_API void qvt_deactivation_done(qvt_deactivation *deactivation, qvt_status status);
 
 /* Why an actor is deactivated. */

@@ -12,6 +12,8 @@
  *       return status != QVT_OK ? status : qvt_mailbox_new(&actor->mailbox, 1024, actor->handle);
  *   }
  *
+ *   // If the actor's state cannot be loaded, count a failed call: qvt_actor_note_call(actor->handle, took_us, true)
+ *
  *   void actor_end(struct actor *actor)
  *   {
  *       qvt_deactivation *deactivation = actor->deactivation;
@@ -100,7 +102,8 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_mailbox_put(qvt_mailbox *mailbox, void *me
 QVT_API QVT_MUST_CHECK qvt_status qvt_mailbox_take(qvt_mailbox *mailbox, void **out);
 
 /* Says that the message that was taken is handled. The heartbeats of a client that has the activity report how many messages
- * were handled, and how long that took (qvt_client_set_activity). */
+ * were handled, and how long that took (qvt_client_set_activity). A message that is not handled
+ * qvt_silo_options.hang_ms after it was taken counts once as failed. */
 QVT_API void qvt_mailbox_done(qvt_mailbox *mailbox);
 
 /* As qvt_mailbox_done, for a message that could not be handled as it should. */

@@ -60,12 +60,13 @@ typedef struct qvt_silo_options {
     const char *shard_group_id;
     const char *build_id;
     uint64_t deploy_epoch;
-    qvt_phase phase; /* ACTIVE or JOINING */
+    qvt_phase phase;  /* ACTIVE or JOINING */
+    uint64_t hang_ms; /* a call that still runs after this time counts as failed in a rollout; 0: 30 s */
 } qvt_silo_options;
 
 #define QVT_SILO_OPTIONS_INIT                                                                                          \
     {                                                                                                                  \
-        sizeof(qvt_silo_options), NULL, NULL, 0, NULL, 0, NULL, 0, 0, NULL, NULL, NULL, NULL, 0, QVT_PHASE_ACTIVE      \
+        sizeof(qvt_silo_options), NULL, NULL, 0, NULL, 0, NULL, 0, 0, NULL, NULL, NULL, NULL, 0, QVT_PHASE_ACTIVE, 0   \
     }
 
 /* Registers the silo with its versions. Options are copied. From then on, the library renews the lease every third of
@@ -88,8 +89,9 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_client_set_versions(qvt_client *client, co
 QVT_API QVT_MUST_CHECK qvt_status qvt_client_enter_phase(qvt_client *client, qvt_phase phase,
                                                          const qvt_call_options *call);
 
-/* Takes the silo out of the cluster and stops renewing its lease. OK if no silo is registered. After an error, the silo
- * is still registered. call may be NULL. */
+/* Reports the last calls, takes the silo out of the cluster, and stops renewing its lease. If a process ends without this or
+ * qvt_client_free, a rollout counts it as a crash. OK if no silo is registered. After an error, the silo is still registered.
+ * call may be NULL. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_client_unregister(qvt_client *client, const qvt_call_options *call);
 
 /* How registering, setting versions or unregistering ended. */
@@ -127,9 +129,12 @@ QVT_API void qvt_client_set_activity(qvt_client *client, qvt_activity *activity)
 QVT_API void qvt_client_set_empty(qvt_client *client, bool is_empty);
 
 /* Counts a call that this silo has answered: how long it took, and whether it failed. Heartbeats report the counts, and a
- * rollout stops by itself if the new version fails more often or answers more slowly. Types that the silo does not serve are
- * not reported. Messages of a qvt_mailbox are counted already. Takes no lock and makes no system call, except for the first
- * call of a type, which allocates memory. Any thread. */
+ * rollout stops by itself if the new version fails more often or answers more slowly. If an actor cannot be activated or
+ * saved, count that as a failed call too. A call that took hang_ms or longer counts as failed. To count a call that never
+ * ends, use qvt_actor_call_began.
+ *
+ * Types that the silo does not serve are not reported. Messages of a qvt_mailbox, homed actors and deactivations are counted
+ * already. Takes no lock and makes no system call, except for the first call of a type, which allocates memory. Any thread. */
 QVT_API void qvt_client_note_call(qvt_client *client, const char *actor_type, uint64_t latency_us, bool failed);
 
 /* Writes the version at which this process serves an actor type, as registered. Does not use the network. Writes at

@@ -34,6 +34,7 @@ qvt_status host_new(struct host **out, const qvt_homes_options *options, const s
     pthread_mutex_init(&host->lock, NULL);
     pthread_cond_init(&host->has_work, NULL);
     list_init(&host->ready);
+    list_init(&host->busy);
     list_init(&host->returns);
     qvt_status status = deadlines_reserve(&host->moves, options->type_count * HOME_SLOTS);
     for (size_t i = 0; i < options->type_count && status == QVT_OK; i++) {

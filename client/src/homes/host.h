@@ -7,6 +7,7 @@
 
 #include "qvt/homes.h"
 #include "base/clock.h"
+#include "client/src/call_counts.h"
 #include "rules/home.h"
 
 /* The longest pause before the host repeats a chunk, or the end of a move. */
@@ -42,7 +43,7 @@ struct host_driver {
     void (*end_move)(void *data, const struct move_name *move, bool is_given_up);
     /* Returns a message to the application. holder is the incarnation that has the actor, or 0. Any thread. */
     void (*give_back)(void *data, const qvt_returned_message *message, uint64_t holder);
-    /* An actor has handled a message. Any thread. */
+    /* An actor has handled a message, or its restore or save has failed. Any thread. */
     void (*note_call)(void *data, const char *actor_type, uint64_t latency_us, bool failed);
     void *data;
 };
@@ -127,6 +128,10 @@ struct host_counts {
 };
 
 struct host_counts host_count(struct host *host);
+
+/* Adds two things to the counts: the actors that were called since the last time, and a failed call for each function of the
+ * application that hangs. note_call is not called when such a function returns. */
+void host_survey(struct host *host, struct call_counts *counts);
 
 /* How many slots of the type the silo holds. */
 uint32_t host_slots_of(struct host *host, const char *actor_type);

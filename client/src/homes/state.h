@@ -44,6 +44,7 @@ struct host_type {
     const qvt_homed_type *functions;
     struct text_map actors; /* actor.node */
     uint32_t held;          /* slots */
+    struct census_marks called;
     struct slot slots[HOME_SLOTS];
 };
 
@@ -67,7 +68,7 @@ struct actor {
     struct text_node node;
     struct slot *slot;
     struct list in_slot;
-    struct list in_ready; /* in host.ready */
+    struct list in_ready; /* in host.ready; during a turn in host.busy */
     struct list mailbox;
     struct list timers;
     uint32_t waiting;       /* messages in the mailbox */
@@ -79,6 +80,7 @@ struct actor {
     /* Of the turn under way: */
     bool is_busy;
     int64_t began_us;
+    atomic_bool is_counted;  /* as a call; the turn's thread sets it without the lock */
     struct letter *letter;   /* that it handles */
     qvt_homed_state *packed; /* of qvt_homed_pack; the turn's thread sets it without the lock */
     bool must_retire;        /* of qvt_homed_retire, likewise */
@@ -97,6 +99,7 @@ struct host {
     bool knows_more;                     /* than a record that the watch has shown since */
     int64_t lease_until_us;
     struct list ready;   /* actors that wait for a turn */
+    struct list busy;    /* actors that have a turn */
     struct list returns; /* letters for on_returned */
     struct deadlines timers;
     struct deadlines moves; /* has room for all slots */

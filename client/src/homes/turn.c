@@ -49,6 +49,21 @@ void actor_settle(struct actor *actor)
     }
 }
 
+/* Counts the turn as a call, unless host_survey has counted it. Without the lock. */
+static void count_call(struct host *host, struct actor *actor, uint64_t latency_us, bool failed)
+{
+    if (!atomic_exchange_explicit(&actor->is_counted, true, memory_order_relaxed)) {
+        host->driver.note_call(host->driver.data, actor->shown.actor_type, latency_us, failed);
+    }
+}
+
+static void count_failure(struct host *host, struct actor *actor, qvt_status status)
+{
+    if (status != QVT_OK) {
+        count_call(host, actor, CALL_LATENCY_UNKNOWN, true);
+    }
+}
+
 /* --- The four turns. Each releases the lock while the application runs. If must_end is set meanwhile, the actor's
  * belongings are for its next object, and the turn leaves them alone. --- */
 
@@ -65,6 +80,7 @@ static void restore(struct host *host, struct actor *actor, const qvt_homed_type
         status = type->restore(&actor->shown, NULL);
     }
     free(state);
+    count_failure(host, actor, status);
     pthread_mutex_lock(&host->lock);
     if (status == QVT_OK) {
         actor->is_running = true;
@@ -88,7 +104,7 @@ static void handle(struct host *host, struct actor *actor, const qvt_homed_type 
     pthread_mutex_unlock(&host->lock);
     const qvt_status status = type->handle(&actor->shown, &message);
     const int64_t took_us = host_now_us(host) - actor->began_us;
-    host->driver.note_call(host->driver.data, type->actor_type, (uint64_t)took_us, status != QVT_OK);
+    count_call(host, actor, (uint64_t)took_us, status != QVT_OK);
     pthread_mutex_lock(&host->lock);
     actor->letter = NULL;
     if (list_is_empty(&letter->in_timers)) {
@@ -115,6 +131,7 @@ static void save(struct host *host, struct actor *actor, const qvt_homed_type *t
 {
     pthread_mutex_unlock(&host->lock);
     const qvt_status status = type->save(&actor->shown);
+    count_failure(host, actor, status);
     pthread_mutex_lock(&host->lock);
     if (actor->must_end) {
         return;
@@ -148,11 +165,17 @@ static void take_turn(struct host *host, struct actor *actor, enum turn turn)
     if (turn != TURN_END) {
         actor->shown.term = slot->record.term;
     }
+    if (turn == TURN_RESTORE || turn == TURN_HANDLE) {
+        census_mark(&slot->type->called, actor->node.hash);
+    }
     actor->is_busy = true;
+    atomic_store_explicit(&actor->is_counted, false, memory_order_relaxed);
+    list_push_back(&host->busy, &actor->in_ready);
     actor->began_us = host_now_us(host);
     host->counts.busy++;
     turns[turn](host, actor, slot->type->functions);
     host->counts.busy--;
+    list_remove(&actor->in_ready);
     actor->is_busy = false;
     actor->must_end = actor->must_end && actor->is_running;
     free(actor->packed);
@@ -196,6 +219,31 @@ bool host_work(struct host *host, bool waits)
     }
     pthread_mutex_unlock(&host->lock);
     return has_worked;
+}
+
+static void count_hanging(struct host *host, struct call_counts *counts)
+{
+    const int64_t now_us = host_now_us(host);
+    for (struct list *node = host->busy.next; node != &host->busy; node = node->next) {
+        struct actor *actor = LIST_ENTRY(node, struct actor, in_ready);
+        const bool hangs = (uint64_t)(now_us - actor->began_us) / 1000 >= call_counts_hang_ms(counts);
+        if (hangs && !atomic_exchange_explicit(&actor->is_counted, true, memory_order_relaxed)) {
+            call_counts_note(counts, actor->shown.actor_type, CALL_LATENCY_UNKNOWN, true);
+        }
+    }
+}
+
+void host_survey(struct host *host, struct call_counts *counts)
+{
+    for (struct host_type *type = host->types; type < host->types + host->options.type_count; type++) {
+        struct call_type *counted = call_counts_type(counts, type->functions->actor_type);
+        if (counted != NULL) {
+            census_move_marks(&counted->marks, &type->called);
+        }
+    }
+    pthread_mutex_lock(&host->lock);
+    count_hanging(host, counts);
+    pthread_mutex_unlock(&host->lock);
 }
 
 qvt_status qvt_homed_pack(qvt_homed_actor *shown, const qvt_homed_state *state)

@@ -1,4 +1,4 @@
-foreach(program IN ITEMS alike fleet_silo probe proxied snapshot upgrade_silo watcher)
+foreach(program IN ITEMS alike fleet_silo follower probe proxied snapshot upgrade_silo watcher)
     add_executable(libqvt_${program} ${program}.c)
     set_target_properties(libqvt_${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${QVT_TEST_DIR}")
     target_include_directories(libqvt_${program} PRIVATE

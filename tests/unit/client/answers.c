@@ -44,6 +44,14 @@ void answer_get(struct buf *out, const char *address, uint32_t port, uint32_t le
     encode(out, quark_version_v1_GetSiloResponse_fields, &answer);
 }
 
+void answer_heartbeat_age(struct buf *out)
+{
+    quark_version_v1_HeartbeatResponse answer = quark_version_v1_HeartbeatResponse_init_zero;
+    answer.has_age = true;
+    answer.age.seconds = 3;
+    encode(out, quark_version_v1_HeartbeatResponse_fields, &answer);
+}
+
 void answer_heartbeat(struct buf *out, uint32_t lease_remaining_ms, int drain_phase)
 {
     quark_version_v1_HeartbeatResponse answer = quark_version_v1_HeartbeatResponse_init_zero;

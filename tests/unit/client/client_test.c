@@ -386,12 +386,13 @@ static void tracker_that_comes_or_goes_is_left_for_another(void)
     unsigned asked, before = fake_rpc_left_endpoints();
     CU_ASSERT_EQUAL(find_failing(1, "WARMING_UP", know_two_endpoints, false, &asked), QVT_OK);
     CU_ASSERT_EQUAL(asked, 2);
-    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 1);
+    /* The answer has an age, so the client leaves the second tracker too. */
+    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 2);
     CU_ASSERT_EQUAL(find_failing(1, "SHUTTING_DOWN", NULL, false, &asked), QVT_UNAVAILABLE);
     CU_ASSERT_EQUAL(asked, 1);
     CU_ASSERT_EQUAL(find_failing(1, "BEHIND", know_two_endpoints, false, &asked), QVT_UNAVAILABLE);
     CU_ASSERT_EQUAL(asked, 1);
-    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 1);
+    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 2);
 }
 
 static void free_cancels_what_is_under_way(void)

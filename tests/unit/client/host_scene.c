@@ -12,13 +12,23 @@ static void note(const char *silo, const char *what, const char *detail)
     snprintf(story + len, sizeof story - len, "%s%s:%s%s", len > 0 ? " " : "", silo, what, detail);
 }
 
+static void run_during_call(void)
+{
+    void (*const during_call)(void) = scene.during_call;
+    scene.during_call = NULL;
+    if (during_call != NULL) {
+        during_call();
+    }
+}
+
 static qvt_status restore(qvt_homed_actor *actor, const qvt_homed_state *state)
 {
     note(actor->data, state == NULL ? "load" : "unpack", "");
+    run_during_call();
     if (state != NULL) {
         CU_ASSERT(state->bytes.len == scene.state_bytes && strcmp(state->etag, "e7") == 0 && state->schema == 3);
     }
-    const qvt_status status = state == NULL ? QVT_OK : scene.unpack_status;
+    const qvt_status status = state == NULL ? scene.load_status : scene.unpack_status;
     scene.objects += status == QVT_OK;
     return status;
 }
@@ -26,12 +36,8 @@ static qvt_status restore(qvt_homed_actor *actor, const qvt_homed_state *state)
 static qvt_status handle(qvt_homed_actor *actor, const qvt_homed_message *message)
 {
     const char *text = message->timer != NULL ? message->timer : (const char *)message->bytes.data;
-    void (*const during_call)(void) = scene.during_call;
     note(actor->data, text, "");
-    scene.during_call = NULL;
-    if (during_call != NULL) {
-        during_call();
-    }
+    run_during_call();
     if (strcmp(text, "timer") == 0 || strcmp(text, "tick") == 0) {
         return qvt_homed_set_timer(actor, "fired", 1000, strcmp(text, "tick") == 0 ? 1000 : 0);
     }
@@ -48,6 +54,7 @@ static qvt_status save(qvt_homed_actor *actor)
     static char bytes[3 << 20];
     const qvt_homed_state state = {qvt_slice_make(bytes, scene.state_bytes), "e7", 3};
     note(actor->data, "save", "");
+    run_during_call();
     return scene.save_status != QVT_OK ? scene.save_status : qvt_homed_pack(actor, &state);
 }
 
@@ -98,7 +105,9 @@ static void give_back(void *data, const qvt_returned_message *message, uint64_t 
 
 static void note_call(void *data, const char *actor_type, uint64_t latency_us, bool failed)
 {
-    (void)data, (void)actor_type, (void)latency_us, (void)failed;
+    (void)data, (void)actor_type, (void)latency_us;
+    scene.ok += !failed;
+    scene.failed += failed;
 }
 
 void scene_begin(qvt_without_lease without_lease, const qvt_homes_options *given)

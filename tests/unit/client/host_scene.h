@@ -18,8 +18,10 @@ extern struct scene {
     bool is_cut; /* the link between the hosts */
     qvt_status save_status;
     qvt_status unpack_status;
+    qvt_status load_status;
+    unsigned ok, failed; /* calls that the hosts have noted */
     size_t state_bytes;
-    void (*during_call)(void); /* runs inside the next handle */
+    void (*during_call)(void); /* runs inside the next restore, handle or save */
     const char *why;           /* the last move was given up */
     int objects;               /* restored and not ended */
 } scene;

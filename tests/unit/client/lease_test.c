@@ -2,6 +2,7 @@
 
 #include <CUnit/CUnit.h>
 
+#include "client/src/loop.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/tracker.h"
 
@@ -165,6 +166,38 @@ static void endpoint_that_refuses_heartbeats_is_left_for_another(void)
     qvt_client_free(client);
 }
 
+static void know_a_name_of_many_trackers(qvt_client_options *options)
+{
+    static const char *const endpoints[] = {"dns:///trackers:7070"};
+    options->endpoints = endpoints;
+}
+
+/* How often the client moves within 8 heartbeats, if all trackers are cut. Each 3 s add one move; *later says how many. */
+static unsigned count_moves(void (*adjust)(qvt_client_options *options), unsigned *later)
+{
+    const unsigned before = fake_rpc_left_endpoints();
+    const int64_t began_us = monotonic_us();
+    qvt_silo_options silo = a_silo();
+    qvt_client *client = tracker_connect(adjust);
+    tracker.is_cut = true;
+    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    pthread_mutex_lock(&tracker.lock);
+    AWAIT(tracker.heartbeats >= 8);
+    pthread_mutex_unlock(&tracker.lock);
+    qvt_client_free(client);
+    *later = (unsigned)((monotonic_us() - began_us) / 3000000);
+    return fake_rpc_left_endpoints() - before;
+}
+
+static void trackers_that_are_cut_from_the_store_are_tried_once_and_then_seldom(void)
+{
+    unsigned later, moves = count_moves(know_two_endpoints, &later);
+    CU_ASSERT(moves >= 4 && moves <= 4 + later);
+    moves = count_moves(know_a_name_of_many_trackers, &later);
+    CU_ASSERT(moves >= 3 && moves <= 3 + later);
+    CU_ASSERT_EQUAL(count_moves(NULL, &later), 0);
+}
+
 static void heartbeats_report_health_as_long_as_there_is_one(void)
 {
     qvt_health health = {37.5, 50, 2};
@@ -189,4 +222,5 @@ SUITE_MAIN("client/lease", SUITE_CASE(lease_is_held_from_the_registration_on),
            SUITE_CASE(endpoint_that_cannot_confirm_half_of_the_lease_is_left_for_another),
            SUITE_CASE(only_endpoint_is_not_left_for_itself),
            SUITE_CASE(endpoint_that_refuses_heartbeats_is_left_for_another),
+           SUITE_CASE(trackers_that_are_cut_from_the_store_are_tried_once_and_then_seldom),
            SUITE_CASE(heartbeats_report_health_as_long_as_there_is_one))

@@ -101,22 +101,63 @@ static void serve_versions(struct fake_call *call)
     arena_deinit(&arena);
 }
 
+static bool add_calls(pb_istream_t *stream, const pb_field_t *field, void **arg)
+{
+    quark_version_v1_CallCount *sum = *arg, count = quark_version_v1_CallCount_init_zero;
+    const bool is_read = pb_decode(stream, quark_version_v1_CallCount_fields, &count);
+    (void)field;
+    sum->ok += count.ok;
+    sum->failed += count.failed;
+    return is_read;
+}
+
+static void count_once(uint64_t report, const quark_version_v1_CallCount *calls)
+{
+    if (report > tracker.counted_report) {
+        tracker.counted_report = report;
+        tracker.ok += calls->ok;
+        tracker.failed += calls->failed;
+    }
+}
+
+static void serve_unregister(struct fake_call *call)
+{
+    tracker.unregisters++;
+    tracker.calls_at_leaving = tracker.ok + tracker.failed;
+    if (tracker.failing_unregisters > 0) {
+        tracker.failing_unregisters--;
+        qvt_error_set(&call->error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE", "not here");
+        return;
+    }
+    tracker.knows_silo = false;
+    if (tracker.rival != NULL) {
+        qvt_error_set(&call->error, QVT_ABORTED, "SUPERSEDED", "another process has the silo id");
+    }
+}
+
 static void serve_heartbeat(struct fake_call *call)
 {
     quark_version_v1_HeartbeatRequest request = quark_version_v1_HeartbeatRequest_init_zero;
+    quark_version_v1_CallCount calls = quark_version_v1_CallCount_init_zero;
+    request.calls = decode_each(add_calls, &calls);
     CU_ASSERT_EQUAL_FATAL(decode_message(call->request, NULL, quark_version_v1_HeartbeatRequest_fields, &request, NULL),
                           QVT_OK);
     tracker.cpu_percent = request.has_health ? request.health.cpu_percent : -1;
     tracker.hot_actors = request.has_activity ? request.activity.hot_actors : 0;
     tracker.is_empty = request.empty;
     tracker.heartbeats++;
+    tracker.report = request.report;
     call->hold = tracker.hold_heartbeats;
     if (tracker.heartbeat_status != QVT_OK) {
         qvt_error_set(&call->error, tracker.heartbeat_status, NULL, "refused");
     } else if (!tracker.knows_silo) {
         qvt_error_set(&call->error, QVT_NOT_FOUND, "LEASE_EXPIRED", "gone");
     } else {
+        count_once(request.report, &calls);
         answer_heartbeat(&call->answer, tracker.remaining_ms, (int)tracker.drain_phase);
+        if (tracker.is_cut) {
+            answer_heartbeat_age(&call->answer);
+        }
     }
 }
 
@@ -153,14 +194,10 @@ static void serve(void *data, struct fake_call *call)
         serve_versions(call);
     } else if (strcmp(call->method, "UpdateSilo") == 0) {
         serve_update(call);
-    } else if (strcmp(call->method, "HeartbeatStream") == 0) {
+    } else if (strcmp(call->method, "HeartbeatStream") == 0 || strcmp(call->method, "Heartbeat") == 0) {
         serve_heartbeat(call);
     } else if (strcmp(call->method, "UnregisterSilo") == 0) {
-        tracker.unregisters++;
-        tracker.knows_silo = false;
-        if (tracker.rival != NULL) {
-            qvt_error_set(&call->error, QVT_ABORTED, "SUPERSEDED", "another process has the silo id");
-        }
+        serve_unregister(call);
     } else if (strcmp(call->method, "GetSilo") == 0) {
         if (tracker.rival == NULL) {
             qvt_error_set(&call->error, QVT_NOT_FOUND, "SILO_NOT_FOUND", "nobody");

@@ -27,6 +27,7 @@ struct tracker {
     bool hold_heartbeats;
     uint32_t ttl_ms;       /* that is granted */
     uint32_t remaining_ms; /* that heartbeats answer */
+    bool is_cut;           /* from its store: heartbeats answer with an age */
     bool hold_finds;
     unsigned failing_finds;     /* so many from now on end with UNAVAILABLE */
     const char *failing_reason; /* of failing finds and registrations */
@@ -49,10 +50,15 @@ struct tracker {
     char phases[256];    /* of registrations and updates: status.scheduling each */
     uint32_t hot_actors; /* of the last heartbeat */
     qvt_status update_status;
-    const char *rival;           /* the address of another process with the silo id, port 9001; NULL: there is none */
-    qvt_drain_phase drain_phase; /* that heartbeats answer */
-    bool is_empty;               /* said the last heartbeat */
-    unsigned failing_versions;   /* so many writes of versions from now on end with UNAVAILABLE */
+    const char *rival;            /* the address of another process with the silo id, port 9001; NULL: there is none */
+    qvt_drain_phase drain_phase;  /* that heartbeats answer */
+    bool is_empty;                /* said the last heartbeat */
+    uint64_t report;              /* the number of the last report */
+    uint64_t ok, failed;          /* calls of the heartbeats that arrived with a new number and were not refused */
+    uint64_t counted_report;      /* the last of these numbers */
+    uint64_t calls_at_leaving;    /* ok and failed at the last UnregisterSilo */
+    unsigned failing_unregisters; /* so many from now on end with UNAVAILABLE */
+    unsigned failing_versions;    /* so many writes of versions from now on end with UNAVAILABLE */
 };
 
 extern struct tracker tracker;
