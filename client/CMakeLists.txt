@@ -33,6 +33,7 @@ qvt_library(qvt_client
         src/homes/packet.c
         src/homes/peers.c
         src/homes/slot.c
+        src/homes/survey.c
         src/homes/timer.c
         src/homes/tracker.c
         src/homes/turn.c
