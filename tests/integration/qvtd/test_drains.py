@@ -155,7 +155,8 @@ class Queue(DrainCase):
 
     def begin(self, *old, **more):
         server = self.start(harness.LONG_LEASES, **more)
-        self.assertEqual(200, server.curl("PUT", "/v1/actor-types/Order/policy", {"policy": {"mode": "COMPATIBILITY_MODE_MAJOR"}}).status)
+        policy = {"policy": {"mode": "COMPATIBILITY_MODE_MAJOR"}}
+        self.assertEqual(200, server.curl("PUT", "/v1/actor-types/Order/policy", policy).status)
         self.register(server, "first", actorTypeVersions={"Cart": {"version": "1.0.0"}})
         self.register(server, "old", *old)
         self.register(server, "new", actorTypeVersions={"Order": {"version": "2.0.0"}})
@@ -207,7 +208,8 @@ class Queue(DrainCase):
         server = self.begin()
         steps = [{"basisPoints": 10000, "time": "3600s"}]
         types = [{"actorType": "Order", "fromVersion": "1.0.0"}]
-        started = server.curl("POST", "/v1/rollouts", {"rollout": {"targetVersion": "2.0.0", "actorTypes": types, "steps": steps}})
+        rollout = {"targetVersion": "2.0.0", "actorTypes": types, "steps": steps}
+        started = server.curl("POST", "/v1/rollouts", {"rollout": rollout})
         self.assertEqual(200, started.status, started)
         self.drain(server, "old", careful=True)
         self.assertEqual(200, server.curl("POST", "/v1/actor-types/Order/rollout", {"action": "ROLLOUT_ACTION_ROLL_BACK"}).status)

@@ -5,6 +5,8 @@
 
 #include <CUnit/CUnit.h>
 
+#include "quark/version/v1/upgrade.pb-c.h"
+#include "server/registry/change_fields.h"
 #include "server/store/memory.h"
 
 enum { TEXT_MAX = 256 };
@@ -57,6 +59,39 @@ void asking_register(struct asking *asking, const char *silos)
         CU_ASSERT_TRUE_FATAL(next_part(&types, ' ', silo_id));
         CU_ASSERT_EQUAL_FATAL(scene_register(&asking->scene, silo_id, 0, types), QVT_OK);
     }
+}
+
+void asking_put(struct asking *asking, uint32_t kind, uint32_t field, qvt_slice key, const ProtobufCMessage *message)
+{
+    uint8_t value[1024];
+    struct image *image;
+    struct change *change;
+    const struct position *head = registry_head(asking->scene.registry);
+    struct change draft = {.position = *head, .previous_token = head->token, .puts = &image, .put_count = 1};
+    draft.position.revision++;
+    draft.position.token++;
+    CU_ASSERT_FATAL(protobuf_c_message_get_packed_size(message) <= sizeof value);
+    qvt_slice packed = qvt_slice_make(value, protobuf_c_message_pack(message, value));
+    const struct image_origin origin = {.revision = draft.position.revision};
+    CU_ASSERT_EQUAL_FATAL(image_new(&image, kind, field, key, packed, origin), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(change_new(&change, &draft), QVT_OK);
+    CU_ASSERT_EQUAL(registry_apply(asking->scene.registry, change, asking->scene.now_us), QVT_OK);
+    change_unref(change);
+    image_unref(image);
+}
+
+void asking_overflow(struct asking *asking, uint32_t size)
+{
+    char actor_type[] = "Order", current[] = "1.0.0", target[] = "2.0.0";
+    Quark__Version__V1__ActorTypeState state;
+    quark__version__v1__actor_type_state__init(&state);
+    state.actor_type = actor_type;
+    state.current_version = current;
+    state.target_version = target;
+    state.rollout = PLACEMENT_OVERFLOW;
+    state.basis_points = 5000;
+    state.size = size;
+    asking_put(asking, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(actor_type), &state.base);
 }
 
 static enum placement_mode mode_of(const char *name)

@@ -22,6 +22,12 @@ void asking_wait(struct asking *asking);
 /* Registers silos: "orders-1 Order=1.0.0 Cart=2.0.0; orders-2 Order=1.0.0". */
 void asking_register(struct asking *asking, const char *silos);
 
+/* Writes a record as it is, for states that only the steps of a tracker lead to. */
+void asking_put(struct asking *asking, uint32_t kind, uint32_t field, qvt_slice key, const ProtobufCMessage *message);
+
+/* Makes 1.0.0 the current version of Order with this size, and lets 2.0.0 take half of the actors as its overflow. */
+void asking_overflow(struct asking *asking, uint32_t size);
+
 /* Counts finds: "web Order 1.0.0; ? Order 1.0.0 MINOR; web Order". The caller `?` does not say who it is. */
 void asking_ask(struct asking *asking, const char *questions);
 

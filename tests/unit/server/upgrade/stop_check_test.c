@@ -5,6 +5,8 @@
 
 #include <CUnit/CUnit.h>
 
+#include "server/registry/change_fields.h"
+#include "server/registry/rollout_record.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/rollout_scene.h"
 #include "tests/unit/server/upgrade/asking.h"
@@ -310,6 +312,50 @@ static void after_a_rollback_only_good_versions_replace_the_current_one(void)
     asking_close(&asking);
 }
 
+static void pass_step(void)
+{
+    const struct image *image = registry_last_rollout(asking.scene.registry, qvt_slice_text("Order"));
+    Quark__Version__V1__Rollout rollout = *(const Quark__Version__V1__Rollout *)image_message(image);
+    Quark__Version__V1__StepState step;
+    char key[ROLLOUT_KEY_MAX];
+    quark__version__v1__step_state__init(&step);
+    step.passed = true;
+    rollout.step_state = &step;
+    asking_put(&asking, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout.number), &rollout.base);
+}
+
+static void the_last_old_silo_may_make_room_for_the_last_step(void)
+{
+    static const char *const REPLACED[] = {"old1", "old2", "old3", "old4", "old5"};
+    begin_rollout(5000, 5);
+    for (size_t i = 0; i < sizeof REPLACED / sizeof REPLACED[0]; i++) {
+        CU_ASSERT_EQUAL(scene_unregister(&asking.scene, REPLACED[i]), QVT_OK);
+    }
+    EXPECT_TEXT(stop("old6"), "BLOCKED: BLOCKED Order 1.0.0 1>0 to-target");
+    pass_step();
+    EXPECT_TEXT(stop("old6"), "DEGRADED: DEGRADED Order 1.0.0 1>0 half");
+    CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(PAUSE)), QVT_OK);
+    EXPECT_TEXT(stop("old6"), "BLOCKED: BLOCKED Order 1.0.0 1>0 to-target");
+    asking_close(&asking);
+    begin_rollout(100, 5);
+    pass_step();
+    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 to-target");
+    asking_close(&asking);
+}
+
+static void an_overflow_is_no_rollout(void)
+{
+    asking_open(&asking);
+    scene_register_many(&asking.scene, "old", 3, "Order=1.0.0");
+    scene_register_many(&asking.scene, "new", 3, "Order=2.0.0");
+    asking_overflow(&asking, 6);
+    asking_wait(&asking);
+    EXPECT_TEXT(stop("old1 old2 old3"), "SAFE");
+    EXPECT_TEXT(stop("new1 new2 new3"), "SAFE");
+    EXPECT_TEXT(stop("old1 new1 new2 new3"), "DEGRADED: DEGRADED Order 1.0.0 6>2 half");
+    asking_close(&asking);
+}
+
 static void a_type_retires_only_if_it_is_known_that_nobody_calls_it(void)
 {
     begin_rollout(100, 0);
@@ -345,5 +391,6 @@ SUITE_MAIN("server/upgrade/stop_check", SUITE_CASE(a_question_that_keeps_too_few
            SUITE_CASE(a_third_version_does_not_get_them_either), SUITE_CASE(at_the_full_share_the_old_silos_may_stop),
            SUITE_CASE(what_if_questions_follow_the_shares),
            SUITE_CASE(after_a_rollback_only_good_versions_replace_the_current_one),
+           SUITE_CASE(the_last_old_silo_may_make_room_for_the_last_step), SUITE_CASE(an_overflow_is_no_rollout),
            SUITE_CASE(a_type_retires_only_if_it_is_known_that_nobody_calls_it),
            SUITE_CASE(a_silo_is_needed_if_no_other_version_serves_a_caller))

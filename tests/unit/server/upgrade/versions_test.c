@@ -84,6 +84,16 @@ static void a_version_is_unknown_until_finds_were_counted_for_10_minutes(void)
     asking_close(&asking);
 }
 
+static void the_version_that_takes_an_overflow_is_in_use(void)
+{
+    asking_open(&asking);
+    asking_register(&asking, "a Order=1.0.0; b Order=2.0.0");
+    asking_overflow(&asking, 2);
+    asking_wait(&asking);
+    EXPECT_TEXT(show("Order"), "2.0.0 IN_USE 1; 1.0.0 CURRENT 1");
+    asking_close(&asking);
+}
+
 static void of_many_callers_those_who_ask_most_are_shown(void)
 {
     enum { MANY = 1000 };
@@ -103,5 +113,6 @@ static void of_many_callers_those_who_ask_most_are_shown(void)
 }
 
 SUITE_MAIN("server/upgrade/versions", SUITE_CASE(of_many_callers_those_who_ask_most_are_shown),
+           SUITE_CASE(the_version_that_takes_an_overflow_is_in_use),
            SUITE_CASE(a_version_is_retirable_only_when_nobody_needs_it),
            SUITE_CASE(a_version_is_unknown_until_finds_were_counted_for_10_minutes))
