@@ -48,6 +48,13 @@ groups:
         annotations:
           summary: the store lost changes
           description: The trackers log "history lost" with the cluster. Silos register again, and watches start over.
+      # The counter may be 1 at the first scrape after a start, where increase() sees nothing.
+      - alert: QvtDecisionsMayBeLost
+        expr: qvt_decisions_maybe_lost_total > 0 unless qvt_decisions_maybe_lost_total == qvt_decisions_maybe_lost_total offset 1h
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} found an empty store, so rollbacks, cordons and drains may be lost"
+          description: The tracker logs "decisions may be lost" with the cluster. Check which versions get calls, and restore a snapshot.
       - alert: QvtStale
         expr: max by (instance, cluster) (qvt_cluster_age_seconds) > 5
         labels: {severity: critical}

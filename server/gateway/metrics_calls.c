@@ -75,4 +75,7 @@ void metrics_calls_write(struct prometheus *prometheus, const struct service_met
                       "Watches ended because their client took no byte for too long.", metrics->watches_stalled);
     prometheus_single(prometheus, "qvt_histories_lost_total", PROMETHEUS_COUNTER,
                       "Times that the store had another history of a cluster than before.", metrics->histories_lost);
+    prometheus_single(prometheus, "qvt_decisions_maybe_lost_total", PROMETHEUS_COUNTER,
+                      "Times that the tracker found a cluster empty, and then met a silo from another history.",
+                      metrics->decisions_maybe_lost);
 }

@@ -4,11 +4,13 @@ qvt_library(qvt_registry
     SOURCES
         apply.c
         audit.c
+        audit_view.c
         batch.c
         change.c
         change_codec.c
         cluster_info.c
         contents.c
+        decisions.c
         draft.c
         draft_drains.c
         draft_homes.c
@@ -29,6 +31,7 @@ qvt_library(qvt_registry
         propose_address.c
         propose_cluster.c
         propose_current.c
+        propose_decisions.c
         propose_drain.c
         propose_homes.c
         propose_marks.c

@@ -297,10 +297,21 @@ qvt_status registry_apply(struct registry *registry, struct change *change, int6
 
 qvt_status registry_load_record(struct registry *registry, struct image *image)
 {
-    struct pending_put put;
-    if (records_find(registry, image_kind(image), image_key(image)) != NULL) {
-        return QVT_DATA_LOSS;
+    bool is_twice = records_find(registry, image_kind(image), image_key(image)) != NULL;
+    return is_twice ? QVT_DATA_LOSS : registry_put_record(registry, image);
+}
+
+void registry_drop_record(struct registry *registry, uint32_t kind, qvt_slice key)
+{
+    struct record *record = records_find(registry, kind, key);
+    if (record != NULL) {
+        commit_delete(registry, record);
     }
+}
+
+qvt_status registry_put_record(struct registry *registry, struct image *image)
+{
+    struct pending_put put;
     QVT_TRY(table_reserve(&registry->incarnations, 1));
     QVT_TRY(table_reserve(&registry->places, 1));
     QVT_TRY(prepare_put(registry, image, &put));

@@ -6,25 +6,11 @@
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "server/registry/audit_view.h"
 #include "server/registry/change_fields.h"
 
 #define KEY_DIGITS 20
 #define FORGET_MAX 4u /* old entries that go with each new one */
-
-/* Field numbers of AuditEntry (proto/quark/version/v1/change.proto). */
-enum {
-    ENTRY_NUMBER = 1,
-    ENTRY_TIME = 2,
-    ENTRY_WHO = 3,
-    ENTRY_WHY = 4,
-    ENTRY_EVENT = 5,
-    ENTRY_KIND = 6,
-    ENTRY_RECORD_KEY = 7,
-    ENTRY_BEFORE = 8,
-    ENTRY_AFTER = 9,
-    ENTRY_FORCED = 10,
-    ENTRY_REVISION = 11
-};
 
 uint64_t audit_number(const struct image *entry)
 {
@@ -69,26 +55,45 @@ static qvt_status put_record(struct buf *out, uint32_t field, struct image *imag
     return wire_close(out, record);
 }
 
+/* Puts the entry that is in draft_value. */
+static qvt_status put_value(struct draft *draft, uint64_t number)
+{
+    char key[KEY_DIGITS + 1];
+    (void)snprintf(key, sizeof key, "%0*" PRIu64, KEY_DIGITS, number);
+    return draft_put(draft, RECORD_AUDIT, RECORD_FIELD_AUDIT, qvt_slice_text(key), NULL);
+}
+
 /* after: NULL: the draft deletes the record. */
 static qvt_status put_entry(struct draft *draft, uint32_t event, struct change_key name, struct image *after)
 {
     const struct change *change = &draft->change;
     uint64_t number = next_number(draft);
-    char key[KEY_DIGITS + 1];
     struct buf *out = draft_value(draft);
-    QVT_TRY(wire_put_uint(out, ENTRY_NUMBER, number));
-    QVT_TRY(wire_put_time_us(out, ENTRY_TIME, change->time_us));
-    QVT_TRY(wire_put_text(out, ENTRY_WHO, change->who));
-    QVT_TRY(wire_put_text(out, ENTRY_WHY, change->why));
-    QVT_TRY(wire_put_uint(out, ENTRY_EVENT, event));
-    QVT_TRY(wire_put_uint(out, ENTRY_KIND, name.kind));
-    QVT_TRY(wire_put_text(out, ENTRY_RECORD_KEY, name.key));
-    QVT_TRY(put_record(out, ENTRY_BEFORE, batch_image(draft->batch, name.kind, name.key)));
-    QVT_TRY(put_record(out, ENTRY_AFTER, after));
-    QVT_TRY(wire_put_uint(out, ENTRY_FORCED, draft->forced ? 1 : 0));
-    QVT_TRY(wire_put_uint(out, ENTRY_REVISION, change->position.revision));
-    (void)snprintf(key, sizeof key, "%0*" PRIu64, KEY_DIGITS, number);
-    return draft_put(draft, RECORD_AUDIT, RECORD_FIELD_AUDIT, qvt_slice_text(key), NULL);
+    QVT_TRY(wire_put_uint(out, AUDIT_NUMBER, number));
+    QVT_TRY(wire_put_time_us(out, AUDIT_TIME, change->time_us));
+    QVT_TRY(wire_put_text(out, AUDIT_WHO, change->who));
+    QVT_TRY(wire_put_text(out, AUDIT_WHY, change->why));
+    QVT_TRY(wire_put_uint(out, AUDIT_EVENT, event));
+    QVT_TRY(wire_put_uint(out, AUDIT_KIND, name.kind));
+    QVT_TRY(wire_put_text(out, AUDIT_KEY, name.key));
+    QVT_TRY(put_record(out, AUDIT_BEFORE, batch_image(draft->batch, name.kind, name.key)));
+    QVT_TRY(put_record(out, AUDIT_AFTER, after));
+    QVT_TRY(wire_put_uint(out, AUDIT_FORCED, draft->forced ? 1 : 0));
+    QVT_TRY(wire_put_uint(out, AUDIT_REVISION, change->position.revision));
+    return put_value(draft, number);
+}
+
+qvt_status audit_put_again(struct draft *draft, const struct image *entry)
+{
+    uint64_t number = next_number(draft);
+    struct buf *out = draft_value(draft);
+    qvt_slice rest = image_value(entry);
+    struct wire_field field;
+    QVT_TRY(wire_put_uint(out, AUDIT_NUMBER, number));
+    while (wire_next(&rest, &field)) {
+        QVT_TRY(field.number == AUDIT_NUMBER ? QVT_OK : buf_append_slice(out, field.raw));
+    }
+    return put_value(draft, number);
 }
 
 /* Deletes at most so many entries that the limits do not allow beside the draft's. */

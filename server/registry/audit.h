@@ -15,6 +15,9 @@ enum audit_scope {
  * draft_commit calls it. Does nothing if the store may not have such records yet. event: enum change_event. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_put(struct draft *draft, uint32_t event);
 
+/* Puts an entry that the store lost, under the next number. Call it after all other puts. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status audit_put_again(struct draft *draft, const struct image *entry);
+
 /* The number of an entry, from its record's key. */
 uint64_t audit_number(const struct image *entry);
 

@@ -220,6 +220,8 @@ static qvt_status dispatch(struct draft *draft, const struct command *command, s
     case COMMAND_RESUME_EXPIRY: return propose_resume(draft, NULL, out);
     case COMMAND_RESUME_ON_REQUEST: return propose_resume(draft, command->resume_expiry, out);
     case COMMAND_RESTORE: return propose_restore(draft, command->lost, out);
+    case COMMAND_PUT_BACK: return propose_put_back(draft, &command->put_back, out);
+    case COMMAND_END_AWAITED_DRAINS: return propose_end_awaited_drains(draft, out);
     case COMMAND_RESTORE_SNAPSHOT: return propose_snapshot(draft, command->restore_snapshot, out);
     case COMMAND_DELETE_CLUSTER: return propose_delete_cluster(draft, command->delete_cluster, out);
     case COMMAND_START_ROLLOUT: return propose_start_rollout(draft, command->start_rollout, out);

@@ -247,6 +247,8 @@ QVT_MUST_CHECK qvt_status propose_cancel_drain(struct draft *draft,
                                                struct proposal *out);
 QVT_MUST_CHECK qvt_status propose_drain_steps(struct draft *draft, const struct drain_steps *steps,
                                               struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_end_awaited_drains(struct draft *draft, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_put_back(struct draft *draft, const struct put_back *command, struct proposal *out);
 QVT_MUST_CHECK qvt_status propose_restore(struct draft *draft, const struct images *lost, struct proposal *out);
 QVT_MUST_CHECK qvt_status propose_snapshot(struct draft *draft,
                                            const Quark__Version__V1__RestoreSnapshotRequest *request,

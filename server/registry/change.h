@@ -43,7 +43,8 @@ enum change_event {
     CHANGE_HOLD_ENDED = 30,
     CHANGE_MOVE_GIVEN_UP = 31,
     CHANGE_ROLLOUT_NOTED = 32,
-    CHANGE_SHARES_CHANGED = 33
+    CHANGE_SHARES_CHANGED = 33,
+    CHANGE_DECISIONS_PUT_BACK = 34
 };
 
 struct change_key {

@@ -8,7 +8,7 @@
 #include "quark/version/v1/version_tracker.pb-c.h"
 #include "rules/drain.h"
 #include "rules/home.h"
-#include "server/registry/images.h"
+#include "server/registry/decisions.h"
 
 enum command_kind {
     COMMAND_REGISTER_SILO,
@@ -25,7 +25,9 @@ enum command_kind {
     COMMAND_PAUSE_EXPIRY, /* and marks the lapsed silos suspect, in the same change */
     COMMAND_RESUME_EXPIRY,
     COMMAND_RESUME_ON_REQUEST,
-    COMMAND_RESTORE, /* puts back what the store lost */
+    COMMAND_RESTORE,            /* puts back the policies and settings that an emptied store lost */
+    COMMAND_PUT_BACK,           /* the same for decisions, after any loss; the only command of its batch */
+    COMMAND_END_AWAITED_DRAINS, /* drains that were put back, and whose silos have not registered in time */
     COMMAND_RESTORE_SNAPSHOT,
     COMMAND_DELETE_CLUSTER, /* the only command of its batch */
     COMMAND_START_ROLLOUT,
@@ -123,6 +125,7 @@ struct command {
         const Quark__Version__V1__ResumeExpiryRequest *resume_expiry;
         struct silo_marks marks;   /* EXPIRE, MARK_SUSPECT, MARK_HEALTH, OFFER_AGAIN, PAUSE_EXPIRY */
         const struct images *lost; /* RESTORE; may change until it is proposed */
+        struct put_back put_back;
         const Quark__Version__V1__RestoreSnapshotRequest *restore_snapshot;
         const Quark__Version__V1__DeleteClusterRequest *delete_cluster;
         const Quark__Version__V1__StartRolloutRequest *start_rollout;

@@ -330,7 +330,7 @@ qvt_status draft_commit(struct draft *draft, uint32_t event, struct proposal *ou
         draft_keep(draft, NULL, out);
         return QVT_OK;
     }
-    struct image *answer = draft->change.put_count > 0 ? draft->change.puts[0] : NULL;
+    bool has_answer = draft->change.put_count > 0;
     QVT_TRY(audit_put(draft, event));
     QVT_TRY(draft_follow_drains(draft, event));
     watch_names_sort(&types);
@@ -343,7 +343,7 @@ qvt_status draft_commit(struct draft *draft, uint32_t event, struct proposal *ou
         return status;
     }
     out->change = change;
-    out->image = answer == NULL ? NULL : image_ref(answer);
+    out->image = has_answer ? image_ref(change->puts[0]) : NULL;
     out->position = change->position;
     return QVT_OK;
 }

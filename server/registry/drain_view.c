@@ -23,6 +23,9 @@ struct registry_drain drain_view(struct image *image)
         .announced_at_us = timestamp_us(drain->announced_at),
         .timeout_us = duration_us(drain->timeout),
         .announced_revision = drain->announced_revision,
+        .was_put_back = drain->put_back != 0,
+        .instance_id = qvt_slice_make(drain->instance_id.data, drain->instance_id.len),
+        .awaited_until_us = timestamp_us(drain->awaited_until),
         .mod_revision = drain->mod_revision,
         .etag = qvt_slice_text(drain->etag),
     };
@@ -38,4 +41,27 @@ bool registry_silo_drains(const struct registry_silo *silo)
 {
     return silo != NULL && silo->status != PLACEMENT_DEAD && silo->scheduling == PLACEMENT_DRAINING &&
            !address_is_displaced(silo->scheduling, silo->displaced_by);
+}
+
+bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id)
+{
+    const struct registry_drain drain = registry_drain(registry, silo_id);
+    return drain_is_open(drain.phase) ||
+           (drain.image != NULL && registry_silo_drains(registry_silo(registry, silo_id)));
+}
+
+int64_t registry_awaited_until_us(const struct registry *registry)
+{
+    int64_t first_us = 0;
+    const struct record *record = records_after(registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
+    for (; record != NULL && image_kind(record->image) == RECORD_DRAIN; record = record->next[0]) {
+        int64_t until_us = drain_view(record->image).awaited_until_us;
+        first_us = until_us != 0 && (first_us == 0 || until_us < first_us) ? until_us : first_us;
+    }
+    return first_us;
+}
+
+bool drain_is_of_another(const struct registry_drain *drain, const struct registry_silo *silo)
+{
+    return silo->instance_id.len > 0 && !qvt_slice_equal(silo->instance_id, drain->instance_id);
 }

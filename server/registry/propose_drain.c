@@ -158,8 +158,10 @@ qvt_status propose_cancel_drain(struct draft *draft, const cancel_request *reque
         return QVT_OK;
     }
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
-    QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, 0, false, draft->error));
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, silo_id));
+    if (drain.awaited_until_us == 0) {
+        QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, 0, false, draft->error));
+    }
     QVT_TRY(draft_match(draft, drain.etag));
     bool is_draining = registry_silo_drains(silo);
     if (!is_draining && !drain_is_open(drain.phase)) {
@@ -187,7 +189,7 @@ qvt_status propose_cancel_drain(struct draft *draft, const cancel_request *reque
 static qvt_status take_step(struct draft *draft, const struct drain_step *step, struct tally *tally)
 {
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, step->silo_id));
-    if (drain.incarnation != step->incarnation || drain.phase != step->from) {
+    if (drain.incarnation != step->incarnation || drain.phase != step->from || drain.awaited_until_us != 0) {
         return QVT_OK;
     }
     if (step->to == DRAIN_QUEUED) {
@@ -221,6 +223,21 @@ qvt_status propose_drain_steps(struct draft *draft, const struct drain_steps *st
             is_counted = true;
         }
         QVT_TRY(take_step(draft, &steps->steps[i], &tally));
+    }
+    return draft_commit(draft, CHANGE_DRAIN_CHANGED, out);
+}
+
+qvt_status propose_end_awaited_drains(struct draft *draft, struct proposal *out)
+{
+    const struct record *record = records_after(draft->batch->registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
+    draft->change.who = qvt_slice_text("qvtd");
+    draft->change.why = qvt_slice_text("the silo did not register again after the store had lost it");
+    for (; record != NULL && image_kind(record->image) == RECORD_DRAIN; record = record->next[0]) {
+        struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, image_key(record->image)));
+        if (drain.awaited_until_us != 0 && drain.awaited_until_us <= draft->now_us) {
+            draft_enter_phase(draft, &drain, DRAIN_LOST);
+            QVT_TRY(draft_put_drain(draft, &drain));
+        }
     }
     return draft_commit(draft, CHANGE_DRAIN_CHANGED, out);
 }

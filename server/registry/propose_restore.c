@@ -1,40 +1,11 @@
-/* Puts records of a lost history into the one that took its place. Only records that no change of the new history has
- * touched are asked for, so one that is there already is an older state. A silo comes back as a DEAD record with its
- * CORDONED or STAGED, which holds when the silo registers again. */
+/* Puts the policies and settings of a lost history into the one that took its place. Only records that no change of the new
+ * history has touched are asked for, so one that is there already is an older state. */
 #include "base/check.h"
 #include "server/registry/batch_state.h"
 #include "server/registry/homes.h"
 
-static qvt_status restore_silo(struct draft *draft, struct image *image)
-{
-    struct registry_silo room;
-    const struct registry_silo *lost = silo_view_of(image, &room);
-    const struct registry_silo *silo = batch_silo(draft->batch, image_key(image));
-    if (lost == NULL) {
-        return QVT_DATA_LOSS;
-    }
-    if (silo == NULL) {
-        const struct silo_patch patch = {.fields = SILO_PATCH_STATUS, .status = PLACEMENT_DEAD};
-        struct registry_silo dead = *lost;
-        dead.set = NULL; /* in the index of the lost history, which may be freed before the change is applied */
-        return draft_patch_silo(draft, &dead, &patch);
-    }
-    if (silo->mark != PLACEMENT_SCHEDULING_UNSPECIFIED) {
-        return QVT_OK;
-    }
-    struct registry_silo marked = *silo;
-    marked.mark = lost->mark;
-    bool drains = silo->scheduling == PLACEMENT_DRAINING;
-    const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING,
-                                     .scheduling = drains ? PLACEMENT_DRAINING : lost->mark};
-    return draft_patch_silo(draft, &marked, &patch);
-}
-
 static qvt_status restore(struct draft *draft, struct image *image)
 {
-    if (image_kind(image) == RECORD_SILO) {
-        return restore_silo(draft, image);
-    }
     if (image_kind(image) == RECORD_HOMES || registry_is_end_of_hold(image)) {
         return QVT_OK; /* the claims of the silos bring the slots back */
     }

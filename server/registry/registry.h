@@ -48,6 +48,11 @@ QVT_MUST_CHECK qvt_status registry_inherit_requests(struct registry *registry, c
  * the head (revision + 1, previous token, same store). */
 QVT_MUST_CHECK qvt_status registry_apply(struct registry *registry, struct change *change, int64_t now_us);
 
+/* These two change a record outside the log, for a registry that follows no log any more. No walk may be open, and who listens
+ * is not told. NO_MEMORY; DATA_LOSS: the value cannot be read. */
+QVT_MUST_CHECK qvt_status registry_put_record(struct registry *registry, struct image *image);
+void registry_drop_record(struct registry *registry, uint32_t kind, qvt_slice key);
+
 /* Whether the change deletes all records of the registry, and registry_succeed can apply it: no walk is open. */
 bool registry_is_emptied_by(const struct registry *registry, const struct change *change);
 

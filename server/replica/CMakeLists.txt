@@ -14,6 +14,7 @@ qvt_library(qvt_replica
         planner.c
         preserve.c
         pulse.c
+        put_back.c
         remains.c
         replica.c
         rest.c
@@ -23,5 +24,6 @@ qvt_library(qvt_replica
         sync.c
         terms.c
         tick.c
+        view.c
         volatile.c
     LINK qvt_store qvt_registry qvt_base)

@@ -16,6 +16,8 @@ bool replica_follow(struct replica *replica, struct change *change)
         replica->deleted_us = 0; /* of a deletion before this change */
         replica_note_after(replica, change);
         replica_settle_lost(replica, change);
+        replica_follow_decisions(replica, change);
+        replica_show_in_view(replica, change);
         if (replica->observer.on_change != NULL) {
             replica->observer.on_change(replica->observer.data, change);
         }
@@ -71,13 +73,16 @@ static bool has_registration(const struct replica *replica)
 
 /* An expiry waits if the batch has a registration, which may be of the same silo: that renews the lease when it is
  * answered. The deletion of the cluster is alone in its batch. An operator's move and the end of a hold read the mirror,
- * so they come first. */
+ * so they come first. Lost decisions are put back alone. */
 static bool needs_next_batch(const struct replica *replica)
 {
     const struct list *flying = &replica->flying;
     enum command_kind next = kind_of(replica->queue.next);
     if (list_is_empty(flying)) {
         return false;
+    }
+    if (next == COMMAND_PUT_BACK || kind_of(flying->next) == COMMAND_PUT_BACK) {
+        return true;
     }
     return next == COMMAND_MOVE_ACTOR || next == COMMAND_END_HOLD || next == COMMAND_DELETE_CLUSTER ||
            kind_of(flying->next) == COMMAND_DELETE_CLUSTER || (next == COMMAND_EXPIRE && has_registration(replica));

@@ -33,6 +33,9 @@ void flight_answer(struct replica *replica, struct flight *flight, const qvt_err
         outcome.image = flight->proposal.image;
         outcome.changed = flight->proposal.change != NULL;
     }
+    if (error == NULL && flight->command.kind == COMMAND_REGISTER_SILO) {
+        replica_note_origin(replica, flight->command.register_silo);
+    }
     flight->on_outcome(flight->data, &outcome);
     proposal_deinit(&flight->proposal);
     free(flight->refusal);
@@ -144,7 +147,7 @@ void replica_submit(struct replica *replica, const struct command *command, repl
         return;
     }
     *flight = (struct flight){.command = *command, .on_outcome = on_outcome, .data = data};
-    if (command->kind == COMMAND_PLAN_HOMES) {
+    if (command->kind == COMMAND_PLAN_HOMES || command->kind == COMMAND_PUT_BACK) {
         list_push_front(&replica->queue, &flight->link);
     } else {
         list_push_back(&replica->queue, &flight->link);

@@ -39,20 +39,6 @@ void replica_answered(struct replica *replica)
     replica->answered_us = replica_now_us(replica);
 }
 
-/* ---- the old view ---- */
-
-static void check_view(struct replica *replica)
-{
-    if (replica->view == NULL || replica->view_until_us > replica_now_us(replica)) {
-        return;
-    }
-    registry_free(replica->view);
-    replica->view = NULL;
-    if (replica->observer.on_view_end != NULL) {
-        replica->observer.on_view_end(replica->observer.data);
-    }
-}
-
 /* ---- another history ---- */
 
 static void on_reset(void *data, qvt_status status, const struct position *head)
@@ -169,7 +155,7 @@ void replica_check_store(struct replica *replica)
     if (!store_is_shared(replica->store)) {
         return;
     }
-    check_view(replica);
+    replica_check_view(replica);
     (void)(replica->phase == REPLICA_READY && replica_is_behind(replica));
     replica_sync_settle(replica);
     bool wanted = replica->look_us <= replica_now_us(replica) || replica_sync_wants_look(replica);
@@ -188,5 +174,5 @@ int64_t replica_next_look_us(const struct replica *replica)
     int64_t next_us = ages ? replica->answered_us + REPLICA_SILENCE_US + 1 : INT64_MAX;
     next_us = earlier_us(next_us, replica_sync_due_us(replica));
     next_us = replica->looking ? next_us : earlier_us(next_us, replica->look_us);
-    return replica->view == NULL ? next_us : earlier_us(next_us, replica->view_until_us);
+    return earlier_us(next_us, replica_view_due_us(replica));
 }

@@ -48,6 +48,7 @@ static void free_replica(struct replica *replica)
     pulses_deinit(&replica->pulses);
     preserve_deinit(&replica->preserve);
     images_deinit(&replica->lost);
+    decisions_deinit(&replica->put_back.decisions);
     planner_deinit(&replica->planner);
     buf_deinit(&replica->last_leases.seen);
     registry_free(replica->view);
@@ -129,26 +130,6 @@ static qvt_status fill(struct registry *registry, const struct store_snapshot *s
     return registry_load_end(registry, &snapshot->head);
 }
 
-/* A history that was begun anew has no silos at first: until they had the time to register, which is one lease, reads
- * see those of before. */
-static void keep_view(struct replica *replica, const struct store_snapshot *snapshot)
-{
-    const struct change *first = replica_find_anew(replica, snapshot);
-    if (first == NULL || replica->view != NULL) {
-        return;
-    }
-    int64_t lease_us = (int64_t)replica->limits.lease_default_ms * 1000;
-    int64_t since_us = store_wall_us(replica->store) - first->time_us;
-    since_us = since_us < 0 ? 0 : since_us;
-    if (since_us >= lease_us) {
-        return;
-    }
-    replica->view = replica->registry;
-    replica->registry = NULL;
-    replica->view_began_us = replica->answered_us;
-    replica->view_until_us = replica_now_us(replica) + lease_us - since_us;
-}
-
 static qvt_status take_snapshot(struct replica *replica, const struct store_snapshot *snapshot)
 {
     struct registry *registry;
@@ -160,7 +141,7 @@ static qvt_status take_snapshot(struct replica *replica, const struct store_snap
         registry_inherit_incarnations(registry, replica->registry);
     }
     if (status == QVT_OK) {
-        status = replica_note_lost(replica, snapshot);
+        status = replica_note_lost(replica, snapshot, registry);
     }
     if (status != QVT_OK) {
         registry_free(registry);
@@ -173,10 +154,11 @@ static qvt_status take_snapshot(struct replica *replica, const struct store_snap
         strcmp(registry_head(replica->registry)->store_id, snapshot->head.store_id) != 0) {
         replica_hold_steps(replica);
     }
-    keep_view(replica, snapshot);
+    replica_keep_view(replica, snapshot);
     registry_free(replica->registry);
     replica->registry = registry;
     registry_listen(registry, replica_note_silo, replica);
+    replica_renew_view(replica);
     planner_begin(replica);
     return replica_load_pulses(replica);
 }
@@ -344,6 +326,7 @@ void replica_turn(struct replica *replica)
     if (replica->phase == REPLICA_READY) {
         replica_tick(replica);
         replica_restore(replica);
+        replica_put_back(replica);
         replica_flush(replica);
         replica_check_deleted(replica);
     }
@@ -356,6 +339,7 @@ int64_t replica_deadline_us(const struct replica *replica)
     if (replica->phase == REPLICA_READY) {
         next_us = earlier_us(next_us, replica_next_tick_us(replica));
         next_us = earlier_us(next_us, replica_next_restore_us(replica));
+        next_us = earlier_us(next_us, replica_next_put_back_us(replica));
         next_us = earlier_us(next_us, replica_next_forget_us(replica));
         return earlier_us(next_us, replica->flush_us);
     }

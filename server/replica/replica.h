@@ -20,8 +20,10 @@ struct replica_observer {
     void *data;
     /* The mirror is about to be replaced: end all walks, forget what was borrowed from the registry. */
     void (*on_unload)(void *data);
-    /* Reads are answered from the mirror again, see replica_view. */
-    void (*on_view_end)(void *data);
+    /* replica_view answers otherwise than before, although the mirror has not changed. */
+    void (*on_view)(void *data);
+    /* A silo has come from a history that this replica never knew. Called once for a store that was found empty. */
+    void (*on_other_history)(void *data, const char *silo_id, const char *store_id);
 };
 
 struct replica_options {
@@ -50,9 +52,12 @@ bool replica_load_failed(const struct replica *replica);
 /* The mirror, for reads; at revision 0 until ready. Borrowed. Walks need it without const. */
 struct registry *replica_registry(struct replica *replica);
 
-/* What Find and List are answered from: the mirror, or, for one lease after a replica found the store emptied and made
- * it anew without silos, the mirror of before. Borrowed. */
+/* What Find and List are answered from: the mirror, or for a while after a loss the mirror of before (view.c). Borrowed. */
 struct registry *replica_view(struct replica *replica);
+
+/* Whether the mirror has just lost decisions that this replica is about to put back. Watchers should not see it yet. The
+ * observer's on_view tells the end. */
+bool replica_is_putting_back(const struct replica *replica);
 
 /* Without a word from a store that others share for so long, answers carry their age. */
 #define REPLICA_SILENCE_US INT64_C(2500000)

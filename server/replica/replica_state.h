@@ -40,6 +40,18 @@ struct remains {
     int64_t next_us; /* no turn before */
 };
 
+/* The decisions that the store lost: put_back.c. Times are monotonic. */
+struct replica_put_back {
+    struct decisions decisions;
+    char store_id_before[STORE_ID_LEN + 1]; /* of the history before the last loss */
+    bool is_running;                        /* a command is on its way */
+    bool is_whole;                          /* as in struct put_back */
+    bool holds_news;                        /* as replica_is_putting_back */
+    int64_t again_us;                       /* no command before, because the last one failed */
+    int64_t awaited_us;                     /* when a drain stops waiting for its silo; 0: none waits */
+    int64_t ready_until_us;                 /* when decisions.ready is forgotten */
+};
+
 struct replica {
     struct store *store;
     struct store_log *log;
@@ -71,12 +83,14 @@ struct replica {
 
     int64_t began_us;      /* restore.c: when the history began, if that is in it */
     int64_t deleted_us;    /* since when the mirror shows a deleted cluster, monotonic; 0: it does not */
-    struct images lost;    /* records that the store lost */
+    struct images lost;    /* policies and settings that the store lost */
     struct change *refill; /* makes the emptied store anew; while repairing */
     bool restoring;        /* the command that puts them back is on its way */
     int64_t restore_us;    /* no such command before */
-    int64_t loaded_us;     /* steps.c: when the first mirror was loaded, monotonic */
-    int64_t steps_us;      /* no step before */
+    bool found_empty;      /* the history began in an empty store, and this replica knew none before it */
+    struct replica_put_back put_back;
+    int64_t loaded_us; /* steps.c: when the first mirror was loaded, monotonic */
+    int64_t steps_us;  /* no step before */
 
     struct list queue;
     struct list flying;
@@ -165,8 +179,15 @@ void replica_refill(struct replica *replica);
  * else NULL. */
 const struct change *replica_find_anew(const struct replica *replica, const struct store_snapshot *snapshot);
 
-/* The snapshot is about to take the mirror's place: keeps what the new history lacks. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status replica_note_lost(struct replica *replica, const struct store_snapshot *snapshot);
+/* Whether the change is that of `qvtctl store reset`. */
+bool replica_is_reset(const struct change *change);
+
+/* `next`, which was made from the snapshot, is about to take the mirror's place: keeps what it lacks. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status replica_note_lost(struct replica *replica, const struct store_snapshot *snapshot,
+                                            const struct registry *next);
+
+/* The registration has succeeded. It may show that an empty store has lost what no tracker knows. */
+void replica_note_origin(struct replica *replica, const Quark__Version__V1__RegisterSiloRequest *request);
 
 /* What the change says of a record is newer than what was lost. */
 void replica_settle_lost(struct replica *replica, const struct change *change);
@@ -180,6 +201,31 @@ uint64_t replica_keep_from(const struct replica *replica);
 /* Puts back what was lost. */
 void replica_restore(struct replica *replica);
 int64_t replica_next_restore_us(const struct replica *replica);
+
+/* ---- put_back.c: the store lost decisions ---- */
+
+/* As replica_note_lost. was_emptied: the snapshot's history began in an empty store, in place of ours. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status replica_keep_decisions(struct replica *replica, const struct store_snapshot *snapshot,
+                                                 const struct registry *next, bool was_emptied);
+
+/* The mirror has followed the change. */
+void replica_follow_decisions(struct replica *replica, const struct change *change);
+
+void replica_put_back(struct replica *replica);
+int64_t replica_next_put_back_us(const struct replica *replica);
+
+/* ---- view.c ---- */
+
+/* The snapshot is about to take the mirror's place. If the mirror becomes the view, replica->registry is NULL afterwards. */
+void replica_keep_view(struct replica *replica, const struct store_snapshot *snapshot);
+
+/* Give the view the decisions of one change, or those of the whole mirror. */
+void replica_show_in_view(struct replica *replica, const struct change *change);
+void replica_renew_view(struct replica *replica);
+
+/* Ends the view when its time is over. */
+void replica_check_view(struct replica *replica);
+int64_t replica_view_due_us(const struct replica *replica);
 
 /* ---- steps.c ---- */
 

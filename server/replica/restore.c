@@ -3,8 +3,8 @@
  *
  * Somebody who knew nothing of the cluster may be faster: another replica that had just started, and took a write. Then
  * this replica loads the new history like any other, keeps the policies of the old one aside, and puts them back by a
- * command. What the new history says of a record is newer and stays. The operators' marks on silos, CORDONED and
- * STAGED, come back by that command in both cases.
+ * command. What the new history says of a record is newer and stays. put_back.c brings back the marks and drains of
+ * silos in both cases, and in the second case also the rollouts and the audit log.
  *
  * `qvtctl store reset` empties a cluster on purpose: its history begins with CLUSTER_CREATED at revision 1, which
  * nobody else writes there, and nothing is put back. A replica that knew the cluster begins above its own revision. The
@@ -13,7 +13,8 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/registry/silo_view.h"
+#include "server/registry/drain_view.h"
+#include "server/registry/rollout_record.h"
 #include "server/replica/replica_state.h"
 
 /* ---- what the store lost and this replica still knows ---- */
@@ -35,6 +36,9 @@ const struct change *replica_find_anew(const struct replica *replica, const stru
 
 void replica_note_beginning(struct replica *replica, const struct change *change)
 {
+    if (change->event == CHANGE_CLUSTER_DELETED || replica_is_reset(change)) {
+        replica->found_empty = false;
+    }
     if (change->position.revision == 1 || change->event == CHANGE_CLUSTER_CREATED) {
         int64_t since_us = store_wall_us(replica->store) - change->time_us;
         replica->began_us = replica_now_us(replica) - (since_us < 0 ? 0 : since_us);
@@ -47,47 +51,40 @@ uint64_t replica_keep_from(const struct replica *replica)
     return store_is_shared(replica->store) && is_young ? 0 : registry_history_first(replica->registry);
 }
 
-static bool is_reset(const struct store_snapshot *snapshot)
+bool replica_is_reset(const struct change *change)
 {
-    const struct change *first = snapshot->history_count == 0 ? NULL : snapshot->history[0];
-    return first != NULL && first->event == CHANGE_CLUSTER_CREATED && first->position.revision == 1;
+    return change->event == CHANGE_CLUSTER_CREATED && change->position.revision == 1;
 }
 
-static bool is_marked(const struct replica *replica, const struct image *image)
+/* Whether the record is part of the change that makes the store anew. Pauses of expiry and drains that hold need their silos. */
+static bool is_refilled(const struct registry *registry, const struct image *image)
 {
-    const struct registry_silo *silo = registry_silo(replica->registry, image_key(image));
-    return silo != NULL && silo->mark != PLACEMENT_SCHEDULING_UNSPECIFIED;
+    uint32_t kind = image_kind(image);
+    return kind != RECORD_SILO && !registry_is_pause(image) &&
+           !(kind == RECORD_DRAIN && registry_drain_holds(registry, image_key(image)));
 }
 
-/* Adds the audit entries of this revision or later. */
-static qvt_status collect_audit(struct replica *replica, struct images *out, uint64_t from)
+/* Whether the record comes back by COMMAND_RESTORE, if somebody else has made the store anew. */
+static bool is_restored(const struct registry *registry, const struct image *image)
 {
-    struct image *entry = registry_record_after(replica->registry, RECORD_AUDIT, qvt_slice_make(NULL, 0));
-    while (entry != NULL && image_kind(entry) == RECORD_AUDIT) {
-        if (image_origin(entry).revision >= from) {
-            QVT_TRY(images_put(out, entry));
+    uint32_t kind = image_kind(image);
+    if (kind == RECORD_ACTOR_TYPE) {
+        return registry_last_rollout(registry, image_key(image)) == NULL;
+    }
+    return kind != RECORD_ROLLOUT && kind != RECORD_DRAIN && kind != RECORD_AUDIT && is_refilled(registry, image);
+}
+
+/* Adds the wanted records that changed at this revision or later. */
+static qvt_status collect(const struct registry *registry, struct images *out,
+                          bool (*is_wanted)(const struct registry *, const struct image *), uint64_t from)
+{
+    struct image *image = registry_record_after(registry, 0, qvt_slice_make(NULL, 0));
+    for (; image != NULL; image = registry_record_after(registry, image_kind(image), image_key(image))) {
+        if (image_origin(image).revision >= from && is_wanted(registry, image)) {
+            QVT_TRY(images_put(out, image));
         }
-        entry = registry_record_after(replica->registry, RECORD_AUDIT, image_key(entry));
     }
     return QVT_OK;
-}
-
-/* Adds the silos that operators marked, if `marked`, and the policies and settings, if `others`: those that changed at
- * this revision or later. A pause of expiry is about silos, and is left out. */
-static qvt_status collect(struct replica *replica, struct images *out, bool marked, bool others, uint64_t from)
-{
-    struct registry_walk *walk;
-    struct registry_step step;
-    qvt_status status = QVT_OK;
-    QVT_TRY(registry_walk_begin(replica->registry, &walk));
-    while (status == QVT_OK && registry_walk_next(walk, &step)) {
-        bool is_silo = step.image != NULL && image_kind(step.image) == RECORD_SILO;
-        bool wanted = step.image != NULL && image_origin(step.image).revision >= from &&
-                      (is_silo ? marked && is_marked(replica, step.image) : others && !registry_is_pause(step.image));
-        status = wanted ? images_put(out, step.image) : QVT_OK;
-    }
-    registry_walk_end(walk);
-    return status == QVT_OK && others ? collect_audit(replica, out, from) : status;
 }
 
 /* The mirror is loaded again while records wait to be put back. What it missed until now is newer than they are. */
@@ -102,37 +99,55 @@ static void settle_missed(struct replica *replica, const struct store_snapshot *
     }
 }
 
-qvt_status replica_note_lost(struct replica *replica, const struct store_snapshot *snapshot)
+/* Notes whether nobody knew the cluster when its history began. */
+static void note_empty(struct replica *replica, const struct store_snapshot *snapshot)
+{
+    const struct change *oldest = snapshot->history_count == 0 ? NULL : snapshot->history[0];
+    bool began_empty =
+        snapshot->head.revision == 0 || (oldest != NULL && oldest->position.revision == 1 && !replica_is_reset(oldest));
+    replica->found_empty = began_empty && (!replica->loaded || replica->found_empty);
+}
+
+void replica_note_origin(struct replica *replica, const Quark__Version__V1__RegisterSiloRequest *request)
+{
+    const char *held = request->held == NULL ? "" : request->held->store_id;
+    if (!replica->found_empty || held[0] == '\0' || strcmp(held, registry_head(replica->registry)->store_id) == 0 ||
+        strcmp(held, replica->put_back.store_id_before) == 0) {
+        return;
+    }
+    replica->found_empty = false;
+    if (replica->observer.on_other_history != NULL) {
+        replica->observer.on_other_history(replica->observer.data, request->silo->silo_id, held);
+    }
+}
+
+qvt_status replica_note_lost(struct replica *replica, const struct store_snapshot *snapshot,
+                             const struct registry *next)
 {
     const struct change *first = replica_find_anew(replica, snapshot);
+    /* Who knew the same cluster has put back what it had, up to its last revision. */
+    bool was_emptied = first != NULL &&
+                       (first->position.revision == 1 ||
+                        qvt_slice_equal(first->request_id, qvt_slice_text(registry_head(replica->registry)->store_id)));
+    QVT_TRY(replica_keep_decisions(replica, snapshot, next, was_emptied));
+    note_empty(replica, snapshot);
     if (snapshot->history_count > 0) {
         replica_note_beginning(replica, snapshot->history[0]);
     }
-    if (is_reset(snapshot)) {
+    if (snapshot->history_count > 0 && replica_is_reset(snapshot->history[0])) {
         images_deinit(&replica->lost);
     }
     if (first == NULL) {
         settle_missed(replica, snapshot);
         return QVT_OK;
     }
-    /* Who knew the same cluster has put back what it had, up to its last revision. */
-    bool same = qvt_slice_equal(first->request_id, qvt_slice_text(registry_head(replica->registry)->store_id));
-    if (first->position.revision == 1 || same) {
-        QVT_TRY(collect(replica, &replica->lost, true, true, first->position.revision));
+    if (was_emptied) {
+        QVT_TRY(collect(replica->registry, &replica->lost, is_restored, first->position.revision));
     }
     for (size_t i = first->position.revision == 1 ? 0 : 1; i < snapshot->history_count; i++) {
         replica_settle_lost(replica, snapshot->history[i]);
     }
     return QVT_OK;
-}
-
-/* Whether the record is newer than what was lost of it. Of a silo that is the operators' mark alone: a registration or
- * an update of its labels says nothing of it. */
-static bool settles(struct image *image)
-{
-    struct registry_silo room;
-    const struct registry_silo *silo = image_kind(image) == RECORD_SILO ? silo_view_of(image, &room) : NULL;
-    return image_kind(image) != RECORD_SILO || (silo != NULL && silo->mark != PLACEMENT_SCHEDULING_UNSPECIFIED);
 }
 
 void replica_settle_lost(struct replica *replica, const struct change *change)
@@ -142,14 +157,10 @@ void replica_settle_lost(struct replica *replica, const struct change *change)
         images_deinit(images);
     }
     for (size_t i = 0; images->table.count > 0 && i < change->put_count; i++) {
-        if (settles(change->puts[i])) {
-            images_remove(images, image_kind(change->puts[i]), image_key(change->puts[i]));
-        }
+        images_remove(images, image_kind(change->puts[i]), image_key(change->puts[i]));
     }
     for (size_t i = 0; images->table.count > 0 && i < change->delete_count; i++) {
-        if (change->deletes[i].kind != RECORD_SILO) {
-            images_remove(images, change->deletes[i].kind, change->deletes[i].key);
-        }
+        images_remove(images, change->deletes[i].kind, change->deletes[i].key);
     }
 }
 
@@ -229,10 +240,7 @@ static qvt_status make_change(struct replica *replica, const struct images *kept
 static qvt_status prepare_refill(struct replica *replica)
 {
     struct images kept = {.table = {NULL, 0, 0}};
-    qvt_status status = collect(replica, &replica->lost, true, false, 0);
-    if (status == QVT_OK) {
-        status = collect(replica, &kept, false, true, 0);
-    }
+    qvt_status status = collect(replica->registry, &kept, is_refilled, 0);
     if (status == QVT_OK) {
         status = make_change(replica, &kept, &replica->refill);
     }

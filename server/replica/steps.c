@@ -23,7 +23,8 @@ bool replica_may_step(const struct replica *replica)
         return replica->phase == REPLICA_READY;
     }
     return !replica_is_degraded(replica) && replica->lost.table.count == 0 &&
-           replica->steps_us <= replica_now_us(replica) && !has_just_reconnected(replica);
+           !decisions_are_waiting(&replica->put_back.decisions) && replica->steps_us <= replica_now_us(replica) &&
+           !has_just_reconnected(replica);
 }
 
 static bool begins_a_drain(const struct drain_steps *steps)

@@ -48,6 +48,7 @@ static const struct {
     [CHANGE_MOVE_GIVEN_UP] = {"move given up", LOG_WARN, false},
     [CHANGE_ROLLOUT_NOTED] = {"rollout noted", LOG_DEBUG, false},
     [CHANGE_SHARES_CHANGED] = {"shares changed", LOG_DEBUG, false},
+    [CHANGE_DECISIONS_PUT_BACK] = {"decisions put back", LOG_WARN, false},
 };
 
 static const char *const STATUSES[] = {"", "JOINING", "ACTIVE", "SHUTTING_DOWN", "DEAD"};

@@ -61,6 +61,15 @@ static void on_wake(void *data)
     cluster_wake(data);
 }
 
+/* Watchers wait while lost decisions are put back. Otherwise they would see a rolled-back rollout run for a moment. */
+static void note_news(void *data)
+{
+    struct cluster *cluster = data;
+    cluster->generation++;
+    cluster->has_news = !replica_is_putting_back(cluster->replica);
+    cluster_wake(cluster);
+}
+
 static void on_change(void *data, struct change *change)
 {
     struct cluster *cluster = data;
@@ -71,9 +80,7 @@ static void on_change(void *data, struct change *change)
     drain_log_note(cluster, change);
     cluster->known_empty = false;
     memcpy(cluster->store_id, change->position.store_id, sizeof(cluster->store_id));
-    cluster->generation++;
-    cluster->has_news = true;
-    cluster_wake(cluster);
+    note_news(cluster);
 }
 
 static void on_unload(void *data)
@@ -81,11 +88,13 @@ static void on_unload(void *data)
     watch_stop_cluster(data);
 }
 
-static void on_view_end(void *data)
+static void on_other_history(void *data, const char *silo_id, const char *store_id)
 {
     struct cluster *cluster = data;
-    cluster->generation++;
-    cluster_wake(cluster);
+    log_write(cluster->service->options.log, LOG_WARN, "decisions may be lost", log_text("cluster", cluster->name),
+              log_text("why", "the store was empty, and a silo comes from another history"), log_text("silo", silo_id),
+              log_text("before", store_id));
+    cluster->service->metrics.decisions_maybe_lost++;
 }
 
 /* If the store has another history than before, changes that clients were told of may be lost. */
@@ -116,10 +125,8 @@ static void on_ready(void *data)
         cluster->left_us = store_monotonic_us(store);
     }
     upgrade_note(cluster->upgrade, NULL);
-    cluster->generation++;
-    cluster->has_news = true;
+    note_news(cluster);
     write_release_waiting(cluster);
-    cluster_wake(cluster);
 }
 
 /* ---- life ---- */
@@ -198,7 +205,8 @@ static qvt_status make_cluster(struct service *service, const char *name, bool l
                      .on_change = on_change,
                      .on_unload = on_unload,
                      .on_ready = on_ready,
-                     .on_view_end = on_view_end,
+                     .on_view = note_news,
+                     .on_other_history = on_other_history,
                      .data = cluster},
     };
     qvt_status status = replica_new(&cluster->replica, &options);

@@ -106,8 +106,9 @@ struct service_metrics {
     uint64_t watchers;      /* open */
     uint64_t watches_total; /* begun */
     uint64_t watches_stalled;
-    uint64_t histories_lost; /* a cluster got another store_id */
-    uint64_t contested_ids;  /* registrations that show that two processes use one silo id */
+    uint64_t histories_lost;       /* a cluster got another store_id */
+    uint64_t decisions_maybe_lost; /* a store was found empty, and a silo came from another history */
+    uint64_t contested_ids;        /* registrations that show that two processes use one silo id */
 };
 
 /* Borrowed, valid as long as the service. */

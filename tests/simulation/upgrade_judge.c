@@ -312,7 +312,7 @@ static void check_begin(struct upgrade_judge *judge, const struct change *change
     }
 }
 
-/* Rule: each phase of a drain is entered once, in order. */
+/* Rule: each phase of a drain is entered once, in order. A drain that was put back begins again when its silo registers. */
 static void check_phase(struct upgrade_judge *judge, const struct registry_drain *before,
                         const struct registry_drain *after)
 {
@@ -333,7 +333,9 @@ static void check_drain(struct upgrade_judge *judge, const struct change *change
     const struct registry_drain after = drain_view(image);
     world_trace(judge->world, "  drain of %.*s: %s", (int)after.silo_id.len, (const char *)after.silo_id.data,
                 drain_phase_name(after.phase));
-    check_phase(judge, &before, &after);
+    if (before.awaited_until_us == 0) {
+        check_phase(judge, &before, &after);
+    }
     struct upgrade_drain *drain = &judge->drains[(size_t)(after.silo_id.data[1] - '0') % UPGRADE_JUDGE_SILOS];
     if (after.phase == DRAIN_ANNOUNCED) {
         *drain = (struct upgrade_drain){.incarnation = after.incarnation,
@@ -375,7 +377,8 @@ void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const
 
 void upgrade_judge_append(struct upgrade_judge *judge, const struct change *change)
 {
-    bool is_restored = change->event == CHANGE_SNAPSHOT_RESTORED || change->event == CHANGE_CLUSTER_CREATED;
+    bool is_restored = change->event == CHANGE_SNAPSHOT_RESTORED || change->event == CHANGE_CLUSTER_CREATED ||
+                       change->event == CHANGE_DECISIONS_PUT_BACK;
     follow_epoch(judge);
     if (change->event == CHANGE_CLUSTER_DELETED) {
         forget_records(judge);

@@ -13,6 +13,8 @@ tests:
         values: 1x60
       - series: qvt_histories_lost_total{instance="a"}
         values: 2x60
+      - series: qvt_decisions_maybe_lost_total{instance="a"}
+        values: 0x60
       - series: qvt_expiry_paused{instance="a", cluster="default"}
         values: 0x60
       - series: qvt_cluster_age_seconds{instance="a", cluster="default"}
@@ -73,6 +75,20 @@ tests:
           - {labels: '{alertname="QvtSlowFinds"}', value: 1}
           - {labels: '{alertname="QvtStale"}', value: 1}
           - {labels: '{alertname="QvtStoreFailing"}', value: 1}
+
+  - name: a tracker starts on an empty store, and meets a silo of before ahead of its first scrape
+    interval: 1m
+    input_series:
+      - series: qvt_decisions_maybe_lost_total{instance="a"}
+        values: _x10 1x120
+    promql_expr_test:
+      - expr: ALERTS{alertname="QvtDecisionsMayBeLost"}
+        eval_time: 11m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtDecisionsMayBeLost", alertstate="firing", instance="a", severity="critical"}', value: 1}
+      - expr: ALERTS{alertname="QvtDecisionsMayBeLost"}
+        eval_time: 72m
+        exp_samples: []
 
   - name: the only tracker has left the targets
     interval: 10s

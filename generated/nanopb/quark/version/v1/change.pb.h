@@ -77,7 +77,9 @@ typedef enum _quark_version_v1_ChangeEvent {
     /* The tracker wrote down how far a step is: its time, its calls, a suspicion, or a share that has grown. */
     quark_version_v1_ChangeEvent_CHANGE_EVENT_ROLLOUT_NOTED = 32,
     /* The size of actor types changed, or an overflow began, changed or ended. */
-    quark_version_v1_ChangeEvent_CHANGE_EVENT_SHARES_CHANGED = 33
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_SHARES_CHANGED = 33,
+    /* The store had lost decisions, such as a rollback or a drain. A tracker put them back, with their audit entries. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_DECISIONS_PUT_BACK = 34
 } quark_version_v1_ChangeEvent;
 
 /* Struct definitions */
@@ -143,7 +145,7 @@ typedef struct _quark_version_v1_AuditedRecord {
 
 /* An administrative change, as the audit log keeps it. */
 typedef struct _quark_version_v1_AuditEntry {
-    /* Counts the entries of the cluster. */
+    /* Counts the entries of the cluster. An entry that the store lost comes back under the next number, with its own time. */
     uint64_t number;
     bool has_time;
     google_protobuf_Timestamp time;
@@ -206,8 +208,8 @@ extern "C" {
 #define _quark_version_v1_RecordKind_ARRAYSIZE ((quark_version_v1_RecordKind)(quark_version_v1_RecordKind_RECORD_KIND_HOMES+1))
 
 #define _quark_version_v1_ChangeEvent_MIN quark_version_v1_ChangeEvent_CHANGE_EVENT_UNSPECIFIED
-#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_SHARES_CHANGED
-#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_SHARES_CHANGED+1))
+#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_DECISIONS_PUT_BACK
+#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_DECISIONS_PUT_BACK+1))
 
 
 

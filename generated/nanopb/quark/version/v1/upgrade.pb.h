@@ -277,6 +277,14 @@ typedef struct _quark_version_v1_Drain {
     /* Output only: while the drain waited in the queue, a caller was seen that only this silo's version could serve. A tracker
  that has not counted finds since then assumes for 10 minutes that the caller is still there. */
     bool needed;
+    /* Output only: the store had lost the drain, and a tracker put it back. */
+    bool put_back;
+    /* Output only, if the drain was put back: the instance of the silo that was to drain. */
+    pb_callback_t instance_id;
+    /* Output only: the drain was put back, and waits for the silo to register again. It is LOST if that does not happen until
+ this time, or if the registration names another instance. */
+    bool has_awaited_until;
+    google_protobuf_Timestamp awaited_until;
     /* Output only: the revision of the record's last change. */
     uint64_t mod_revision;
     /* Output only: pass it as `if_match` to write only if nobody changed the record since. */
@@ -334,7 +342,7 @@ extern "C" {
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_zero   {0, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}}
@@ -346,7 +354,7 @@ extern "C" {
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_ActorTypeState_actor_type_tag 1
@@ -429,6 +437,9 @@ extern "C" {
 #define quark_version_v1_Drain_announced_at_tag  11
 #define quark_version_v1_Drain_waits_for_tag     12
 #define quark_version_v1_Drain_needed_tag        15
+#define quark_version_v1_Drain_put_back_tag      16
+#define quark_version_v1_Drain_instance_id_tag   17
+#define quark_version_v1_Drain_awaited_until_tag 18
 #define quark_version_v1_Drain_mod_revision_tag  19
 #define quark_version_v1_Drain_etag_tag          20
 
@@ -580,6 +591,9 @@ X(a, STATIC,   SINGULAR, UINT64,   announced_revision,  10) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  announced_at,     11) \
 X(a, CALLBACK, SINGULAR, STRING,   waits_for,        12) \
 X(a, STATIC,   SINGULAR, BOOL,     needed,           15) \
+X(a, STATIC,   SINGULAR, BOOL,     put_back,         16) \
+X(a, CALLBACK, SINGULAR, BYTES,    instance_id,      17) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  awaited_until,    18) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
 X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_Drain_CALLBACK pb_default_field_callback
@@ -588,6 +602,7 @@ X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_Drain_changed_at_MSGTYPE google_protobuf_Timestamp
 #define quark_version_v1_Drain_timeout_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_Drain_announced_at_MSGTYPE google_protobuf_Timestamp
+#define quark_version_v1_Drain_awaited_until_MSGTYPE google_protobuf_Timestamp
 
 extern const pb_msgdesc_t quark_version_v1_ActorTypeState_msg;
 extern const pb_msgdesc_t quark_version_v1_RolloutStep_msg;

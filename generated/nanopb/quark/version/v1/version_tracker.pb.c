@@ -240,7 +240,7 @@ PB_BIND(quark_version_v1_DrainSiloResponse, quark_version_v1_DrainSiloResponse, 
 PB_BIND(quark_version_v1_GetDrainRequest, quark_version_v1_GetDrainRequest, AUTO)
 
 
-PB_BIND(quark_version_v1_GetDrainResponse, quark_version_v1_GetDrainResponse, AUTO)
+PB_BIND(quark_version_v1_GetDrainResponse, quark_version_v1_GetDrainResponse, 2)
 
 
 PB_BIND(quark_version_v1_ListDrainsRequest, quark_version_v1_ListDrainsRequest, AUTO)
@@ -252,7 +252,7 @@ PB_BIND(quark_version_v1_ListDrainsResponse, quark_version_v1_ListDrainsResponse
 PB_BIND(quark_version_v1_CancelDrainRequest, quark_version_v1_CancelDrainRequest, AUTO)
 
 
-PB_BIND(quark_version_v1_CancelDrainResponse, quark_version_v1_CancelDrainResponse, AUTO)
+PB_BIND(quark_version_v1_CancelDrainResponse, quark_version_v1_CancelDrainResponse, 2)
 
 
 PB_BIND(quark_version_v1_GetActorTypeStateRequest, quark_version_v1_GetActorTypeStateRequest, AUTO)

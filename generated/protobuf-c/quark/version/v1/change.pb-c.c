@@ -1223,7 +1223,7 @@ const ProtobufCEnumDescriptor quark__version__v1__record_kind__descriptor =
   quark__version__v1__record_kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[34] =
+static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[35] =
 {
   { "CHANGE_EVENT_UNSPECIFIED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_UNSPECIFIED", 0 },
   { "CHANGE_EVENT_CLUSTER_CREATED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CLUSTER_CREATED", 1 },
@@ -1259,15 +1259,17 @@ static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by
   { "CHANGE_EVENT_MOVE_GIVEN_UP", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_MOVE_GIVEN_UP", 31 },
   { "CHANGE_EVENT_ROLLOUT_NOTED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_NOTED", 32 },
   { "CHANGE_EVENT_SHARES_CHANGED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SHARES_CHANGED", 33 },
+  { "CHANGE_EVENT_DECISIONS_PUT_BACK", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_DECISIONS_PUT_BACK", 34 },
 };
 static const ProtobufCIntRange quark__version__v1__change_event__value_ranges[] = {
-{0, 0},{0, 34}
+{0, 0},{0, 35}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[34] =
+static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[35] =
 {
   { "CHANGE_EVENT_CLUSTER_CREATED", 1 },
   { "CHANGE_EVENT_CLUSTER_DELETED", 15 },
   { "CHANGE_EVENT_CURRENT_VERSION_CHANGED", 23 },
+  { "CHANGE_EVENT_DECISIONS_PUT_BACK", 34 },
   { "CHANGE_EVENT_DRAIN_CHANGED", 24 },
   { "CHANGE_EVENT_EXPIRY_PAUSED", 10 },
   { "CHANGE_EVENT_EXPIRY_RESUMED", 11 },
@@ -1307,9 +1309,9 @@ const ProtobufCEnumDescriptor quark__version__v1__change_event__descriptor =
   "ChangeEvent",
   "Quark__Version__V1__ChangeEvent",
   "quark.version.v1",
-  34,
+  35,
   quark__version__v1__change_event__enum_values_by_number,
-  34,
+  35,
   quark__version__v1__change_event__enum_values_by_name,
   1,
   quark__version__v1__change_event__value_ranges,

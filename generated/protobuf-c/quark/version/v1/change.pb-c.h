@@ -119,7 +119,11 @@ typedef enum _Quark__Version__V1__ChangeEvent {
   /*
    * The size of actor types changed, or an overflow began, changed or ended.
    */
-  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SHARES_CHANGED = 33
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SHARES_CHANGED = 33,
+  /*
+   * The store had lost decisions, such as a rollback or a drain. A tracker put them back, with their audit entries.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_DECISIONS_PUT_BACK = 34
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__CHANGE_EVENT)
 } Quark__Version__V1__ChangeEvent;
 
@@ -267,7 +271,7 @@ struct  Quark__Version__V1__AuditEntry
 {
   ProtobufCMessage base;
   /*
-   * Counts the entries of the cluster.
+   * Counts the entries of the cluster. An entry that the store lost comes back under the next number, with its own time.
    */
   uint64_t number;
   Google__Protobuf__Timestamp *time;

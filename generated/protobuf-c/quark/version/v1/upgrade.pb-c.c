@@ -1694,7 +1694,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   (ProtobufCMessageInit) quark__version__v1__rollout__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descriptors[15] =
+static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descriptors[18] =
 {
   {
     "silo_id",
@@ -1853,6 +1853,42 @@ static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descripto
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "put_back",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Drain, put_back),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "instance_id",
+    17,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Drain, instance_id),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "awaited_until",
+    18,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Drain, awaited_until),
+    &google__protobuf__timestamp__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "mod_revision",
     19,
     PROTOBUF_C_LABEL_NONE,
@@ -1881,25 +1917,27 @@ static const unsigned quark__version__v1__drain__field_indices_by_name[] = {
   8,   /* field[8] = actors */
   10,   /* field[10] = announced_at */
   9,   /* field[9] = announced_revision */
+  15,   /* field[15] = awaited_until */
   4,   /* field[4] = changed_at */
-  14,   /* field[14] = etag */
+  17,   /* field[17] = etag */
   6,   /* field[6] = forced */
   1,   /* field[1] = incarnation */
-  13,   /* field[13] = mod_revision */
+  14,   /* field[14] = instance_id */
+  16,   /* field[16] = mod_revision */
   12,   /* field[12] = needed */
   2,   /* field[2] = phase */
+  13,   /* field[13] = put_back */
   7,   /* field[7] = queue_position */
   0,   /* field[0] = silo_id */
   3,   /* field[3] = started_at */
   5,   /* field[5] = timeout */
   11,   /* field[11] = waits_for */
 };
-static const ProtobufCIntRange quark__version__v1__drain__number_ranges[3 + 1] =
+static const ProtobufCIntRange quark__version__v1__drain__number_ranges[2 + 1] =
 {
   { 1, 0 },
   { 15, 12 },
-  { 19, 13 },
-  { 0, 15 }
+  { 0, 18 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
 {
@@ -1909,10 +1947,10 @@ const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
   "Quark__Version__V1__Drain",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Drain),
-  15,
+  18,
   quark__version__v1__drain__field_descriptors,
   quark__version__v1__drain__field_indices_by_name,
-  3,  quark__version__v1__drain__number_ranges,
+  2,  quark__version__v1__drain__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__drain__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

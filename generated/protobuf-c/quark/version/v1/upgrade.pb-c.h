@@ -529,6 +529,19 @@ struct  Quark__Version__V1__Drain
    */
   protobuf_c_boolean needed;
   /*
+   * Output only: the store had lost the drain, and a tracker put it back.
+   */
+  protobuf_c_boolean put_back;
+  /*
+   * Output only, if the drain was put back: the instance of the silo that was to drain.
+   */
+  ProtobufCBinaryData instance_id;
+  /*
+   * Output only: the drain was put back, and waits for the silo to register again. It is LOST if that does not happen until
+   * this time, or if the registration names another instance.
+   */
+  Google__Protobuf__Timestamp *awaited_until;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -539,7 +552,7 @@ struct  Quark__Version__V1__Drain
 };
 #define QUARK__VERSION__V1__DRAIN__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__drain__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, NULL, 0, (char *)protobuf_c_empty_string }
 
 
 /* Quark__Version__V1__ActorTypeState methods */

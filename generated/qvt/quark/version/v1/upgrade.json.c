@@ -139,6 +139,9 @@ static const struct json_field quark_version_v1_drain_fields[] = {
     {"announcedAt", ",\"announcedAt\":", &google_protobuf_timestamp_json_type, NULL},
     {"waitsFor", ",\"waitsFor\":", NULL, NULL},
     {"needed", ",\"needed\":", NULL, NULL},
+    {"putBack", ",\"putBack\":", NULL, NULL},
+    {"instanceId", ",\"instanceId\":", NULL, NULL},
+    {"awaitedUntil", ",\"awaitedUntil\":", &google_protobuf_timestamp_json_type, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
 };
