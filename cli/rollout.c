@@ -107,7 +107,7 @@ static const struct flag start_flags[] = {
      .field = "rollout.one_way"},
     {"--require-comparison", NULL, "let each step wait until both versions had enough calls to be compared",
      .field = "rollout.require_comparison"},
-    {"--on-bad-version", "freeze|roll_back", "what to do if the new version fails more often or is slower (freeze)",
+    {"--on-bad-version", "freeze|roll_back", "what to do if the new version fails more, is slower or crashes (freeze)",
      .field = "rollout.on_bad_version"},
     WHO_FLAGS,
     REQUEST_ID_FLAG,
@@ -139,6 +139,7 @@ static enum exit_code control(const struct invocation *invocation)
 static enum exit_code show_controlled(const void *message)
 {
     const Quark__Version__V1__ControlRolloutResponse *answer = message;
+    report_warnings(answer->warnings, answer->n_warnings);
     return rollout_show_list(&answer->rollout, answer->rollout != NULL ? 1 : 0);
 }
 
@@ -157,14 +158,16 @@ const struct command command_rollout_pause = {
 const struct command command_rollout_resume = {
     .words = "rollout resume",
     .summary = "Let a paused or frozen rollout go on",
-    .details = "",
+    .details = "This accepts the finding that froze the rollout, for its actor type and this step. Any other finding "
+               "stops it\n"
+               "again.\n",
     CONTROLS(RESUME),
 };
 
 const struct command command_rollout_advance = {
     .words = "rollout advance",
     .summary = "Begin the next step of a rollout now",
-    .details = "",
+    .details = "The step waits for nothing. The command warns if it ends a freeze, or if silos are missing.\n",
     CONTROLS(ADVANCE),
 };
 

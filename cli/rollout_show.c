@@ -37,6 +37,17 @@ static void add_state(struct table *table, const rollout_message *rollout)
     table_add_styled(table, style, "%s", name);
 }
 
+/* NULL: the rollout has none for the step that runs. */
+static const Quark__Version__V1__StepState *step_state_of(const rollout_message *rollout)
+{
+    return rollout->step_state != NULL && rollout->step_state->step == rollout->step ? rollout->step_state : NULL;
+}
+
+static void add_share(struct table *table, unsigned share)
+{
+    table_add_format(table, share % 100 == 0 ? "%u%%" : "%u.%02u%%", share / 100, share % 100);
+}
+
 static void add_step(struct table *table, const rollout_message *rollout)
 {
     if (rollout->step >= rollout->n_steps) {
@@ -45,9 +56,10 @@ static void add_step(struct table *table, const rollout_message *rollout)
         return;
     }
     bool is_taken_back = rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_ROLLED_BACK;
-    unsigned share = is_taken_back ? 0 : (unsigned)rollout->steps[rollout->step]->basis_points;
+    unsigned planned = rollout->steps[rollout->step]->basis_points;
+    unsigned grown = step_state_of(rollout) == NULL ? 0 : rollout->step_state->basis_points;
     table_add_format(table, "%u/%zu", (unsigned)rollout->step + 1, rollout->n_steps);
-    table_add_format(table, share % 100 == 0 ? "%u%%" : "%u.%02u%%", share / 100, share % 100);
+    add_share(table, is_taken_back ? 0 : grown > planned ? grown : planned);
 }
 
 static void add_type(struct table *table, const rollout_message *rollout, const Quark__Version__V1__RolloutType *type)
@@ -125,6 +137,10 @@ static void add_progress(struct table *table, const rollout_answer *answer)
 {
     const Quark__Version__V1__RolloutProgress *progress = answer->progress;
     char room[24];
+    if (progress->stalled) {
+        table_add(table, "stalled");
+        table_add_styled(table, STYLE_BAD, "yes: it has waited for longer than the tracker's --stalled-after");
+    }
     table_add_pair(table, "waits for", progress->waits_for);
     bool says_time = strncmp(progress->waits_for, "time:", strlen("time:")) == 0;
     if (!says_time && progress->step_left != NULL && progress->step_left->seconds > 0) {
@@ -134,12 +150,24 @@ static void add_progress(struct table *table, const rollout_answer *answer)
     if (progress->target_silos_needed == 0) {
         table_add_format(table, "%u", (unsigned)progress->target_silos);
     } else {
-        bool is_last = answer->rollout->step + 1 >= answer->rollout->n_steps;
-        table_add_format(table, "%u, and the %s needs %u", (unsigned)progress->target_silos,
-                         is_last ? "end of the rollout" : "next step", (unsigned)progress->target_silos_needed);
+        bool has_passed = step_state_of(answer->rollout) != NULL && answer->rollout->step_state->passed;
+        table_add_format(table, "%u, and %s step needs %u", (unsigned)progress->target_silos,
+                         has_passed ? "the next" : "this", (unsigned)progress->target_silos_needed);
+    }
+    if (progress->_called_basis_points_case != QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET) {
+        table_add(table, "share of calls");
+        add_share(table, progress->called_basis_points);
     }
     for (size_t i = 0; i < progress->n_comparisons; i++) {
         add_comparison(table, answer->rollout, progress->comparisons[i]);
+    }
+}
+
+static void add_crashes(struct table *table, const char *side, const Quark__Version__V1__Crashes *crashes)
+{
+    if (crashes != NULL) {
+        table_add_format(table, "%s crashes", side);
+        table_add_format(table, "%u, the last one of %s", (unsigned)crashes->count, crashes->silo_id);
     }
 }
 
@@ -155,6 +183,15 @@ static enum exit_code show_status(const void *message)
         add_progress(&table, answer);
     } else if (answer->rollout->decision != NULL) {
         add_comparison(&table, answer->rollout, answer->rollout->decision);
+    }
+    add_crashes(&table, "new", answer->rollout->crashes);
+    add_crashes(&table, "old", answer->rollout->current_crashes);
+    if (answer->rollout->nothing_compared) {
+        table_add_pair(&table, "calls", "nothing was compared: the versions had fewer than 200 calls each");
+    }
+    for (size_t i = 0; i < answer->n_warnings; i++) {
+        table_add(&table, "warning");
+        table_add_styled(&table, STYLE_WARNING, "%s", answer->warnings[i]);
     }
     return table.cell_count > 0 ? table_show(&table) : code;
 }

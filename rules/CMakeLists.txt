@@ -5,6 +5,7 @@ qvt_library(qvt_rules
         address.c
         capabilities.c
         comparison.c
+        crashes.c
         drain.c
         error_field.c
         etag.c
@@ -30,8 +31,9 @@ qvt_library(qvt_rules
         shares.c
         slot_key.c
         validate.c
+        verdict.c
         watch_names.c
-    LINK qvt_base)
+    LINK qvt_base m)
 
 # Small, because registrations and watches need these, or finds that were not asked before.
 set_source_files_properties(address.c capabilities.c error_field.c incarnation.c range_emit.c range_parse.c watch_names.c

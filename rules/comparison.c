@@ -1,77 +1,62 @@
 #include "rules/comparison.h"
 
-#include <stdbool.h>
+#include <math.h>
 
+#define REPORTED_MAX (UINT64_C(1) << 40)
+
+/* How many times larger the target's odds of a bad call must be. The past had another load, so it takes a larger ratio. */
 #define RATIO_MIN 1.5
-#define Z_MIN 4.5
+#define RATIO_TO_PAST_MIN 3
 
-/* How many calls of a version have a property. */
-struct share {
-    uint64_t some;
-    uint64_t all;
-};
+/* ---- sums ---- */
 
-static bool is_larger(struct share target, struct share current)
+static uint64_t count_from(const struct comparison_calls *calls, size_t first_bucket)
 {
-    if (target.all < COMPARISON_CALLS_MIN || current.all < COMPARISON_CALLS_MIN) {
-        return false;
+    uint64_t count = 0;
+    for (size_t i = first_bucket; i < COMPARISON_BUCKETS; i++) {
+        count += calls->buckets[i];
     }
-    double target_all = (double)target.all;
-    double current_all = (double)current.all;
-    double target_share = (double)target.some / target_all;
-    double current_share = (double)current.some / current_all;
-    double pooled = ((double)target.some + (double)current.some) / (target_all + current_all);
-    double variance = pooled * (1 - pooled) * (1 / target_all + 1 / current_all);
-    double difference = target_share - current_share;
-    return difference > 0 && target_share >= RATIO_MIN * current_share &&
-           difference * difference >= Z_MIN * Z_MIN * variance;
+    return count;
 }
 
-static uint64_t sum(const uint64_t *buckets, size_t first)
+uint64_t comparison_count_timed(const struct comparison_calls *calls)
 {
-    uint64_t calls = 0;
-    for (size_t i = first; i < COMPARISON_BUCKETS; i++) {
-        calls += buckets[i];
+    return count_from(calls, 0);
+}
+
+void comparison_join(struct comparison_calls *sum, const struct comparison_calls *calls)
+{
+    sum->ok += calls->ok;
+    sum->failed += calls->failed;
+    for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
+        sum->buckets[i] += calls->buckets[i];
+    }
+}
+
+void comparison_join_sides(struct comparison_sides *sum, const struct comparison_sides *sides)
+{
+    comparison_join(&sum->target, &sides->target);
+    comparison_join(&sum->current, &sides->current);
+}
+
+static uint64_t gain(uint64_t now, uint64_t before)
+{
+    return now > before ? now - before : 0;
+}
+
+static struct comparison_calls calls_since(const struct comparison_calls *sum, const struct comparison_calls *before)
+{
+    struct comparison_calls calls = {.ok = gain(sum->ok, before->ok), .failed = gain(sum->failed, before->failed)};
+    for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
+        calls.buckets[i] = gain(sum->buckets[i], before->buckets[i]);
     }
     return calls;
 }
 
-/* The first bucket that lies above 99 % of the calls. */
-static size_t first_slow(const struct comparison_calls *calls)
+struct comparison_sides comparison_since(const struct comparison_sides *sum, const struct comparison_sides *before)
 {
-    uint64_t all = sum(calls->buckets, 0);
-    size_t first = COMPARISON_BUCKETS;
-    uint64_t slow = 0;
-    while (first > 0 && (slow + calls->buckets[first - 1]) * 100 <= all) {
-        slow += calls->buckets[--first];
-    }
-    return first;
-}
-
-struct comparison comparison_make(const struct comparison_calls *target, const struct comparison_calls *current)
-{
-    size_t slow = first_slow(current);
-    struct comparison comparison = {
-        .verdict = COMPARISON_TOO_FEW,
-        .target_calls = target->ok + target->failed,
-        .target_failed = target->failed,
-        .target_slow = sum(target->buckets, slow),
-        .current_calls = current->ok + current->failed,
-        .current_failed = current->failed,
-        .current_slow = sum(current->buckets, slow),
-        .slow_above_ms = slow == 0 ? 0 : UINT64_C(1) << (slow - 1),
-    };
-    if (comparison.target_calls < COMPARISON_CALLS_MIN || comparison.current_calls < COMPARISON_CALLS_MIN) {
-        return comparison;
-    }
-    struct share target_slow = {comparison.target_slow, sum(target->buckets, 0)};
-    struct share current_slow = {comparison.current_slow, sum(current->buckets, 0)};
-    comparison.verdict = is_larger((struct share){target->failed, comparison.target_calls},
-                                   (struct share){current->failed, comparison.current_calls})
-                             ? COMPARISON_FAILS_MORE
-                         : is_larger(target_slow, current_slow) ? COMPARISON_SLOWER
-                                                                : COMPARISON_NOT_WORSE;
-    return comparison;
+    return (struct comparison_sides){calls_since(&sum->target, &before->target),
+                                     calls_since(&sum->current, &before->current)};
 }
 
 /* A sum above the number of calls shows that they are counted in all later buckets too. */
@@ -84,16 +69,207 @@ static bool is_cumulative(uint64_t calls, const uint64_t *buckets, size_t bucket
     return counted > calls;
 }
 
+static uint64_t cut(uint64_t reported)
+{
+    return reported < REPORTED_MAX ? reported : REPORTED_MAX;
+}
+
 void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed, const uint64_t *buckets,
                     size_t bucket_count)
 {
-    bool cumulative = is_cumulative(ok + failed, buckets, bucket_count);
+    bool cumulative = is_cumulative(cut(ok) + cut(failed), buckets, bucket_count);
     uint64_t before = 0;
-    calls->ok += ok;
-    calls->failed += failed;
+    calls->ok += cut(ok);
+    calls->failed += cut(failed);
     for (size_t i = 0; i < bucket_count; i++) {
         size_t bucket = i < COMPARISON_BUCKETS ? i : COMPARISON_BUCKETS - 1;
-        calls->buckets[bucket] += cumulative && buckets[i] < before ? 0 : buckets[i] - before;
+        calls->buckets[bucket] += gain(cut(buckets[i]), before);
         before = cumulative && buckets[i] > before ? buckets[i] : before;
     }
+}
+
+/* ---- shares of bad calls ---- */
+
+struct share {
+    double bad;
+    double all;
+};
+
+/* Which calls are bad. */
+struct measure {
+    enum comparison_verdict kind;
+    size_t first_slow; /* the first bucket of slow calls */
+};
+
+/* The first bucket that lies above 99 % of the calls. A tail of exactly 1 % must not fall on either side by chance, so it may
+ * be three standard deviations larger. */
+static size_t find_first_slow(const struct comparison_calls *calls)
+{
+    double hundredth = (double)comparison_count_timed(calls) / 100;
+    double most = hundredth < 1 ? 0 : hundredth + 3 * sqrt(hundredth);
+    size_t first = COMPARISON_BUCKETS;
+    uint64_t slow = 0;
+    while (first > 0 && (double)(slow + calls->buckets[first - 1]) <= most) {
+        slow += calls->buckets[--first];
+    }
+    return first;
+}
+
+static struct share share_of(const struct comparison_calls *calls, struct measure measure)
+{
+    if (measure.kind == COMPARISON_SLOWER) {
+        return (struct share){(double)count_from(calls, measure.first_slow), (double)comparison_count_timed(calls)};
+    }
+    return (struct share){(double)calls->failed, (double)comparison_count(calls)};
+}
+
+static struct share both(struct share a, struct share b)
+{
+    return (struct share){a.bad + b.bad, a.all + b.all};
+}
+
+static double surprise(double seen, double expected)
+{
+    return seen > 0 ? seen * log(seen / expected) : 0;
+}
+
+/* The log-likelihood ratio of two shares against one. It is 0 unless the first share is the larger one. */
+static double evidence(struct share a, struct share b)
+{
+    if (a.bad * b.all <= b.bad * a.all) {
+        return 0;
+    }
+    double pooled = (a.bad + b.bad) / (a.all + b.all);
+    return surprise(a.bad, a.all * pooled) + surprise(a.all - a.bad, a.all * (1 - pooled)) +
+           surprise(b.bad, b.all * pooled) + surprise(b.all - b.bad, b.all * (1 - pooled));
+}
+
+static double odds(struct share share)
+{
+    return (share.bad + 0.5) / (share.all - share.bad + 0.5);
+}
+
+static bool is_larger(struct share a, struct share b, double ratio, double needed)
+{
+    return a.bad >= COMPARISON_BAD_MIN && odds(a) >= ratio * odds(b) && evidence(a, b) >= needed;
+}
+
+/* ---- the comparison ---- */
+
+struct comparison comparison_make(const struct comparison_calls *target, const struct comparison_calls *current)
+{
+    size_t slow = find_first_slow(current);
+    bool has_few = comparison_count(target) < COMPARISON_CALLS_MIN || comparison_count(current) < COMPARISON_CALLS_MIN;
+    return (struct comparison){
+        .verdict = has_few ? COMPARISON_TOO_FEW : COMPARISON_NOT_WORSE,
+        .target_calls = comparison_count(target),
+        .target_failed = target->failed,
+        .target_slow = slow == 0 ? 0 : count_from(target, slow),
+        .current_calls = comparison_count(current),
+        .current_failed = current->failed,
+        .current_slow = count_from(current, slow),
+        .slow_above_ms = slow == 0 ? 0 : UINT64_C(1) << (slow - 1),
+    };
+}
+
+bool comparison_has_control(const struct comparison_sides *sides)
+{
+    return comparison_count(&sides->current) * 10 >= comparison_count(&sides->target);
+}
+
+/* The calls of the current version during the rollout, and those of the baseline. */
+static struct comparison_calls join_past(const struct comparison_past *past, bool with_baseline)
+{
+    struct comparison_calls calls = past->steps.current;
+    comparison_join(&calls, &past->lately);
+    if (with_baseline) {
+        comparison_join(&calls, &past->baseline);
+    }
+    return calls;
+}
+
+static struct comparison_calls find_control(const struct comparison_sides *sides, const struct comparison_past *past,
+                                            bool with_baseline)
+{
+    struct comparison_calls control = sides->current;
+    if (!comparison_has_control(sides)) {
+        const struct comparison_calls before = join_past(past, with_baseline);
+        comparison_join(&control, &before);
+    }
+    return control;
+}
+
+struct comparison_calls comparison_control(const struct comparison_sides *sides, const struct comparison_past *past)
+{
+    return find_control(sides, past, true);
+}
+
+static struct measure measure_by(const struct comparison_calls *control, enum comparison_verdict kind)
+{
+    return (struct measure){kind, kind == COMPARISON_SLOWER ? find_first_slow(control) : 0};
+}
+
+static struct share whole_type(const struct comparison_sides *sides, struct measure measure)
+{
+    return both(share_of(&sides->target, measure), share_of(&sides->current, measure));
+}
+
+/* Whether the baseline has an outage that is over. Such a baseline would excuse a bad version. */
+static bool is_baseline_spoiled(const struct comparison_past *past, enum comparison_verdict kind, double needed)
+{
+    struct measure measure = measure_by(&past->steps.current, kind);
+    return is_larger(share_of(&past->baseline, measure), whole_type(&past->steps, measure), RATIO_TO_PAST_MIN, needed);
+}
+
+/* Actors that had bad calls before they moved are not the target's fault. So the bad calls of the whole type must have grown. */
+static bool adds_bad_calls(struct share target, struct share current, struct share usual, double needed)
+{
+    struct share whole = both(target, current);
+    double excess = target.bad - target.all * current.bad / current.all;
+    bool outweighs_current = excess >= 0.25 * current.bad;
+    if (usual.all == 0) {
+        return outweighs_current;
+    }
+    double expected = whole.all * usual.bad / usual.all;
+    /* A short past can prove no growth, however many calls follow it. */
+    bool is_certain = evidence(whole, usual) >= needed / 3 || (usual.all < whole.all && outweighs_current);
+    return excess >= 0.25 * expected && whole.bad - expected >= 0.5 * excess && is_certain;
+}
+
+static bool is_hopeless(struct share target)
+{
+    return target.bad >= 4 * COMPARISON_BAD_MIN && target.bad >= 0.9 * target.all;
+}
+
+bool comparison_is_worse(const struct comparison_sides *sides, const struct comparison_past *past,
+                         enum comparison_verdict kind, double needed)
+{
+    if ((kind == COMPARISON_SLOWER ? comparison_count_timed(&sides->target) : sides->target.failed) <
+        COMPARISON_BAD_MIN) {
+        return false;
+    }
+    bool is_spoiled = is_baseline_spoiled(past, kind, needed);
+    const struct comparison_calls control = find_control(sides, past, !is_spoiled);
+    struct measure measure = measure_by(&control, kind);
+    struct share target = share_of(&sides->target, measure);
+    struct share current = share_of(&control, measure);
+    if (current.all == 0) {
+        return kind == COMPARISON_FAILS_MORE && is_hopeless(target);
+    }
+    if (!comparison_has_control(sides)) {
+        return is_larger(target, current, RATIO_TO_PAST_MIN, needed);
+    }
+    if (is_hopeless(target) && current.bad >= 0.2 * current.all && is_larger(target, current, 50, needed)) {
+        return true; /* the current version has so many bad calls that their sum hardly grows */
+    }
+    struct share usual = is_spoiled ? whole_type(&past->steps, measure) : share_of(&past->baseline, measure);
+    return is_larger(target, current, RATIO_MIN, needed) && adds_bad_calls(target, current, usual, needed);
+}
+
+bool comparison_is_troubled(const struct comparison_calls *current, const struct comparison_past *past,
+                            enum comparison_verdict kind, double needed)
+{
+    const struct comparison_calls before = join_past(past, true);
+    struct measure measure = measure_by(&before, kind);
+    return is_larger(share_of(current, measure), share_of(&before, measure), RATIO_TO_PAST_MIN, needed);
 }

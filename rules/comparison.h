@@ -2,14 +2,18 @@
 #ifndef QVT_RULES_COMPARISON_H
 #define QVT_RULES_COMPARISON_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 /* Bucket i counts the calls that took at least 2^(i-1) ms and less than 2^i ms. The last one also counts all longer calls. */
 enum { COMPARISON_BUCKETS = 24 };
 
-/* Both versions need so many calls. */
+/* With so many calls of both versions, the versions count as compared. A finding may need fewer. */
 #define COMPARISON_CALLS_MIN 200u
+
+/* No finding rests on fewer bad calls. */
+#define COMPARISON_BAD_MIN 5u
 
 /* The calls of one version. A call of unknown latency is in no bucket. */
 struct comparison_calls {
@@ -18,15 +22,29 @@ struct comparison_calls {
     uint64_t buckets[COMPARISON_BUCKETS];
 };
 
+/* The calls of both versions in the same time. */
+struct comparison_sides {
+    struct comparison_calls target;
+    struct comparison_calls current;
+};
+
+/* The calls before those that are compared. */
+struct comparison_past {
+    struct comparison_calls baseline; /* of the current version, before the rollout */
+    struct comparison_sides steps;    /* in the earlier steps */
+    struct comparison_calls lately;   /* of the current version, earlier in this step */
+};
+
 /* The values equal those of the contract's Verdict. */
 enum comparison_verdict {
     COMPARISON_TOO_FEW, /* one of the versions has too few calls */
     COMPARISON_NOT_WORSE,
     COMPARISON_FAILS_MORE,
-    COMPARISON_SLOWER
+    COMPARISON_SLOWER,
+    COMPARISON_CRASHES /* rules/crashes.h */
 };
 
-/* What the verdict is made of. */
+/* A verdict, and the numbers that people are shown for it. */
 struct comparison {
     enum comparison_verdict verdict;
     uint64_t target_calls;
@@ -38,13 +56,40 @@ struct comparison {
     uint64_t slow_above_ms; /* 99 % of the current version's calls take less; 0: no latency is known */
 };
 
-/* The target is worse if a share of its calls is at least 1.5 times that of the current version, and if chance hardly explains
- * the difference: the z value of two proportions is at least 4.5. First the share of failed calls is looked at, and then that
- * of slow ones. */
+/* Counts the bad calls of both versions, and does not judge them: the verdict is TOO_FEW or NOT_WORSE. */
 struct comparison comparison_make(const struct comparison_calls *target, const struct comparison_calls *current);
 
+/* Whether the current version has enough calls beside the target's. If not, the target is compared with the past. */
+bool comparison_has_control(const struct comparison_sides *sides);
+
+/* The calls that the target is compared with. */
+struct comparison_calls comparison_control(const struct comparison_sides *sides, const struct comparison_past *past);
+
+/* Whether the target has more bad calls than the current version. kind is FAILS_MORE or SLOWER, and says which calls are bad.
+ * needed: the log-likelihood ratio that rules out chance. */
+bool comparison_is_worse(const struct comparison_sides *sides, const struct comparison_past *past,
+                         enum comparison_verdict kind, double needed);
+
+/* Whether the current version has far more bad calls than in the past. Something that both versions use is then in trouble. */
+bool comparison_is_troubled(const struct comparison_calls *current, const struct comparison_past *past,
+                            enum comparison_verdict kind, double needed);
+
+static inline uint64_t comparison_count(const struct comparison_calls *calls)
+{
+    return calls->ok + calls->failed;
+}
+
+/* How many of the calls have a latency. */
+uint64_t comparison_count_timed(const struct comparison_calls *calls);
+
+void comparison_join(struct comparison_calls *sum, const struct comparison_calls *calls);
+void comparison_join_sides(struct comparison_sides *sum, const struct comparison_sides *sides);
+
+/* What a sum has gained since it was `before`. No number falls below 0. */
+struct comparison_sides comparison_since(const struct comparison_sides *sum, const struct comparison_sides *before);
+
 /* Adds calls that a silo reported by the contract's CallCount. Each call is in one bucket, or in its bucket and all later
- * ones. */
+ * ones. Numbers above 2^40 count as 2^40, so that sums do not wrap around. */
 void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed, const uint64_t *buckets,
                     size_t bucket_count);
 

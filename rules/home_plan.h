@@ -15,8 +15,9 @@ enum home_role {
     HOME_GONE    /* its lease is over too */
 };
 
-/* How much slots want a version, best first. The slots that a rollout has taken want its target most. */
-enum home_rank { HOME_CURRENT, HOME_OTHER, HOME_TARGET, HOME_ROLLED_BACK, HOME_RANKS };
+/* How much slots want a version, best first. The slots that a rollout has taken want its target most. While a rollout is open,
+ * other versions are third ones. */
+enum home_rank { HOME_CURRENT, HOME_OTHER, HOME_TARGET, HOME_THIRD, HOME_ROLLED_BACK, HOME_RANKS };
 
 struct home_silo {
     uint64_t incarnation;

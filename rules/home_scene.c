@@ -16,13 +16,16 @@ static enum home_role role_of(const struct placement_candidate *silo, uint32_t s
 
 static enum home_rank rank_of(const struct semver *version, const struct placement_state *state)
 {
-    if (state->target != NULL && semver_compare(version, state->target) == 0) {
+    if (placement_is(state->target, version)) {
         return HOME_TARGET;
     }
-    if (state->current != NULL && semver_compare(version, state->current) == 0) {
+    if (placement_is(state->current, version)) {
         return HOME_CURRENT;
     }
-    return placement_was_rolled_back(state, version) ? HOME_ROLLED_BACK : HOME_OTHER;
+    if (placement_was_rolled_back(state, version)) {
+        return HOME_ROLLED_BACK;
+    }
+    return placement_has_rollout(state) ? HOME_THIRD : HOME_OTHER;
 }
 
 struct home_silo home_silo_make(uint64_t incarnation, const struct placement_candidate *candidate,

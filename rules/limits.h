@@ -33,6 +33,7 @@ struct registry_limits {
     uint32_t preserve_percent; /* … and more than this share */
     int64_t preserve_max_us;   /* how long expiry may pause */
     uint32_t closed_rollouts;  /* kept */
+    int64_t stalled_after_us;  /* a rollout that waits longer for silos or evidence is reported */
     uint32_t home_lease_ms;    /* the longest lease of a silo with homed types, and the length of the hold */
     uint32_t moves_from;       /* slots of a type that move away from one silo at a time */
     uint32_t moves_to;         /* the same for moves to one silo */
@@ -48,7 +49,7 @@ struct registry_limits {
         .history_us = INT64_C(3600000000), .history_bytes = 64u << 20, .preserve_silos = 3, .preserve_percent = 15,    \
         .preserve_max_us = INT64_C(600000000), .closed_rollouts = 100, .audit_entries = 10000,                         \
         .audit_us = INT64_C(7776000000000), .home_lease_ms = 30000, .moves_from = 128, .moves_to = 128,                \
-        .move_overdue_us = INT64_C(60000000)                                                                           \
+        .move_overdue_us = INT64_C(60000000), .stalled_after_us = INT64_C(900000000)                                   \
     }
 
 /* The lease that a silo gets that asks for so many milliseconds. */

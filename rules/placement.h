@@ -99,6 +99,12 @@ static inline bool placement_has_rollout(const struct placement_state *state)
     return state != NULL && state->rollout != 0 && state->rollout != PLACEMENT_OVERFLOW;
 }
 
+/* Whether the version is the state's current one or its target, whichever is given. NULL: no. */
+static inline bool placement_is(const struct semver *of_state, const struct semver *version)
+{
+    return of_state != NULL && semver_compare(of_state, version) == 0;
+}
+
 /* Whether the version was rolled back. Pure. */
 bool placement_was_rolled_back(const struct placement_state *state, const struct semver *version);
 
@@ -120,7 +126,8 @@ struct placement_candidate {
  * - a range without a version always applies; a range beside a version applies in mode RANGE, where the version still
  *   ranks the silos and opens staged ones; other modes do not look at it
  * - without a version and without a range no mode applies, and pre-releases are offered like any other version
- * - silos of an open rollout's target, and of versions that were rolled back, come after all others */
+ * - in an open rollout, the target's silos come after those of the current version, and third versions after both
+ * - silos of versions that were rolled back come after all others */
 struct placement_question {
     const struct semver *version; /* NULL: none */
     const struct range *range;    /* NULL: none */

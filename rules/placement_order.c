@@ -27,17 +27,19 @@ bool placement_was_rolled_back(const struct placement_state *state, const struct
 }
 
 /* What rollouts say of a version: the lower, the earlier. */
-enum turn { TURN_CURRENT, TURN_ANY, TURN_LAST };
+enum turn { TURN_CURRENT, TURN_ANY, TURN_TARGET, TURN_THIRD, TURN_ROLLED_BACK };
 
 static enum turn find_turn(const struct placement_order *order, const struct semver *version)
 {
     const struct placement_state *state = order->state;
-    if (state->current != NULL && semver_compare(state->current, version) == 0) {
+    if (placement_is(state->current, version)) {
         return order->prefers_current ? TURN_CURRENT : TURN_ANY;
     }
-    bool last = (state->target != NULL && semver_compare(state->target, version) == 0) ||
-                placement_was_rolled_back(state, version);
-    return last ? TURN_LAST : TURN_ANY;
+    bool has_rollout = placement_has_rollout(state);
+    if (has_rollout && placement_is(state->target, version)) {
+        return TURN_TARGET;
+    }
+    return placement_was_rolled_back(state, version) ? TURN_ROLLED_BACK : has_rollout ? TURN_THIRD : TURN_ANY;
 }
 
 static int compare_turns(const struct placement_order *order, const struct placement_candidate *x,

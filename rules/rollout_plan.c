@@ -1,36 +1,35 @@
 #include "rules/rollout_plan.h"
 
-static uint32_t least_needed(const struct rollout_plan_type *type)
-{
-    return type->min_ready < type->silos ? type->min_ready : type->silos;
-}
-
 uint32_t rollout_silos_needed(const struct rollout_plan_type *type, uint32_t basis_points)
 {
-    uint64_t all = ROLLOUT_BASIS_POINTS_ALL;
-    uint32_t share = (uint32_t)(((uint64_t)type->silos * basis_points + all - 1) / all);
-    uint32_t least = least_needed(type);
-    return share > least ? share : least;
+    uint32_t share = shares_needed(type->size, basis_points);
+    uint32_t least = type->min_ready < type->size ? type->min_ready : type->size;
+    uint32_t needed = share > least ? share : least;
+    return needed > 0 ? needed : 1;
 }
 
-/* How many target silos the type lacks for the next step. */
-static uint32_t count_lacking(const struct rollout_plan_type *type, uint32_t needed)
+/* If every silo of the target is suspect, nobody knows how its calls end. */
+uint32_t rollout_silos_counted(const struct rollout_plan_type *type)
 {
-    bool is_replaced = type->other_silos == 0 && type->target_silos >= least_needed(type);
-    return is_replaced || type->target_silos >= needed ? 0 : needed - type->target_silos;
+    const struct shares_silos *target = &type->target, *current = &type->current;
+    bool is_no_better = current->offered > 0 &&
+                        (uint64_t)current->healthy * target->offered <= (uint64_t)target->healthy * current->offered;
+    return is_no_better && target->eligible > 0 ? target->offered : target->healthy;
 }
 
-/* Names the type that lacks the most silos; if none lacks any, the one that has the fewest. Returns how many it lacks. */
-static uint32_t find_scarcest(const struct rollout_plan_question *question, struct rollout_plan *plan)
+/* Names the type that lacks the most silos for this share; if none lacks any, the one that has the fewest. Returns how many it
+ * lacks. */
+static uint32_t find_scarcest(const struct rollout_plan_question *question, uint32_t basis_points,
+                              struct rollout_plan *plan)
 {
     uint32_t most = 0;
     for (size_t i = 0; i < question->count; i++) {
-        const struct rollout_plan_type *type = &question->types[i];
-        uint32_t needed = rollout_silos_needed(type, question->next_basis_points);
-        uint32_t lacking = count_lacking(type, needed);
-        bool has_fewer = type->target_silos < question->types[plan->type].target_silos;
-        if (i == 0 || lacking > most || (lacking == most && has_fewer)) {
+        uint32_t needed = rollout_silos_needed(&question->types[i], basis_points);
+        uint32_t silos = rollout_silos_counted(&question->types[i]);
+        uint32_t lacking = silos < needed ? needed - silos : 0;
+        if (i == 0 || lacking > most || (lacking == most && silos < plan->silos)) {
             plan->type = i;
+            plan->silos = silos;
             plan->needed = needed;
             most = lacking;
         }
@@ -38,58 +37,99 @@ static uint32_t find_scarcest(const struct rollout_plan_question *question, stru
     return most;
 }
 
-static struct rollout_plan decide(enum rollout_next next, enum rollout_wait waits_for, size_t type, uint32_t needed)
+/* The share that the target's silos of all types can carry, up to that of the next step. It never shrinks. */
+static uint32_t follow_silos(const struct rollout_plan_question *question)
 {
-    return (struct rollout_plan){.next = next, .waits_for = waits_for, .type = type, .needed = needed};
+    uint32_t share = question->next_basis_points;
+    for (size_t i = 0; i < question->count; i++) {
+        uint32_t carried = shares_carried(question->types[i].size, rollout_silos_counted(&question->types[i]));
+        share = carried < share ? carried : share;
+    }
+    return share > question->basis_points ? share : question->basis_points;
+}
+
+/* Names the first type that has one of the marks. */
+static bool find_marked(const struct rollout_plan_question *question, unsigned marks, struct rollout_plan *plan)
+{
+    for (size_t i = 0; i < question->count; i++) {
+        if ((question->types[i].marks & marks) != 0) {
+            plan->type = i;
+            return true;
+        }
+    }
+    return false;
 }
 
 /* What speaks against the target version stops the rollout at once, whatever the time. */
 static bool find_objection(const struct rollout_plan_question *question, struct rollout_plan *plan)
 {
-    for (size_t i = 0; i < question->count; i++) {
-        const struct rollout_plan_type *type = &question->types[i];
-        if (type->is_unreadable && !question->one_way) {
-            *plan = decide(ROLLOUT_FREEZES, ROLLOUT_WAITS_FOR_OPERATOR, i, plan->needed);
-            return true;
-        }
-        if (type->is_worse) {
-            enum rollout_next next = question->rolls_back ? ROLLOUT_ROLLS_BACK : ROLLOUT_FREEZES;
-            *plan = decide(next, ROLLOUT_WAITS_FOR_OPERATOR, i, plan->needed);
-            return true;
-        }
+    if (!question->one_way && find_marked(question, ROLLOUT_UNREADABLE, plan)) {
+        plan->next = ROLLOUT_FREEZES;
+        plan->objection = ROLLOUT_UNREADABLE;
+    } else if (find_marked(question, ROLLOUT_WORSE, plan) || find_marked(question, ROLLOUT_CRASHES, plan)) {
+        plan->next = question->rolls_back ? ROLLOUT_ROLLS_BACK : ROLLOUT_FREEZES;
+        plan->objection = question->types[plan->type].marks & ROLLOUT_WORSE ? ROLLOUT_WORSE : ROLLOUT_CRASHES;
     }
-    return false;
+    return plan->next != ROLLOUT_STAYS;
 }
 
-static bool lacks_comparison(const struct rollout_plan_question *question, size_t *at)
+/* Why the step of a running rollout has not passed, or why its share must stay. */
+static enum rollout_wait find_wait(const struct rollout_plan_question *question, bool lacks_silos,
+                                   struct rollout_plan *plan)
 {
-    for (size_t i = 0; question->require_comparison && i < question->count; i++) {
-        if (!question->types[i].is_compared) {
-            *at = i;
-            return true;
-        }
+    if (question->lacks_reports) {
+        return ROLLOUT_WAITS_FOR_REPORTS;
     }
-    return false;
+    if (find_marked(question, ROLLOUT_SUSPECTED, plan)) {
+        return ROLLOUT_WAITS_FOR_FRESH_CALLS;
+    }
+    if (!question->has_passed && lacks_silos) {
+        return ROLLOUT_WAITS_FOR_SILOS;
+    }
+    if (!question->has_passed && question->left_us > 0) {
+        return ROLLOUT_WAITS_FOR_TIME;
+    }
+    if (find_marked(question, ROLLOUT_SILENT, plan)) {
+        return ROLLOUT_WAITS_FOR_ANSWERS;
+    }
+    bool needs_comparison = question->require_comparison && !question->has_passed;
+    return needs_comparison && find_marked(question, ROLLOUT_UNCOMPARED, plan) ? ROLLOUT_WAITS_FOR_COMPARISON
+                                                                               : ROLLOUT_WAITS_FOR_NOTHING;
+}
+
+static void pass_step(const struct rollout_plan_question *question, struct rollout_plan *plan)
+{
+    if (question->next_basis_points == 0 || find_scarcest(question, question->next_basis_points, plan) == 0) {
+        plan->next = ROLLOUT_STEPS;
+        return;
+    }
+    plan->waits_for = ROLLOUT_WAITS_FOR_SILOS;
+    plan->basis_points = follow_silos(question);
+    plan->next = !question->has_passed || plan->basis_points > question->basis_points ? ROLLOUT_GROWS : ROLLOUT_STAYS;
+}
+
+uint32_t rollout_share_ahead(const struct rollout_plan_question *question)
+{
+    return question->has_passed ? question->next_basis_points : question->step_basis_points;
 }
 
 struct rollout_plan rollout_plan_make(const struct rollout_plan_question *question)
 {
-    struct rollout_plan plan = {.next = ROLLOUT_STAYS};
-    uint32_t lacking = find_scarcest(question, &plan);
-    if (question->state != ROLLOUT_RUNNING) {
-        plan.waits_for = question->state == ROLLOUT_PAUSED   ? ROLLOUT_WAITS_FOR_RESUME
-                         : question->state == ROLLOUT_FROZEN ? ROLLOUT_WAITS_FOR_OPERATOR
-                                                             : ROLLOUT_WAITS_FOR_NOTHING;
-    } else if (find_objection(question, &plan)) {
+    struct rollout_plan plan = {.next = ROLLOUT_STAYS, .basis_points = question->basis_points};
+    bool lacks_silos = find_scarcest(question, rollout_share_ahead(question), &plan) > 0;
+    if (!rollout_is_open(question->state)) {
         return plan;
-    } else if (question->left_us > 0) {
-        plan.waits_for = ROLLOUT_WAITS_FOR_TIME;
-    } else if (lacking > 0) {
-        plan.waits_for = ROLLOUT_WAITS_FOR_SILOS;
-    } else if (lacks_comparison(question, &plan.type)) {
-        plan.waits_for = ROLLOUT_WAITS_FOR_COMPARISON;
+    }
+    if (question->state == ROLLOUT_FROZEN || find_objection(question, &plan)) {
+        plan.waits_for = ROLLOUT_WAITS_FOR_OPERATOR;
+    } else if (question->state == ROLLOUT_PAUSED) {
+        plan.waits_for = ROLLOUT_WAITS_FOR_RESUME;
     } else {
-        plan.next = ROLLOUT_STEPS;
+        plan.time_runs = !lacks_silos && !question->lacks_reports && !question->has_passed;
+        plan.waits_for = find_wait(question, lacks_silos, &plan);
+        if (plan.waits_for == ROLLOUT_WAITS_FOR_NOTHING) {
+            pass_step(question, &plan);
+        }
     }
     return plan;
 }

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "rules/rollout.h"
+#include "rules/shares.h"
 
 /* The values of the contract's RolloutState. */
 enum rollout_state {
@@ -22,30 +23,43 @@ static inline bool rollout_is_open(enum rollout_state state)
     return state >= ROLLOUT_RUNNING && state <= ROLLOUT_FROZEN;
 }
 
-/* One actor type of the rollout. Only eligible silos count. */
+/* What is known of the target version of one actor type. */
+enum rollout_mark {
+    ROLLOUT_UNREADABLE = 1, /* the current version cannot read the states that it writes */
+    ROLLOUT_WORSE = 2,      /* there is a finding about its calls */
+    ROLLOUT_CRASHES = 4,    /* its silos crash too often */
+    ROLLOUT_SUSPECTED = 8,
+    ROLLOUT_SILENT = 16,
+    ROLLOUT_UNCOMPARED = 32 /* one of the versions has too few calls in this step */
+};
+
+/* One actor type of the rollout. */
 struct rollout_plan_type {
-    uint32_t silos;        /* at other versions than the target, when the rollout started */
-    uint32_t other_silos;  /* at other versions, now */
-    uint32_t target_silos; /* at the target version, now */
-    uint32_t min_ready;    /* of the type's policy */
-    bool is_unreadable;    /* the current version cannot read the states that the target version writes */
-    bool is_compared;      /* both versions have enough calls in this step */
-    bool is_worse;         /* the comparison speaks against the target version */
+    uint32_t size;      /* rules/shares.h */
+    uint32_t min_ready; /* of the type's policy */
+    struct shares_silos target;
+    struct shares_silos current;
+    unsigned marks; /* enum rollout_mark */
 };
 
 struct rollout_plan_question {
     enum rollout_state state;
+    uint32_t step_basis_points; /* of this step */
     uint32_t next_basis_points; /* of the next step; 0: the last one runs */
+    uint32_t basis_points;      /* the share now; it lies between these two */
+    bool has_passed;            /* this step needs nothing more, and the next one lacks silos */
     int64_t left_us;            /* the rest of this step's time; 0 or less: it is over */
+    bool lacks_reports;         /* the tracker has just begun to count, and has not heard all silos of the target yet */
     bool one_way;
     bool require_comparison;
-    bool rolls_back; /* if the target version is worse; else the rollout freezes */
+    bool rolls_back; /* after a finding; else the rollout freezes */
     const struct rollout_plan_type *types;
     size_t count; /* at least 1 */
 };
 
 enum rollout_next {
     ROLLOUT_STAYS,
+    ROLLOUT_GROWS, /* the step has passed, and the share follows the target's silos */
     ROLLOUT_STEPS, /* to the next step; after the last one the rollout is complete */
     ROLLOUT_FREEZES,
     ROLLOUT_ROLLS_BACK
@@ -55,25 +69,41 @@ enum rollout_wait {
     ROLLOUT_WAITS_FOR_NOTHING,
     ROLLOUT_WAITS_FOR_TIME,
     ROLLOUT_WAITS_FOR_SILOS,
+    ROLLOUT_WAITS_FOR_REPORTS,
+    ROLLOUT_WAITS_FOR_FRESH_CALLS, /* there is a suspicion */
+    ROLLOUT_WAITS_FOR_ANSWERS,     /* the target is silent */
     ROLLOUT_WAITS_FOR_COMPARISON,
     ROLLOUT_WAITS_FOR_RESUME,  /* it is paused */
     ROLLOUT_WAITS_FOR_OPERATOR /* it is frozen */
 };
 
+/* Whether the wait is for silos or for evidence. A rollout that waits for these for too long is stalled. */
+static inline bool rollout_may_stall(enum rollout_wait wait)
+{
+    return wait >= ROLLOUT_WAITS_FOR_SILOS && wait <= ROLLOUT_WAITS_FOR_COMPARISON;
+}
+
 struct rollout_plan {
     enum rollout_next next;
     enum rollout_wait waits_for;
-    size_t type;     /* the index of the type that decides */
-    uint32_t needed; /* how many target silos of that type the next step needs */
+    enum rollout_mark objection; /* for FREEZES and ROLLS_BACK */
+    size_t type;                 /* the index of the type that decides */
+    uint32_t silos;              /* of the target, for the type that lacks the most */
+    uint32_t needed;             /* how many of them that type needs now */
+    uint32_t basis_points;       /* the share after GROWS */
+    bool time_runs;
 };
 
-/* How many silos of the target version a type needs before a step with this share begins: min_ready of them, and the share of the
- * silos that it had, rounded up. A type that had fewer silos than min_ready needs as many as it had. basis_points 0: after the
- * last step. */
+/* How many silos of the target a share needs: that share of the size, and at least min_ready. A type that is smaller than
+ * min_ready needs only its size. Every type needs one silo. */
 uint32_t rollout_silos_needed(const struct rollout_plan_type *type, uint32_t basis_points);
 
-/* The rule beside rollout_silos_needed: if no silo of another version is left and min_ready of the target's are there, these
- * are enough. All actors are with the target version then, and the type may have been scaled down. */
+/* How many silos of the target count. Suspect and unhealthy ones do not, unless the current version's silos are no better. */
+uint32_t rollout_silos_counted(const struct rollout_plan_type *type);
+
+/* The share that the target needs silos for: that of the step, or that of the next one if the step has passed. */
+uint32_t rollout_share_ahead(const struct rollout_plan_question *question);
+
 struct rollout_plan rollout_plan_make(const struct rollout_plan_question *question);
 
 #endif

@@ -213,6 +213,8 @@ const struct flag flag_table[] = {
           "how many slots of an actor type may move to one silo at a time"),
     DURATION_US("move-overdue", service.limits.move_overdue_us, 100, DAY,
                 "report the move of a slot that takes longer"),
+    DURATION_US("stalled-after", service.limits.stalled_after_us, 100, DAY,
+                "report a rollout that waits longer for silos or for evidence"),
     COUNT("suspect-after", service.limits.suspect_missed, 1, 2,
           "how many missed heartbeats make a silo suspect, a quarter of an interval later; one is due every third of "
           "the lease"),

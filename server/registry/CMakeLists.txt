@@ -12,6 +12,7 @@ qvt_library(qvt_registry
         contents.c
         decisions.c
         draft.c
+        draft_crashes.c
         draft_drains.c
         draft_homes.c
         draft_names.c
@@ -53,7 +54,9 @@ qvt_library(qvt_registry
         requests.c
         rollout_check.c
         rollout_edit.c
+        rollout_note.c
         rollout_record.c
+        rollout_view.c
         silo_groups.c
         silo_image.c
         silo_index.c
@@ -62,6 +65,7 @@ qvt_library(qvt_registry
         silo_view.c
         table.c
         takeover.c
+        type_shares.c
         type_state.c
         validate.c
         version_facts.c

@@ -225,9 +225,11 @@ static qvt_status dispatch(struct draft *draft, const struct command *command, s
     case COMMAND_RESTORE_SNAPSHOT: return propose_snapshot(draft, command->restore_snapshot, out);
     case COMMAND_DELETE_CLUSTER: return propose_delete_cluster(draft, command->delete_cluster, out);
     case COMMAND_START_ROLLOUT: return propose_start_rollout(draft, command->start_rollout, out);
-    case COMMAND_CONTROL_ROLLOUT: return propose_control_rollout(draft, command->control_rollout, out);
+    case COMMAND_CONTROL_ROLLOUT:
+        return propose_control_rollout(draft, command->control_rollout, command->ends_freeze, out);
     case COMMAND_MOVE_ROLLOUT: return propose_move_rollout(draft, &command->move_rollout, out);
     case COMMAND_CHANGE_CURRENT: return propose_change_current(draft, &command->change_current, out);
+    case COMMAND_CHANGE_SHARES: return propose_shares(draft, command->may_overflow, out);
     case COMMAND_NOTE_READY: return propose_note_ready(draft, command->note_ready, out);
     case COMMAND_DRAIN_SILO: return propose_drain(draft, &command->drain_silo, out);
     case COMMAND_CANCEL_DRAIN: return propose_cancel_drain(draft, command->cancel_drain, out);
@@ -250,6 +252,7 @@ qvt_status batch_propose(struct batch *batch, const struct command *command, int
     qvt_error_clear(error);
     draft_init(&draft, batch, now_us, entropy, error);
     draft.change.traceparent = qvt_slice_text(command->traceparent);
+    draft.witness = command->witness;
     qvt_status status = dispatch(&draft, command, out);
     draft_deinit(&draft);
     if (status == QVT_NO_MEMORY) {

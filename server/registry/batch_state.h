@@ -100,8 +100,9 @@ struct draft {
     qvt_error *error;
     struct change change; /* its arrays are owned by the draft, its images too */
     struct overlay *overlays;
-    size_t bytes;          /* of the images so far */
-    uint64_t deleted_term; /* the highest term in the records of homes that it deletes */
+    size_t bytes;                          /* of the images so far */
+    uint64_t deleted_term;                 /* the highest term in the records of homes that it deletes */
+    const struct rollout_witness *witness; /* of the command */
     const char *if_match;
     bool repeats; /* this very write was made before */
     int audit;    /* enum audit_scope (audit.h): set it if the change is administrative */
@@ -202,6 +203,11 @@ QVT_MUST_CHECK qvt_status draft_check_names(const struct draft *draft, const Qua
 QVT_MUST_CHECK qvt_status draft_check_type(const struct draft *draft, qvt_slice actor_type, const char *field);
 QVT_MUST_CHECK qvt_status draft_check_types(const struct draft *draft, const struct map *versions, const char *field);
 
+/* ---- draft_crashes.c ---- */
+
+/* Counts the silos that the draft, which is about to be committed, shows to have crashed. */
+QVT_MUST_CHECK qvt_status draft_follow_crashes(struct draft *draft, uint32_t event);
+
 /* ---- draft_drains.c ---- */
 
 /* Begins and ends drains where the draft, which is about to be committed, changes which silos are DRAINING or live. */
@@ -262,11 +268,12 @@ QVT_MUST_CHECK qvt_status propose_start_rollout(struct draft *draft,
                                                 struct proposal *out);
 QVT_MUST_CHECK qvt_status propose_control_rollout(struct draft *draft,
                                                   const Quark__Version__V1__ControlRolloutRequest *request,
-                                                  struct proposal *out);
+                                                  bool *ends_freeze, struct proposal *out);
 QVT_MUST_CHECK qvt_status propose_move_rollout(struct draft *draft, const struct rollout_move *move,
                                                struct proposal *out);
 QVT_MUST_CHECK qvt_status propose_change_current(struct draft *draft, const struct current_change *change,
                                                  struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_shares(struct draft *draft, bool may_overflow, struct proposal *out);
 QVT_MUST_CHECK qvt_status propose_note_ready(struct draft *draft,
                                              const Quark__Version__V1__CheckSiloReadyRequest *request,
                                              struct proposal *out);

@@ -32,8 +32,9 @@ enum command_kind {
     COMMAND_DELETE_CLUSTER, /* the only command of its batch */
     COMMAND_START_ROLLOUT,
     COMMAND_CONTROL_ROLLOUT,
-    COMMAND_MOVE_ROLLOUT,   /* what a tracker does when a step is over, or when the target version is worse */
+    COMMAND_MOVE_ROLLOUT,   /* what a tracker does when it has evidence for or against the target version */
     COMMAND_CHANGE_CURRENT, /* no silo offers the current version of a type any more */
+    COMMAND_CHANGE_SHARES,  /* the sizes and overflows of all types follow their silos */
     COMMAND_NOTE_READY,     /* a readiness check of a silo: refused, or the silo was ready from now on */
     COMMAND_DRAIN_SILO,
     COMMAND_CANCEL_DRAIN,
@@ -61,8 +62,6 @@ struct silo_marks {
 struct rollout_move {
     uint64_t number;
     uint64_t mod_revision;
-    const Quark__Version__V1__Comparison *decision; /* why the target version is worse; NULL: it is not */
-    size_t decided_type;                            /* the index of the rollout's type that the decision is about */
 };
 
 /* The state of an actor type as a tracker saw it; skipped likewise. */
@@ -115,6 +114,8 @@ static inline uint32_t command_moved_slot(const Quark__Version__V1__MoveActorReq
 struct command {
     enum command_kind kind;
     const char *traceparent; /* of the call, for the change; NULL or "": none */
+    const struct rollout_witness
+        *witness; /* for the commands of rollouts (rollout_view.h); NULL: nothing was measured */
     union {
         const Quark__Version__V1__RegisterSiloRequest *register_silo;
         const Quark__Version__V1__RegisterSiloVersionsRequest *register_versions;
@@ -129,9 +130,13 @@ struct command {
         const Quark__Version__V1__RestoreSnapshotRequest *restore_snapshot;
         const Quark__Version__V1__DeleteClusterRequest *delete_cluster;
         const Quark__Version__V1__StartRolloutRequest *start_rollout;
-        const Quark__Version__V1__ControlRolloutRequest *control_rollout;
+        struct {
+            const Quark__Version__V1__ControlRolloutRequest *control_rollout;
+            bool *ends_freeze; /* is set when the command is proposed; may be NULL */
+        };
         struct rollout_move move_rollout;
         struct current_change change_current;
+        bool may_overflow; /* CHANGE_SHARES: as for type_shares_make */
         const Quark__Version__V1__CheckSiloReadyRequest *note_ready;
         struct drain_command drain_silo;
         const Quark__Version__V1__CancelDrainRequest *cancel_drain;

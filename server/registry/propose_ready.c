@@ -3,81 +3,121 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/utf8.h"
 #include "server/registry/rollout_edit.h"
+#include "server/registry/version_facts.h"
 
 typedef Quark__Version__V1__CheckSiloReadyRequest ready_request;
 
-static qvt_status refuse(qvt_error *error, const struct silo_view_version *version, const char *why)
-{
-    return qvt_error_set(error, QVT_FAILED_PRECONDITION, "NOT_READY", "actor type \"%.*s\" at version %.*s %s",
-                         (int)version->actor_type.len, (const char *)version->actor_type.data, (int)version->text.len,
-                         (const char *)version->text.data, why);
-}
+/* One version of the silo, for a type that has a state. */
+struct offer {
+    struct silo_view_version shown;
+    struct semver version;
+    const struct registry_type_state *state;
+};
 
-/* A silo of the rollout's target is ready while the next step needs more of them. So the deployment keeps the silos of the version
- * before until that step begins. If none of these is left, there is nothing to keep. */
-static qvt_status check_rollout(struct rollout_edit *edit, size_t index, const struct silo_view_version *version)
+static bool next_offer(const struct registry *registry, struct silo_versions *versions, struct offer *out)
 {
-    const rollout_message *rollout = edit->rollout;
-    struct rollout_plan_type facts;
-    char why[160];
-    QVT_TRY(rollout_read_type(edit->draft->batch->registry, rollout, index, &facts));
-    if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_FROZEN) {
-        snprintf(why, sizeof why, "is the target of rollout %" PRIu64 ", which is frozen", rollout->number);
-        return refuse(edit->draft->error, version, why);
-    }
-    uint32_t next = rollout_next_basis_points(rollout);
-    if (next == 0 || facts.other_silos == 0 || facts.target_silos < rollout_silos_needed(&facts, next)) {
-        return QVT_OK;
-    }
-    snprintf(why, sizeof why, "has enough silos for the next step of rollout %" PRIu64 ": wait until it begins",
-             rollout->number);
-    return refuse(edit->draft->error, version, why);
-}
-
-static qvt_status check_open_rollout(struct draft *draft, uint64_t number, const struct silo_view_version *version)
-{
-    char key[ROLLOUT_KEY_MAX];
-    struct image *image = batch_image(draft->batch, RECORD_ROLLOUT, rollout_key(key, number));
-    struct rollout_edit edit;
-    if (image == NULL) {
-        return QVT_OK;
-    }
-    rollout_edit_init(&edit, draft);
-    qvt_status status = rollout_edit_open(&edit, image);
-    for (size_t i = 0; status == QVT_OK && i < edit.rollout->n_actor_types; i++) {
-        if (qvt_slice_equal(qvt_slice_text(edit.rollout->actor_types[i]->actor_type), version->actor_type)) {
-            status = check_rollout(&edit, i, version);
+    const char *why;
+    while (registry->type_states > 0 && silo_versions_next(versions, &out->shown)) {
+        out->state = registry_type_state(registry, out->shown.actor_type);
+        if (out->state != NULL && semver_parse(&out->version, out->shown.text, &why) == QVT_OK) {
+            return true;
         }
     }
-    rollout_edit_deinit(&edit);
-    return status;
+    return false;
 }
 
-static qvt_status check_version(struct draft *draft, const struct registry_type_state *state,
-                                const struct silo_view_version *version)
+static qvt_status refuse(qvt_error *error, const struct offer *offer, const char *why)
 {
-    const struct semver *target = state->placement.target;
-    struct semver own;
-    const char *why;
-    if (semver_parse(&own, version->text, &why) != QVT_OK) {
-        return QVT_DATA_LOSS;
-    }
-    if (registry_type_was_rolled_back(state, &own)) {
-        return refuse(draft->error, version, "was rolled back");
-    }
-    bool is_target = target != NULL && semver_compare(&own, target) == 0;
-    return is_target ? check_open_rollout(draft, state->placement.rollout, version) : QVT_OK;
+    return qvt_error_set(error, QVT_FAILED_PRECONDITION, "NOT_READY", "actor type \"%s\" at version %s %s",
+                         UTF8_SHORT(offer->shown.actor_type), UTF8_SHORT(offer->shown.text), why);
 }
 
-static qvt_status check_versions(struct draft *draft, const struct registry_silo *silo)
+qvt_status registry_check_rolled_back(const struct registry *registry, const struct registry_silo *silo,
+                                      qvt_error *error)
 {
     struct silo_versions versions = silo_versions_of(silo);
-    struct silo_view_version version;
-    while (silo_versions_next(&versions, &version)) {
-        const struct registry_type_state *state = registry_type_state(draft->batch->registry, version.actor_type);
-        if (state != NULL) {
-            QVT_TRY(check_version(draft, state, &version));
+    struct offer offer;
+    while (next_offer(registry, &versions, &offer)) {
+        if (registry_type_was_rolled_back(offer.state, &offer.version) &&
+            !placement_is(offer.state->placement.current, &offer.version)) {
+            return refuse(error, &offer, "was rolled back");
+        }
+    }
+    return QVT_OK;
+}
+
+/* Whether a type of the silo has fewer living silos of the target than it needs, or has no other silos that could be kept. */
+static bool is_needed(const struct registry *registry, const struct registry_silo *silo, const rollout_message *rollout,
+                      const struct rollout_view *view, const struct semver *target)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct rollout_plan_type *type = &view->types[i];
+        qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
+        if (placement_is(registry_silo_semver(registry, silo, actor_type), target) &&
+            (type->target.living < rollout_silos_needed(type, rollout_share_ahead(&view->question)) ||
+             registry_version_facts(registry, actor_type, target).others.living == 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Why the rollout lets no new silo in; NULL: it does. */
+static const char *find_hold(const rollout_message *rollout)
+{
+    if (rollout->state != QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_RUNNING) {
+        return rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_PAUSED ? "is paused" : "is frozen";
+    }
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        if (rollout->actor_types[i]->suspicion != NULL) {
+            return "waits for fresh calls to confirm or clear a suspicion";
+        }
+    }
+    return NULL;
+}
+
+static qvt_status check_target(struct draft *draft, const struct registry_silo *silo, const struct offer *offer,
+                               const rollout_message *rollout)
+{
+    const struct registry *registry = draft->batch->registry;
+    const char *hold = find_hold(rollout);
+    struct rollout_view view;
+    char why[160];
+    qvt_status status = rollout_view_init(&view, registry, rollout, NULL);
+    if (status == QVT_OK && hold == NULL && !is_needed(registry, silo, rollout, &view, &offer->version)) {
+        hold = "has enough silos for now: wait until it needs more";
+    }
+    rollout_view_deinit(&view);
+    if (status != QVT_OK || hold == NULL) {
+        return status;
+    }
+    snprintf(why, sizeof why, "is the target of rollout %" PRIu64 ", which %s", rollout->number, hold);
+    return refuse(draft->error, offer, why);
+}
+
+static qvt_status check_rollouts(struct draft *draft, const struct registry_silo *silo)
+{
+    struct silo_versions versions = silo_versions_of(silo);
+    struct offer offer;
+    uint64_t checked = 0;
+    char key[ROLLOUT_KEY_MAX], why[160];
+    while (next_offer(draft->batch->registry, &versions, &offer)) {
+        const struct placement_state *state = &offer.state->placement;
+        if (!placement_has_rollout(state) || placement_is(state->current, &offer.version)) {
+            continue;
+        }
+        if (!placement_is(state->target, &offer.version)) {
+            snprintf(why, sizeof why,
+                     "is neither the current version nor the target of rollout %" PRIu64 ", which is open",
+                     state->rollout);
+            return refuse(draft->error, &offer, why);
+        }
+        const struct image *image = batch_image(draft->batch, RECORD_ROLLOUT, rollout_key(key, state->rollout));
+        if (image != NULL && state->rollout != checked) {
+            checked = state->rollout;
+            QVT_TRY(check_target(draft, silo, &offer, image_message(image)));
         }
     }
     return QVT_OK;
@@ -92,14 +132,15 @@ qvt_status propose_note_ready(struct draft *draft, const ready_request *request,
     if (silo == NULL) {
         return incarnation_refuse_unknown(silo_id, draft->error);
     }
-    if (silo->status == PLACEMENT_DEAD || (silo->status != PLACEMENT_ACTIVE && !silo->was_ready)) {
+    if (silo->status != PLACEMENT_ACTIVE && !registry_silo_was_ready(silo)) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "NOT_READY", "silo \"%s\" is %s", request->silo_id,
                              silo->status == PLACEMENT_JOINING ? "JOINING"
                              : silo->status == PLACEMENT_DEAD  ? "DEAD"
                                                                : "SHUTTING_DOWN");
     }
+    QVT_TRY(registry_check_rolled_back(draft->batch->registry, silo, draft->error));
     if (!silo->was_ready) {
-        QVT_TRY(check_versions(draft, silo));
+        QVT_TRY(check_rollouts(draft, silo));
         QVT_TRY(draft_patch_silo(draft, silo, &ready));
     }
     QVT_TRY(draft_commit(draft, CHANGE_SILO_READY, out));

@@ -184,6 +184,21 @@ static uint32_t homed_lease_ms(const struct draft *draft, const struct silo_imag
     return may_hold && before->lease_ttl_ms > lease_ms ? before->lease_ttl_ms : lease_ms;
 }
 
+/* A silo id that was ready stays ready while its versions stay, also if its process is another one. */
+static bool stays_ready(const struct registry_silo *silo, const struct silo_image *image)
+{
+    struct silo_versions versions = silo_versions_of(silo);
+    struct silo_view_version had;
+    bool stays = silo->was_ready && silo->type_count == image->versions.count;
+    for (size_t i = 0; stays && silo_versions_next(&versions, &had); i++) {
+        const struct map_entry *asked = &image->versions.entries[i];
+        struct semver_texts texts;
+        semver_texts(&texts, qvt_slice_text(asked->version->version), qvt_slice_text(""));
+        stays = qvt_slice_equal(asked->key, had.actor_type) && qvt_slice_equal(texts.plain, had.plain);
+    }
+    return stays;
+}
+
 static qvt_status propose(struct draft *draft, struct registration *registration, struct proposal *out)
 {
     const request_message *request = registration->request;
@@ -199,8 +214,7 @@ static qvt_status propose(struct draft *draft, struct registration *registration
     if (registration->is_homed) {
         registration->image.lease_ttl_ms = homed_lease_ms(draft, &registration->image, silo);
     }
-    registration->image.was_ready =
-        silo != NULL && silo->was_ready && silo->incarnation == registration->image.incarnation.number;
+    registration->image.was_ready = silo != NULL && stays_ready(silo, &registration->image);
     registration->image.mod_revision = draft->change.position.revision;
     registration->image.etag = draft->etag;
     QVT_TRY(draft_match(draft, silo == NULL ? qvt_slice_make(NULL, 0) : silo->etag));

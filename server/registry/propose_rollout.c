@@ -1,6 +1,5 @@
 /* What becomes of a rollout after its start: by its operators, and by the trackers. */
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
@@ -28,18 +27,10 @@ static struct image *find_rollout(const struct batch *batch, qvt_slice actor_typ
     return last;
 }
 
-/* Reads what the plan asks of the types, with comparisons that do not speak against the target version. The caller frees *out. */
-static qvt_status read_types(const struct rollout_edit *edit, struct rollout_plan_type **out)
+static const struct rollout_evidence *ask_witness(const struct rollout_edit *edit)
 {
-    size_t count = edit->rollout->n_actor_types;
-    struct rollout_plan_type *types = calloc(count, sizeof *types);
-    qvt_status status = types == NULL ? QVT_NO_MEMORY : QVT_OK;
-    for (size_t i = 0; status == QVT_OK && i < count; i++) {
-        status = rollout_read_type(edit->draft->batch->registry, edit->rollout, i, &types[i]);
-        types[i].is_compared = true;
-    }
-    *out = types;
-    return status;
+    const struct rollout_witness *witness = edit->draft->witness;
+    return witness == NULL ? NULL : witness->evidence(witness->data, edit->rollout);
 }
 
 /* After the last step the rollout is complete. */
@@ -64,15 +55,13 @@ static qvt_status refuse_closed(const rollout_message *rollout, qvt_error *error
 static qvt_status go_on(struct rollout_edit *edit, int action, struct proposal *out)
 {
     const rollout_message *rollout = edit->rollout;
-    struct rollout_plan_type *types = NULL;
-    qvt_status status = read_types(edit, &types);
-    for (size_t i = 0; status == QVT_OK && i < rollout->n_actor_types; i++) {
-        if (types[i].is_unreadable && !rollout->one_way) {
-            status = rollout_refuse_unreadable(rollout, i, edit->draft->error);
+    for (size_t i = 0; !rollout->one_way && i < rollout->n_actor_types; i++) {
+        struct rollout_plan_type type;
+        QVT_TRY(rollout_read_type(edit->draft->batch->registry, rollout, i, &type));
+        if ((type.marks & ROLLOUT_UNREADABLE) != 0) {
+            return rollout_refuse_unreadable(rollout, i, edit->draft->error);
         }
     }
-    free(types);
-    QVT_TRY(status);
     if (action == ACTION(ADVANCE)) {
         return take_next_step(edit, out);
     }
@@ -134,6 +123,7 @@ static qvt_status control(struct rollout_edit *edit, int action, struct proposal
         draft_keep(edit->draft, edit->before, out);
         return QVT_OK;
     }
+    QVT_TRY(rollout_note_step(edit, ask_witness(edit)));
     if (action == ACTION(ROLL_BACK)) {
         return roll_back(edit, out);
     }
@@ -147,7 +137,8 @@ static qvt_status control(struct rollout_edit *edit, int action, struct proposal
     return go_on(edit, action, out);
 }
 
-qvt_status propose_control_rollout(struct draft *draft, const control_request *request, struct proposal *out)
+qvt_status propose_control_rollout(struct draft *draft, const control_request *request, bool *ends_freeze,
+                                   struct proposal *out)
 {
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
@@ -165,6 +156,9 @@ qvt_status propose_control_rollout(struct draft *draft, const control_request *r
     if (image == NULL) {
         return rollout_refuse_unknown(request->actor_type, draft->error);
     }
+    if (ends_freeze != NULL) {
+        *ends_freeze = action == ACTION(ADVANCE) && rollout_state_of(image) == ROLLOUT_FROZEN;
+    }
     rollout_edit_init(&edit, draft);
     qvt_status status = rollout_edit_open(&edit, image);
     status = status == QVT_OK ? draft_match(draft, qvt_slice_text(edit.rollout->etag)) : status;
@@ -175,60 +169,60 @@ qvt_status propose_control_rollout(struct draft *draft, const control_request *r
 
 /* ---- trackers ---- */
 
-static struct rollout_plan make_plan(const struct rollout_edit *edit, const struct rollout_plan_type *types)
+static qvt_status stop(struct rollout_edit *edit, const struct rollout_plan *plan,
+                       const struct rollout_evidence *evidence, struct proposal *out)
 {
-    struct rollout_plan_question question = rollout_question(edit->rollout);
-    question.types = types;
-    question.count = edit->rollout->n_actor_types;
-    return rollout_plan_make(&question);
-}
-
-/* decided NULL: not because of a comparison. */
-static qvt_status stop(struct rollout_edit *edit, enum rollout_next next, const struct rollout_move *decided,
-                       struct proposal *out)
-{
-    if (decided != NULL) {
-        edit->decision = *decided->decision;
-        edit->decision.actor_type = edit->rollout->actor_types[decided->decided_type]->actor_type;
+    const struct verdict *verdict = &evidence->types[plan->type].verdict;
+    struct comparison finding = plan->objection == ROLLOUT_WORSE ? verdict->reason : verdict->step;
+    const char *why = "the target version is worse than the current one";
+    if (plan->objection == ROLLOUT_CRASHES) {
+        finding.verdict = COMPARISON_CRASHES;
+        why = "silos of the target version crash";
+    } else if (plan->objection == ROLLOUT_UNREADABLE) {
+        why = "the current version cannot read the states that the target saves";
     }
-    if (next == ROLLOUT_ROLLS_BACK) {
-        QVT_TRY(rollout_edit_roll_back(edit));
-        edit->rollout->decision = decided == NULL ? NULL : &edit->decision;
-        return rollout_edit_commit(edit, CHANGE_ROLLOUT_ROLLED_BACK, out);
+    edit->draft->change.why = qvt_slice_text(why);
+    QVT_TRY(rollout_note_finding(edit, plan->type, plan->objection == ROLLOUT_UNREADABLE ? NULL : &finding));
+    if (plan->next == ROLLOUT_ROLLS_BACK) {
+        return roll_back(edit, out);
     }
     rollout_edit_set_state(edit, ROLLOUT_FROZEN);
-    edit->rollout->decision = decided == NULL ? NULL : &edit->decision;
     return rollout_edit_commit(edit, CHANGE_ROLLOUT_FROZEN, out);
 }
 
-/* The tracker has measured time and calls. What the silos allow is decided here, on the newest state. */
-static qvt_status move(struct rollout_edit *edit, const struct rollout_move *asked, struct proposal *out)
+static qvt_status follow_plan(struct rollout_edit *edit, const struct rollout_plan *plan,
+                              const struct rollout_evidence *evidence, struct proposal *out)
 {
-    struct draft *draft = edit->draft;
-    struct rollout_plan_type *types = NULL;
-    qvt_status status = read_types(edit, &types);
-    if (status != QVT_OK) {
-        free(types);
-        return status;
+    edit->draft->change.who = qvt_slice_text("qvtd");
+    QVT_TRY(rollout_note_step(edit, evidence));
+    if (plan->next == ROLLOUT_FREEZES || plan->next == ROLLOUT_ROLLS_BACK) {
+        return stop(edit, plan, evidence, out);
     }
-    if (asked->decision != NULL) {
-        types[asked->decided_type].is_worse = true;
-    }
-    struct rollout_plan plan = make_plan(edit, types);
-    bool is_worse = types[plan.type].is_worse;
-    free(types);
-    draft->change.who = qvt_slice_text("qvtd");
-    if (plan.next == ROLLOUT_STAYS) {
-        draft_keep(draft, edit->before, out);
-        return QVT_OK;
-    }
-    if (plan.next == ROLLOUT_STEPS) {
-        draft->change.why = qvt_slice_text("the step is over");
+    if (plan->next == ROLLOUT_STEPS) {
+        edit->draft->change.why = qvt_slice_text("the step is over");
         return take_next_step(edit, out);
     }
-    draft->change.why = qvt_slice_text(is_worse ? "the target version is worse than the current one"
-                                                : "the current version cannot read the states that the target saves");
-    return stop(edit, plan.next, is_worse ? asked : NULL, out);
+    if (plan->next == ROLLOUT_GROWS) {
+        edit->step_state.passed = true;
+        edit->step_state.basis_points = plan->basis_points;
+    }
+    QVT_TRY(rollout_note_suspicions(edit, evidence));
+    return rollout_edit_commit(edit, CHANGE_ROLLOUT_NOTED, out);
+}
+
+/* The tracker saw that something is due. The plan is made again here, on the newest silos and calls. */
+static qvt_status move(struct rollout_edit *edit, struct proposal *out)
+{
+    const struct rollout_evidence *evidence = ask_witness(edit);
+    struct rollout_view view;
+    qvt_status status = rollout_view_init(&view, edit->draft->batch->registry, edit->rollout, evidence);
+    rollout_view_deinit(&view);
+    QVT_TRY(status);
+    if (evidence == NULL || (view.plan.next == ROLLOUT_STAYS && !view.has_news)) {
+        draft_keep(edit->draft, edit->before, out);
+        return QVT_OK;
+    }
+    return follow_plan(edit, &view.plan, evidence, out);
 }
 
 qvt_status propose_move_rollout(struct draft *draft, const struct rollout_move *move_asked, struct proposal *out)
@@ -242,7 +236,7 @@ qvt_status propose_move_rollout(struct draft *draft, const struct rollout_move *
     }
     rollout_edit_init(&edit, draft);
     qvt_status status = rollout_edit_open(&edit, image);
-    status = status == QVT_OK ? move(&edit, move_asked, out) : status;
+    status = status == QVT_OK ? move(&edit, out) : status;
     rollout_edit_deinit(&edit);
     return status;
 }

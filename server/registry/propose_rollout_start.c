@@ -176,6 +176,25 @@ static qvt_status refuse_same(const rollout_message *rollout, size_t i, qvt_erro
                            rollout->target_version, UTF8_SHORT_TEXT(rollout->actor_types[i]->actor_type));
 }
 
+/* In a single step of 100 %, the current version gets no calls. The baseline is then all that the target can be compared with. */
+static qvt_status take_baseline(struct rollout_edit *edit, size_t i, const struct semver *from, qvt_error *error)
+{
+    const struct rollout_witness *witness = edit->draft->witness;
+    type_message *type = edit->rollout->actor_types[i];
+    struct rollout_baseline baseline = {.time_us = 0};
+    if (witness != NULL) {
+        baseline = witness->baseline(witness->data, qvt_slice_text(type->actor_type), from);
+    }
+    QVT_TRY(rollout_note_baseline(edit, type, baseline));
+    if (edit->rollout->require_comparison && rollout_lacks_control(edit->rollout, type)) {
+        return qvt_error_field(error, "rollout.require_comparison",
+                               "a single step of 100%% can only be compared with earlier calls, and version %s of "
+                               "\"%s\" has reported fewer than %u in the last 10 minutes: add a smaller step",
+                               type->from_version, UTF8_SHORT_TEXT(type->actor_type), COMPARISON_CALLS_MIN);
+    }
+    return QVT_OK;
+}
+
 static qvt_status start_type(struct rollout_edit *edit, size_t i, qvt_error *error)
 {
     rollout_message *rollout = edit->rollout;
@@ -183,7 +202,7 @@ static qvt_status start_type(struct rollout_edit *edit, size_t i, qvt_error *err
     struct semver target;
     struct semver from;
     const char *why;
-    if (edit->states[i].rollout != 0) {
+    if (edit->states[i].rollout != 0 && edit->states[i].rollout != PLACEMENT_OVERFLOW) {
         return refuse_open(&edit->states[i], error);
     }
     if (semver_parse(&target, qvt_slice_text(rollout->target_version), &why) != QVT_OK) {
@@ -195,12 +214,15 @@ static qvt_status start_type(struct rollout_edit *edit, size_t i, qvt_error *err
         return refuse_same(rollout, i, error);
     }
     QVT_TRY(rollout_read_type(edit->draft->batch->registry, rollout, i, &facts));
-    if (facts.is_unreadable && !rollout->one_way) {
+    if ((facts.marks & ROLLOUT_UNREADABLE) != 0 && !rollout->one_way) {
         return rollout_refuse_unreadable(rollout, i, error);
     }
-    rollout->actor_types[i]->silos = facts.other_silos;
-    edit->states[i].current_version = rollout->actor_types[i]->from_version;
-    return QVT_OK;
+    type_message *type = rollout->actor_types[i];
+    type->silos =
+        registry_version_facts(edit->draft->batch->registry, qvt_slice_text(type->actor_type), &target).others.eligible;
+    edit->states[i].size = edit->states[i].size > 0 ? edit->states[i].size : type->silos;
+    edit->states[i].current_version = type->from_version;
+    return take_baseline(edit, i, &from, error);
 }
 
 static qvt_status start(struct rollout_edit *edit, const start_request *request, struct proposal *out)

@@ -114,9 +114,13 @@ const struct version_entry *silo_version(const struct registry *registry, const 
 {
     const struct version_set *set = silo->set;
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
-    for (uint32_t i = 0; type != NULL && set != NULL && i < set->type_count; i++) {
+    /* Each of the two lists names the other one, so the shorter one is enough. */
+    for (uint32_t i = 0; type != NULL && set != NULL && i < set->type_count && i < type->set_count; i++) {
         if (set->types[i].type == type) {
             return set->types[i].version;
+        }
+        if (type->sets[i].set == set) {
+            return type->sets[i].version;
         }
     }
     return NULL;

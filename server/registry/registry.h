@@ -105,10 +105,16 @@ struct registry_silo {
     enum placement_scheduling mark; /* what operators set for the id, also while it drains: STAGED, CORDONED, or 0 */
     bool suspect;
     bool unhealthy;
-    bool was_ready;      /* a readiness check succeeded for this incarnation */
+    bool was_ready;      /* a readiness check succeeded for this id with these versions */
     bool is_lease_over;  /* it is DEAD, and other silos may get its slots at once */
     uint32_t type_count; /* actor types */
 };
+
+/* Whether only a rollback can fail the silo's readiness check. */
+static inline bool registry_silo_was_ready(const struct registry_silo *silo)
+{
+    return silo->was_ready && (silo->status == PLACEMENT_ACTIVE || silo->status == PLACEMENT_SHUTTING_DOWN);
+}
 
 /* The silo with this id, or NULL. */
 const struct registry_silo *registry_silo(const struct registry *registry, qvt_slice silo_id);
@@ -250,6 +256,10 @@ const struct registry_type_state *registry_type_state(const struct registry *reg
 
 /* Whether the version was rolled back. state: NULL is fine. */
 bool registry_type_was_rolled_back(const struct registry_type_state *state, const struct semver *version);
+
+/* FAILED_PRECONDITION, reason NOT_READY: the silo has a version that was rolled back. */
+QVT_MUST_CHECK qvt_status registry_check_rolled_back(const struct registry *registry, const struct registry_silo *silo,
+                                                     qvt_error *error);
 
 /* ---- records of any kind ---- */
 

@@ -30,14 +30,16 @@ static qvt_status check(const state_message *state, qvt_error *error)
     return QVT_OK;
 }
 
-/* An open rollout goes on, from the version that it began with. */
+/* An open rollout goes on, from the version that it began with. Size and overflow stay with the current version. */
 static qvt_status put(struct draft *draft, const state_message *asked, char *actor_type, const state_message *known)
 {
     state_message state;
     quark__version__v1__actor_type_state__init(&state);
-    if (known != NULL && known->rollout != 0) {
+    bool is_open = known != NULL && known->rollout != 0 && known->rollout != PLACEMENT_OVERFLOW;
+    if (is_open || (known != NULL && strcmp(known->current_version, asked->current_version) == 0)) {
         state = *known;
-    } else {
+    }
+    if (!is_open) {
         state.current_version = asked->current_version;
         state.rolled_back_versions = asked->rolled_back_versions;
         state.n_rolled_back_versions = asked->n_rolled_back_versions;

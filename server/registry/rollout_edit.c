@@ -13,6 +13,7 @@ void rollout_edit_init(struct rollout_edit *edit, struct draft *draft)
 {
     *edit = (struct rollout_edit){.draft = draft};
     arena_init(&edit->arena, SIZE_MAX);
+    quark__version__v1__step_state__init(&edit->step_state);
 }
 
 void rollout_edit_deinit(struct rollout_edit *edit)
@@ -24,6 +25,12 @@ void *rollout_edit_alloc(struct rollout_edit *edit, size_t size)
 {
     void *memory = arena_alloc(&edit->arena, size);
     return memory == NULL ? NULL : memset(memory, 0, size);
+}
+
+void *rollout_edit_grow(struct rollout_edit *edit, const void *pointers, size_t count)
+{
+    void *grown = rollout_edit_alloc(edit, (count + 1) * sizeof(void *));
+    return grown == NULL || count == 0 ? grown : memcpy(grown, pointers, count * sizeof(void *));
 }
 
 qvt_status rollout_edit_load_states(struct rollout_edit *edit)
@@ -51,7 +58,14 @@ qvt_status rollout_edit_open(struct rollout_edit *edit, struct image *image)
 {
     edit->before = image;
     edit->rollout = message_clone(&edit->arena, image_message(image));
-    return edit->rollout == NULL ? QVT_NO_MEMORY : rollout_edit_load_states(edit);
+    if (edit->rollout == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    if (rollout_step_state(edit->rollout) != NULL) {
+        edit->step_state = *edit->rollout->step_state;
+    }
+    edit->step_time = duration_of(rollout_noted_us(edit->rollout));
+    return rollout_edit_load_states(edit);
 }
 
 /* The newest number is never deleted, because the oldest closed rollouts go first. */
@@ -77,17 +91,19 @@ uint64_t rollout_edit_next_number(const struct rollout_edit *edit)
 
 /* ---- states ---- */
 
-static void spend(struct rollout_edit *edit, int64_t us)
+static void drop_suspicions(rollout_message *rollout)
 {
-    edit->step_spent = duration_of(us);
-    edit->rollout->step_spent = &edit->step_spent;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        rollout->actor_types[i]->suspicion = NULL;
+    }
 }
 
 void rollout_edit_set_state(struct rollout_edit *edit, enum rollout_state state)
 {
-    rollout_message *rollout = edit->rollout;
-    spend(edit, duration_us(rollout->steps[rollout->step]->time) - rollout_left_us(rollout, edit->draft->now_us));
-    rollout->state = (Quark__Version__V1__RolloutState)state;
+    edit->rollout->state = (Quark__Version__V1__RolloutState)state;
+    if (state != ROLLOUT_RUNNING && state != ROLLOUT_PAUSED) {
+        drop_suspicions(edit->rollout);
+    }
 }
 
 static bool is_version(const char *text, const struct semver *version)
@@ -129,6 +145,7 @@ static void raise_floor(const struct rollout_edit *edit, type_state_message *sta
 static void complete(struct rollout_edit *edit)
 {
     rollout_edit_set_state(edit, ROLLOUT_COMPLETED);
+    edit->rollout->nothing_compared = !rollout_compared_any(edit->rollout);
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
         edit->states[i].current_version = edit->rollout->target_version;
         raise_floor(edit, &edit->states[i]);
@@ -141,10 +158,15 @@ void rollout_edit_begin_step(struct rollout_edit *edit, uint32_t step)
         complete(edit);
         return;
     }
+    if (edit->rollout->crashes != NULL && rollout_has_accepted(edit->rollout, NULL, COMPARISON_CRASHES)) {
+        edit->rollout->crashes->accepted = edit->rollout->crashes->count;
+    }
     edit->rollout->state = QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_RUNNING;
     edit->rollout->decision = NULL;
     edit->rollout->step = step;
-    spend(edit, 0);
+    drop_suspicions(edit->rollout);
+    quark__version__v1__step_state__init(&edit->step_state);
+    edit->step_time = duration_of(0);
     for (size_t i = 0; step == 0 && i < edit->rollout->n_actor_types; i++) {
         forgive(edit, &edit->states[i]);
     }
@@ -156,12 +178,10 @@ static qvt_status condemn(struct rollout_edit *edit, type_state_message *state)
     forgive(edit, state);
     size_t dropped = state->n_rolled_back_versions < ROLLED_BACK_MAX ? 0 : 1;
     size_t kept = state->n_rolled_back_versions - dropped;
-    char **versions = rollout_edit_alloc(edit, (kept + 1) * sizeof *versions);
+    char **versions =
+        rollout_edit_grow(edit, dropped > 0 ? &state->rolled_back_versions[1] : state->rolled_back_versions, kept);
     if (versions == NULL) {
         return QVT_NO_MEMORY;
-    }
-    for (size_t i = 0; i < kept; i++) {
-        versions[i] = state->rolled_back_versions[i + dropped];
     }
     versions[kept] = edit->rollout->target_version;
     state->rolled_back_versions = versions;
@@ -196,22 +216,39 @@ static void share_out(struct rollout_edit *edit, type_state_message *state)
         rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_FROZEN && rollout->decision == NULL;
     state->rollout = is_open ? rollout->number : 0;
     state->target_version = is_open ? rollout->target_version : edit->nothing;
-    state->basis_points = is_open && !is_unreadable ? rollout->steps[rollout->step]->basis_points : 0;
+    state->basis_points = is_open && !is_unreadable ? rollout_basis_points(rollout) : 0;
+    struct semver current;
+    const char *why;
+    if (semver_parse(&current, qvt_slice_text(state->current_version), &why) == QVT_OK) {
+        const struct version_facts facts =
+            registry_version_facts(edit->draft->batch->registry, qvt_slice_text(state->actor_type), &current);
+        state->size = version_facts_size(&facts, state->size);
+    }
 }
 
-static qvt_status put_records(struct rollout_edit *edit)
+/* A note leaves the states alone unless the share grows, because every caller of the types hears of a new state. */
+static qvt_status put_records(struct rollout_edit *edit, bool is_note)
 {
     struct draft *draft = edit->draft;
+    rollout_message *rollout = edit->rollout;
     char key[ROLLOUT_KEY_MAX];
-    edit->changed_at = timestamp_of(draft->now_us);
-    edit->rollout->changed_at = &edit->changed_at;
-    QVT_TRY(draft_put_message(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, edit->rollout->number),
-                              &edit->rollout->base));
-    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
+    edit->step_state.step = rollout->step;
+    edit->step_state.time = &edit->step_time;
+    rollout->step_state = &edit->step_state;
+    if (!is_note) {
+        edit->changed_at = timestamp_of(draft->now_us);
+        rollout->changed_at = &edit->changed_at;
+        rollout->step_spent = &edit->step_time;
+    }
+    QVT_TRY(draft_put_message(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
+                              &rollout->base));
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
         type_state_message *state = &edit->states[i];
-        share_out(edit, state);
-        QVT_TRY(draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(state->actor_type),
-                                  &state->base));
+        if (!is_note || state->basis_points != rollout_basis_points(rollout)) {
+            share_out(edit, state);
+            QVT_TRY(draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
+                                      qvt_slice_text(state->actor_type), &state->base));
+        }
     }
     return QVT_OK;
 }
@@ -250,9 +287,11 @@ static qvt_status purge(struct rollout_edit *edit)
 
 qvt_status rollout_edit_commit(struct rollout_edit *edit, enum change_event event, struct proposal *out)
 {
-    QVT_TRY(put_records(edit));
-    QVT_TRY(purge(edit));
-    edit->draft->audit = AUDIT_FIRST;
+    QVT_TRY(put_records(edit, event == CHANGE_ROLLOUT_NOTED));
+    if (event != CHANGE_ROLLOUT_NOTED) {
+        QVT_TRY(purge(edit));
+        edit->draft->audit = AUDIT_FIRST;
+    }
     return draft_commit(edit->draft, event, out);
 }
 

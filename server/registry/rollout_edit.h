@@ -5,9 +5,8 @@
 
 #include "base/arena.h"
 #include "server/registry/batch_state.h"
-#include "server/registry/rollout_record.h"
+#include "server/registry/rollout_view.h"
 
-typedef Quark__Version__V1__Rollout rollout_message;
 typedef Quark__Version__V1__ActorTypeState type_state_message;
 
 struct rollout_edit {
@@ -17,9 +16,9 @@ struct rollout_edit {
     rollout_message *rollout;   /* set it before rollout_edit_load_states */
     type_state_message *states; /* one for each of rollout->actor_types, in their order */
     Google__Protobuf__Timestamp changed_at;
-    Google__Protobuf__Duration step_spent;
-    Quark__Version__V1__Comparison decision;
-    char nothing[1]; /* the empty text */
+    step_state_message step_state;        /* of the rollout */
+    Google__Protobuf__Duration step_time; /* of that */
+    char nothing[1];                      /* the empty text */
 };
 
 void rollout_edit_init(struct rollout_edit *edit, struct draft *draft);
@@ -28,6 +27,9 @@ void rollout_edit_deinit(struct rollout_edit *edit);
 /* Memory that lives as long as the edit, all zero; NULL: out of memory. */
 void *rollout_edit_alloc(struct rollout_edit *edit, size_t size);
 
+/* A copy of an array of `count` pointers, with room for one more; NULL: out of memory. */
+void *rollout_edit_grow(struct rollout_edit *edit, const void *pointers, size_t count);
+
 /* Reads the record of a rollout, and the states of its types. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_edit_open(struct rollout_edit *edit, struct image *image);
 QVT_MUST_CHECK qvt_status rollout_edit_load_states(struct rollout_edit *edit);
@@ -35,7 +37,7 @@ QVT_MUST_CHECK qvt_status rollout_edit_load_states(struct rollout_edit *edit);
 /* The number of a new rollout or rollback: higher than any before. */
 uint64_t rollout_edit_next_number(const struct rollout_edit *edit);
 
-/* How much of the step's time is over stays known while the rollout stands still. */
+/* A rollout that does not run or pause has no suspicions. */
 void rollout_edit_set_state(struct rollout_edit *edit, enum rollout_state state);
 
 /* Begins the step; index steps: completes the rollout, and the target version is current. */
@@ -51,6 +53,25 @@ QVT_MUST_CHECK qvt_status rollout_edit_commit(struct rollout_edit *edit, enum ch
 /* draft_begin for a write that changes the rollout of the actor type: a write that was made before gets the rollout of then. */
 QVT_MUST_CHECK qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *meta,
                                               const char *actor_type, struct proposal *out);
+
+/* ---- rollout_note.c: each may fail with NO_MEMORY ---- */
+
+QVT_MUST_CHECK qvt_status rollout_note_baseline(struct rollout_edit *edit, rollout_type_message *type,
+                                                struct rollout_baseline baseline);
+
+/* The time and the calls of the step. evidence NULL: they stay as they are. */
+QVT_MUST_CHECK qvt_status rollout_note_step(struct rollout_edit *edit, const struct rollout_evidence *evidence);
+
+/* Raises and clears suspicions as the verdicts say. */
+QVT_MUST_CHECK qvt_status rollout_note_suspicions(struct rollout_edit *edit, const struct rollout_evidence *evidence);
+
+/* Makes the finding about the type with this index the rollout's decision. The decision before stays accepted. finding NULL: the
+ * rollout stops for another reason. */
+QVT_MUST_CHECK qvt_status rollout_note_finding(struct rollout_edit *edit, size_t type,
+                                               const struct comparison *finding);
+
+/* Whether some type had enough calls for a comparison in all steps together. */
+bool rollout_compared_any(const rollout_message *rollout);
 
 /* ---- rollout_check.c ---- */
 

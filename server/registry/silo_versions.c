@@ -99,3 +99,15 @@ qvt_status silo_versions_copy(struct registry_silo *view, const struct map *aske
     view->given = given;
     return QVT_OK;
 }
+
+bool silo_versions_are_same(const struct registry_silo *a, const struct registry_silo *b)
+{
+    struct silo_versions left = silo_versions_of(a), right = silo_versions_of(b);
+    struct silo_view_version one, other;
+    bool are_same = a->type_count == b->type_count;
+    while (are_same && silo_versions_next(&left, &one)) {
+        are_same = silo_versions_next(&right, &other) && qvt_slice_equal(one.actor_type, other.actor_type) &&
+                   qvt_slice_equal(one.plain, other.plain);
+    }
+    return are_same;
+}

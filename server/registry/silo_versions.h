@@ -24,6 +24,9 @@ struct silo_versions silo_versions_in(const struct image *image);
 /* The next version, borrowed from the silo or the image; false: no more. */
 bool silo_versions_next(struct silo_versions *versions, struct silo_view_version *out);
 
+/* Whether both have the same actor types at the same versions. */
+bool silo_versions_are_same(const struct registry_silo *a, const struct registry_silo *b);
+
 /* For the view of a record that was just encoded: it has the same versions as the silo's record before, or those of the request,
  * which are copied into `memory`. NO_MEMORY. */
 void silo_versions_keep(struct registry_silo *view, const struct registry_silo *before);

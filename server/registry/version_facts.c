@@ -1,5 +1,6 @@
 #include "server/registry/version_facts.h"
 
+#include "server/registry/rollout_record.h"
 #include "server/registry/state.h"
 
 /* Adds what the silos of a set say. */
@@ -41,13 +42,28 @@ struct version_facts registry_version_facts(const struct registry *registry, qvt
     return facts;
 }
 
+uint32_t version_facts_size(const struct version_facts *current, uint32_t size_before)
+{
+    return shares_size(size_before, current->silos.eligible, current->silos.offered + current->others.offered);
+}
+
+/* A tracker that does not know sizes may have started the open rollout. The type then begins with the silos that it had. */
+static uint32_t find_size_before(const struct registry *registry, const struct registry_type_state *state)
+{
+    bool lacks_size = state->size == 0 && placement_has_rollout(&state->placement);
+    const struct image *image = lacks_size ? registry_rollout(registry, state->placement.rollout) : NULL;
+    const rollout_type_message *type =
+        image == NULL ? NULL : rollout_find_type(image_message(image), state->actor_type);
+    return type == NULL ? state->size : type->silos;
+}
+
 uint32_t registry_type_size(const struct registry *registry, const struct registry_type_state *state)
 {
     if (state == NULL || state->placement.current == NULL) {
         return 0;
     }
     struct version_facts facts = registry_version_facts(registry, state->actor_type, state->placement.current);
-    return shares_size(state->size, facts.silos.eligible, facts.silos.offered + facts.others.offered);
+    return version_facts_size(&facts, find_size_before(registry, state));
 }
 
 bool registry_version_is_offered(const struct registry *registry, qvt_slice actor_type, const struct semver *version)
@@ -121,8 +137,8 @@ qvt_slice registry_pick_version(const struct registry *registry, qvt_slice actor
 static bool may_be_current(const void *data, const struct semver *version)
 {
     const struct registry_type_state *state = data;
-    const struct semver *target = state->placement.target;
-    return (target == NULL || semver_compare(target, version) != 0) && !registry_type_was_rolled_back(state, version);
+    bool is_target = placement_has_rollout(&state->placement) && placement_is(state->placement.target, version);
+    return !is_target && !registry_type_was_rolled_back(state, version);
 }
 
 qvt_slice registry_next_current(const struct registry *registry, const struct registry_type_state *state)

@@ -23,6 +23,9 @@ struct version_facts {
 struct version_facts registry_version_facts(const struct registry *registry, qvt_slice actor_type,
                                             const struct semver *version);
 
+/* The size of a type whose current version has these facts. */
+uint32_t version_facts_size(const struct version_facts *current, uint32_t size_before);
+
 /* The size of the type by its silos of this moment (rules/shares.h). Its record follows a little later. 0: the type has no
  * current version. state: NULL is fine. */
 uint32_t registry_type_size(const struct registry *registry, const struct registry_type_state *state);

@@ -1,20 +1,22 @@
 #include "server/service/handlers.h"
 
 #include "base/check.h"
+#include "base/wire.h"
 #include "server/service/page.h"
 #include "server/service/rollout_words.h"
 
 /* Of RolloutProgress and GetRolloutResponse (proto/quark/version/v1/version_tracker.proto). */
 enum {
     ANSWER_PROGRESS = 5,
+    ANSWER_WARNINGS = 6,
     PROGRESS_WAITS_FOR = 1,
     PROGRESS_STEP_LEFT = 2,
     PROGRESS_TARGET_SILOS = 3,
     PROGRESS_TARGET_SILOS_NEEDED = 4,
-    PROGRESS_COMPARISONS = 5
+    PROGRESS_COMPARISONS = 5,
+    PROGRESS_STALLED = 6,
+    PROGRESS_CALLED_BASIS_POINTS = 7
 };
-
-typedef Quark__Version__V1__Rollout rollout_message;
 
 /* ---- reads ---- */
 
@@ -28,34 +30,60 @@ static void encode_packed(struct encoder *encoder, uint32_t field, const Protobu
     encode_end(encoder, field, mark);
 }
 
-static void encode_progress(struct read *read, const rollout_message *rollout, const struct rollout_view *view,
-                            int64_t left_us)
+/* The suspicion, or else what stopped the rollout in this step; NULL: nothing speaks against the type. */
+static const comparison_message *find_finding(const rollout_message *rollout, const rollout_type_message *type)
 {
-    struct encoder *encoder = &read->encoder;
+    const comparison_message *decision = rollout->decision;
+    bool is_decided = decision != NULL && strcmp(decision->actor_type, type->actor_type) == 0;
+    return type->suspicion != NULL ? type->suspicion : is_decided ? decision : NULL;
+}
+
+static void encode_calls(struct encoder *encoder, const rollout_message *rollout,
+                         const struct rollout_evidence *evidence)
+{
+    double target = 0, all = 0;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct rollout_type_evidence *type = &evidence->types[i];
+        const comparison_message *finding = find_finding(rollout, rollout->actor_types[i]);
+        struct comparison shown = type->verdict.step;
+        struct rollout_comparison room;
+        shown.verdict = finding != NULL ? (enum comparison_verdict)finding->verdict : shown.verdict;
+        encode_packed(encoder, PROGRESS_COMPARISONS,
+                      &rollout_comparison_make(&room, rollout->actor_types[i], &shown)->base);
+        target += (double)comparison_count(&type->calls.target);
+        all += (double)comparison_count(&type->calls.target) + (double)comparison_count(&type->calls.current);
+    }
+    if (all > 0) {
+        encode_note(encoder, wire_put_varint(encoder->out, PROGRESS_CALLED_BASIS_POINTS,
+                                             (uint64_t)(target / all * ROLLOUT_BASIS_POINTS_ALL + 0.5)));
+    }
+}
+
+static void encode_progress(struct encoder *encoder, const rollout_message *rollout,
+                            const struct rollout_status *status)
+{
+    const struct rollout_view *view = &status->view;
     char words[ROLLOUT_WORDS_MAX];
     size_t mark = encode_begin(encoder);
-    rollout_describe_wait(words, rollout, view, left_us);
+    rollout_describe_wait(words, rollout, view);
     encode_bytes(encoder, PROGRESS_WAITS_FOR, qvt_slice_text(words));
-    encode_time_us(encoder, PROGRESS_STEP_LEFT, left_us);
-    encode_uint(encoder, PROGRESS_TARGET_SILOS, view->types[view->plan.type].target_silos);
+    encode_time_us(encoder, PROGRESS_STEP_LEFT, view->question.left_us > 0 ? view->question.left_us : 0);
+    encode_uint(encoder, PROGRESS_TARGET_SILOS, view->plan.silos);
     encode_uint(encoder, PROGRESS_TARGET_SILOS_NEEDED, view->plan.needed);
-    for (size_t i = 0; i < view->count; i++) {
-        encode_packed(encoder, PROGRESS_COMPARISONS, &view->comparisons[i].message.base);
-    }
+    encode_uint(encoder, PROGRESS_STALLED, status->is_stalled);
+    encode_calls(encoder, rollout, view->evidence);
     encode_end(encoder, ANSWER_PROGRESS, mark);
 }
 
-static qvt_status add_progress(struct read *read, struct image *image, const rollout_message *rollout)
+static qvt_status add_progress(struct read *read, const rollout_message *rollout)
 {
-    const struct rollouts *rollouts = upgrade_rollouts(read->cluster->upgrade);
-    int64_t left_us = rollouts_left_us(rollouts, image, rollout);
-    struct rollout_view view;
-    qvt_status status = rollout_view_init(&view, read->registry, rollout, left_us, rollouts->calls);
-    if (status == QVT_OK) {
-        encode_progress(read, rollout, &view, left_us);
+    struct rollout_status status;
+    qvt_status result = rollouts_status(upgrade_rollouts(read->cluster->upgrade), rollout, &status);
+    if (result == QVT_OK) {
+        encode_progress(&read->encoder, rollout, &status);
     }
-    rollout_view_deinit(&view);
-    return status;
+    rollout_view_deinit(&status.view);
+    return result == QVT_NOT_FOUND ? QVT_OK : result;
 }
 
 static qvt_status get_rollout(struct read *read, const void *message, qvt_error *error)
@@ -69,8 +97,9 @@ static qvt_status get_rollout(struct read *read, const void *message, qvt_error 
     }
     encode_message(&read->encoder, ANSWER_BODY, image_value(image));
     if (rollout_is_open(rollout_state_of(image))) {
-        encode_note(&read->encoder, add_progress(read, image, image_message(image)));
+        encode_note(&read->encoder, add_progress(read, image_message(image)));
     }
+    rollout_warn_of_silos(&read->encoder, ANSWER_WARNINGS, read->registry, image_message(image));
     return QVT_OK;
 }
 
@@ -126,12 +155,11 @@ SERVICE_HANDLER(handle_control_rollout, ControlRollout)
 
 /* ---- readiness ---- */
 
-static qvt_status answer_nothing(struct read *read, const void *message, qvt_error *error)
+static qvt_status check_ready_before(struct read *read, const void *message, qvt_error *error)
 {
-    (void)read;
-    (void)message;
-    (void)error;
-    return QVT_OK;
+    const Quark__Version__V1__CheckSiloReadyRequest *request = message;
+    const struct registry_silo *silo = registry_silo(read->registry, qvt_slice_text(request->silo_id));
+    return silo == NULL ? QVT_OK : registry_check_rolled_back(read->registry, silo, error);
 }
 
 /* What the mirror knows is enough for a silo that was ready before, so its probes succeed also while the store is out of reach. */
@@ -145,14 +173,15 @@ static bool was_ready(const struct service *service, const Quark__Version__V1__C
     }
     const struct registry_silo *silo =
         registry_silo(replica_registry(cluster->replica), qvt_slice_text(request->silo_id));
-    return silo != NULL && silo->was_ready && silo->status != PLACEMENT_DEAD;
+    return silo != NULL && registry_silo_was_ready(silo);
 }
 
 SERVICE_HANDLER(handle_check_silo_ready, CheckSiloReady)
 {
     const struct command command = {.kind = COMMAND_NOTE_READY, .note_ready = request};
     if (was_ready(self, request)) {
-        read_serve(self, unary, &(struct read_plan){.cluster = request->cluster, .answer = answer_nothing});
+        read_serve(self, unary,
+                   &(struct read_plan){.cluster = request->cluster, .request = request, .answer = check_ready_before});
     } else {
         write_serve(self, unary, request->cluster, "", &command);
     }

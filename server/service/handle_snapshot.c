@@ -12,7 +12,7 @@
 #include "server/service/silo_reasons.h"
 
 /* Of ActorTypeState (proto/quark/version/v1/upgrade.proto). */
-enum { TYPE_STATE_ROLLOUT = 3, TYPE_STATE_TARGET_VERSION, TYPE_STATE_BASIS_POINTS };
+enum { TYPE_STATE_ROLLOUT = 3, TYPE_STATE_TARGET_VERSION, TYPE_STATE_BASIS_POINTS, TYPE_STATE_SIZE = 8 };
 
 /* Fields of Snapshot and SnapshotRecord (proto/quark/version/v1/version_tracker.proto). */
 enum {
@@ -48,7 +48,7 @@ static void encode_type(struct encoder *encoder, const struct image *image)
     size_t mark = encode_begin(encoder);
     while (wire_next(&rest, &field)) {
         if (field.number != TYPE_STATE_ROLLOUT && field.number != TYPE_STATE_TARGET_VERSION &&
-            field.number != TYPE_STATE_BASIS_POINTS) {
+            field.number != TYPE_STATE_BASIS_POINTS && field.number != TYPE_STATE_SIZE) {
             encode_note(encoder, buf_append_slice(encoder->out, field.raw));
         }
     }

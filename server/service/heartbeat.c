@@ -1,6 +1,9 @@
 #include "server/service/handlers.h"
 
+#include <stdlib.h>
+
 #include "base/check.h"
+#include "base/message.h"
 #include "server/service/answer.h"
 
 typedef Quark__Version__V1__HeartbeatRequest heartbeat_request;
@@ -18,7 +21,7 @@ enum {
 struct beat {
     struct cluster *cluster;
     qvt_rpc_unary *unary;
-    bool is_empty; /* the silo says that it has no actors left */
+    const heartbeat_request *request;
 };
 
 /* Finds the cluster. A heartbeat never creates one. If others write the store too, only the store knows whether
@@ -42,7 +45,7 @@ static qvt_status find_cluster(struct service *service, const heartbeat_request 
 
 static void encode_drain(struct encoder *encoder, const struct beat *beat, const struct registry_silo *silo)
 {
-    struct drains_answer drain = drains_hear(upgrade_drains(beat->cluster->upgrade), silo, beat->is_empty);
+    struct drains_answer drain = drains_hear(upgrade_drains(beat->cluster->upgrade), silo, beat->request->empty);
     encode_uint(encoder, HEARTBEAT_DRAIN_PHASE, drain.phase);
     if (drain_runs(drain.phase)) {
         cluster_wake(beat->cluster);
@@ -50,10 +53,15 @@ static void encode_drain(struct encoder *encoder, const struct beat *beat, const
     }
 }
 
+/* Only the calls of a heartbeat that is answered count, because the silo sends the others again. */
 static struct encoder encode(const struct beat *beat, const struct replica_heartbeat *heartbeat)
 {
     struct service *service = beat->cluster->service;
     service->metrics.heartbeats++;
+    if (heartbeat->silo != NULL) {
+        calls_note(upgrade_calls(beat->cluster->upgrade), heartbeat->silo, beat->request);
+        cluster_touch(beat->cluster);
+    }
     struct encoder encoder = answer_begin(service, &heartbeat->position, replica_mirror_age_ms(beat->cluster->replica));
     encode_uint(&encoder, HEARTBEAT_INCARNATION, heartbeat->incarnation);
     encode_uint(&encoder, HEARTBEAT_REMAINING, heartbeat->lease_remaining_ms);
@@ -83,12 +91,11 @@ SERVICE_HANDLER(handle_heartbeat, Heartbeat)
         return;
     }
     beat->unary = unary;
-    beat->is_empty = request->empty;
+    beat->request = request;
     if (find_cluster(self, request, &beat->cluster, &error) != QVT_OK) {
         answer_fail(unary, &error);
         return;
     }
-    calls_note(upgrade_calls(beat->cluster->upgrade), request);
     replica_heartbeat(beat->cluster->replica, request, on_answer, beat);
 }
 
@@ -97,7 +104,8 @@ SERVICE_HANDLER(handle_heartbeat, Heartbeat)
 /* Each request gets an answer, in order; the first refusal ends the stream. At most one request is with the replica:
  * the call is held meanwhile. */
 struct stream {
-    struct beat beat; /* the one at hand */
+    struct beat beat;        /* the one at hand */
+    heartbeat_request *copy; /* of its request, until it is answered */
     qvt_rpc_server_call *call;
     bool asked; /* the replica owes an answer */
     bool held;
@@ -117,10 +125,12 @@ static void on_stream_answer(void *data, const struct replica_heartbeat *heartbe
     struct stream *stream = data;
     stream->asked = false;
     if (heartbeat->status != QVT_OK) {
+        free(stream->copy);
         answer_fail(stream->beat.unary, heartbeat->error);
         return;
     }
     const struct encoder encoder = encode(&stream->beat, heartbeat);
+    free(stream->copy);
     qvt_slice answer = buf_slice(encoder.out);
     if (encoder.status != QVT_OK || qvt_rpc_server_call_send(stream->call, &answer, 1) == QVT_NO_MEMORY) {
         answer_fail_without_memory(stream->beat.unary);
@@ -152,11 +162,15 @@ static void on_message(void *self, qvt_rpc_server_call *call, const heartbeat_re
         answer_fail(stream->beat.unary, &error);
         return;
     }
-    stream->beat.is_empty = request->empty;
+    stream->beat.request = stream->copy = malloc(message_copy_size(&request->base));
+    if (stream->copy == NULL) {
+        answer_fail_without_memory(stream->beat.unary);
+        return;
+    }
+    (void)message_copy(stream->copy, &request->base);
     stream->asked = true;
     stream->held = true;
     qvt_rpc_server_call_hold(call);
-    calls_note(upgrade_calls(stream->beat.cluster->upgrade), request);
     replica_heartbeat(stream->beat.cluster->replica, request, on_stream_answer, stream);
 }
 

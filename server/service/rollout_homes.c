@@ -64,7 +64,7 @@ static qvt_status check_type(const struct cluster *cluster, qvt_slice actor_type
 {
     const struct registry *registry = replica_registry(cluster->replica);
     const struct registry_type_state *state = registry_type_state(registry, actor_type);
-    if (!registry_type_has_homes(registry, actor_type) || (state != NULL && state->placement.rollout != 0)) {
+    if (!registry_type_has_homes(registry, actor_type) || (state != NULL && placement_has_rollout(&state->placement))) {
         return QVT_OK;
     }
     struct outlook outlook = {

@@ -1,5 +1,9 @@
-/* Who does not come along when a rollout starts. */
+/* What operators should know when they start a rollout, control it, or look at it. */
+#include <inttypes.h>
+
+#include "base/utf8.h"
 #include "rules/range.h"
+#include "server/registry/version_facts.h"
 #include "server/service/rollout_words.h"
 #include "server/upgrade/questions.h"
 
@@ -7,8 +11,16 @@
 #define CALLERS_NAMED 5u
 #define CALLERS_READ 256u
 
-typedef Quark__Version__V1__Rollout rollout_message;
 typedef Quark__Version__V1__RolloutType type_message;
+
+#define WARN(encoder, field, ...)                                                                                      \
+    do {                                                                                                               \
+        size_t mark_ = encode_begin(encoder);                                                                          \
+        encode_note(encoder, buf_printf((encoder)->out, __VA_ARGS__));                                                 \
+        encode_end(encoder, field, mark_);                                                                             \
+    } while (0)
+
+/* ---- callers who do not come along ---- */
 
 /* A type's policy, and the target that callers may not get by it. */
 struct barrier {
@@ -111,8 +123,8 @@ static const char *mode_name(enum placement_mode mode)
     return value == NULL ? "one of a newer tracker" : value->name + strlen("COMPATIBILITY_MODE_");
 }
 
-static void warn(struct encoder *encoder, uint32_t field, const struct registry *registry,
-                 const struct demanded *demanded, const rollout_message *rollout, const type_message *type)
+static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                           const struct demanded *demanded, const rollout_message *rollout, const type_message *type)
 {
     struct barrier barrier = {.actor_type = qvt_slice_text(type->actor_type)};
     struct buf text = BUF_INIT;
@@ -136,17 +148,106 @@ static void warn(struct encoder *encoder, uint32_t field, const struct registry 
     buf_deinit(&text);
 }
 
-void rollout_encode_warnings(struct encoder *encoder, uint32_t field, const struct registry *registry,
-                             struct demand *demand, const struct image *image)
+/* ---- silos ---- */
+
+static void warn_of_current(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                            const struct registry_type_state *state)
 {
-    const rollout_message *rollout = image_message(image);
+    const struct placement_state *placement = &state->placement;
+    uint32_t share = ROLLOUT_BASIS_POINTS_ALL - (placement_has_rollout(placement) ? placement->basis_points : 0);
+    uint32_t size = registry_type_size(registry, state);
+    uint32_t silos = registry_version_facts(registry, state->actor_type, placement->current).silos.offered;
+    if (share > 0 && silos == 0) {
+        WARN(encoder, field, "no silo offers version %s of \"%s\", so its actors go to other versions if there are any",
+             UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type));
+    } else if (placement->rollout == PLACEMENT_OVERFLOW) {
+        WARN(encoder, field,
+             "version %s of \"%s\" has %" PRIu32 " of the %" PRIu32 " silos that its actors need, so version %s takes "
+             "%g%% of them without a rollout",
+             UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type), silos, size,
+             UTF8_SHORT(state->target_version), placement->basis_points / 100.0);
+    } else if (shares_is_short(size, share, silos)) {
+        WARN(encoder, field, "version %s of \"%s\" has %" PRIu32 " of the %" PRIu32 " silos that its actors need",
+             UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type), silos, shares_needed(size, share));
+    }
+}
+
+void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                           const rollout_message *rollout)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct registry_type_state *state =
+            registry_type_state(registry, qvt_slice_text(rollout->actor_types[i]->actor_type));
+        if (state != NULL && state->placement.current != NULL) {
+            warn_of_current(encoder, field, registry, state);
+        }
+    }
+}
+
+static void warn_of_target(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                           const rollout_message *rollout)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        struct rollout_plan_type type;
+        if (rollout_read_type(registry, rollout, i, &type) != QVT_OK) {
+            return;
+        }
+        uint32_t needed = rollout_silos_needed(&type, rollout_basis_points(rollout));
+        if (rollout_silos_counted(&type) < needed) {
+            WARN(encoder, field,
+                 "version %s of \"%s\" has %" PRIu32 " of the %" PRIu32 " silos that %g%% of the actors need",
+                 rollout->target_version, UTF8_SHORT_TEXT(rollout->actor_types[i]->actor_type),
+                 rollout_silos_counted(&type), needed, rollout_basis_points(rollout) / 100.0);
+        }
+    }
+}
+
+/* ---- commands ---- */
+
+static bool is_offered(const struct registry *registry, const type_message *type)
+{
+    struct semver from;
+    const char *why;
+    return semver_parse(&from, qvt_slice_text(type->from_version), &why) == QVT_OK &&
+           registry_version_is_offered(registry, qvt_slice_text(type->actor_type), &from);
+}
+
+void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                           struct demand *demand, const rollout_message *rollout)
+{
     struct demanded demanded = {.now_us = demand_now_us(demand)};
     if (questions_read(&demanded.questions, demand) != QVT_OK) {
         encode_note(encoder, QVT_NO_MEMORY);
         return;
     }
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        warn(encoder, field, registry, &demanded, rollout, rollout->actor_types[i]);
+        const type_message *type = rollout->actor_types[i];
+        warn_of_policy(encoder, field, registry, &demanded, rollout, type);
+        if (rollout_lacks_control(rollout, type)) {
+            WARN(encoder, field,
+                 "the calls of \"%s\" cannot be compared: a single step of 100%% leaves version %s no calls, and it "
+                 "has reported fewer than %u in the last 10 minutes",
+                 UTF8_SHORT_TEXT(type->actor_type), type->from_version, COMPARISON_CALLS_MIN);
+        }
+        if (rollout->n_steps == 1 && !is_offered(registry, type)) {
+            WARN(encoder, field, "no silo offers version %s of \"%s\", so a rollback has nowhere to go",
+                 type->from_version, UTF8_SHORT_TEXT(type->actor_type));
+        }
     }
     questions_deinit(&demanded.questions);
+    rollout_warn_of_silos(encoder, field, registry, rollout);
+}
+
+void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                             const rollout_message *rollout, int action, bool ends_freeze)
+{
+    if (ends_freeze) {
+        WARN(encoder, field, "the rollout was frozen because of a finding against version %s, and this overrides it",
+             rollout->target_version);
+    }
+    if (action == QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ADVANCE &&
+        rollout_is_open((enum rollout_state)rollout->state)) {
+        warn_of_target(encoder, field, registry, rollout);
+    }
+    rollout_warn_of_silos(encoder, field, registry, rollout);
 }

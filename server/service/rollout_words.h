@@ -4,20 +4,27 @@
 
 #include "server/service/encode.h"
 #include "server/upgrade/demand.h"
-#include "server/upgrade/rollout_view.h"
+#include "server/upgrade/rollouts.h"
 
 #define ROLLOUT_WORDS_MAX 1024u
 
-/* What the open rollout waits for. left_us: the rest of the step's time. */
-void rollout_describe_wait(char out[ROLLOUT_WORDS_MAX], const Quark__Version__V1__Rollout *rollout,
-                           const struct rollout_view *view, int64_t left_us);
+/* What the open rollout waits for. */
+void rollout_describe_wait(char out[ROLLOUT_WORDS_MAX], const rollout_message *rollout,
+                           const struct rollout_view *view);
 
-/* ---- rollout_warnings.c ---- */
+/* ---- rollout_warnings.c: each adds its warnings to the answer as texts in this field ---- */
 
-/* Adds a warning to the answer for each actor type whose policy keeps callers of the version before from the target. It
- * names those who asked in the last 10 minutes. */
-void rollout_encode_warnings(struct encoder *encoder, uint32_t field, const struct registry *registry,
-                             struct demand *demand, const struct image *rollout);
+/* Of types whose current version has too few silos for its actors. */
+void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                           const rollout_message *rollout);
+
+/* The same, and of types that cannot be compared, and of policies that keep callers of the version before from the target. */
+void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                           struct demand *demand, const rollout_message *rollout);
+
+/* Of what the action has led to. ends_freeze: as in the command. */
+void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                             const rollout_message *rollout, int action, bool ends_freeze);
 
 /* ---- rollout_homes.c ---- */
 

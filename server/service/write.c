@@ -10,7 +10,7 @@
 #include "server/service/finds.h"
 #include "server/service/rollout_words.h"
 
-enum { ANSWER_WARNINGS = 5 }; /* of StartRolloutResponse */
+enum { ANSWER_WARNINGS = 5 }; /* of StartRolloutResponse and ControlRolloutResponse */
 
 /* How long writes wait after a new cluster could not be loaded. */
 #define WAITING_US INT64_C(4000000)
@@ -23,6 +23,7 @@ struct write {
     const char *request_id;
     struct service_caller caller;
     struct command command;
+    bool ends_freeze; /* for the command */
 };
 
 /* cluster: NULL if nobody created it. */
@@ -48,8 +49,12 @@ static void reply(const struct write *write, const struct replica_outcome *outco
         encode_note(&encoder, buf_append_slice(encoder.out, write->command.drain_silo.checked));
     }
     if (write->command.kind == COMMAND_START_ROLLOUT && outcome->image != NULL) {
-        rollout_encode_warnings(&encoder, ANSWER_WARNINGS, replica_registry(replica), finds_demand(write->cluster),
-                                outcome->image);
+        rollout_warn_of_start(&encoder, ANSWER_WARNINGS, replica_registry(replica), finds_demand(write->cluster),
+                              image_message(outcome->image));
+    }
+    if (write->command.kind == COMMAND_CONTROL_ROLLOUT && outcome->image != NULL) {
+        rollout_warn_of_control(&encoder, ANSWER_WARNINGS, replica_registry(replica), image_message(outcome->image),
+                                (int)write->command.control_rollout->action, write->ends_freeze);
     }
     answer_end(&encoder, write->unary);
 }
@@ -112,6 +117,14 @@ static void on_outcome(void *data, const struct replica_outcome *outcome)
     }
 }
 
+/* If the other trackers could not be asked, the baseline has only what this one knows. */
+static void on_baseline(void *data, qvt_status status)
+{
+    struct write *write = data;
+    (void)status;
+    replica_submit(write->cluster->replica, &write->command, on_outcome, write);
+}
+
 static void submit(struct write *write)
 {
     struct cluster *cluster = write->cluster;
@@ -122,7 +135,15 @@ static void submit(struct write *write)
         return;
     }
     cluster->submitted++;
-    replica_submit(cluster->replica, &write->command, on_outcome, write);
+    write->command.witness = &upgrade_rollouts(cluster->upgrade)->witness;
+    if (write->command.kind == COMMAND_CONTROL_ROLLOUT) {
+        write->command.ends_freeze = &write->ends_freeze;
+    }
+    if (write->command.kind == COMMAND_START_ROLLOUT) {
+        exchange_ask(&upgrade_calls(cluster->upgrade)->baseline.exchange, on_baseline, write);
+    } else {
+        replica_submit(cluster->replica, &write->command, on_outcome, write);
+    }
 }
 
 static struct write *take_waiting(struct cluster *cluster)

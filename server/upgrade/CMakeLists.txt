@@ -1,18 +1,21 @@
 qvt_library(qvt_upgrade
     SOURCES
         acks.c
+        baseline.c
         calls.c
         demand.c
         demand_exchange.c
         drains.c
         exchange.c
+        measure.c
         open_drains.c
         questions.c
-        rollout_view.c
+        reports.c
         rollouts.c
         stop_check.c
         stop_shares.c
         type_silos.c
+        types.c
         upgrade.c
         versions.c
     LINK qvt_replica qvt_store qvt_registry qvt_rules qvt_messages qvt_base)

@@ -4,10 +4,11 @@
 #include "base/wire.h"
 
 #define HURRY_US INT64_C(250000)
+#define FRESH_US INT64_C(3000000)
 #define CALM_US INT64_C(20000000) /* well below the time for which the others keep what was told */
 
 /* Fields of what trackers tell each other. The times are those of the store's wall clock, and left out if there is none. */
-enum { TOLD_REVISION = 1, TOLD_FOUND = 2, TOLD_LEFT = 3 };
+enum { TOLD_REVISION = 1, TOLD_FOUND = 2, TOLD_LEFT = 3, TOLD_KNOWS_OVERFLOW = 4 };
 
 static int64_t later(int64_t a_us, int64_t b_us)
 {
@@ -28,6 +29,7 @@ static qvt_status tell(void *data, struct buf *out)
     struct acks *acks = data;
     acks_look(acks);
     QVT_TRY(wire_put_varint(out, TOLD_REVISION, acks->own.revision));
+    QVT_TRY(wire_put_varint(out, TOLD_KNOWS_OVERFLOW, 1));
     QVT_TRY(put_time(acks, TOLD_FOUND, acks->own.found_us, out));
     return put_time(acks, TOLD_LEFT, acks->own.left_us, out);
 }
@@ -45,6 +47,7 @@ static void hear(void *data, const struct store_soft *values, size_t count)
     struct acks_state *others = &acks->others;
     *others = (struct acks_state){UINT64_MAX, INT64_MIN, INT64_MIN};
     acks->heard_us = store_monotonic_us(acks->store);
+    acks->older_count = count;
     for (size_t i = 0; i < count; i++) {
         qvt_slice rest = values[i].value;
         struct wire_field field;
@@ -54,6 +57,7 @@ static void hear(void *data, const struct store_soft *values, size_t count)
             case TOLD_REVISION: revision = field.value; break;
             case TOLD_FOUND: others->found_us = later(others->found_us, read_time(acks, field.value)); break;
             case TOLD_LEFT: others->left_us = later(others->left_us, read_time(acks, field.value)); break;
+            case TOLD_KNOWS_OVERFLOW: acks->older_count--; break;
             default: break;
             }
         }
@@ -79,6 +83,17 @@ void acks_look(struct acks *acks)
 void acks_turn(struct acks *acks, int64_t now_us, bool hurry)
 {
     exchange_turn(&acks->exchange, now_us, hurry ? HURRY_US : CALM_US);
+}
+
+bool acks_keep_fresh(struct acks *acks, int64_t now_us)
+{
+    exchange_turn(&acks->exchange, now_us, FRESH_US / 3);
+    return acks->heard_us >= now_us - FRESH_US;
+}
+
+bool acks_others_know_overflow(const struct acks *acks)
+{
+    return !store_is_shared(acks->store) || (acks->heard_us != INT64_MIN && acks->older_count == 0);
 }
 
 int64_t acks_deadline_us(const struct acks *acks)

@@ -26,6 +26,7 @@ struct acks {
     struct acks_state own;    /* as acks_look found it */
     struct acks_state others; /* the worst of what the other trackers told */
     int64_t heard_us;         /* when they were last heard; INT64_MIN: never */
+    size_t older_count;       /* how many of them do not know overflows */
 };
 
 void acks_init(struct acks *acks, const struct acks_source *source, struct replica *replica, struct store *store,
@@ -35,6 +36,12 @@ void acks_init(struct acks *acks, const struct acks_source *source, struct repli
  * enough that the others know of this tracker, should it die. */
 void acks_turn(struct acks *acks, int64_t now_us, bool hurry);
 int64_t acks_deadline_us(const struct acks *acks);
+
+/* Asks the other trackers each second while it is called. Returns whether they were heard in the last few seconds. */
+bool acks_keep_fresh(struct acks *acks, int64_t now_us);
+
+/* Whether every other tracker on the store knew overflows (PLACEMENT_OVERFLOW) when they were last heard. */
+bool acks_others_know_overflow(const struct acks *acks);
 
 /* Looks at the callers of this tracker. */
 void acks_look(struct acks *acks);

@@ -1,16 +1,35 @@
-/* How the calls of actor types in open rollouts end, by version, in this step of the rollout. Silos report their calls with
- * heartbeats. On a store that trackers share, each of them also knows what the others were told. */
+/* Counts the calls that silos report with their heartbeats: for the baseline, and for the steps of open rollouts. On a store that
+ * trackers share, each of them also knows what the others were told. */
 #ifndef QVT_SERVER_UPGRADE_CALLS_H
 #define QVT_SERVER_UPGRADE_CALLS_H
 
-#include "rules/comparison.h"
-#include "server/registry/table.h"
-#include "server/upgrade/exchange.h"
+#include "server/upgrade/baseline.h"
+#include "server/upgrade/reports.h"
+
+/* What the calls of a rollout's types are counted for. Times: store_monotonic_us. */
+struct calls_step {
+    uint64_t rollout;
+    int64_t started_at_us; /* of the rollout, by the wall clock. A cluster that is made again has the same numbers */
+    uint32_t step;
+    int64_t warm_us; /* as for verdict_count */
+};
+
+/* The calls of one type in the step that runs. Its owner sets it up, and clears the counts that are outdated. */
+struct calls_of_type {
+    const struct calls_step *step;
+    qvt_slice actor_type;
+    uint64_t suspicion;   /* the revision that raised it; 0: there is none */
+    int64_t suspected_us; /* as for verdict_count */
+    struct verdict_counts own;
+    struct verdict_counts others;
+};
 
 struct calls {
     struct table types; /* struct calls_of_type */
-    struct replica *replica;
+    struct reports reports;
+    struct baseline baseline;
     struct exchange exchange;
+    bool has_news; /* calls of an open rollout were counted; the one who judges them clears it */
 };
 
 /* Everything is borrowed. The calls must stay until the replica is closed. */
@@ -20,12 +39,15 @@ void calls_deinit(struct calls *calls);
 void calls_turn(struct calls *calls, int64_t now_us);
 int64_t calls_deadline_us(const struct calls *calls);
 
-/* Counts the calls that a heartbeat reports, if it is of the silo's present incarnation. Calls of a type count only if the
- * silo offers the type at this version, and if the version is the target or the current one of an open rollout. */
-void calls_note(struct calls *calls, const Quark__Version__V1__HeartbeatRequest *heartbeat);
+/* Counts for the type until calls_remove. It is borrowed. There is room in calls->types (table_reserve). */
+void calls_add(struct calls *calls, struct calls_of_type *type);
+void calls_remove(struct calls *calls, const struct calls_of_type *type);
 
-/* Compares both versions of the type's open rollout by their calls in this step. In the last step everything belongs to the
- * target, so the current version's calls of the step before count too. Without an open rollout: TOO_FEW. */
-struct comparison calls_compare(struct calls *calls, qvt_slice actor_type);
+/* The heartbeat of the silo was answered. Calls of a type count only if the silo offers the type at this version. */
+void calls_note(struct calls *calls, const struct registry_silo *silo,
+                const Quark__Version__V1__HeartbeatRequest *heartbeat);
+
+/* The counts of all trackers. */
+struct verdict_counts calls_sum(const struct calls_of_type *type);
 
 #endif

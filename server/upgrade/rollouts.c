@@ -2,255 +2,214 @@
 
 #include <stdlib.h>
 
-#include "base/array.h"
 #include "base/check.h"
-#include "server/registry/version_facts.h"
 
-#define LOOK_EVERY_US INT64_C(50000)
-#define COMPARE_EVERY_US INT64_C(1000000)
+/* After a look, other work has its turn for so long. */
+#define REST_US INT64_C(50000)
+#define REST_A_TYPE_US INT64_C(100)
+
 #define RETRY_US INT64_C(1000000)
 
-/* When something about a record is due: the end of a rollout's step, or a new current version of a type. Each change puts another
- * image, so the image says which state of the record is meant. */
-struct rollouts_timer {
-    struct image *image; /* with a reference */
-    int64_t due_us;
-    int64_t compared_us; /* when the calls of a rollout were compared last */
-    bool is_needed;      /* by the look that is being made */
+struct open_rollout {
+    uint64_t number;
+    struct measure *measure;
+    int64_t retry_us; /* no command before, unless the record changes */
 };
 
-void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls)
+static bool has_number(const void *item, const void *key)
 {
-    *rollouts = (struct rollouts){.replica = replica, .store = store, .calls = calls, .next_us = INT64_MAX};
+    return ((const struct open_rollout *)item)->number == *(const uint64_t *)key;
 }
 
-void rollouts_deinit(struct rollouts *rollouts)
+static struct open_rollout *find_number(const struct rollouts *rollouts, uint64_t number)
 {
-    for (size_t i = 0; i < rollouts->timer_count; i++) {
-        image_unref(rollouts->timers[i].image);
-    }
-    free(rollouts->timers);
-    image_unref(rollouts->image);
+    return table_find(&rollouts->open, table_hash_number(number), has_number, &number);
 }
 
-/* ---- timers ---- */
-
-static struct rollouts_timer *find_timer(const struct rollouts *rollouts, const struct image *image)
+static struct measure *find_measure(const struct rollouts *rollouts, const rollout_message *rollout)
 {
-    for (size_t i = 0; i < rollouts->timer_count; i++) {
-        if (rollouts->timers[i].image == image) {
-            return &rollouts->timers[i];
-        }
-    }
-    return NULL;
+    const struct open_rollout *open = find_number(rollouts, rollout->number);
+    return open != NULL && measure_is_of(open->measure, rollout) ? open->measure : NULL;
 }
 
-/* Keeps the record's timer, or makes one that is due then. Borrowed until the next call; NULL: out of memory. */
-static struct rollouts_timer *keep_timer(struct rollouts *rollouts, struct image *image, int64_t due_us)
+/* ---- following the mirror ---- */
+
+static void drop(struct rollouts *rollouts, struct open_rollout *open)
 {
-    struct rollouts_timer *timer = find_timer(rollouts, image);
-    if (timer == NULL) {
-        struct rollouts_timer *timers = array_grow(rollouts->timers, rollouts->timer_count, sizeof *timers);
-        if (timers == NULL) {
-            return NULL;
-        }
-        rollouts->timers = timers;
-        timer = &timers[rollouts->timer_count++];
-        *timer = (struct rollouts_timer){.image = image_ref(image), .due_us = due_us};
-    }
-    timer->is_needed = true;
-    return timer;
+    table_remove(&rollouts->open, table_hash_number(open->number), open);
+    measure_free(open->measure);
+    free(open);
 }
 
-static void drop_timers(struct rollouts *rollouts)
+static qvt_status add(struct rollouts *rollouts, struct image *image, bool was_open)
 {
-    size_t kept = 0;
-    for (size_t i = 0; i < rollouts->timer_count; i++) {
-        struct rollouts_timer timer = rollouts->timers[i];
-        if (timer.is_needed) {
-            timer.is_needed = false;
-            rollouts->timers[kept++] = timer;
-        } else {
-            image_unref(timer.image);
-        }
-    }
-    rollouts->timer_count = kept;
-}
-
-int64_t rollouts_left_us(const struct rollouts *rollouts, const struct image *image,
-                         const Quark__Version__V1__Rollout *rollout)
-{
-    const struct rollouts_timer *timer = find_timer(rollouts, image);
-    if (timer == NULL || rollout->state != QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_RUNNING) {
-        return rollout_left_us(rollout, store_wall_us(rollouts->store));
-    }
-    int64_t left_us = timer->due_us - store_monotonic_us(rollouts->store);
-    return left_us < 0 ? 0 : left_us;
-}
-
-/* ---- commands ---- */
-
-static void on_outcome(void *data, const struct replica_outcome *outcome)
-{
-    struct rollouts *rollouts = data;
-    rollouts->is_busy = false;
-    rollouts->next_us = store_monotonic_us(rollouts->store) + (outcome->status == QVT_OK ? LOOK_EVERY_US : RETRY_US);
-    image_unref(rollouts->image);
-    rollouts->image = NULL;
-}
-
-/* The image keeps what the command borrows. */
-static void submit(struct rollouts *rollouts, struct image *image, const struct command *command)
-{
-    rollouts->is_busy = true;
-    rollouts->image = image_ref(image);
-    replica_submit(rollouts->replica, command, on_outcome, rollouts);
-}
-
-/* ---- rollouts ---- */
-
-static void wake_at(struct rollouts *rollouts, int64_t at_us)
-{
-    rollouts->next_us = at_us < rollouts->next_us ? at_us : rollouts->next_us;
-}
-
-/* The first comparison that speaks against the target version, kept until the command ends; NULL: none does. */
-static const Quark__Version__V1__Comparison *keep_decision(struct rollouts *rollouts, const struct rollout_view *view)
-{
-    const struct rollout_comparison *found = &view->comparisons[view->plan.type];
-    if (!view->types[view->plan.type].is_worse) {
-        return NULL;
-    }
-    rollouts->decision = *found;
-    rollouts->decision.message.target = &rollouts->decision.target;
-    rollouts->decision.message.current = &rollouts->decision.current;
-    return &rollouts->decision.message;
-}
-
-static void act(struct rollouts *rollouts, struct image *image, const Quark__Version__V1__Rollout *rollout,
-                const struct rollout_view *view)
-{
-    struct command command = {.kind = COMMAND_MOVE_ROLLOUT};
-    command.move_rollout.number = rollout->number;
-    command.move_rollout.mod_revision = image_origin(image).revision;
-    command.move_rollout.decision = keep_decision(rollouts, view);
-    command.move_rollout.decided_type = view->plan.type;
-    submit(rollouts, image, &command);
-}
-
-/* Whether the calls may be compared now: at most once a second, and when the step's time is over. Each comparison could
- * be wrong by chance, so there must not be too many. */
-static bool may_compare(const struct rollouts_timer *timer, int64_t now_us)
-{
-    bool became_due = timer->due_us <= now_us && timer->due_us > timer->compared_us;
-    return became_due || now_us - timer->compared_us >= COMPARE_EVERY_US;
-}
-
-/* Between two comparisons a rollout does not go on, but it stops if the states of the target cannot be read. */
-static qvt_status look_at_rollout(struct rollouts *rollouts, struct image *image,
-                                  const Quark__Version__V1__Rollout *rollout, int64_t now_us)
-{
-    struct rollouts_timer *timer = keep_timer(rollouts, image, now_us + rollouts_left_us(rollouts, image, rollout));
-    if (timer == NULL) {
+    const rollout_message *rollout = image_message(image);
+    struct measure *measure = NULL;
+    QVT_TRY(table_reserve(&rollouts->open, 1));
+    QVT_TRY(measure_new(&measure, rollouts->calls, image, was_open));
+    struct open_rollout *open = malloc(sizeof *open);
+    if (open == NULL) {
+        measure_free(measure);
         return QVT_NO_MEMORY;
     }
-    bool compares = may_compare(timer, now_us);
-    int64_t left_us = compares ? timer->due_us - now_us : INT64_MAX;
-    struct rollout_view view;
-    qvt_status status = rollout_view_init(&view, replica_registry(rollouts->replica), rollout, left_us,
-                                          compares ? rollouts->calls : NULL);
-    if (status == QVT_OK && view.plan.next != ROLLOUT_STAYS && !rollouts->is_busy) {
-        act(rollouts, image, rollout, &view);
-    }
-    timer->compared_us = compares ? now_us : timer->compared_us;
-    wake_at(rollouts, timer->due_us > now_us ? timer->due_us : INT64_MAX);
-    wake_at(rollouts, timer->compared_us + COMPARE_EVERY_US);
-    rollout_view_deinit(&view);
-    return status;
-}
-
-static qvt_status look_at_rollouts(struct rollouts *rollouts, int64_t now_us)
-{
-    const struct registry *registry = replica_registry(rollouts->replica);
-    struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
-    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
-         image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image))) {
-        if (rollout_state_of(image) == ROLLOUT_RUNNING) {
-            QVT_TRY(look_at_rollout(rollouts, image, image_message(image), now_us));
-        }
-    }
+    *open = (struct open_rollout){rollout->number, measure, INT64_MIN};
+    table_add(&rollouts->open, table_hash_number(open->number), open);
     return QVT_OK;
 }
 
-/* ---- current versions that nobody offers ---- */
-
-/* Of the time for which no silo may offer the current version. */
-static int64_t orphaned_left_us(const struct rollouts *rollouts, const struct registry_type_state *state)
+static void take(struct rollouts *rollouts, struct image *image, bool was_open)
 {
-    const struct registry *registry = replica_registry(rollouts->replica);
-    int64_t died_us = registry_version_died_us(registry, state->actor_type, state->placement.current);
-    int64_t passed_us = died_us == 0 ? 0 : store_wall_us(rollouts->store) - died_us;
-    passed_us = passed_us < 0 ? 0 : passed_us;
-    return passed_us > ROLLOUTS_ORPHANED_US ? 0 : ROLLOUTS_ORPHANED_US - passed_us;
-}
-
-static void look_at_type(struct rollouts *rollouts, const struct registry_type_state *state, int64_t now_us)
-{
-    const struct registry *registry = replica_registry(rollouts->replica);
-    if (state->placement.current == NULL ||
-        registry_version_is_offered(registry, state->actor_type, state->placement.current)) {
+    const rollout_message *rollout = image_message(image);
+    struct open_rollout *open = find_number(rollouts, rollout->number);
+    bool is_open = rollout_is_open(rollout_state_of(image));
+    if (is_open && find_measure(rollouts, rollout) != NULL) {
+        measure_follow(open->measure, image);
+        open->retry_us = INT64_MIN;
         return;
     }
-    int64_t left_us = find_timer(rollouts, state->image) != NULL ? 0 : orphaned_left_us(rollouts, state);
-    const struct rollouts_timer *timer = keep_timer(rollouts, state->image, now_us + left_us);
-    if (timer == NULL) {
-        wake_at(rollouts, now_us + RETRY_US);
-    } else if (timer->due_us > now_us) {
-        wake_at(rollouts, timer->due_us);
-    } else if (!rollouts->is_busy && registry_next_current(registry, state).len > 0) {
-        struct command command = {.kind = COMMAND_CHANGE_CURRENT};
-        command.change_current = (struct current_change){image_key(state->image), state->mod_revision};
-        submit(rollouts, state->image, &command);
+    if (open != NULL) {
+        drop(rollouts, open);
+    }
+    rollouts->is_stale |= is_open && add(rollouts, image, was_open) != QVT_OK;
+}
+
+/* Dropping a rollout may move another one into its slot, so that slot is looked at again. registry NULL: drops all. */
+static void drop_gone(struct rollouts *rollouts, const struct registry *registry)
+{
+    struct open_rollout *open;
+    size_t cursor = 0;
+    while ((open = table_next(&rollouts->open, &cursor)) != NULL) {
+        if (registry == NULL || registry_rollout(registry, open->number) == NULL) {
+            drop(rollouts, open);
+            cursor--;
+        }
     }
 }
 
-static void look_at_types(struct rollouts *rollouts, int64_t now_us)
+static void read_all(struct rollouts *rollouts)
 {
     const struct registry *registry = replica_registry(rollouts->replica);
-    const struct image *image = registry_record_after(registry, RECORD_ACTOR_TYPE, qvt_slice_make(NULL, 0));
-    for (; image != NULL && image_kind(image) == RECORD_ACTOR_TYPE;
-         image = registry_record_after(registry, RECORD_ACTOR_TYPE, image_key(image))) {
-        look_at_type(rollouts, registry_type_state(registry, image_key(image)), now_us);
+    struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
+    rollouts->is_stale = false;
+    drop_gone(rollouts, registry);
+    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
+         image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image))) {
+        take(rollouts, image, true);
     }
+}
+
+void rollouts_note(struct rollouts *rollouts, const struct change *change)
+{
+    rollouts->has_news = true;
+    if (change == NULL || change->event == CHANGE_CLUSTER_DELETED) {
+        read_all(rollouts);
+        return;
+    }
+    for (size_t i = 0; i < change->put_count; i++) {
+        if (image_kind(change->puts[i]) == RECORD_ROLLOUT) {
+            take(rollouts, change->puts[i], change->event != CHANGE_ROLLOUT_STARTED);
+        }
+    }
+}
+
+/* ---- what commands and operators ask ---- */
+
+static const struct rollout_evidence *tell_evidence(void *data, const rollout_message *rollout)
+{
+    struct measure *measure = find_measure(data, rollout);
+    return measure == NULL ? NULL : measure_evidence(measure, rollout);
+}
+
+static struct rollout_baseline tell_baseline(void *data, qvt_slice actor_type, const struct semver *version)
+{
+    const struct rollouts *rollouts = data;
+    return baseline_read(&rollouts->calls->baseline, actor_type, version);
+}
+
+qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rollout, struct rollout_status *status)
+{
+    const struct registry *registry = replica_registry(rollouts->replica);
+    struct measure *measure = find_measure(rollouts, rollout);
+    *status = (struct rollout_status){.is_stalled = false};
+    if (measure == NULL) {
+        return QVT_NOT_FOUND;
+    }
+    QVT_TRY(measure_view(measure, &status->view));
+    status->is_stalled = measure_waited_us(measure) > registry_limits(registry)->stalled_after_us;
+    return QVT_OK;
 }
 
 /* ---- turns ---- */
 
-static uint64_t revision_of(const struct rollouts *rollouts)
+/* Whatever became of the command, the next look sees what is left to do. */
+static void on_outcome(void *data, const struct replica_outcome *outcome)
 {
-    return registry_head(replica_registry(rollouts->replica))->revision;
+    (void)data;
+    (void)outcome;
+}
+
+static void submit_move(struct rollouts *rollouts, struct open_rollout *open, int64_t now_us)
+{
+    const struct command command = {
+        .kind = COMMAND_MOVE_ROLLOUT,
+        .witness = &rollouts->witness,
+        .move_rollout = {open->number, image_origin(measure_image(open->measure)).revision},
+    };
+    open->retry_us = now_us + RETRY_US;
+    replica_submit(rollouts->replica, &command, on_outcome, NULL);
+}
+
+static void look_at(struct rollouts *rollouts, struct open_rollout *open, int64_t now_us)
+{
+    struct rollout_view view;
+    if (measure_view(open->measure, &view) == QVT_OK) {
+        bool is_due = view.plan.next != ROLLOUT_STAYS || view.has_news;
+        if (is_due && open->retry_us <= now_us && replica_may_step(rollouts->replica)) {
+            submit_move(rollouts, open, now_us);
+        }
+        int64_t left_us = view.question.left_us;
+        if (view.plan.time_runs && left_us > 0 && now_us + left_us < rollouts->next_us) {
+            rollouts->next_us = now_us + left_us;
+        }
+    }
+    rollout_view_deinit(&view);
 }
 
 int64_t rollouts_deadline_us(const struct rollouts *rollouts)
 {
-    if (rollouts->is_busy) {
+    if (rollouts->open.count == 0 && !rollouts->is_stale) {
         return INT64_MAX;
     }
-    bool has_news = revision_of(rollouts) != rollouts->revision;
+    bool has_news = rollouts->has_news || rollouts->calls->has_news;
     return has_news && rollouts->may_look_us < rollouts->next_us ? rollouts->may_look_us : rollouts->next_us;
 }
 
 void rollouts_turn(struct rollouts *rollouts, int64_t now_us)
 {
-    if (rollouts_deadline_us(rollouts) > now_us || replica_ready(rollouts->replica, NULL) != QVT_OK) {
+    struct open_rollout *open;
+    size_t cursor = 0;
+    if (rollouts_deadline_us(rollouts) > now_us) {
         return;
     }
-    rollouts->revision = revision_of(rollouts);
-    rollouts->next_us = INT64_MAX;
-    if (look_at_rollouts(rollouts, now_us) != QVT_OK) {
-        wake_at(rollouts, now_us + RETRY_US);
+    if (rollouts->is_stale) {
+        read_all(rollouts);
     }
-    look_at_types(rollouts, now_us);
-    drop_timers(rollouts);
-    rollouts->may_look_us = now_us + LOOK_EVERY_US;
+    rollouts->has_news = rollouts->calls->has_news = false;
+    rollouts->may_look_us = now_us + REST_US + REST_A_TYPE_US * (int64_t)rollouts->calls->types.count;
+    rollouts->next_us = now_us + MEASURE_EVERY_US;
+    while ((open = table_next(&rollouts->open, &cursor)) != NULL) {
+        look_at(rollouts, open, now_us);
+    }
+}
+
+void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls)
+{
+    *rollouts = (struct rollouts){.replica = replica, .store = store, .calls = calls, .is_stale = true};
+    rollouts->witness = (struct rollout_witness){tell_evidence, tell_baseline, rollouts};
+}
+
+void rollouts_deinit(struct rollouts *rollouts)
+{
+    drop_gone(rollouts, NULL);
+    table_deinit(&rollouts->open);
 }

@@ -1,39 +1,41 @@
-/* Takes the steps of rollouts when they are due, and finds a new current version for types whose current one nobody offers. Every
- * tracker of the cluster does so. It names the record that it saw, and the log skips the command if another was faster. */
+/* Measures the open rollouts of a cluster, and submits a command when one of them has something to do. Every tracker of the cluster
+ * does so. The command names the record that the tracker saw, and the log skips it if another tracker was faster. */
 #ifndef QVT_SERVER_UPGRADE_ROLLOUTS_H
 #define QVT_SERVER_UPGRADE_ROLLOUTS_H
 
-#include "server/replica/replica.h"
-#include "server/upgrade/rollout_view.h"
-
-/* How long no silo may offer the current version of a type. */
-#define ROLLOUTS_ORPHANED_US INT64_C(600000000)
+#include "server/upgrade/measure.h"
 
 struct rollouts {
     struct replica *replica;
     struct store *store;
     struct calls *calls;
-    struct rollouts_timer *timers;
-    size_t timer_count;
-    uint64_t revision; /* of the mirror at the last look */
+    struct rollout_witness witness; /* for commands */
+    struct table open;              /* struct open_rollout, by number */
+    bool is_stale;                  /* they must be read anew from the registry */
+    bool has_news;                  /* the mirror has changed since the last look */
     int64_t may_look_us;
-    int64_t next_us; /* when to look even if the mirror stays as it is */
-    bool is_busy;    /* a command is under way */
-
-    /* What the command under way borrows. */
-    struct image *image;
-    struct rollout_comparison decision;
+    int64_t next_us; /* when to look even without news */
 };
 
-/* Everything is borrowed. The rollouts must stay until the replica is closed. */
+/* Everything is borrowed. The rollouts must stay where they are until the replica is closed. */
 void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls);
 void rollouts_deinit(struct rollouts *rollouts);
+
+/* The mirror shows the change now. NULL: it was loaded anew. */
+void rollouts_note(struct rollouts *rollouts, const struct change *change);
 
 void rollouts_turn(struct rollouts *rollouts, int64_t now_us);
 int64_t rollouts_deadline_us(const struct rollouts *rollouts);
 
-/* How much time the step of this rollout, decoded from the image, has left. */
-int64_t rollouts_left_us(const struct rollouts *rollouts, const struct image *image,
-                         const Quark__Version__V1__Rollout *rollout);
+/* How an open rollout stands now. */
+struct rollout_status {
+    struct rollout_view view;
+    bool is_stalled;
+};
+
+/* End status->view with rollout_view_deinit, also after a failure. NOT_FOUND: the rollout is not measured. NO_MEMORY,
+ * DATA_LOSS. */
+QVT_MUST_CHECK qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rollout,
+                                          struct rollout_status *status);
 
 #endif

@@ -1,6 +1,9 @@
 #include "server/upgrade/upgrade.h"
 
 #include <stdlib.h>
+#include <string.h>
+
+#include "server/upgrade/types.h"
 
 struct upgrade {
     struct upgrade_options options;
@@ -8,6 +11,8 @@ struct upgrade {
     struct calls calls;
     struct rollouts rollouts;
     struct drains drains;
+    struct types types;
+    char store_id[STORE_ID_LEN + 1]; /* of the history whose calls are counted */
 };
 
 qvt_status upgrade_new(struct upgrade **out, const struct upgrade_options *options)
@@ -22,6 +27,7 @@ qvt_status upgrade_new(struct upgrade **out, const struct upgrade_options *optio
     rollouts_init(&upgrade->rollouts, options->replica, options->store, &upgrade->calls);
     drains_init(&upgrade->drains, &options->callers, &options->gate, options->replica, options->store,
                 options->tracker);
+    types_init(&upgrade->types, options->replica, options->store, &upgrade->drains.acks);
     *out = upgrade;
     return QVT_OK;
 }
@@ -30,8 +36,9 @@ void upgrade_free(struct upgrade *upgrade)
 {
     if (upgrade != NULL) {
         demand_deinit(&upgrade->demand);
-        calls_deinit(&upgrade->calls);
         rollouts_deinit(&upgrade->rollouts);
+        calls_deinit(&upgrade->calls);
+        types_deinit(&upgrade->types);
         drains_deinit(&upgrade->drains);
         free(upgrade);
     }
@@ -47,7 +54,7 @@ struct calls *upgrade_calls(struct upgrade *upgrade)
     return &upgrade->calls;
 }
 
-const struct rollouts *upgrade_rollouts(const struct upgrade *upgrade)
+struct rollouts *upgrade_rollouts(struct upgrade *upgrade)
 {
     return &upgrade->rollouts;
 }
@@ -57,9 +64,23 @@ struct drains *upgrade_drains(struct upgrade *upgrade)
     return &upgrade->drains;
 }
 
+/* Counts belong to one history of one cluster. */
+static void note_history(struct upgrade *upgrade, const struct change *change)
+{
+    const char *store_id = registry_head(replica_registry(upgrade->options.replica))->store_id;
+    bool is_another = upgrade->store_id[0] != '\0' && strcmp(upgrade->store_id, store_id) != 0;
+    if (is_another || (change != NULL && change->event == CHANGE_CLUSTER_DELETED)) {
+        baseline_forget(&upgrade->calls.baseline);
+    }
+    memcpy(upgrade->store_id, store_id, sizeof upgrade->store_id);
+}
+
 void upgrade_note(struct upgrade *upgrade, const struct change *change)
 {
     if (upgrade != NULL) {
+        note_history(upgrade, change);
+        rollouts_note(&upgrade->rollouts, change);
+        types_note(&upgrade->types, change);
         drains_note(&upgrade->drains, change);
     }
 }
@@ -69,6 +90,7 @@ void upgrade_turn(struct upgrade *upgrade, int64_t now_us)
     demand_turn(&upgrade->demand, now_us);
     calls_turn(&upgrade->calls, now_us);
     rollouts_turn(&upgrade->rollouts, now_us);
+    types_turn(&upgrade->types, now_us);
     drains_turn(&upgrade->drains, now_us);
 }
 
@@ -81,5 +103,6 @@ int64_t upgrade_deadline_us(const struct upgrade *upgrade)
 {
     int64_t deadline_us = earlier(demand_deadline_us(&upgrade->demand), calls_deadline_us(&upgrade->calls));
     deadline_us = earlier(deadline_us, rollouts_deadline_us(&upgrade->rollouts));
+    deadline_us = earlier(deadline_us, types_deadline_us(&upgrade->types));
     return earlier(deadline_us, drains_deadline_us(&upgrade->drains));
 }

@@ -5,8 +5,8 @@
 
 #include "server/upgrade/calls.h"
 #include "server/upgrade/demand.h"
-#include "server/upgrade/rollouts.h"
 #include "server/upgrade/drains.h"
+#include "server/upgrade/rollouts.h"
 
 struct upgrade;
 
@@ -27,7 +27,7 @@ void upgrade_free(struct upgrade *upgrade);
 /* Who asks for which version. Borrowed. */
 struct demand *upgrade_demand(struct upgrade *upgrade);
 
-/* How calls end in open rollouts. Borrowed. */
+/* How calls end. Borrowed. */
 struct calls *upgrade_calls(struct upgrade *upgrade);
 struct drains *upgrade_drains(struct upgrade *upgrade);
 
@@ -41,6 +41,6 @@ void upgrade_turn(struct upgrade *upgrade, int64_t now_us);
 int64_t upgrade_deadline_us(const struct upgrade *upgrade);
 
 /* What takes the steps of rollouts. Borrowed. */
-const struct rollouts *upgrade_rollouts(const struct upgrade *upgrade);
+struct rollouts *upgrade_rollouts(struct upgrade *upgrade);
 
 #endif

@@ -132,7 +132,7 @@ typedef struct _quark_version_v1_SiloInfo {
     /* Output only: the id of the silo that registered later at the same address and port. This one is DRAINING and suspect
  until it sends a heartbeat. */
     pb_callback_t displaced_by;
-    /* Output only: CheckSiloReady succeeded for this incarnation, so it keeps succeeding. */
+    /* Output only: CheckSiloReady succeeded for this id with these versions. It keeps succeeding, unless one of them is rolled back. */
     bool was_ready;
     /* With homed types: the port at `address` where other silos send it actors (quark.peer.v1.SiloPeer). */
     uint32_t peer_port;

@@ -828,6 +828,9 @@ typedef struct _quark_version_v1_RolloutProgress {
     pb_callback_t comparisons;
     /* The rollout has waited for silos or for evidence for longer than the tracker's --stalled-after. */
     bool stalled;
+    /* The share of the calls that the target has really got in this step, in hundredths of a percent. Absent without calls. */
+    bool has_called_basis_points;
+    uint32_t called_basis_points;
 } quark_version_v1_RolloutProgress;
 
 typedef struct _quark_version_v1_GetRolloutRequest {
@@ -1597,7 +1600,7 @@ extern "C" {
 #define quark_version_v1_ResumeExpiryResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_StartRolloutRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}}
-#define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, false, 0}
 #define quark_version_v1_GetRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, false, quark_version_v1_RolloutProgress_init_default, {{NULL}, NULL}}
 #define quark_version_v1_ListRolloutsRequest_init_default {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
@@ -1700,7 +1703,7 @@ extern "C" {
 #define quark_version_v1_ResumeExpiryResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_StartRolloutRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}}
-#define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, false, 0}
 #define quark_version_v1_GetRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, false, quark_version_v1_RolloutProgress_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_ListRolloutsRequest_init_zero {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
@@ -2041,6 +2044,7 @@ extern "C" {
 #define quark_version_v1_RolloutProgress_target_silos_needed_tag 4
 #define quark_version_v1_RolloutProgress_comparisons_tag 5
 #define quark_version_v1_RolloutProgress_stalled_tag 6
+#define quark_version_v1_RolloutProgress_called_basis_points_tag 7
 #define quark_version_v1_GetRolloutRequest_cluster_tag 1
 #define quark_version_v1_GetRolloutRequest_actor_type_tag 2
 #define quark_version_v1_GetRolloutRequest_min_position_tag 15
@@ -2930,7 +2934,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  step_left,         2) \
 X(a, STATIC,   SINGULAR, UINT32,   target_silos,      3) \
 X(a, STATIC,   SINGULAR, UINT32,   target_silos_needed,   4) \
 X(a, CALLBACK, REPEATED, MESSAGE,  comparisons,       5) \
-X(a, STATIC,   SINGULAR, BOOL,     stalled,           6)
+X(a, STATIC,   SINGULAR, BOOL,     stalled,           6) \
+X(a, STATIC,   OPTIONAL, UINT32,   called_basis_points,   7)
 #define quark_version_v1_RolloutProgress_CALLBACK pb_default_field_callback
 #define quark_version_v1_RolloutProgress_DEFAULT NULL
 #define quark_version_v1_RolloutProgress_step_left_MSGTYPE google_protobuf_Duration

@@ -286,7 +286,7 @@ struct  Quark__Version__V1__SiloInfo
    */
   char *displaced_by;
   /*
-   * Output only: CheckSiloReady succeeded for this incarnation, so it keeps succeeding.
+   * Output only: CheckSiloReady succeeded for this id with these versions. It keeps succeeding, unless one of them is rolled back.
    */
   protobuf_c_boolean was_ready;
   /*

@@ -9783,7 +9783,7 @@ const ProtobufCMessageDescriptor quark__version__v1__start_rollout_response__des
   (ProtobufCMessageInit) quark__version__v1__start_rollout_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__field_descriptors[7] =
 {
   {
     "waits_for",
@@ -9857,8 +9857,21 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__fiel
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "called_basis_points",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    offsetof(Quark__Version__V1__RolloutProgress, _called_basis_points_case),
+    offsetof(Quark__Version__V1__RolloutProgress, called_basis_points),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__rollout_progress__field_indices_by_name[] = {
+  6,   /* field[6] = called_basis_points */
   4,   /* field[4] = comparisons */
   5,   /* field[5] = stalled */
   1,   /* field[1] = step_left */
@@ -9869,7 +9882,7 @@ static const unsigned quark__version__v1__rollout_progress__field_indices_by_nam
 static const ProtobufCIntRange quark__version__v1__rollout_progress__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout_progress__descriptor =
 {
@@ -9879,7 +9892,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_progress__descripto
   "Quark__Version__V1__RolloutProgress",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RolloutProgress),
-  6,
+  7,
   quark__version__v1__rollout_progress__field_descriptors,
   quark__version__v1__rollout_progress__field_indices_by_name,
   1,  quark__version__v1__rollout_progress__number_ranges,

@@ -1471,6 +1471,12 @@ struct  Quark__Version__V1__StartRolloutResponse
     , NULL, NULL, NULL, NULL, 0,NULL }
 
 
+typedef enum {
+  QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET = 0,
+  QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS_CALLED_BASIS_POINTS = 7
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__CASE)
+} Quark__Version__V1__RolloutProgress__CalledBasisPointsCase;
+
 /*
  * What the step of a rollout waits for.
  */
@@ -1502,10 +1508,17 @@ struct  Quark__Version__V1__RolloutProgress
    * The rollout has waited for silos or for evidence for longer than the tracker's --stalled-after.
    */
   protobuf_c_boolean stalled;
+  Quark__Version__V1__RolloutProgress__CalledBasisPointsCase _called_basis_points_case;
+  union {
+    /*
+     * The share of the calls that the target has really got in this step, in hundredths of a percent. Absent without calls.
+     */
+    uint32_t called_basis_points;
+  };
 };
 #define QUARK__VERSION__V1__ROLLOUT_PROGRESS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout_progress__descriptor) \
-    , (char *)protobuf_c_empty_string, NULL, 0, 0, 0,NULL, 0 }
+    , (char *)protobuf_c_empty_string, NULL, 0, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET, {0} }
 
 
 struct  Quark__Version__V1__GetRolloutRequest

@@ -579,6 +579,7 @@ static const struct json_field quark_version_v1_rollout_progress_fields[] = {
     {"targetSilosNeeded", ",\"targetSilosNeeded\":", NULL, NULL},
     {"comparisons", ",\"comparisons\":", &quark_version_v1_comparison_json_type, NULL},
     {"stalled", ",\"stalled\":", NULL, NULL},
+    {"calledBasisPoints", ",\"calledBasisPoints\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_rollout_progress_json_type = {
     &quark__version__v1__rollout_progress__descriptor, quark_version_v1_rollout_progress_fields, false, NULL, NULL};

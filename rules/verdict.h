@@ -1,0 +1,92 @@
+/* The verdict on the calls of one actor type in one step of a rollout. Pure.
+ *
+ * Calls that speak against the target first raise a suspicion, which holds the step. Only fresh calls confirm it, because a short
+ * trouble ends by itself. A confirmed suspicion is a finding, which stops the rollout. Times count only while the tracker counts
+ * calls. */
+#ifndef QVT_RULES_VERDICT_H
+#define QVT_RULES_VERDICT_H
+
+#include "rules/comparison.h"
+
+/* Stands for an unknown number of actors. */
+#define VERDICT_MANY_ACTORS UINT32_C(1000000)
+
+/* ---- counting ---- */
+
+/* What silos have reported in a step. Start from all zero. */
+struct verdict_counts {
+    struct comparison_sides step;
+    struct comparison_sides doubted; /* the part that was reported since the suspicion */
+    struct comparison_sides fresh;   /* the part of that which has no calls from before the suspicion */
+    int64_t interval_us;             /* the longest regular time between two reports of a silo */
+};
+
+/* The calls that one silo reports with one heartbeat. */
+struct verdict_report {
+    struct comparison_calls calls;
+    bool is_target;
+    int64_t began_us; /* the calls lie between these times */
+    int64_t ended_us;
+    int64_t interval_us; /* between the silo's reports; 0: not known */
+};
+
+/* Calls before warm_us are not judged for speed. suspected_us is when the suspicion began; INT64_MAX: there is none. */
+void verdict_count(struct verdict_counts *counts, const struct verdict_report *report, int64_t warm_us,
+                   int64_t suspected_us);
+
+/* For how long the caches of the target count as cold, in a step of this time. */
+int64_t verdict_cold_us(int64_t step_us);
+
+/* Adds a finished step to the past. A step with few calls counts for the next one too, so it is also added to `carried`. */
+void verdict_add_step(struct comparison_past *past, struct comparison_sides *carried,
+                      const struct comparison_sides *step);
+
+/* ---- judging ---- */
+
+enum { VERDICT_MARKS = 7 };
+
+/* What a judge remembers from one verdict to the next. Private; start from all zero, and call verdict_begin_step. */
+struct verdict_memory {
+    struct comparison_sides carried;              /* from steps with few calls */
+    struct comparison_sides cleared;              /* the step's calls that a cleared suspicion was about */
+    struct comparison_sides marks[VERDICT_MARKS]; /* the step's calls every 5 s, the oldest first */
+    int64_t marked_us;
+    int64_t suspected_us;
+    int64_t called_us; /* when the target last had a call under suspicion */
+    uint64_t called;   /* how many it had then */
+    uint64_t unserved; /* the current version's calls until the target had silos */
+    unsigned clearings;
+};
+
+void verdict_begin_step(struct verdict_memory *memory, const struct comparison_sides *carried, int64_t now_us);
+void verdict_begin_suspicion(struct verdict_memory *memory, int64_t now_us);
+void verdict_clear_suspicion(struct verdict_memory *memory, const struct verdict_counts *counts);
+
+struct verdict_question {
+    const struct verdict_counts *counts; /* of all trackers */
+    const struct comparison_past *past;  /* without `lately` */
+    struct comparison suspicion;         /* the verdict TOO_FEW: there is none */
+    unsigned accepted;                   /* 1 << verdict for each finding that an operator has accepted */
+    size_t types;                        /* how many the rollout has */
+    int64_t now_us;
+
+    /* These are only for silence. */
+    bool has_silos;        /* the target has some */
+    uint32_t basis_points; /* the target's share */
+    uint32_t actors;       /* how many actors of the type are called; 0: not known */
+    int64_t baseline_us;   /* in how much time the baseline was counted */
+    int64_t step_us;       /* how much of the step's time has run */
+};
+
+enum verdict_move { VERDICT_STAYS, VERDICT_SUSPECTS, VERDICT_CLEARS, VERDICT_FINDS };
+
+struct verdict {
+    enum verdict_move move;
+    struct comparison reason; /* for SUSPECTS and FINDS */
+    struct comparison step;   /* of all calls of the step. Its verdict is never against the target */
+    bool is_silent;           /* the target has answered no call, although many were to be expected */
+};
+
+struct verdict verdict_make(struct verdict_memory *memory, const struct verdict_question *question);
+
+#endif

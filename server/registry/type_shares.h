@@ -1,0 +1,20 @@
+/* What the silos of a type mean for its state: its size, and the overflow of a current version that has too few silos. */
+#ifndef QVT_SERVER_REGISTRY_TYPE_SHARES_H
+#define QVT_SERVER_REGISTRY_TYPE_SHARES_H
+
+#include "server/registry/registry.h"
+
+struct type_shares {
+    uint32_t size;
+    qvt_slice overflow_version; /* borrowed until the next apply; empty: there is no overflow */
+    uint32_t overflow_basis_points;
+};
+
+/* A type in an open rollout has no overflow. Nor has any type without may_overflow. */
+struct type_shares type_shares_make(const struct registry *registry, const struct registry_type_state *state,
+                                    bool may_overflow);
+
+/* Whether the state says something else. */
+bool type_shares_are_news(const struct type_shares *shares, const struct registry_type_state *state);
+
+#endif

@@ -1,0 +1,183 @@
+#include "server/upgrade/types.h"
+
+#include <stdlib.h>
+
+#include "base/array.h"
+#include "server/registry/type_shares.h"
+#include "server/registry/version_facts.h"
+
+#define LOOK_EVERY_US INT64_C(50000)
+#define RETRY_US INT64_C(1000000)
+#define ASK_EVERY_US INT64_C(250000)
+
+static void wake_at(struct types *types, int64_t at_us)
+{
+    types->next_us = at_us < types->next_us ? at_us : types->next_us;
+}
+
+static void on_outcome(void *data, const struct replica_outcome *outcome)
+{
+    struct types *types = data;
+    types->is_busy = false;
+    types->next_us = store_monotonic_us(types->store) + (outcome->status == QVT_OK ? LOOK_EVERY_US : RETRY_US);
+    types->may_look_us = types->next_us;
+    image_unref(types->image);
+    types->image = NULL;
+}
+
+/* The image keeps what the command borrows. */
+static void submit(struct types *types, struct image *image, const struct command *command)
+{
+    if (!types->is_busy) {
+        types->is_busy = true;
+        types->image = image_ref(image);
+        replica_submit(types->replica, command, on_outcome, types);
+    }
+}
+
+/* ---- current versions that nobody offers ---- */
+
+struct orphan {
+    struct image *image; /* the state of the type, with a reference */
+    int64_t due_us;
+    bool is_seen; /* by the look that is being made */
+};
+
+static bool is_orphan_of(const struct orphan *orphan, const struct registry_type_state *state)
+{
+    const Quark__Version__V1__ActorTypeState *seen = image_message(orphan->image);
+    return qvt_slice_equal(image_key(orphan->image), state->actor_type) &&
+           qvt_slice_equal(qvt_slice_text(seen->current_version), state->current_version);
+}
+
+/* Of the time for which no silo may offer the current version. */
+static int64_t orphaned_left_us(const struct types *types, const struct registry_type_state *state)
+{
+    const struct registry *registry = replica_registry(types->replica);
+    int64_t died_us = registry_version_died_us(registry, state->actor_type, state->placement.current);
+    int64_t passed_us = died_us == 0 ? 0 : store_wall_us(types->store) - died_us;
+    passed_us = passed_us < 0 ? 0 : passed_us;
+    return passed_us > TYPES_ORPHANED_US ? 0 : TYPES_ORPHANED_US - passed_us;
+}
+
+/* Made when missing. Borrowed until the next call; NULL: out of memory. */
+static struct orphan *find_orphan(struct types *types, const struct registry_type_state *state, int64_t now_us)
+{
+    for (size_t i = 0; i < types->orphan_count; i++) {
+        if (is_orphan_of(&types->orphans[i], state)) {
+            return &types->orphans[i];
+        }
+    }
+    struct orphan *orphans = array_grow(types->orphans, types->orphan_count, sizeof *orphans);
+    if (orphans == NULL) {
+        return NULL;
+    }
+    types->orphans = orphans;
+    orphans[types->orphan_count] =
+        (struct orphan){.image = image_ref(state->image), .due_us = now_us + orphaned_left_us(types, state)};
+    return &orphans[types->orphan_count++];
+}
+
+static void drop_unseen_orphans(struct types *types)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < types->orphan_count; i++) {
+        struct orphan orphan = types->orphans[i];
+        if (orphan.is_seen) {
+            orphan.is_seen = false;
+            types->orphans[kept++] = orphan;
+        } else {
+            image_unref(orphan.image);
+        }
+    }
+    types->orphan_count = kept;
+}
+
+static void look_at_current(struct types *types, const struct registry_type_state *state, int64_t now_us)
+{
+    const struct registry *registry = replica_registry(types->replica);
+    if (state->placement.current == NULL ||
+        registry_version_is_offered(registry, state->actor_type, state->placement.current)) {
+        return;
+    }
+    struct orphan *orphan = find_orphan(types, state, now_us);
+    if (orphan == NULL) {
+        wake_at(types, now_us + RETRY_US);
+        return;
+    }
+    orphan->is_seen = true;
+    if (orphan->due_us > now_us) {
+        wake_at(types, orphan->due_us);
+    } else if (registry_next_current(registry, state).len > 0) {
+        struct command command = {.kind = COMMAND_CHANGE_CURRENT};
+        command.change_current = (struct current_change){image_key(state->image), state->mod_revision};
+        submit(types, state->image, &command);
+    }
+}
+
+/* ---- sizes and overflows ---- */
+
+/* A tracker that does not know overflows would take one for an open rollout. So there is none while such a tracker runs. */
+static void look_at_shares(struct types *types, const struct registry_type_state *state, int64_t now_us)
+{
+    const struct registry *registry = replica_registry(types->replica);
+    struct type_shares shares = type_shares_make(registry, state, true);
+    bool may_overflow = acks_others_know_overflow(types->acks);
+    if (shares.overflow_version.len > 0 && store_is_shared(types->store)) {
+        bool is_known = acks_keep_fresh(types->acks, now_us);
+        wake_at(types, now_us + (is_known ? RETRY_US : ASK_EVERY_US));
+        if (!is_known) {
+            return;
+        }
+        shares = type_shares_make(registry, state, may_overflow);
+    }
+    if (type_shares_are_news(&shares, state)) {
+        submit(types, state->image, &(struct command){.kind = COMMAND_CHANGE_SHARES, .may_overflow = may_overflow});
+    }
+}
+
+/* ---- turns ---- */
+
+void types_note(struct types *types, const struct change *change)
+{
+    types->has_news = types->has_news || change == NULL || change_moves_offers(change);
+}
+
+int64_t types_deadline_us(const struct types *types)
+{
+    if (types->is_busy || replica_ready(types->replica, NULL) != QVT_OK) {
+        return INT64_MAX;
+    }
+    return types->has_news && types->may_look_us < types->next_us ? types->may_look_us : types->next_us;
+}
+
+void types_turn(struct types *types, int64_t now_us)
+{
+    const struct registry *registry = replica_registry(types->replica);
+    if (types_deadline_us(types) > now_us) {
+        return;
+    }
+    types->has_news = false;
+    types->next_us = INT64_MAX;
+    types->may_look_us = now_us + LOOK_EVERY_US;
+    const struct image *image = registry_record_after(registry, RECORD_ACTOR_TYPE, qvt_slice_make(NULL, 0));
+    for (; image != NULL && image_kind(image) == RECORD_ACTOR_TYPE;
+         image = registry_record_after(registry, RECORD_ACTOR_TYPE, image_key(image))) {
+        const struct registry_type_state *state = registry_type_state(registry, image_key(image));
+        look_at_shares(types, state, now_us);
+        look_at_current(types, state, now_us);
+    }
+    drop_unseen_orphans(types);
+}
+
+void types_init(struct types *types, struct replica *replica, struct store *store, struct acks *acks)
+{
+    *types = (struct types){.replica = replica, .store = store, .acks = acks, .has_news = true, .next_us = INT64_MAX};
+}
+
+void types_deinit(struct types *types)
+{
+    drop_unseen_orphans(types);
+    free(types->orphans);
+    image_unref(types->image);
+}

@@ -1,0 +1,348 @@
+/* Whole rollouts in worlds with good and bad versions. At most 5 % of the good ones may stop, and at least 95 % of the bad ones must
+ * stop by the share that their world names. Each world runs twice: once its bad calls fail, and once they are slow.
+ *
+ * Two silos of each version report every 5 s, each at a moment of its own. The seed is fixed, because the limits are about chance. */
+#include <CUnit/CUnit.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "rules/rollout.h"
+#include "rules/verdict.h"
+#include "tests/support/suite.h"
+
+#define SECOND_US INT64_C(1000000)
+
+enum { INTERVAL_S = 5, SILOS = 4, TYPES_MAX = 50, ACTORS_MAX = 10000, STEPS_MAX = 4 };
+
+/* Members that are left out have the usual value that `fill` gives them. */
+struct world {
+    const char *name;
+    double stop_by; /* a bad version must stop at this share or earlier; 0: the version is good */
+    int actors;
+    bool has_hot_actors;
+    double rate;             /* calls a second */
+    double base;             /* the share of bad calls under both versions */
+    int broken;              /* actors whose calls are bad under both versions */
+    double drift;            /* bad calls of both versions wander by this factor */
+    double outage, outage_s; /* this share of all calls is bad for so long, in the third step */
+    bool has_blip;           /* all calls of the target are bad for 2 s, once */
+    int types;
+    bool has_one_step;
+    double step_s;
+    double before_s;       /* of the baseline; negative: there is none */
+    double before_bad;     /* the further share of bad calls in the baseline */
+    double bad;            /* the further share of bad calls of the target */
+    double bad_actors;     /* the share of actors whose calls are bad under the target only */
+    double bad_from_s;     /* when the target becomes bad */
+    bool is_bad_in_bursts; /* for 3 s in each 30 s */
+    bool has_one_good_silo;
+    bool is_only_failing; /* nothing tells that such calls are slow */
+};
+
+static const struct world WORLDS[] = {
+    {"equal, 1 % bad", .base = 0.01},
+    {"equal, 1 in 10,000 bad", .base = 0.0001},
+    {"equal, 2 calls a second", .rate = 2, .base = 0.01},
+    {"equal, 10 actors always bad", .broken = 10},
+    {"equal, 100 actors always bad", .broken = 100},
+    {"equal, hot actors, 100 always bad", .has_hot_actors = true, .broken = 100},
+    {"equal, 10 actors in all, 1 always bad", .actors = 10, .rate = 50, .broken = 1},
+    {"equal, bad calls wander, 10 actors always bad", .base = 0.002, .broken = 10, .drift = 1.5},
+    {"equal, 30 % bad for 30 s", .outage = 0.3, .outage_s = 30},
+    {"equal, all bad for 7 s", .outage = 1, .outage_s = 7},
+    {"equal, all bad for a minute", .outage = 1, .outage_s = 60},
+    {"equal, the target is bad for 2 s", .has_blip = true},
+    {"equal, 50 types", .types = 50, .actors = 1000, .rate = 40, .broken = 1},
+    {"equal, no baseline", .before_s = -1, .broken = 100},
+    {"equal, a baseline of 5 s", .before_s = 5, .broken = 100},
+    {"equal, an outage in the baseline", .before_bad = 0.05, .broken = 10},
+    {"equal, a single actor", .actors = 1, .base = 0.01},
+    {"all bad", 0.01, .bad = 1},
+    {"all bad, no baseline", 0.01, .bad = 1, .before_s = -1},
+    {"all bad, 2 calls a second", 0.25, .bad = 1, .rate = 2},
+    {"all bad, 10 actors in all", 1, .bad = 1, .actors = 10, .rate = 50},
+    {"all bad, one step", 1, .bad = 1, .has_one_step = true},
+    {"all bad, one step, no baseline", 1, .bad = 1, .has_one_step = true, .before_s = -1, .is_only_failing = true},
+    {"all bad, and 70 % of the current version", 0.05, .base = 0.7, .bad = 1},
+    {"5 % bad against 0.1 %", 0.05, .bad = 0.05},
+    {"5 % bad against 1 %", 0.25, .base = 0.01, .bad = 0.04},
+    {"5 % bad, a baseline of 200 calls", 0.25, .bad = 0.05, .before_s = 0.1},
+    {"10 % bad, an outage in the baseline", 0.25, .bad = 0.1, .before_bad = 0.05},
+    {"2 % of the actors always bad", 0.25, .bad_actors = 0.02},
+    {"all bad after 50 good minutes", 0.01, .bad = 1, .bad_from_s = 3000, .step_s = 3600},
+    {"all bad for 3 s in each 30 s", 0.05, .bad = 1, .is_bad_in_bursts = true},
+    {"all bad on one of two silos", 0.01, .bad = 1, .has_one_good_silo = true},
+    {"one of 50 types is 20 % bad", 0.25, .types = 50, .actors = 1000, .rate = 40, .bad = 0.2},
+};
+
+static struct world fill(struct world world)
+{
+    world.actors = world.actors == 0 ? ACTORS_MAX : world.actors;
+    world.rate = world.rate == 0 ? 2000 : world.rate;
+    world.base = world.base == 0 ? 0.001 : world.base;
+    world.types = world.types == 0 ? 1 : world.types;
+    world.step_s = world.step_s == 0 ? 120 : world.step_s;
+    world.before_s = world.before_s == 0 ? 600 : fmax(world.before_s, 0);
+    return world;
+}
+
+/* ---- chance ---- */
+
+static uint64_t dice;
+
+static double uniform(void)
+{
+    dice = dice * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+    return ((double)(dice >> 11) + 0.5) / 0x1p53;
+}
+
+static double normal(void)
+{
+    double radius = sqrt(-2 * log(uniform()));
+    return radius * cos(6.283185307179586 * uniform());
+}
+
+static uint64_t poisson(double mean)
+{
+    uint64_t count = 0;
+    if (mean > 50) {
+        return (uint64_t)fmax(0, mean + sqrt(mean) * normal() + 0.5);
+    }
+    for (double left = mean + log(uniform()); left > 0; left += log(uniform())) {
+        count++;
+    }
+    return count;
+}
+
+/* ---- one actor type ---- */
+
+struct type {
+    double calls[STEPS_MAX + 1][2]
+                [2]; /* by step (the last: before the rollout), version, and whether the actor is always bad */
+    double wander;
+    struct verdict_counts counts;
+    struct verdict_memory memory;
+    struct comparison_past past;
+    struct comparison_sides carried;
+    struct comparison suspicion;
+    int64_t suspected_us;
+};
+
+struct rollout {
+    struct world world;
+    enum comparison_verdict kind;
+    const uint32_t *steps;
+    size_t step_count, step;
+    double began_s, outage_at_s, blip_at_s;
+    double phases[SILOS]; /* ascending; even silos have the target */
+    struct type types[TYPES_MAX];
+};
+
+static void make_actors(struct rollout *rollout, struct type *type, bool is_bad)
+{
+    const struct world *world = &rollout->world;
+    double sum = 0;
+    int broken_left = world->broken;
+    for (int actor = 0; actor < world->actors; actor++) {
+        sum += world->has_hot_actors ? 1.0 / (actor + 1) : 1;
+    }
+    *type = (struct type){.suspected_us = INT64_MAX};
+    for (int actor = 0; actor < world->actors; actor++) {
+        double weight = (world->has_hot_actors ? 1.0 / (actor + 1) : 1) / sum;
+        uint32_t rank = (uint32_t)(uniform() * ROLLOUT_SLOTS);
+        bool is_broken = uniform() * (world->actors - actor) < broken_left;
+        bool breaks = is_bad && world->bad_actors > 0 && uniform() < world->bad_actors;
+        broken_left -= is_broken;
+        type->calls[STEPS_MAX][0][is_broken] += weight;
+        for (size_t step = 0; step < rollout->step_count; step++) {
+            bool has_moved = rank < rollout_share(rollout->steps[step]);
+            type->calls[step][has_moved][is_broken || (has_moved && breaks)] += weight;
+        }
+    }
+}
+
+/* calls: of actors that are usually good and always bad. both, own: the shares of bad calls that both versions and only the target
+ * have. If most calls of the current version are slow, only still slower ones count. */
+static struct comparison_calls draw_calls(const struct rollout *rollout, const double calls[2], double seconds,
+                                          double both, double own)
+{
+    double usual = calls[0] * rollout->world.rate * seconds;
+    own = fmin(own, 1);
+    both = fmin(both, 1 - own);
+    uint64_t bad = poisson(calls[1] * rollout->world.rate * seconds + usual * both);
+    uint64_t worse = poisson(usual * own), good = poisson(usual * (1 - both - own));
+    if (rollout->kind == COMPARISON_FAILS_MORE) {
+        return (struct comparison_calls){.ok = good, .failed = bad + worse};
+    }
+    struct comparison_calls drawn = {.ok = good + bad + worse, .buckets = {[2] = good, [8] = bad}};
+    drawn.buckets[rollout->world.base > 0.01 ? 12 : 8] += worse;
+    return drawn;
+}
+
+/* Which part of the report that ends now lies in the time span. */
+static double overlap(double now_s, double from_s, double length_s)
+{
+    return fmax(0, fmin(now_s, from_s + length_s) - fmax(now_s - INTERVAL_S, from_s)) / INTERVAL_S;
+}
+
+static double own_bad_share(const struct rollout *rollout, size_t index, int silo, double now_s)
+{
+    const struct world *world = &rollout->world;
+    double bad = index == 0 && now_s > world->bad_from_s && (silo == 0 || !world->has_one_good_silo) ? world->bad : 0;
+    double burst_s = floor(now_s / 30) * 30;
+    bad *= world->is_bad_in_bursts ? overlap(now_s, burst_s, 3) + overlap(now_s, burst_s - 30, 3) : 1;
+    return bad + (world->has_blip ? overlap(now_s, rollout->blip_at_s, 2) : 0);
+}
+
+static double base_share(const struct world *world, struct type *type)
+{
+    return world->drift == 0 ? world->base : world->base * pow(world->drift, type->wander);
+}
+
+static void wander(struct type *type)
+{
+    type->wander = 0.95 * type->wander + 0.31 * normal();
+}
+
+static void take_baseline(struct rollout *rollout, struct type *type)
+{
+    const struct world *world = &rollout->world;
+    double piece_s = world->drift == 0 ? world->before_s : INTERVAL_S;
+    for (double at_s = 0; at_s < world->before_s; at_s += piece_s) {
+        wander(type);
+        const struct comparison_calls calls =
+            draw_calls(rollout, type->calls[STEPS_MAX][0], piece_s, base_share(world, type) + world->before_bad, 0);
+        comparison_join(&type->past.baseline, &calls);
+    }
+}
+
+/* Counts one report, and follows the verdict as a tracker does. Returns whether there is a finding. */
+static bool report(struct rollout *rollout, size_t index, int silo, double now_s)
+{
+    const struct world *world = &rollout->world;
+    struct type *type = &rollout->types[index];
+    const int64_t now_us = (int64_t)(now_s * SECOND_US), interval_us = INTERVAL_S * SECOND_US;
+    struct verdict_report sent = {
+        .is_target = silo % 2 == 0, .began_us = now_us - interval_us - 1000, .interval_us = interval_us};
+    sent.calls =
+        draw_calls(rollout, type->calls[rollout->step][sent.is_target], INTERVAL_S / 2.0,
+                   base_share(world, type) + world->outage * overlap(now_s, rollout->outage_at_s, world->outage_s),
+                   sent.is_target ? own_bad_share(rollout, index, silo, now_s) : 0);
+    int64_t warm_us = (int64_t)(rollout->began_s * SECOND_US) + verdict_cold_us((int64_t)world->step_s * SECOND_US);
+    verdict_count(&type->counts, &sent, warm_us, type->suspected_us);
+    const struct verdict_question question = {.counts = &type->counts,
+                                              .past = &type->past,
+                                              .suspicion = type->suspicion,
+                                              .types = (size_t)world->types,
+                                              .now_us = now_us,
+                                              .has_silos = true,
+                                              .basis_points = rollout->steps[rollout->step]};
+    const struct verdict verdict = verdict_make(&type->memory, &question);
+    if (verdict.move == VERDICT_SUSPECTS) {
+        verdict_begin_suspicion(&type->memory, now_us);
+    } else if (verdict.move == VERDICT_CLEARS) {
+        verdict_clear_suspicion(&type->memory, &type->counts);
+    } else {
+        return verdict.move == VERDICT_FINDS;
+    }
+    type->suspicion = verdict.move == VERDICT_SUSPECTS ? verdict.reason : (struct comparison){.target_calls = 0};
+    type->suspected_us = verdict.move == VERDICT_SUSPECTS ? now_us : INT64_MAX;
+    type->counts.doubted = type->counts.fresh = (struct comparison_sides){.target = {.ok = 0}};
+    return false;
+}
+
+/* ---- one rollout ---- */
+
+/* Returns whether the step passes. */
+static bool run_step(struct rollout *rollout, double *now_s)
+{
+    const size_t types = (size_t)rollout->world.types;
+    bool is_held = false;
+    rollout->began_s = *now_s;
+    rollout->outage_at_s = rollout->step == 2 ? *now_s + 35 + uniform() * INTERVAL_S : -1000;
+    for (size_t i = 0; i < types; i++) {
+        struct type *type = &rollout->types[i];
+        verdict_add_step(&type->past, &type->carried, &type->counts.step);
+        verdict_begin_step(&type->memory, &type->carried, (int64_t)(*now_s * SECOND_US));
+        type->counts = (struct verdict_counts){.interval_us = 0};
+    }
+    for (; *now_s - rollout->began_s < rollout->world.step_s || is_held; *now_s += INTERVAL_S) {
+        is_held = false;
+        for (size_t i = 0; i < types; i++) {
+            wander(&rollout->types[i]);
+            for (int silo = 0; silo < SILOS; silo++) {
+                if (report(rollout, i, rollout->phases[0] < 0.6 ? silo : SILOS - 1 - silo,
+                           *now_s + rollout->phases[silo])) {
+                    return false;
+                }
+            }
+            is_held = is_held || rollout->types[i].suspected_us != INT64_MAX;
+        }
+    }
+    return true;
+}
+
+static int compare_phases(const void *a, const void *b)
+{
+    return (*(const double *)a > *(const double *)b) - (*(const double *)a < *(const double *)b);
+}
+
+/* The share at which the rollout stops; 2 if it completes. */
+static double roll_out(struct rollout *rollout)
+{
+    static const uint32_t STEPS[STEPS_MAX] = {100, 500, 2500, ROLLOUT_BASIS_POINTS_ALL};
+    double now_s = 0;
+    rollout->step_count = rollout->world.has_one_step ? 1 : STEPS_MAX;
+    rollout->steps = &STEPS[STEPS_MAX - rollout->step_count];
+    rollout->blip_at_s = uniform() * (double)rollout->step_count * rollout->world.step_s;
+    for (int silo = 0; silo < SILOS; silo++) {
+        rollout->phases[silo] = uniform() * INTERVAL_S;
+    }
+    qsort(rollout->phases, SILOS, sizeof rollout->phases[0], compare_phases);
+    for (int i = 0; i < rollout->world.types; i++) {
+        make_actors(rollout, &rollout->types[i], i == 0);
+        take_baseline(rollout, &rollout->types[i]);
+    }
+    for (rollout->step = 0; rollout->step < rollout->step_count; rollout->step++) {
+        if (!run_step(rollout, &now_s)) {
+            return (double)rollout->steps[rollout->step] / ROLLOUT_BASIS_POINTS_ALL;
+        }
+    }
+    return 2;
+}
+
+static void run_worlds(enum comparison_verdict kind)
+{
+    static struct rollout rollout;
+    for (size_t i = 0; i < sizeof WORLDS / sizeof WORLDS[0]; i++) {
+        const struct world world = fill(WORLDS[i]);
+        const int runs = world.types > 1 || world.step_s > 120 ? 20 : 100;
+        int stopped = 0;
+        if (world.is_only_failing && kind == COMPARISON_SLOWER) {
+            continue;
+        }
+        dice = i + 1;
+        rollout.world = world;
+        rollout.kind = kind;
+        for (int run = 0; run < runs; run++) {
+            stopped += roll_out(&rollout) <= (world.stop_by > 0 ? world.stop_by : 1);
+        }
+        bool holds = (world.stop_by > 0 ? runs - stopped : stopped) * 20 <= runs;
+        printf("\n%s %-50s %3d of %d stop", holds ? "ok   " : "WRONG", world.name, stopped, runs);
+        CU_ASSERT(holds);
+    }
+}
+
+static void failed_calls_stop_bad_versions_and_no_good_ones(void)
+{
+    run_worlds(COMPARISON_FAILS_MORE);
+}
+
+static void slow_calls_stop_bad_versions_and_no_good_ones(void)
+{
+    run_worlds(COMPARISON_SLOWER);
+}
+
+SUITE_MAIN("rules/verdict_worlds", SUITE_CASE(failed_calls_stop_bad_versions_and_no_good_ones),
+           SUITE_CASE(slow_calls_stop_bad_versions_and_no_good_ones))
