@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "client/src/encode.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
+#include "rules/placement.h"
 
 typedef quark_version_v1_WatchResponse watch_response;
 static const watch_response nothing = quark_version_v1_WatchResponse_init_zero;
@@ -241,6 +242,30 @@ void answer_watch_host_change(struct buf *out, const char *store_id, uint64_t re
     stand_at(&response, store_id, revision);
     change->has_position = true;
     change->position = position_at(store_id, revision);
+    change->puts.funcs.encode = write_record;
+    change->puts.arg = &record;
+    finish(out, &response, quark_version_v1_WatchResponse_change_tag);
+}
+
+void answer_watch_overflow(struct buf *out, const char *store_id, uint64_t revision, uint32_t basis_points)
+{
+    watch_response response = nothing;
+    quark_version_v1_Record record = quark_version_v1_Record_init_zero;
+    quark_version_v1_ActorTypeState *state = &record.value.actor_type;
+    quark_version_v1_Change *change = &response.event.change;
+    record.kind = quark_version_v1_RecordKind_RECORD_KIND_ACTOR_TYPE;
+    record.key = encode_text("Order");
+    record.which_value = quark_version_v1_Record_actor_type_tag;
+    *state = (quark_version_v1_ActorTypeState)quark_version_v1_ActorTypeState_init_zero;
+    state->current_version = encode_text("1.0.0");
+    state->target_version = encode_text(basis_points > 0 ? "2.0.0" : "");
+    state->rollout = basis_points > 0 ? PLACEMENT_OVERFLOW : 0;
+    state->basis_points = basis_points;
+    state->size = 4;
+    stand_at(&response, store_id, revision);
+    change->has_position = true;
+    change->position = position_at(store_id, revision);
+    change->event = quark_version_v1_ChangeEvent_CHANGE_EVENT_SHARES_CHANGED;
     change->puts.funcs.encode = write_record;
     change->puts.arg = &record;
     finish(out, &response, quark_version_v1_WatchResponse_change_tag);

@@ -20,6 +20,9 @@ void answer_watch_host_change(struct buf *out, const char *store_id, uint64_t re
  * and the state floor is 3. */
 void answer_watch_state(struct buf *out, const char *actor_type, const char *current, const char *target);
 
+/* A change of the shares of Order: 2.0.0 takes so much overflow of 1.0.0. 0: the overflow has ended. */
+void answer_watch_overflow(struct buf *out, const char *store_id, uint64_t revision, uint32_t basis_points);
+
 /* A record of a kind and with a value that this library does not know. */
 void answer_watch_stranger(struct buf *out);
 
