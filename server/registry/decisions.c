@@ -239,7 +239,7 @@ void decisions_follow(struct decisions *decisions, const struct change *change)
 
 /* ---- comparing two registries ---- */
 
-struct comparison {
+struct weighing {
     struct decisions *decisions;
     const struct registry *before;
     const struct registry *after;
@@ -263,12 +263,12 @@ static struct image *next_of(const struct registry *registry, const struct image
     return image != NULL && image_kind(image) == image_kind(last) ? image : NULL;
 }
 
-static bool is_missing(const struct comparison *comparison, const struct audit_view *entry)
+static bool is_missing(const struct weighing *comparison, const struct audit_view *entry)
 {
     return entry->number >= comparison->first_number && audit_index_find(&comparison->new_entries, entry) == NULL;
 }
 
-static void extend_trail(const struct comparison *comparison, struct decision_trail *trail,
+static void extend_trail(const struct weighing *comparison, struct decision_trail *trail,
                          const struct audit_view *entry, enum audit_effect effect)
 {
     bool lacks_it = is_missing(comparison, entry);
@@ -290,7 +290,7 @@ static bool is_lost(const struct decision_trail *trail)
 }
 
 /* *out NULL: `before` has no record of the silo. */
-static qvt_status list_silo(struct comparison *comparison, qvt_slice silo_id, struct lost_silo **out)
+static qvt_status list_silo(struct weighing *comparison, qvt_slice silo_id, struct lost_silo **out)
 {
     const struct registry_silo *silo = registry_silo(comparison->before, silo_id);
     struct image *drain = registry_drain(comparison->before, silo_id).image;
@@ -299,7 +299,7 @@ static qvt_status list_silo(struct comparison *comparison, qvt_slice silo_id, st
     return is_known && *out == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
-static qvt_status list_entry(struct comparison *comparison, const struct audit_view *entry)
+static qvt_status list_entry(struct weighing *comparison, const struct audit_view *entry)
 {
     enum audit_effect on_mark = audit_effect_on_mark(entry);
     enum audit_effect on_drain = audit_effect_on_drain(entry);
@@ -321,7 +321,7 @@ static qvt_status list_entry(struct comparison *comparison, const struct audit_v
     return QVT_OK;
 }
 
-static qvt_status list_all(struct comparison *comparison)
+static qvt_status list_all(struct weighing *comparison)
 {
     const struct registry *before = comparison->before;
     struct lost_silo *listed;
@@ -354,7 +354,7 @@ static bool has_rollout(const struct registry *registry, uint64_t identity)
 }
 
 /* The end of a rollout also comes back if the start of the next one does. */
-static qvt_status choose_rollout(const struct comparison *comparison, struct lost_rollout *known)
+static qvt_status choose_rollout(const struct weighing *comparison, struct lost_rollout *known)
 {
     const Quark__Version__V1__Rollout *rollout = image_message(known->image);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
@@ -381,7 +381,7 @@ static qvt_status choose_rollout(const struct comparison *comparison, struct los
 
 /* Silos are not part of the change that makes an emptied store anew. So the store may have the audit entry of a mark or a
  * drain, and still lack it. */
-static qvt_status choose_silo(const struct comparison *comparison, struct lost_silo *known)
+static qvt_status choose_silo(const struct weighing *comparison, struct lost_silo *known)
 {
     const struct registry_silo *stored = registry_silo(comparison->after, id_of(known));
     enum placement_scheduling mark = mark_of(known->silo);
@@ -409,7 +409,7 @@ static qvt_status choose_silo(const struct comparison *comparison, struct lost_s
 }
 
 /* Whether the entry is about something that comes back. */
-static bool is_chosen(const struct comparison *comparison, const struct audit_view *entry)
+static bool is_chosen(const struct weighing *comparison, const struct audit_view *entry)
 {
     if (entry->kind == RECORD_ROLLOUT) {
         return find_rollout(comparison->decisions, audit_rollout_identity(entry->after)) != NULL;
@@ -419,7 +419,7 @@ static bool is_chosen(const struct comparison *comparison, const struct audit_vi
                             (silo->has_drain && audit_effect_on_drain(entry) != AUDIT_LEAVES));
 }
 
-static qvt_status choose(struct comparison *comparison)
+static qvt_status choose(struct weighing *comparison)
 {
     const struct registry *before = comparison->before;
     size_t cursor = 0;
@@ -439,7 +439,7 @@ static qvt_status choose(struct comparison *comparison)
     return QVT_OK;
 }
 
-static qvt_status keep_ready(const struct comparison *comparison)
+static qvt_status keep_ready(const struct weighing *comparison)
 {
     struct decisions *decisions = comparison->decisions;
     const struct registry_silo *silo = registry_silo_after(comparison->before, qvt_slice_make(NULL, 0));
@@ -454,7 +454,7 @@ static qvt_status keep_ready(const struct comparison *comparison)
     return QVT_OK;
 }
 
-static qvt_status compare(struct comparison *comparison)
+static qvt_status compare(struct weighing *comparison)
 {
     const struct registry *after = comparison->after;
     struct image *first = first_of(after, RECORD_AUDIT);
@@ -475,7 +475,7 @@ static qvt_status compare(struct comparison *comparison)
 qvt_status decisions_compare(struct decisions *decisions, const struct registry *before, const struct registry *after,
                              bool was_emptied)
 {
-    struct comparison comparison = {
+    struct weighing comparison = {
         .decisions = decisions,
         .before = before,
         .after = after,
