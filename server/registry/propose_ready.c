@@ -42,7 +42,9 @@ qvt_status registry_check_rolled_back(const struct registry *registry, const str
     while (next_offer(registry, &versions, &offer)) {
         if (registry_type_was_rolled_back(offer.state, &offer.version) &&
             !placement_is(offer.state->placement.current, &offer.version)) {
-            return refuse(error, &offer, "was rolled back");
+            qvt_status status = refuse(error, &offer, "was rolled back");
+            qvt_error_fact(error, "rolled_back", "%s", UTF8_SHORT(offer.shown.text));
+            return status;
         }
     }
     return QVT_OK;
@@ -132,13 +134,13 @@ qvt_status propose_note_ready(struct draft *draft, const ready_request *request,
     if (silo == NULL) {
         return incarnation_refuse_unknown(silo_id, draft->error);
     }
+    QVT_TRY(registry_check_rolled_back(draft->batch->registry, silo, draft->error));
     if (silo->status != PLACEMENT_ACTIVE && !registry_silo_was_ready(silo)) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "NOT_READY", "silo \"%s\" is %s", request->silo_id,
                              silo->status == PLACEMENT_JOINING ? "JOINING"
                              : silo->status == PLACEMENT_DEAD  ? "DEAD"
                                                                : "SHUTTING_DOWN");
     }
-    QVT_TRY(registry_check_rolled_back(draft->batch->registry, silo, draft->error));
     if (!silo->was_ready) {
         QVT_TRY(check_rollouts(draft, silo));
         QVT_TRY(draft_patch_silo(draft, silo, &ready));
