@@ -30,6 +30,7 @@ qvt_library(qvtctl_commands
         session.c
         show.c
         silo_list.c
+        silo_ready.c
         silo_register.c
         silo_show.c
         silo_unregister.c

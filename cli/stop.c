@@ -1,4 +1,4 @@
-/* qvtctl silo can-stop, silo ready and versions */
+/* qvtctl silo can-stop and versions */
 #include "cli/stop.h"
 
 #include <inttypes.h>
@@ -158,26 +158,6 @@ const struct command command_silo_can_stop = {
     .options_size = sizeof(struct what_if),
     .question = {QUESTION(CHECK_STOP, check_stop), NULL, NULL},
     .run = can_stop,
-};
-
-/* ---- readiness ---- */
-
-static enum exit_code show_ready(const void *message)
-{
-    (void)message;
-    puts("ready");
-    return EXIT_DONE;
-}
-
-const struct command command_silo_ready = {
-    .words = "silo ready",
-    .argument = "SILO-ID",
-    .summary = "For readiness probes: whether the deployment may replace the next silo",
-    .details =
-        "Succeeds for a registered silo, unless its version was rolled back, or is the target of a rollout that is "
-        "frozen or\nhas enough silos for its next step. Once it succeeded for a silo, it keeps succeeding.\n",
-    .question = {QUESTION(CHECK_SILO_READY, check_silo_ready), NULL, show_ready},
-    .argument_field = "silo_id",
 };
 
 /* ---- versions ---- */
