@@ -3,7 +3,7 @@ kind: Deployment
 metadata: {name: orders}
 spec:
   replicas: 4
-  progressDeadlineSeconds: 172800 # longer than a whole rollout, because new pods wait for its steps
+  progressDeadlineSeconds: 172800 # longer than the longest step or pause of a rollout, because new pods wait for these
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector: {matchLabels: {app: orders}}
@@ -23,9 +23,9 @@ spec:
           envFrom: [{configMapRef: {name: tracker}}]
           # A liveness probe must not ask the tracker, or an outage of the tracker would restart every silo.
           readinessProbe:
-            exec: {command: [sh, -c, 'qvtctl silo ready "$SILO_ID" --timeout 4s']}
+            exec: {command: [sh, -c, 'qvtctl silo ready "$SILO_ID" --remember /run/qvt/ready --timeout 3s']}
             periodSeconds: 5
-            timeoutSeconds: 5
+            timeoutSeconds: 10 # well above --timeout, or trackers that hang would make the probe fail
           lifecycle:
             # The pod ends in any case, so the first command drains it without the queue. The second one waits until it is empty.
             preStop:
@@ -33,8 +33,12 @@ spec:
           resources:
             requests: {cpu: 100m, memory: 64Mi}
             limits: {memory: 256Mi}
-          volumeMounts: [{name: qvt, mountPath: /etc/qvt}]
-      volumes: [{name: qvt, secret: {secretName: qvt-orders, defaultMode: 0440}}]
+          volumeMounts:
+            - {name: qvt, mountPath: /etc/qvt}
+            - {name: probe, mountPath: /run/qvt}
+      volumes:
+        - {name: qvt, secret: {secretName: qvt-orders, defaultMode: 0440}}
+        - {name: probe, emptyDir: {}}
 ---
 apiVersion: v1
 kind: Service
@@ -50,4 +54,5 @@ kind: PodDisruptionBudget
 metadata: {name: orders}
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: IfHealthyBudget # not AlwaysAllow, because pods that are not ready may serve actors
   selector: {matchLabels: {app: orders}}

@@ -48,7 +48,7 @@ class Pod:
         for volume in self.spec["volumes"]:
             folder = self.node.folder / self.id / volume["name"]
             folder.mkdir(parents=True, exist_ok=True)
-            folder.chmod(0o755)
+            folder.chmod(0o777 if "emptyDir" in volume else 0o755)
             for name, text in self.files_of(volume).items():
                 (folder / "next").write_text(text)
                 (folder / "next").chmod(0o644)
@@ -64,16 +64,16 @@ class Pod:
         return found
 
     def mounts(self):
-        claims = {volume["name"]: volume.get("persistentVolumeClaim") for volume in self.spec["volumes"]}
+        volumes = {volume["name"]: volume for volume in self.spec["volumes"]}
         for mount in self.container["volumeMounts"]:
             name, path = mount["name"], mount["mountPath"]
-            if claims[name]:
-                volume = f"--volume={NAME}-{claims[name]['claimName']}:{path}:nocopy"
+            if claim := volumes[name].get("persistentVolumeClaim"):
+                volume = f"--volume={NAME}-{claim['claimName']}:{path}:nocopy"
                 group = self.spec["securityContext"]["fsGroup"]
                 docker("run", "--rm", "--network=none", volume, BASE, "install", "-d", "-m", "2770", "-g", group, path)
                 yield volume
             else:
-                yield f"--volume={self.node.folder / self.id / name}:{path}:ro"
+                yield f"--volume={self.node.folder / self.id / name}:{path}:{'rw' if 'emptyDir' in volumes[name] else 'ro'}"
 
     def aliases(self):
         for (kind, namespace, name), service in self.node.objects.items():

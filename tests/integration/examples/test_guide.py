@@ -94,12 +94,12 @@ class Guide(harness.TestCase):
 
 
 class Manifest(harness.TestCase):
-    """What Kubernetes would run in the containers of docs/upgrades.md."""
+    """What Kubernetes would run in the containers of docs/kubernetes.md."""
 
     def setUp(self):
         super().setUp()
-        page = (harness.ROOT / "docs/upgrades.md").read_text()
-        self.pod = yaml.safe_load(re.search(r"```yaml\n(.*?)```", page, re.DOTALL)[1])["spec"]["template"]["spec"]
+        page = (harness.ROOT / "docs/kubernetes.md").read_text()
+        self.pod = next(yaml.safe_load_all(re.search(r"```yaml\n(.*?)```", page, re.DOTALL)[1]))["spec"]["template"]["spec"]
         self.container = self.pod["containers"][0]
         self.curl = re.search(r"`(curl -sf [^`]*\$HOSTNAME/ready\")`", page)[1]
         self.server = self.serve("--cache-ttl=100ms")
@@ -109,7 +109,7 @@ class Manifest(harness.TestCase):
         return subprocess.run(command, env={**self.environment, "HOSTNAME": pod}, stdout=subprocess.DEVNULL).returncode
 
     def test_a_pod_becomes_ready_and_leaves_in_good_order(self):
-        probe = self.container["readinessProbe"]["exec"]["command"]
+        probe = [word.replace("/run/qvt", self.folder) for word in self.container["readinessProbe"]["exec"]["command"]]
         curl = ["sh", "-c", self.curl.replace("qvtd:7080", self.server.http)]
         before = self.container["lifecycle"]["preStop"]["exec"]["command"]
         self.assertNotIn(0, (self.run_in("orders-x", probe), self.run_in("orders-x", curl)))
