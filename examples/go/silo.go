@@ -1,4 +1,4 @@
-// A silo with the stock Go gRPC stubs: registers, heartbeats on one stream, finds, leaves on SIGTERM.
+// A silo with the stock Go gRPC stubs: registers, reports its calls in heartbeats on one stream, finds, leaves on SIGTERM.
 //
 // usage: silo ENDPOINT SILO-ID PORT; docs/languages.md says how to build it.
 //
@@ -9,10 +9,12 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"math/bits"
 	"os"
 	"os/signal"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -29,6 +31,8 @@ const (
 	actorType = "OrderActor"
 	version   = "2.1.0"
 	patience  = 5 * time.Second
+	hangTime  = 30 * time.Second
+	buckets   = 24
 )
 
 type silo struct {
@@ -37,6 +41,55 @@ type silo struct {
 	instanceID []byte // picked once a process: makes retries harmless
 	held       *tracker.HeldIncarnation
 	ttl        time.Duration
+	calls      calls
+}
+
+// calls counts calls, and hands them to heartbeats in numbered reports.
+type calls struct {
+	lock       sync.Mutex
+	counted    *tracker.CallCount
+	number     uint64
+	unanswered []*tracker.CallCount
+}
+
+func noCalls() *tracker.CallCount {
+	return &tracker.CallCount{ActorType: actorType, Version: version, LatencyBuckets: make([]uint64, buckets)}
+}
+
+// serve runs one call of an actor. It fails if it returns an error or hangs.
+func (c *calls) serve(work func() error) error {
+	began := time.Now()
+	hang := time.AfterFunc(hangTime, func() { c.count(hangTime, true) })
+	err := work()
+	if hang.Stop() {
+		c.count(time.Since(began), err != nil)
+	}
+	return err
+}
+
+func (c *calls) count(took time.Duration, failed bool) {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	if failed {
+		c.counted.Failed++
+	} else {
+		c.counted.Ok++
+	}
+	bucket := bits.Len64(uint64(took.Milliseconds()))
+	if bucket >= buckets {
+		bucket = buckets - 1
+	}
+	c.counted.LatencyBuckets[bucket]++
+}
+
+// report returns the same number and calls until a tracker has accepted them.
+func (c *calls) report() (uint64, []*tracker.CallCount) {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	if c.unanswered == nil {
+		c.number, c.unanswered, c.counted = c.number+1, []*tracker.CallCount{c.counted}, noCalls()
+	}
+	return c.number, c.unanswered
 }
 
 // bearer sends a token with each call, and only over TLS.
@@ -102,11 +155,13 @@ func (s *silo) beat(ctx context.Context) error {
 	}
 	request := &tracker.HeartbeatRequest{SiloId: s.info.SiloId, Incarnation: s.held.Incarnation}
 	for {
+		request.Report, request.Calls = s.calls.report()
 		_ = stream.Send(request) // Recv has the reason if it fails
 		answer, err := stream.Recv()
 		if err != nil {
 			return err
 		}
+		s.calls.unanswered = nil
 		// A real silo saves its actors first.
 		phase := answer.DrainPhase
 		request.Empty = phase >= tracker.DrainPhase_DRAIN_PHASE_UNREACHABLE && phase <= tracker.DrainPhase_DRAIN_PHASE_TIMED_OUT
@@ -170,7 +225,7 @@ func main() {
 	defer connection.Close()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
-	s := &silo{client: tracker.NewVersionTrackerClient(connection), instanceID: make([]byte, 16)}
+	s := &silo{client: tracker.NewVersionTrackerClient(connection), instanceID: make([]byte, 16), calls: calls{counted: noCalls()}}
 	_, err = rand.Read(s.instanceID)
 	check(err)
 	s.info = &tracker.SiloInfo{
@@ -178,6 +233,7 @@ func main() {
 		ActorTypeVersions: map[string]*tracker.AssemblyVersionInfo{actorType: {Version: version}},
 	}
 	check(s.register(ctx))
+	check(s.calls.serve(func() error { return nil })) // a real silo does this for each call to an actor
 	check(s.find(ctx))
 	if s.keepLease(ctx) {
 		fmt.Println("superseded")

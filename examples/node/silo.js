@@ -1,5 +1,5 @@
 'use strict';
-// A silo with the stock Node gRPC client: registers, heartbeats on one stream, finds, watches, leaves on SIGTERM.
+// A silo with the stock Node gRPC client: registers, reports its calls in heartbeats, finds, watches, leaves on SIGTERM.
 // usage: silo.js ENDPOINT SILO-ID PORT PROTO-DIR; from the top of the repository, beside a running qvtd:
 //
 //     npm install --no-save --prefix examples/node @grpc/grpc-js @grpc/proto-loader
@@ -10,12 +10,14 @@
 const crypto = require('crypto');
 const fs = require('fs');
 const path = require('path');
+const { setTimeout: sleep } = require('timers/promises');
 const grpc = require('@grpc/grpc-js');
 const loader = require('@grpc/proto-loader');
 const protobuf = require('protobufjs'); // comes with proto-loader
 
 const [endpoint, siloId, port, protoDir] = process.argv.slice(2);
 const [TYPE, VERSION] = ['OrderActor', '2.1.0'];
+const [HANG_MS, BUCKETS] = [30000, 24];
 const definition = loader.loadSync('quark/version/v1/version_tracker.proto', {
   includeDirs: [protoDir, '/usr/include'],
   keepCase: true,
@@ -27,7 +29,30 @@ const tracker = new VersionTracker(endpoint, credentials());
 const instanceId = crypto.randomBytes(16); // picked once a process: makes retries harmless
 let held;
 let ttlMs;
-let timer;
+let isLeaving = false;
+let counted = noCalls();
+
+/** @returns {{actor_type: string, version: string, ok: number, failed: number, latency_buckets: number[]}} */
+function noCalls() {
+  return { actor_type: TYPE, version: VERSION, ok: 0, failed: 0, latency_buckets: Array(BUCKETS).fill(0) };
+}
+
+/**
+ * Runs one call of an actor. It fails if it throws or hangs.
+ * @param {() => Promise<void>} work
+ * @returns {Promise<void>}
+ */
+async function serve(work) {
+  const began = performance.now();
+  const running = work();
+  let timer;
+  const hang = new Promise((resolve) => (timer = setTimeout(resolve, HANG_MS, 'failed')));
+  const outcome = await Promise.race([running.then(() => 'ok', () => 'failed'), hang]);
+  clearTimeout(timer);
+  counted[outcome]++;
+  counted.latency_buckets[Math.min(32 - Math.clz32(performance.now() - began), BUCKETS - 1)]++;
+  return running;
+}
 
 function credentials() {
   const { QVT_CLIENT_TLS_CA: authority, QVT_TOKEN_FILE: tokenFile } = process.env;
@@ -77,25 +102,31 @@ async function register() {
   ttlMs = Number(answer.silo.lease_ttl.seconds) * 1000 + answer.silo.lease_ttl.nanos / 1e6;
 }
 
-// One long stream; a lease that is gone is asked for again, unless another process took the silo id.
-function keepLease() {
-  const stream = tracker.HeartbeatStream();
+// A lease that is gone is asked for again, unless another process took the silo id.
+async function keepLease() {
   let empty = false;
-  const beat = () => stream.write({ silo_id: siloId, incarnation: held.incarnation, empty });
-  timer = setInterval(beat, ttlMs / 3);
-  stream.on('data', (answer) => {
-    empty = /UNREACHABLE|EMPTY|TIMED_OUT/.test(answer.drain_phase); // a real silo saves its actors first
-  });
-  stream.on('error', (error) => {
-    clearInterval(timer);
-    if (error.code === grpc.status.ABORTED) {
-      console.log('superseded');
-      process.exit(1);
+  let report = 0;
+  let unanswered; // The same number and calls are sent until a tracker has accepted them.
+  while (!isLeaving) {
+    if (!unanswered) {
+      [report, unanswered, counted] = [report + 1, [counted], noCalls()];
     }
-    const again = error.code === grpc.status.NOT_FOUND ? register() : Promise.resolve();
-    again.catch(() => {}).then(() => setTimeout(keepLease, ttlMs / 6));
-  });
-  beat();
+    try {
+      const answer = await call('Heartbeat', { silo_id: siloId, incarnation: held.incarnation, empty, report, calls: unanswered });
+      unanswered = undefined;
+      empty = /UNREACHABLE|EMPTY|TIMED_OUT/.test(answer.drain_phase); // a real silo saves its actors first
+      await sleep(ttlMs / 3);
+    } catch (error) {
+      if (error.code === grpc.status.ABORTED) {
+        console.log('superseded');
+        process.exit(1);
+      }
+      if (error.code === grpc.status.NOT_FOUND && !isLeaving) {
+        await register().catch(() => {}); // if it fails, the next heartbeat leads here again
+      }
+      await sleep(ttlMs / 6);
+    }
+  }
 }
 
 // Follows who serves the type; what has been applied is acknowledged.
@@ -114,7 +145,7 @@ function watch() {
 }
 
 async function leave() {
-  clearInterval(timer);
+  isLeaving = true;
   await call('UnregisterSilo', { silo_id: siloId, incarnation: held.incarnation });
   console.log('left');
   process.exit(0);
@@ -124,6 +155,7 @@ async function main() {
   await register();
   process.on('SIGTERM', leave);
   process.on('SIGINT', leave);
+  await serve(async () => {}); // a real silo does this for each call to an actor
   keepLease();
   watch();
   const answer = await call('FindCompatibleSilos', { actor_type: TYPE, version: VERSION, caller: siloId });

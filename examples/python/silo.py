@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-r"""A silo with the stock Python gRPC stubs: registers, heartbeats on one stream, finds, watches, leaves on SIGTERM.
+r"""A silo with the stock Python gRPC stubs: registers, reports its calls in heartbeats, finds, watches, leaves on SIGTERM.
 
 usage: silo.py ENDPOINT SILO-ID PORT
 
@@ -20,6 +20,8 @@ import queue
 import signal
 import sys
 import threading
+import time
+from collections.abc import Callable
 from pathlib import Path
 
 import grpc
@@ -28,6 +30,7 @@ from quark.version.v1 import silo_pb2, upgrade_pb2, version_tracker_pb2 as track
 from quark.version.v1 import version_tracker_pb2_grpc as rpc
 
 TYPE, VERSION = "OrderActor", "2.1.0"
+HANG_S, BUCKETS = 30, 24
 MUST_BE_EMPTY = range(upgrade_pb2.DRAIN_PHASE_UNREACHABLE, upgrade_pb2.DRAIN_PHASE_TIMED_OUT + 1)
 
 
@@ -53,12 +56,55 @@ def reason(error):
     return ""
 
 
+class Calls:
+    """Counts calls, and hands them to heartbeats in numbered reports."""
+
+    def __init__(self) -> None:
+        self.lock = threading.Lock()
+        self.counted = self.no_calls()
+        self.number = 0
+        self.unanswered: tracker.CallCount | None = None
+
+    @staticmethod
+    def no_calls() -> tracker.CallCount:
+        return tracker.CallCount(actor_type=TYPE, version=VERSION, latency_buckets=[0] * BUCKETS)
+
+    def serve(self, work: Callable[[], None]) -> None:
+        """Runs one call of an actor. It fails if it raises an exception or hangs."""
+        began, uncounted = time.monotonic(), threading.Lock()
+
+        def count(failed: bool) -> None:
+            if uncounted.acquire(blocking=False):  # only the first outcome counts
+                bucket = min(int(1000 * (time.monotonic() - began)).bit_length(), BUCKETS - 1)
+                with self.lock:
+                    self.counted.ok += not failed
+                    self.counted.failed += failed
+                    self.counted.latency_buckets[bucket] += 1
+
+        hang = threading.Timer(HANG_S, count, [True])
+        hang.start()
+        try:
+            work()
+            count(failed=False)
+        finally:
+            count(failed=True)
+            hang.cancel()
+
+    def report(self) -> tuple[int, tracker.CallCount]:
+        """Returns the same number and calls until a tracker has accepted them."""
+        with self.lock:
+            if self.unanswered is None:
+                self.number, self.unanswered, self.counted = self.number + 1, self.counted, self.no_calls()
+            return self.number, self.unanswered
+
+
 class Silo:
     def __init__(self, endpoint, silo_id, port):
         self.stub = rpc.VersionTrackerStub(connect(endpoint))
         self.silo_id, self.port = silo_id, port
         self.instance_id = os.urandom(16)  # picked once a process: makes retries harmless
         self.held = None
+        self.calls = Calls()
         self.is_superseded = False
         self.is_empty = False
         self.stopping = threading.Event()
@@ -73,18 +119,21 @@ class Silo:
         )
         self.ttl = answer.silo.lease_ttl.seconds + answer.silo.lease_ttl.nanos / 1e9
 
-    def beats(self):
-        while not self.stopping.is_set():
-            yield tracker.HeartbeatRequest(silo_id=self.silo_id, incarnation=self.held.incarnation, empty=self.is_empty)
-            self.stopping.wait(self.ttl / 3)
+    def beat(self) -> None:
+        number, calls = self.calls.report()
+        request = tracker.HeartbeatRequest(
+            silo_id=self.silo_id, incarnation=self.held.incarnation, empty=self.is_empty, report=number, calls=[calls]
+        )
+        answer = self.stub.Heartbeat(request, timeout=5, wait_for_ready=True)
+        self.calls.unanswered = None
+        self.is_empty = answer.drain_phase in MUST_BE_EMPTY  # a real silo saves its actors first
 
     def keep_lease(self):
-        """One long stream; a lease that is gone is asked for again, unless another process took the silo id."""
+        """A lease that is gone is asked for again, unless another process took the silo id."""
         while not self.stopping.is_set():
             try:
-                for answer in self.stub.HeartbeatStream(self.beats(), wait_for_ready=True):
-                    # A real silo saves its actors first.
-                    self.is_empty = answer.drain_phase in MUST_BE_EMPTY
+                self.beat()
+                self.stopping.wait(self.ttl / 3)
             except grpc.RpcError as error:
                 if error.code() == grpc.StatusCode.ABORTED:
                     print("superseded", flush=True)
@@ -138,6 +187,7 @@ def main():
         if error.code() == grpc.StatusCode.DEADLINE_EXCEEDED:
             sys.exit(f"no tracker answers at {sys.argv[1]}")
         sys.exit(f"refused: {reason(error)} {error.details()}")
+    silo.calls.serve(lambda: None)  # a real silo does this for each call to an actor
     for body in (silo.keep_lease, silo.watch):
         threading.Thread(target=body, daemon=True).start()
     silo.find()

@@ -9,6 +9,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "qvtd"))
 
+import example_calls  # noqa: E402
 import harness  # noqa: E402
 
 
@@ -122,7 +123,10 @@ class Silos(harness.TestCase):
 
     def test_python_silo_beats_watches_and_leaves(self):
         server = self.serve()
-        self.leave(server, self.start_python(server), "py-1")
+        example_calls.begin_to_count(server)
+        silo = self.start_python(server)
+        example_calls.expect_one_call(server)
+        self.leave(server, silo, "py-1")
 
     def test_python_silo_becomes_empty_when_it_is_drained(self):
         server = self.serve("--lease-ttl", "6s", "--cache-ttl", "1s")

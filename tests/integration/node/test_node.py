@@ -12,6 +12,7 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "qvtd"))
 
 import certificates  # noqa: E402
+import example_calls  # noqa: E402
 import harness  # noqa: E402
 
 PATIENCE_S = 60
@@ -52,11 +53,13 @@ class NodeClient(harness.TestCase):
 
     def test_example_acts_as_a_silo(self):
         server = self.serve()
+        example_calls.begin_to_count(server)
         command = ["node", harness.ROOT / "examples/node/silo.js", server.grpc, "node-1", "11113", harness.ROOT / "proto"]
         environment = {**os.environ, "NODE_PATH": str(HERE / "node_modules")}
         process = subprocess.Popen(command, stdout=subprocess.PIPE, env=environment)
         with harness.LineStream(process) as lines:
             self.assertEqual("found node-1 2.1.0 127.0.0.1:11113", lines.read_line(PATIENCE_S))
+            example_calls.expect_one_call(server)
             process.send_signal(signal.SIGTERM)
             self.assertEqual("left", lines.read_line(PATIENCE_S))
             self.assertEqual(0, process.wait(PATIENCE_S))

@@ -18,6 +18,7 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "qvtd"))
 
 import certificates  # noqa: E402
+import example_calls  # noqa: E402
 import harness  # noqa: E402
 
 PROTO = harness.ROOT / "proto"
@@ -128,9 +129,11 @@ class Stock(harness.TestCase):
     def test_go_silo_of_the_examples(self):
         command, _ = make_go(harness.ROOT / "examples/go/silo.go", "silo")
         server = self.serve()
+        example_calls.begin_to_count(server)
         silo = harness.LineStream(subprocess.Popen([*command, server.grpc, "go-1", "11114"], stdout=subprocess.PIPE))
         self.addCleanup(silo.close)
         self.assertEqual("found go-1 2.1.0 127.0.0.1:11114", silo.read_line(PATIENCE_S))
+        example_calls.expect_one_call(server)
         silo.process.terminate()
         self.assertEqual("left", silo.read_line(PATIENCE_S))
         self.assertEqual(0, silo.process.wait(PATIENCE_S))
