@@ -1,4 +1,4 @@
-// A whole silo in .NET: registers, renews its lease, finds, and leaves on SIGTERM or Ctrl-C.
+// A whole silo in .NET: registers, renews its lease, reports its calls, finds, and leaves on SIGTERM or Ctrl-C.
 // usage: dotnet run --project examples/dotnet http://localhost:7070 orders-1 11111
 //
 // QVT_CLIENT_TLS_CA names the authority of the tracker's certificate, and QVT_TOKEN_FILE the file with the silo's token.
@@ -21,6 +21,12 @@ try
 {
     using var client = new TrackerClient(new() { Endpoints = args[0] });
     await using var lease = new SiloLease(client, silo);
+
+    // A real silo does this for each call to an actor. The call fails if it throws before End, or if it hangs.
+    using (RunningCall served = lease.Calls("OrderActor").Begin("order-17"))
+    {
+        served.End(failed: false);
+    }
     await lease.StartAsync();
 
     var find = new FindCompatibleSilosRequest { ActorType = "OrderActor", Version = "2.1.0", Caller = silo.SiloId };

@@ -25,6 +25,7 @@ public sealed class ConnectionTests : TrackerTest
             ("one word", options => options.Token = "two\nsecrets"),
             ("CallTimeout", options => options.CallTimeout = TimeSpan.Zero),
             ("LeaseTime", options => options.LeaseTime = TimeSpan.FromSeconds(1)),
+            ("HangTime", options => options.HangTime = TimeSpan.Zero),
             ("MovesAtOnce", options => options.MovesAtOnce = 0),
             ("Version", options => options.Version = "latest"),
         ];

@@ -44,25 +44,12 @@ public sealed class LeaseTests : TrackerTest
     }
 
     [Fact]
-    public async Task EachCallIsReportedOnce()
+    public async Task TheExampleReportsItsCallFindsItselfAndLeaves()
     {
-        await using var lease = new SiloLease(Client, Describe("a"));
-        await lease.StartAsync();
-        await Qvtctl("rollout start Order 2.0.0 --step-time 1h");
-        for (ulong round = 1; round <= 3; round++)
-        {
-            lease.Calls("Order").Count(TimeSpan.Zero, failed: false);
-            lease.Calls("Order").Count(TimeSpan.FromDays(9), failed: true);
-            lease.RenewNow();
-            await Wait.Until(async () => (await RolloutOf("Order")).Progress.Comparisons[0].Current is { } calls && (calls.Calls, calls.Failed) == (2 * round, round));
-        }
-    }
-
-    [Fact]
-    public async Task TheExampleFindsItselfAndLeaves()
-    {
+        await Qvtctl("rollout start OrderActor 3.0.0 --from 2.1.0");
         using var silo = new Child("dotnet", Places.Assembly("Silo", "Silo"), $"http://{Tracker.Address}", "orders-1", "11111");
         await silo.SaysAsync("found orders-1 2.1.0");
+        await Wait.Until(async () => (await RolloutOf("OrderActor")).Progress.Comparisons[0].Current is { Calls: 1, Failed: 0 });
         await silo.TerminateAsync();
         Assert.Equal(SiloStatus.Dead, (await RecordOf("orders-1"))?.Status);
     }

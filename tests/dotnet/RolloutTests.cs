@@ -45,6 +45,70 @@ public sealed class RolloutTests : SiloTest
         await Wait.Until(() => a.Ask("plain", Keys).ContinueWith(asked => asked.IsCompletedSuccessfully));
     }
 
+    [Fact]
+    public async Task AVersionThatHangsIsRolledBack()
+    {
+        TestSilo a = await Start("a");
+        TestSilo b = await Start("b", "2.0.0", options => options.HangTime = TimeSpan.FromMilliseconds(100));
+        var release = new TaskCompletionSource();
+        b.Script.OnCall = _ => release.Task;
+        await Operate("rollout start plain 2.0.0 --steps 50%,100% --step-time 1h --on-bad-version roll_back");
+        Task asked = a.Ask("plain", Enumerable.Range(0, 500).Select(number => $"{number}"));
+
+        await Wait.Until(async () => (await RolloutOf("plain")).Rollout is { State: RolloutState.RolledBack, Decision.Verdict: Verdict.FailsMore });
+        release.SetResult();
+        await asked.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+    }
+
+    [Fact]
+    public async Task TheTrackerLearnsHowManyGrainsAreCalled()
+    {
+        TestSilo a = await Start("a");
+        await a.Ask("random", Enumerable.Range(0, 200).Select(number => $"{number}"));
+        await a.Ask("plain", Keys.Concat(Keys).Concat(Keys));
+
+        // A heartbeat that knows of this last grain comes after the calls.
+        await a.Grain("random", "last").Ask();
+        await Wait.Until(async () => await RecordOf("a") is { Activity.Actors: 231 });
+        await Qvtctl("rollout start plain 2.0.0 --step-time 1h");
+        Assert.InRange((await RolloutOf("plain")).Rollout.ActorTypes[0].Baseline.Actors, 20u, 31u);
+    }
+
+    [Fact]
+    public async Task GrainsFollowAnOverflowThereAndBack()
+    {
+        TestSilo a = await Start("a");
+        await Start("spare");
+        await Qvtctl("rollout start local 9.0.0 --step-time 1h");
+        await Operate("rollout rollback local");
+        TestSilo b = await Start("b", "2.0.0");
+        await a.Ask("local", Keys);
+
+        await Operate("silo cordon spare");
+        await a.Get<TrackerLink>().Watch.WaitAsync(snapshot => snapshot.ActorType("local").Overflow is not null).WaitAsync(Wait.Patience);
+        string[] found = await Task.WhenAll(Keys.Select(async key => (await Tracker.FindAsync("local", key)).Silos.Single().SiloId));
+        Assert.InRange(found.Count("b".Equals), 1, Keys.Length - 1);
+        await Wait.Until(() => a.Moves("moved") == found.Count("b".Equals));
+        Assert.Equal(found.Select(silo => (silo, 2)), await a.Ask("local", Keys));
+
+        await Operate("silo uncordon spare");
+        await Wait.Until(() => b.Moves("moved") == found.Count("b".Equals));
+        Assert.All(await a.Ask("local", Keys), answer => Assert.True(answer is (not "b", 3), $"{answer}"));
+    }
+
+    [Fact]
+    public async Task AGrainWhoseVersionHasNoSiloGoesToTheNextInTheOrder()
+    {
+        TestSilo a = await Start("a");
+        await Start("b", "2.0.0");
+        await Start("c", "3.0.0");
+        await Qvtctl("rollout start random 2.0.0 --from 1.0.0 --steps 1%,100% --step-time 1h");
+        await Operate("silo cordon a");
+        Assert.All(await a.Ask("random", Keys), answer => Assert.Equal("b", answer.Silo));
+        await Operate("rollout rollback random");
+        Assert.All(await a.Ask("random", Keys.Select(key => $"new-{key}")), answer => Assert.Equal("c", answer.Silo));
+    }
+
     [Theory]
     [InlineData(0.001, Verdict.Slower)]
     [InlineData(30, Verdict.NotWorse)]

@@ -49,11 +49,34 @@ public sealed class SnapshotTests : TrackerTest
         ];
         foreach (string command in story)
         {
-            await Qvtctl(command);
-            ActorTypeView type = (await CatchUp(watch)).ActorType("Order");
-            await Task.WhenAll(Enumerable.Range(0, 99).Select(number => $"Zoë-{number}").Append("").Select(async id => Assert.Equal(
-                (command, id, string.Concat((await Tracker.FindAsync("Order", id)).Silos.Select(silo => silo.SiloId).Order())),
-                (command, id, string.Concat(type.Find(id).Select(offer => offer.Silo.SiloId))))));
+            await ExpectTheSameFindsAfter(command, watch);
+        }
+    }
+
+    [Theory]
+    [InlineData("all")]
+    [InlineData("latest")]
+    [InlineData("minimum")]
+    public async Task FindsAgreeWithTheTrackerWhenVersionsLackSilos(string selector)
+    {
+        await using var watch = new ClusterWatch(Client);
+        await Task.WhenAll(Register(Describe("a")), Register(Describe("b")));
+        await Qvtctl($"policy set --selector {selector}");
+        await Qvtctl("rollout start Order 4.0.0 --step-time 1h");
+        await Qvtctl("rollout rollback Order");
+        await Task.WhenAll(new[] { Describe("c", "2"), Describe("d", "3"), Describe("e", "4"), Describe("f", "0.9") }.Select(Register));
+
+        await Qvtctl("silo cordon b");
+        ClusterSnapshot overflowing = await watch.WaitAsync(snapshot => snapshot.ActorType("Order").Overflow is not null).WaitAsync(Wait.Patience);
+        Assert.True(overflowing.ActorType("Order") is { Target: null, Rollout: 0 });
+        string[] story =
+        [
+            "silo cordon f", "silo uncordon f", "silo uncordon b", "rollout start Order 2.0.0 --steps 30%,100% --step-time 1h", "silo cordon a",
+            "silo cordon b", "silo cordon c", "silo cordon d", "silo cordon f",
+        ];
+        foreach (string command in story)
+        {
+            await ExpectTheSameFindsAfter(command, watch);
         }
     }
 
@@ -93,5 +116,28 @@ public sealed class SnapshotTests : TrackerTest
         await Wait.Until(() => watch.IsLive);
         await Qvtctl("silo drain a");
         await Wait.Until(async () => await DrainOf("a") is { Phase: DrainPhase.Unreachable });
+    }
+
+    private async Task ExpectTheSameFindsAfter(string command, ClusterWatch watch)
+    {
+        await Qvtctl(command);
+        string[] ids = [.. Enumerable.Range(0, 99).Select(number => $"Zoë-{number}"), ""];
+        ClusterSnapshot snapshot;
+        FindCompatibleSilosResponse[] answers;
+        do // The tracker also changes shares by itself, so only answers at the snapshot's revision can be compared.
+        {
+            snapshot = await CatchUp(watch);
+            answers = await Task.WhenAll(ids.Select(id => Tracker.FindAsync("Order", id)));
+        }
+        while (answers.Any(answer => answer.Position.Revision != snapshot.Position.Revision));
+
+        ActorTypeView type = snapshot.ActorType("Order");
+        foreach (var (id, answer) in ids.Zip(answers))
+        {
+            Assert.Equal(
+                (command, id, string.Concat(answer.Silos.Select(silo => silo.SiloId).Order())),
+                (command, id, string.Concat(type.Find(id).Select(offer => offer.Silo.SiloId))));
+            Assert.All(answer.Silos.Take(1), first => Assert.Contains(type.FindBest(id), offer => offer.Silo.SiloId == first.SiloId));
+        }
     }
 }

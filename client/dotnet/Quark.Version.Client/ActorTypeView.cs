@@ -8,6 +8,9 @@ public sealed record Offer(SiloInfo Silo, ActorVersion Version);
 /// <summary>What a snapshot knows of one actor type. The rules are those of rules/placement.c for a find without a version.</summary>
 public sealed class ActorTypeView
 {
+    // The state has this in place of a rollout's number while the current version overflows.
+    private const ulong OverflowNumber = uint.MaxValue;
+
     private readonly ActorTypeState state;
     private readonly Selector selector;
     private readonly ActorVersion[] rolledBack;
@@ -18,10 +21,20 @@ public sealed class ActorTypeView
         this.state = state;
         this.selector = selector;
         Current = state.CurrentVersion.Length > 0 ? ActorVersion.Parse(state.CurrentVersion) : null;
-        Target = state.Rollout > 0 ? ActorVersion.Parse(state.TargetVersion) : null;
+        Target = Rollout > 0 ? ActorVersion.Parse(state.TargetVersion) : null;
+        Overflow = state.Rollout == OverflowNumber ? ActorVersion.Parse(state.TargetVersion) : null;
         rolledBack = [.. state.RolledBackVersions.Select(ActorVersion.Parse)];
         eligible = [.. silos.Where(IsEligible).OrderBy(silo => silo.SiloId, StringComparer.Ordinal)
             .Select(silo => new Offer(silo, ActorVersion.Parse(silo.ActorTypeVersions[state.ActorType].Version)))];
+    }
+
+    /// <summary>The order in which versions stand in for the version that an actor belongs to.</summary>
+    private enum Turn
+    {
+        Current,
+        Target,
+        Other,
+        RolledBack,
     }
 
     /// <summary>The current version. Null if the type never had a rollout.</summary>
@@ -30,8 +43,11 @@ public sealed class ActorTypeView
     /// <summary>The target of the open rollout. Null if none is open.</summary>
     public ActorVersion? Target { get; }
 
+    /// <summary>The version that takes a share of the actors because the current version has too few silos. Null if there is none.</summary>
+    public ActorVersion? Overflow { get; }
+
     /// <summary>The number of the open rollout, or 0.</summary>
-    public ulong Rollout => state.Rollout;
+    public ulong Rollout => state.Rollout == OverflowNumber ? 0 : state.Rollout;
 
     /// <summary>Whether the version was rolled back, and no rollout has brought it back since.</summary>
     public bool IsRolledBack(ActorVersion version) => version != Current && version != Target && rolledBack.Contains(version);
@@ -43,32 +59,53 @@ public sealed class ActorTypeView
         {
             return null;
         }
-        bool isTaken = Target is not null && RolloutSlots.Takes(Rollout, state.BasisPoints, RolloutSlots.Slot(state.ActorType, actorId));
-        return isTaken ? Target : Current;
+        bool isTaken = state.Rollout > 0 && RolloutSlots.Takes(state.Rollout, state.BasisPoints, RolloutSlots.Slot(state.ActorType, actorId));
+        return isTaken ? Target ?? Overflow : Current;
     }
 
     /// <summary>The silos that the tracker offers for this actor to a caller who names no version, in the order of their ids.</summary>
     /// <remarks>It ignores homes. Ask the tracker for the holder of a homed actor.</remarks>
-    /// <param name="actorId">In a rollout, it decides the version. May be empty.</param>
+    /// <param name="actorId">In a rollout or an overflow, it decides the version. May be empty.</param>
     /// <param name="among">Answers as if only these silos existed.</param>
-    public IReadOnlyList<Offer> Find(string actorId = "", Func<SiloInfo, bool>? among = null)
+    public IReadOnlyList<Offer> Find(string actorId = "", Func<SiloInfo, bool>? among = null) =>
+        Choose(actorId, among, onlyFirstTurn: false);
+
+    /// <summary>Those silos of <see cref="Find"/> that may get a new activation.</summary>
+    /// <remarks>
+    /// If no silo has the actor's version, a find may offer several other versions. This keeps the first kind that has a silo: the
+    /// current version, the target of the open rollout, other versions, versions that were rolled back.
+    /// </remarks>
+    public IReadOnlyList<Offer> FindBest(string actorId = "", Func<SiloInfo, bool>? among = null) =>
+        Choose(actorId, among, onlyFirstTurn: true);
+
+    private Offer[] Choose(string actorId, Func<SiloInfo, bool>? among, bool onlyFirstTurn)
     {
         ActorVersion? wanted = VersionOf(actorId);
         Offer[] offers = among is null ? eligible : Array.FindAll(eligible, offer => among(offer.Silo));
         offers = Prefer(offers, offer => !offer.Silo.Suspect);
         offers = Prefer(offers, offer => offer.Version == wanted);
-        if (selector is not (Selector.Latest or Selector.Minimum))
+        bool selects = selector is Selector.Latest or Selector.Minimum;
+        if (selects || onlyFirstTurn)
+        {
+            bool prefersCurrent = selector == Selector.Latest || wanted is not null || Target is not null;
+            Turn? first = offers.Min(offer => (Turn?)TurnOf(offer.Version, prefersCurrent));
+            offers = Array.FindAll(offers, offer => TurnOf(offer.Version, prefersCurrent) == first);
+        }
+        if (!selects)
         {
             return offers;
         }
-        if (selector == Selector.Latest || wanted is not null)
-        {
-            offers = Prefer(offers, offer => offer.Version == Current);
-        }
-        offers = Prefer(offers, offer => offer.Version != Target && !IsRolledBack(offer.Version));
         ActorVersion? best = selector == Selector.Latest ? offers.Max(offer => offer.Version) : offers.Min(offer => offer.Version);
         return Prefer(offers, offer => offer.Version == best);
     }
+
+    private Turn TurnOf(ActorVersion version, bool prefersCurrent) => version switch
+    {
+        _ when version == Current && prefersCurrent => Turn.Current,
+        _ when version == Target => Turn.Target,
+        _ when IsRolledBack(version) => Turn.RolledBack,
+        _ => Turn.Other,
+    };
 
     private static Offer[] Prefer(Offer[] offers, Predicate<Offer> isBetter) =>
         Array.FindAll(offers, isBetter) is { Length: > 0 } better ? better : offers;

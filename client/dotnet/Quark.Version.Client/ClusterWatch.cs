@@ -6,7 +6,10 @@ using Event = Quark.Version.V1.WatchResponse.EventOneofCase;
 
 namespace Quark.Version.Client;
 
-/// <summary>Keeps a snapshot of the cluster up to date. After a break, the watch goes on by itself where it stopped.</summary>
+/// <summary>
+/// Keeps a snapshot of the cluster up to date. After a break, the watch goes on by itself where it stopped. It leaves a tracker that
+/// is cut from its store.
+/// </summary>
 public sealed class ClusterWatch : IAsyncDisposable
 {
     // The tracker sends something every 4 s.
@@ -38,7 +41,7 @@ public sealed class ClusterWatch : IAsyncDisposable
         watching = Task.Run(KeepWatchingAsync);
     }
 
-    /// <summary>The newest snapshot, or null before the first one. It stays while no tracker answers.</summary>
+    /// <summary>The newest snapshot, or null before the first one. It stays while no tracker answers or reaches its store.</summary>
     public ClusterSnapshot? Snapshot => snapshot;
 
     /// <summary>Whether a tracker delivers changes now. If not, the snapshot may be old.</summary>
@@ -104,6 +107,10 @@ public sealed class ClusterWatch : IAsyncDisposable
         await foreach (WatchResponse message in call.ResponseStream.ReadAllAsync())
         {
             silence.CancelAfter(LongestSilence);
+            if (message.Progress?.Age is not null || (message.Reset is not null && snapshot is not null && await IsCutAsync()))
+            {
+                throw new RpcException(new Status(StatusCode.Unavailable, "the tracker is cut from its store"));
+            }
             bool wasLive = isLive;
             Apply(message);
             isLive = walk is null;
@@ -121,6 +128,10 @@ public sealed class ClusterWatch : IAsyncDisposable
             }
         }
         throw new RpcException(new Status(StatusCode.Unavailable, "the tracker ended the watch"));
+
+        // A walk does not say how old its records are. Those of a cut tracker may be older than the snapshot, and lack a rollback.
+        async Task<bool> IsCutAsync() =>
+            (await tracker.GetClusterStatusAsync(new() { Cluster = client.Cluster }, options.WithDeadline(client.Deadline))).Age is not null;
 
         // If a write fails, the call is over, and the next read tells why.
         async Task SendAsync(WatchRequest request) =>

@@ -35,13 +35,17 @@ public sealed class SiloLease : IAsyncDisposable
     private volatile HeartbeatResponse? lastAnswer;
     private volatile bool wasDrainTold;
 
+    // The newest report. Its calls are null after a tracker has accepted it.
+    private ulong reportNumber;
+    private CallCount[]? reportedCalls;
+
     /// <summary>Describes the silo. <see cref="StartAsync"/> registers it.</summary>
     public SiloLease(TrackerClient client, SiloInfo silo)
     {
         this.client = client;
         this.silo = new SiloInfo(silo) { InstanceId = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(16)) };
         status = silo.Status == SiloStatus.Unspecified ? SiloStatus.Active : silo.Status;
-        counters = silo.ActorTypeVersions.Keys.ToFrozenDictionary(type => type, _ => new CallCounter());
+        counters = silo.ActorTypeVersions.Keys.ToFrozenDictionary(type => type, _ => new CallCounter(this));
         retry = new Retry(client.Logger, $"lease of silo {silo.SiloId}");
     }
 
@@ -50,6 +54,20 @@ public sealed class SiloLease : IAsyncDisposable
 
     /// <summary>Says how well the silo is, for each heartbeat.</summary>
     public Func<Health>? Health { get; init; }
+
+    /// <summary>A call that still runs after this time counts as failed. Default: 30 s.</summary>
+    public TimeSpan HangTime
+    {
+        get;
+        init => field = value > TimeSpan.Zero ? value : throw new ArgumentException($"HangTime is {value}; it must be above zero");
+    } = TimeSpan.FromSeconds(30);
+
+    /// <summary>Faster calls are reported as if they took this long, so that small differences do not count. Default: zero.</summary>
+    public TimeSpan FastEnough
+    {
+        get;
+        init => field = value >= TimeSpan.Zero ? value : throw new ArgumentException($"FastEnough is {value}; it must not be negative");
+    }
 
     /// <summary>Whether a tracker accepted the last heartbeat.</summary>
     public bool IsConfirmed => lastAnswer is not null;
@@ -204,6 +222,12 @@ public sealed class SiloLease : IAsyncDisposable
 
     private async Task<HeartbeatResponse> BeatAsync(ulong incarnation, CancellationToken cancel)
     {
+        // A tracker may have counted a report whose answer was lost. It knows the report by its number, so newer calls must wait.
+        if (reportedCalls is null)
+        {
+            reportedCalls = [.. counters.Select(type => type.Value.TakeReport(type.Key, silo.ActorTypeVersions[type.Key].Version)).OfType<CallCount>()];
+            reportNumber++;
+        }
         Activity? activity = Activity?.Invoke();
         var request = new HeartbeatRequest
         {
@@ -214,15 +238,11 @@ public sealed class SiloLease : IAsyncDisposable
             Health = Health?.Invoke(),
             // While a drain is only announced, callers may still bring new actors.
             Empty = DrainPhase > DrainPhase.Announced && activity is { Actors: 0 },
+            Report = reportNumber,
+            Calls = { reportedCalls },
         };
-        request.Calls.Add(counters
-            .Select(type => type.Value.Report(type.Key, silo.ActorTypeVersions[type.Key].Version))
-            .Where(report => report.Ok + report.Failed > 0));
         var answer = await client.CallAsync((tracker, call) => tracker.HeartbeatAsync(request, call), cancel).ConfigureAwait(false);
-        foreach (CallCounter counter in counters.Values)
-        {
-            counter.Confirm();
-        }
+        reportedCalls = null;
         return answer;
     }
 }

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Microsoft.Extensions.Logging;
@@ -6,7 +7,8 @@ using static Quark.Version.V1.VersionTracker;
 
 namespace Quark.Version.Client;
 
-/// <summary>Calls one of several trackers, and turns to the next one if it fails. All threads may share a client.</summary>
+/// <summary>Calls one of several trackers, and turns to the next one if it fails or is cut from its store.</summary>
+/// <remarks>All threads may share a client.</remarks>
 public sealed class TrackerClient : IDisposable
 {
     private readonly TrackerOptions settings;
@@ -35,9 +37,12 @@ public sealed class TrackerClient : IDisposable
 
     internal ILogger Logger { get; }
 
+    internal DateTime Deadline => DateTime.UtcNow + settings.CallTimeout;
+
     /// <summary>
     /// Calls any unary method with the token and a deadline. After a transient error, it asks each other tracker once.
     /// Give a write a <c>RequestId</c>, so that this is safe.
+    /// If the answer has an <c>Age</c>, its tracker is cut from its store, and the next call goes to the next tracker.
     /// </summary>
     /// <example><c>await client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call))</c></example>
     /// <exception cref="TrackerException">A tracker refused the call, or none answered.</exception>
@@ -48,11 +53,15 @@ public sealed class TrackerClient : IDisposable
             try
             {
                 T answer = default!;
-                await UseTrackerAsync(async (tracker, options) =>
+                int index = await UseTrackerAsync(async (tracker, options) =>
                 {
-                    using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(DateTime.UtcNow + settings.CallTimeout));
+                    using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(Deadline));
                     answer = await call.ConfigureAwait(false);
                 }, cancel).ConfigureAwait(false);
+                if (answer is IMessage message && message.Descriptor.FindFieldByName("age")?.Accessor.HasValue(message) == true)
+                {
+                    TurnFrom(index);
+                }
                 return answer;
             }
             catch (TrackerException error) when (error.IsTransient && tries < trackers.Length)
@@ -72,13 +81,14 @@ public sealed class TrackerClient : IDisposable
         }
     }
 
-    /// <summary>Runs calls on the current tracker. After a transient error, the next tracker is the current one.</summary>
-    internal async Task UseTrackerAsync(Func<VersionTrackerClient, CallOptions, Task> use, CancellationToken cancel)
+    /// <summary>Runs calls on the current tracker, and returns its index. After a transient error, the next tracker is the current one.</summary>
+    internal async Task<int> UseTrackerAsync(Func<VersionTrackerClient, CallOptions, Task> use, CancellationToken cancel)
     {
         int index = Volatile.Read(ref current);
         try
         {
             await use(new(trackers[index].Channel), new(token.Headers(), cancellationToken: cancel)).ConfigureAwait(false);
+            return index;
         }
         catch (RpcException cause)
         {
@@ -86,12 +96,15 @@ public sealed class TrackerClient : IDisposable
             var error = new TrackerException(trackers[index].Address, cause);
             if (error.IsTransient)
             {
-                Interlocked.CompareExchange(ref current, (index + 1) % trackers.Length, index);
+                TurnFrom(index);
                 TakeRenewedCertificates();
             }
             throw error;
         }
     }
+
+    // If several calls give up the same tracker, the client turns only once.
+    private void TurnFrom(int index) => Interlocked.CompareExchange(ref current, (index + 1) % trackers.Length, index);
 
     private void TakeRenewedCertificates()
     {

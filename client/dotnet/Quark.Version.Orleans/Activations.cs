@@ -48,7 +48,7 @@ internal sealed class Activations : IActivationWorkingSetObserver
         // No call filter sees the calls of a grain that cannot start, but it speaks against the version just as much.
         if (byContext.TryRemove(member, out Activation? grain) && !grain.WasActivated)
         {
-            grain.Counter.Count(TimeSpan.FromMilliseconds(Environment.TickCount64 - grain.CameMs), failed: true);
+            grain.Counter.CountFailure();
         }
     }
 }

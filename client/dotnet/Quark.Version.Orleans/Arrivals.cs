@@ -28,7 +28,7 @@ internal sealed class Arrivals(GrainClasses classes, Activations activations, Tr
     });
 
     private ulong? StrayedIn(GrainClass grainClass, GrainId grain) =>
-        link.Snapshot?.ActorType(grainClass.ActorType) is { } type && type.Find(grain.Key.ToString()!).All(offer => offer.Silo.SiloId != record.Id)
+        link.Snapshot?.ActorType(grainClass.ActorType) is { } type && type.FindBest(grain.Key.ToString()!).All(offer => offer.Silo.SiloId != record.Id)
             ? type.Rollout
             : null;
 }

@@ -1,9 +1,8 @@
-using System.Diagnostics;
 using Microsoft.Extensions.Options;
 
 namespace Quark.Version.Orleans;
 
-/// <summary>Counts the calls that the application's grains serve, by type and outcome.</summary>
+/// <summary>Counts the calls that the application's grains serve, by type and outcome. A call that hangs counts as failed.</summary>
 internal sealed class CallFilter(GrainClasses classes, Activations activations, TrackerLink link, IOptions<QuarkVersionOptions> options)
     : IIncomingGrainCallFilter
 {
@@ -15,7 +14,7 @@ internal sealed class CallFilter(GrainClasses classes, Activations activations, 
 
     private async Task CountAsync(IIncomingGrainCallContext context, GrainClass grainClass, Activation? grain)
     {
-        long began = Stopwatch.GetTimestamp();
+        RunningCall call = (grain?.Counter ?? link.Lease.Calls(grainClass.ActorType)).Begin(context.TargetId);
         bool failed = false;
         grain?.BeginCall();
         try
@@ -29,8 +28,7 @@ internal sealed class CallFilter(GrainClasses classes, Activations activations, 
         }
         finally
         {
-            var took = new TimeSpan(Math.Max(Stopwatch.GetElapsedTime(began).Ticks, options.Value.FastEnough.Ticks));
-            (grain?.Counter ?? link.Lease.Calls(grainClass.ActorType)).Count(took, failed);
+            call.End(failed);
             grainClass.NoteCall();
             grain?.EndCall();
         }

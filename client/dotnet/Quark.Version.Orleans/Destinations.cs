@@ -16,7 +16,7 @@ internal sealed class Destinations(IServiceProvider services, TrackerLink link, 
 
     /// <summary>False if no grain can be misplaced, so that nobody needs to look at each.</summary>
     public bool MayHaveMisplaced => link.IsDraining || link.IsClosed || classes.All.Any(grainClass =>
-        ViewOf(grainClass) is { Current: not null } type && (type.Target is not null || type.Current != grainClass.Version));
+        ViewOf(grainClass) is { Current: not null } type && ((type.Target ?? type.Overflow) is not null || type.Current != grainClass.Version));
 
     /// <summary>Fails the start of the silo, and not its first drain, if Orleans has changed.</summary>
     public void CheckOrleans() => _ = placement.Value;

@@ -33,6 +33,9 @@ public sealed class QuarkVersionOptions : TrackerOptions
     /// </summary>
     public TimeSpan FastEnough { get; set; } = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>A grain call that still runs after this time counts as failed. It should outlast your longest call.</summary>
+    public TimeSpan HangTime { get; set; } = TimeSpan.FromSeconds(30);
+
     /// <summary>Whether an exception of a grain call speaks against the version. Default: all but cancellations do.</summary>
     public Func<Exception, bool> IsFailure { get; set; } = error => error is not OperationCanceledException;
 
@@ -44,6 +47,7 @@ public sealed class QuarkVersionOptions : TrackerOptions
         CheckTime(nameof(DrainTime), DrainTime);
         CheckTime(nameof(StopGrace), StopGrace);
         CheckTime(nameof(FastEnough), FastEnough);
+        CheckTime(nameof(HangTime), HangTime);
         if (LeaseTime < TimeSpan.FromSeconds(2) || LeaseTime > TimeSpan.FromMinutes(10))
         {
             throw new ArgumentException($"LeaseTime is {LeaseTime}; it must be 2 seconds to 10 minutes");

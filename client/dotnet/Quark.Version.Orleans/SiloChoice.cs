@@ -31,7 +31,7 @@ internal sealed class SiloChoice(TrackerLink link, ManifestVersions versions, IL
         string key = grain.Key.ToString()!;
         ActorVersion? wanted = type.VersionOf(key);
         HashSet<string?> ids = [.. compatible.Select(known.IdOf)];
-        IReadOnlyList<Offer> offers = type.Find(key, silo => ids.Contains(silo.SiloId));
+        IReadOnlyList<Offer> offers = type.FindBest(key, silo => ids.Contains(silo.SiloId));
         bool isOffered = offers.Count > 0 && offers[0].Version == wanted;
 
         // Silos without the package came before it, so they count as silos of the current version. When no rollout is open,

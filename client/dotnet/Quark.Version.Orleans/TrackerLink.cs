@@ -32,7 +32,12 @@ internal sealed class TrackerLink(
 
     public async Task JoinAsync(CancellationToken cancel)
     {
-        lease = new SiloLease(client, record.Describe()) { Activity = activations.Report };
+        lease = new SiloLease(client, record.Describe())
+        {
+            Activity = activations.Report,
+            HangTime = options.Value.HangTime,
+            FastEnough = options.Value.FastEnough,
+        };
         await lease.StartAsync(cancel);
         watch = new ClusterWatch(client, TakeDemand);
         await WaitUntilSeenAsync(V1.SiloStatus.Joining, cancel);

@@ -18,9 +18,10 @@ public sealed class Qvtd : IDisposable
 
     public TrackerClient Client { get; }
 
-    public Task StartAsync(bool durable = true, params string[] flags)
+    public Task StartAsync(bool durable = true, params string[] flags) => StartAsync(durable ? $"sqlite:{Folder}/qvt.db" : "memory", flags);
+
+    public Task StartAsync(string store, params string[] flags)
     {
-        string store = durable ? $"sqlite:{Folder}/qvt.db" : "memory";
         process = new Child(Places.Program("qvtd"), ["--grpc-listen", Address, "--http-listen", HttpAddress, "--store", store, .. flags]);
         return process.SaysAsync("ready grpc=");
     }

@@ -1,0 +1,97 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+using Quark.Version.V1;
+
+namespace Tests;
+
+/// <summary>Two trackers share a Redis. Each reaches it through a relay that the test can cut.</summary>
+public sealed class CutTrackerTests : TrackerTest
+{
+    private readonly int redisPort = Places.FreePort();
+    private readonly Qvtd other = new();
+    private readonly Relay link;
+    private readonly Relay otherLink;
+    private Child? redis;
+
+    public CutTrackerTests() => (link, otherLink) = (new($"127.0.0.1:{redisPort}"), new($"127.0.0.1:{redisPort}"));
+
+    public override async Task InitializeAsync()
+    {
+        redis = new Child("redis-server", "--bind", "127.0.0.1", "--port", $"{redisPort}", "--save", "", "--dir", Tracker.Folder);
+        await redis.SaysAsync("Ready to accept");
+        await Task.WhenAll(Tracker.StartAsync($"redis://{link.Address}"), other.StartAsync($"redis://{otherLink.Address}"));
+        await Register(Describe("first"));
+        await Wait.Until(async () => (await other.FindAsync("Order")).Silos.Count == 1);
+    }
+
+    public override Task DisposeAsync()
+    {
+        Array.ForEach<IDisposable?>([other, link, otherLink, redis], part => part?.Dispose());
+        return base.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task WatchesHeartbeatsAndFindsLeaveACutTracker()
+    {
+        // Each has a client of its own, so that none profits from the turn of another. All begin at the same tracker.
+        using var door = new Relay(other.Address);
+        door.Cut();
+        using TrackerClient watcher = Connect(door.Address), silo = Connect(door.Address), caller = Connect(door.Address);
+        await using var watch = new ClusterWatch(watcher);
+        await using var lease = new SiloLease(silo, Describe("a"));
+        await lease.StartAsync();
+        await CatchUp(watch);
+        await Find(caller);
+        door.Mend();
+
+        await Cut(link, Tracker);
+        await other.ControlAsync("silo cordon first");
+        await Wait.Until(() => watch is { IsLive: true } && watch.Snapshot?.Silo("first") is { Scheduling: Scheduling.Cordoned });
+        await Wait.Until(async () => await Find(caller) is { Age: null, Silos: [{ SiloId: "a" }] });
+
+        // The next regular heartbeat is due after longer than the test waits.
+        lease.RenewNow();
+        await Wait.Until(async () => await Metric(other, "qvt_heartbeats_total") > 0);
+    }
+
+    [Fact]
+    public async Task IfAllAreCutTheClientKeepsWhatItKnows()
+    {
+        await Cut(link, Tracker);
+        await other.ControlAsync("silo cordon first");
+        using TrackerClient client = Connect(other.Address);
+        await using var watch = new ClusterWatch(client);
+        await Wait.Until(() => watch.IsLive && watch.Snapshot?.Silo("first") is { Scheduling: Scheduling.Cordoned });
+
+        // The first tracker does not know of the cordon.
+        await Cut(otherLink, other);
+        var waited = Stopwatch.StartNew();
+        long watches = await Metric(Tracker, "qvt_watches_total");
+        await Wait.Until(async () => await Metric(Tracker, "qvt_watches_total") >= watches + 3);
+        Assert.True(waited.ElapsedMilliseconds >= 400, "the watch must pause for at least 100 ms before each try");
+        Assert.False(watch.IsLive);
+        Assert.Equal(Scheduling.Cordoned, watch.Snapshot?.Silo("first")?.Scheduling);
+
+        link.Mend();
+        await Wait.Until(() => watch.IsLive);
+        Assert.Equal(Scheduling.Cordoned, watch.Snapshot?.Silo("first")?.Scheduling);
+    }
+
+    private static Task<FindCompatibleSilosResponse> Find(TrackerClient client) =>
+        client.CallAsync((tracker, call) => tracker.FindCompatibleSilosAsync(new() { ActorType = "Order" }, call));
+
+    private static Task Cut(Relay toStore, Qvtd tracker)
+    {
+        toStore.Cut();
+        return Wait.Until(async () => (await tracker.FindAsync("Order")).Age is not null);
+    }
+
+    private static async Task<long> Metric(Qvtd tracker, string name)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        string metrics = await http.GetStringAsync($"http://{tracker.HttpAddress}/metrics");
+        return long.Parse(Regex.Match(metrics, $@"^{name} (\d+)", RegexOptions.Multiline).Groups[1].Value);
+    }
+
+    private TrackerClient Connect(string second) => new(new() { Endpoints = $"{Tracker.Address},{second}", CallTimeout = Wait.Patience });
+}
