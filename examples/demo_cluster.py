@@ -35,9 +35,11 @@ class DemoCluster:
         assert output
         return output.readline().strip()
 
-    def start_tracker(self, *flags: str) -> None:
+    def start_tracker(self, *flags: str, store: str = "memory") -> None:
+        """If a tracker has run before, this one takes its port."""
+        address = self.environment.pop("QVT_ENDPOINTS", "127.0.0.1:0")
         # Callers may use an answer for 1 s, so a drained silo has no callers left after this time.
-        line = self.start("tracker", "qvtd", "--store=memory", "--grpc-listen=127.0.0.1:0", "--http-listen=127.0.0.1:0",
+        line = self.start("tracker", "qvtd", f"--store={store}", f"--grpc-listen={address}", "--http-listen=127.0.0.1:0",
                           "--log-level=error", "--cache-ttl=1s", *flags)
         if not line.startswith("ready grpc="):
             raise SystemExit("the tracker did not start")
