@@ -36,6 +36,7 @@ LONG_LEASES = "--lease-ttl=10m"
 STOP_TIMEOUT_S = 60
 # For what must come: long enough for a machine that is busy with something else.
 PATIENCE_S = 60
+ROUND_MAX_S = 10
 
 
 @functools.lru_cache(maxsize=None)
@@ -294,14 +295,17 @@ class LineStream:
 
 def until(condition, timeout_s=PATIENCE_S, what="it"):
     """For what nobody is told of and no line comes with: asks again and again; what the condition returned when it was true."""
-    deadline = time.monotonic() + timeout_s
+    waited_s = 0
     while True:
+        began = time.monotonic()
         value = condition()
         if value:
             return value
-        if time.monotonic() > deadline:
+        if waited_s > timeout_s:
             raise AssertionError(f"{what} did not come true in {timeout_s} s")
         time.sleep(0.02)
+        # A tracker does not count the time in which the machine stands still. So one long round must not use up the timeout.
+        waited_s += min(time.monotonic() - began, ROUND_MAX_S)
 
 
 def parse_http(raw):

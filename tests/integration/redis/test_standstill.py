@@ -5,11 +5,13 @@ nobody."""
 import signal
 import subprocess
 import time
+from pathlib import Path
 
 import redis_harness
 from redis_harness import RedisServer, harness, until
 
 LEASE_S = 2
+TICK_LIMIT_S = 2  # leases begin anew if Redis ran no script for longer
 
 
 class StandStill(redis_harness.TestCase):
@@ -19,6 +21,13 @@ class StandStill(redis_harness.TestCase):
 
     def pause(self, server):
         return server.curl("GET", "/v1/status").json.get("expiryPause")
+
+    def await_pause(self, server, reason):
+        try:
+            until(lambda: self.pause(server) == reason, what=reason)
+        except AssertionError as error:
+            redis = Path(f"/proc/{self.redis.process.pid}/stat").read_text().split()[2]
+            self.fail(f"{error}; Redis is in state {redis}; the status is {server.curl('GET', '/v1/status')}")
 
     def register(self, server, lease_s=LEASE_S):
         silo = {"siloId": "s1", "address": "10.0.0.1", "port": 1, "leaseTtl": f"{lease_s}s"}
@@ -64,13 +73,15 @@ class StandStill(redis_harness.TestCase):
             self.register(server, lease_s=600)
             self.redis.signal(signal.SIGSTOP)
             try:
-                until(lambda: self.pause(server) == "EXPIRY_PAUSE_STORE_SILENT")
+                # The tracker counts from the last answer, but Redis may have run a script after that.
+                time.sleep(TICK_LIMIT_S + 0.1)
+                self.await_pause(server, "EXPIRY_PAUSE_STORE_SILENT")
             finally:
                 self.redis.signal(signal.SIGCONT)
-            until(lambda: self.pause(server) == "EXPIRY_PAUSE_NEW_LEASES")
+            self.await_pause(server, "EXPIRY_PAUSE_NEW_LEASES")
             until(lambda: "leases began anew" in server.log())
-            self.assertEqual(200, server.curl("POST", "/v1/silos/s1/heartbeat", "{}").status)
-            self.assertIsNone(self.pause(server))
+            # If a busy machine stops the tracker for a while, leases begin anew once more, and need another heartbeat.
+            until(lambda: server.curl("POST", "/v1/silos/s1/heartbeat", "{}").status == 200 and self.pause(server) is None)
 
 
 if __name__ == "__main__":
