@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# Builds the first version that users were promised to keep, from the repository's own history, and prints the folder of the build.
-# It is built once a machine, in ~/.cache/qvt.
+# Builds a release that users were promised to keep, from the repository's own history, and prints the folder of the build.
+# Each release is built once a machine, in ~/.cache/qvt.
+# usage: build.sh COMMIT TARGET...
 set -euo pipefail
 
-commit=d63d2b7
+commit=$1
+shift
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 folder=${XDG_CACHE_HOME:-$HOME/.cache}/qvt/$commit
 build=$folder/build/release
@@ -17,7 +19,9 @@ if [ ! -f "$folder/complete" ]; then
         exit 1
     }
     git -C "$root" archive "$commit" | tar -x -C "$folder"
-    (cd "$folder" && cmake --preset release && cmake --build "$build" --target qvtd qvtctl example_silo) >&2
+    # The tests need no speed, and the compiler is much quicker if it does not optimise.
+    (cd "$folder" && cmake --preset release -DCMAKE_C_FLAGS_RELWITHDEBINFO=-O0) >&2
     touch "$folder/complete"
 fi
+cmake --build "$build" --target "$@" >&2
 echo "$build"
