@@ -5,7 +5,6 @@ import json
 import os
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 from every_release import Data, Libraries, Trackers
@@ -41,10 +40,10 @@ def register_two(build, server, name, version):
 
 
 def make_current(build, server, actor_type, version):
-    """Completes a rollout to the version, which the silos have already."""
+    """Makes the version that the silos have the current one, by a rollout of one step."""
     qvtctl(build, server, "policy", "set", actor_type, "--mode", "major")
-    qvtctl(build, server, "rollout", "start", actor_type, version, "--from", "0.1.0", "--steps", "100%:1s")
-    until(lambda: type_state(server, actor_type).get("currentVersion") == version)
+    qvtctl(build, server, "rollout", "start", actor_type, version, "--from", "0.1.0", "--steps", "100%:1h")
+    qvtctl(build, server, "rollout", "advance", actor_type)
 
 
 class Release(Case, Trackers, Data, Libraries):
@@ -198,22 +197,6 @@ class OneRedis(Case):
 
         until(lambda: call() or all(is_in(tracker, "FROZEN") for tracker in self.trackers))
 
-    def test_no_overflow_is_published_until_the_old_tracker_is_gone(self):
-        for number in range(4):
-            register(TODAY, self.today, f"old-{number}", "1.0.0")
-        make_current(TODAY, self.today, "Order", "1.0.0")
-        for number in range(4):
-            register(TODAY, self.today, f"new-{number}", "2.0.0")
-        for number in range(3):
-            qvtctl(TODAY, self.today, "silo", "unregister", f"old-{number}")
-        # Without the old tracker, the overflow comes well within this time.
-        end = time.monotonic() + 25
-        while time.monotonic() < end:
-            self.assertNotIn("rollout", type_state(self.today))
-            time.sleep(0.2)
-        self.assertEqual(0, self.old.stop())
-        until(lambda: type_state(self.today).get("rollout") == OVERFLOW)
-
 
 class Overflow(Case):
     def start(self, server, program, *words):
@@ -221,6 +204,25 @@ class Overflow(Case):
                                    env={**os.environ, "QVT_ENDPOINTS": server.grpc})
         self.addCleanup(process.stdin.close)
         return self.enterContext(harness.LineStream(process))
+
+    def test_there_is_no_overflow_while_an_old_tracker_shares_the_redis(self):
+        redis = self.enterContext(RedisServer())
+        today = self.run_tracker(TODAY, redis.url)
+        for number in range(4):
+            register(TODAY, today, f"old-{number}", "1.0.0")
+        make_current(TODAY, today, "Order", "1.0.0")
+        for number in range(3):
+            register(TODAY, today, f"new-{number}", "2.0.0")
+            qvtctl(TODAY, today, "silo", "unregister", f"old-{number}")
+        until(lambda: type_state(today).get("rollout") == OVERFLOW)
+
+        old = self.run_tracker(BEFORE, redis.url)
+        until(lambda: "rollout" not in type_state(today))
+        # The size shows that the tracker has looked at the silos again.
+        qvtctl(TODAY, today, "silo", "unregister", "new-0")
+        until(lambda: type_state(today).get("size") == 3)
+        self.assertNotIn("rollout", type_state(today))
+        qvtctl(BEFORE, old, "rollout", "start", "Order", "2.0.0")
 
     def test_an_old_caller_follows_an_overflow(self):
         server = self.run_tracker(TODAY, "memory")
