@@ -113,13 +113,13 @@ void decisions_settle(struct decisions *decisions)
     table_deinit(&decisions->silos);
     free(decisions->rollouts);
     free(decisions->entries);
-    *decisions = (struct decisions){.ready = decisions->ready};
+    *decisions = (struct decisions){.awaited = decisions->awaited};
 }
 
 void decisions_deinit(struct decisions *decisions)
 {
     decisions_settle(decisions);
-    images_deinit(&decisions->ready);
+    images_deinit(&decisions->awaited);
 }
 
 bool decisions_are_waiting(const struct decisions *decisions)
@@ -198,25 +198,55 @@ void decisions_recall(struct decisions *decisions, const struct change *change)
     }
 }
 
-/* ---- silos that were ready ---- */
+/* ---- what waits for a registration ---- */
 
-/* The silo has a record in the store. Without memory it has to pass the readiness check again. */
+/* Without memory, the silo has to pass the readiness check again. */
+static void meet_ready(struct decisions *decisions, const struct registry_silo *now)
+{
+    struct registry_silo room;
+    struct image *known = images_find(&decisions->awaited, RECORD_SILO, now->id);
+    const struct registry_silo *before = known == NULL ? NULL : silo_view_of(known, &room);
+    bool is_due = before != NULL && !now->was_ready && qvt_slice_equal(before->versions, now->versions);
+    struct lost_silo *lost = is_due ? keep_silo(decisions, known, NULL) : NULL;
+    if (lost != NULL) {
+        lost->has_ready = true;
+    }
+}
+
+/* A registration takes over the drain that waits for it. An older tracker does not know that, so the drain is put back again. */
+static void meet_drain(struct decisions *decisions, const struct registry_silo *now)
+{
+    struct image *known = images_find(&decisions->awaited, RECORD_DRAIN, now->id);
+    bool is_due = drain_view(known).awaited_until_us > image_origin(now->image).time_us && !registry_silo_drains(now);
+    struct lost_silo *lost = is_due ? keep_silo(decisions, NULL, known) : NULL;
+    if (lost != NULL) {
+        lost->has_drain = lost->was_emptied = true;
+        lost->drain_trail.last_us = image_origin(known).time_us;
+    }
+}
+
+/* The silo has this record in the store. */
 static void meet_silo(struct decisions *decisions, struct image *image)
 {
-    struct registry_silo before_room, now_room;
-    struct image *known = images_find(&decisions->ready, RECORD_SILO, image_key(image));
-    const struct registry_silo *before = known == NULL ? NULL : silo_view_of(known, &before_room);
-    const struct registry_silo *now = before == NULL ? NULL : silo_view_of(image, &now_room);
-    if (now == NULL || now->status == PLACEMENT_DEAD) {
-        return;
+    struct registry_silo room;
+    const struct registry_silo *now = silo_view_of(image, &room);
+    if (now != NULL && now->status != PLACEMENT_DEAD) {
+        meet_ready(decisions, now);
+        meet_drain(decisions, now);
+        images_remove(&decisions->awaited, RECORD_SILO, now->id);
+        images_remove(&decisions->awaited, RECORD_DRAIN, now->id);
     }
-    if (!now->was_ready && qvt_slice_equal(before->versions, now->versions)) {
-        struct lost_silo *lost = keep_silo(decisions, known, NULL);
-        if (lost != NULL) {
-            lost->has_ready = true;
+}
+
+static void await_drains(struct decisions *decisions, const struct change *change)
+{
+    for (size_t i = 0; i < change->put_count; i++) {
+        struct image *image = change->puts[i];
+        if (image_kind(image) == RECORD_DRAIN && drain_view(image).awaited_until_us != 0 &&
+            images_put(&decisions->awaited, image) != QVT_OK) {
+            return;
         }
     }
-    images_remove(&decisions->ready, RECORD_SILO, image_key(image));
 }
 
 void decisions_follow(struct decisions *decisions, const struct change *change)
@@ -224,7 +254,10 @@ void decisions_follow(struct decisions *decisions, const struct change *change)
     if (change->event == CHANGE_CLUSTER_DELETED) {
         decisions_deinit(decisions);
     }
-    if (!decisions_are_waiting(decisions) && decisions->ready.table.count == 0) {
+    if (change->event == CHANGE_DECISIONS_PUT_BACK) {
+        await_drains(decisions, change);
+    }
+    if (!decisions_are_waiting(decisions) && decisions->awaited.table.count == 0) {
         return;
     }
     for (size_t i = 0; i < change->put_count; i++) {
@@ -444,11 +477,11 @@ static qvt_status keep_ready(const struct weighing *comparison)
     struct decisions *decisions = comparison->decisions;
     const struct registry_silo *silo = registry_silo_after(comparison->before, qvt_slice_make(NULL, 0));
     for (; comparison->is_other_history && silo != NULL; silo = registry_silo_next(silo)) {
-        QVT_TRY(silo->was_ready && silo->status != PLACEMENT_DEAD ? images_put(&decisions->ready, silo->image)
+        QVT_TRY(silo->was_ready && silo->status != PLACEMENT_DEAD ? images_put(&decisions->awaited, silo->image)
                                                                   : QVT_OK);
     }
     silo = registry_silo_after(comparison->after, qvt_slice_make(NULL, 0));
-    for (; decisions->ready.table.count > 0 && silo != NULL; silo = registry_silo_next(silo)) {
+    for (; decisions->awaited.table.count > 0 && silo != NULL; silo = registry_silo_next(silo)) {
         meet_silo(decisions, silo->image);
     }
     return QVT_OK;

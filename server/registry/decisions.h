@@ -45,7 +45,7 @@ struct decisions {
     struct table silos;     /* struct lost_silo by silo id */
     struct image **entries; /* of the audit log, oldest first */
     size_t entry_count;
-    struct images ready; /* silos that were ready, until they register again */
+    struct images awaited; /* until their silos register again: silos that were ready, and drains that were put back */
 };
 
 void decisions_deinit(struct decisions *decisions);
@@ -53,7 +53,7 @@ void decisions_deinit(struct decisions *decisions);
 /* Whether there is something to put back now. */
 bool decisions_are_waiting(const struct decisions *decisions);
 
-/* They were put back. The silos that were ready are kept. */
+/* They were put back. What waits for a registration is kept. */
 void decisions_settle(struct decisions *decisions);
 
 /* The registry `after` takes the place of `before`. Keeps the decisions that `after` lacks, and forgets those that it overrules.

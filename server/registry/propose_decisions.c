@@ -39,6 +39,21 @@ static qvt_status cancel_drain(struct silo_edit *edit, const struct registry_dra
     return draft_put_drain(edit->draft, &stored);
 }
 
+/* The instance that was to drain. */
+static qvt_slice instance_of(const struct silo_edit *edit, const struct registry_drain *drain)
+{
+    bool is_known = edit->known != NULL && edit->known->incarnation == drain->incarnation;
+    return is_known ? edit->known->instance_id : drain->instance_id;
+}
+
+/* Whether the silo has registered since the drain's incarnation began. Without an instance id, a silo goes on with whichever
+ * incarnation the store has. */
+static bool has_registered(const struct silo_edit *edit, const struct registry_drain *drain)
+{
+    return lives(edit->stored) &&
+           (edit->stored->incarnation >= drain->incarnation || instance_of(edit, drain).len == 0);
+}
+
 /* Whether the store's record of a drain says as much as the tracker knows, or more. */
 static bool is_drain_settled(const struct silo_edit *edit, const struct registry_drain *known,
                              const struct registry_drain *stored)
@@ -50,7 +65,7 @@ static bool is_drain_settled(const struct silo_edit *edit, const struct registry
         bool has_silo = lives(edit->stored) && edit->stored->incarnation == stored->incarnation;
         bool is_behind =
             stored->phase == DRAIN_QUEUED && (known->phase != DRAIN_QUEUED || known->forced > stored->forced);
-        return (has_silo || stored->awaited_until_us != 0) && !is_behind;
+        return (stored->awaited_until_us != 0 ? !has_registered(edit, stored) : has_silo) && !is_behind;
     }
     /* An older tracker copies drains into an emptied store, and ends them there because their silos are missing. */
     bool is_copy = edit->lost->was_emptied && !stored->was_put_back;
@@ -64,19 +79,18 @@ static qvt_status renew_drain(struct silo_edit *edit, struct registry_drain drai
     const struct registry_silo *known = edit->known;
     const struct registry_silo *stored = edit->stored;
     bool is_of_known = known != NULL && known->incarnation == drain.incarnation;
-    qvt_slice instance_id = is_of_known ? known->instance_id : drain.instance_id;
-    bool has_registered = lives(stored) && (stored->incarnation >= drain.incarnation || instance_id.len == 0);
-    if (!has_registered && is_of_known && !lives(known)) {
+    bool is_there = has_registered(edit, &drain);
+    if (!is_there && is_of_known && !lives(known)) {
         return QVT_OK;
     }
-    drain.instance_id = instance_id;
+    drain.instance_id = instance_of(edit, &drain);
     drain.was_put_back = true;
-    if (has_registered && drain_is_of_another(&drain, stored)) {
+    if (is_there && drain_is_of_another(&drain, stored)) {
         draft_enter_phase(draft, &drain, DRAIN_LOST);
         return draft_put_drain(draft, &drain);
     }
     draft_enter_phase(draft, &drain, drain.phase == DRAIN_QUEUED ? DRAIN_QUEUED : DRAIN_ANNOUNCED);
-    if (has_registered) {
+    if (is_there) {
         drain.incarnation = stored->incarnation;
         edit->drains = drain.phase != DRAIN_QUEUED;
     } else {

@@ -87,7 +87,7 @@ qvt_status replica_keep_decisions(struct replica *replica, const struct store_sn
     }
     if (strcmp(mine->store_id, snapshot->head.store_id) != 0) {
         memcpy(put_back->store_id_before, mine->store_id, sizeof put_back->store_id_before);
-        put_back->ready_until_us = replica_now_us(replica) + (int64_t)replica->limits.lease_max_ms * 1000;
+        put_back->forget_us = replica_now_us(replica) + (int64_t)replica->limits.lease_max_ms * 1000;
         put_back->holds_news = decisions_are_waiting(&put_back->decisions);
     }
     return QVT_OK;
@@ -141,8 +141,8 @@ void replica_put_back(struct replica *replica)
 {
     struct replica_put_back *put_back = &replica->put_back;
     int64_t now_us = replica_now_us(replica);
-    if (put_back->ready_until_us <= now_us && put_back->decisions.ready.table.count > 0) {
-        images_deinit(&put_back->decisions.ready);
+    if (put_back->forget_us <= now_us && put_back->decisions.awaited.table.count > 0) {
+        images_deinit(&put_back->decisions.awaited);
     }
     if (replica_next_put_back_us(replica) > now_us) {
         return;

@@ -49,7 +49,7 @@ struct replica_put_back {
     bool holds_news;                        /* as replica_is_putting_back */
     int64_t again_us;                       /* no command before, because the last one failed */
     int64_t awaited_us;                     /* when a drain stops waiting for its silo; 0: none waits */
-    int64_t ready_until_us;                 /* when decisions.ready is forgotten */
+    int64_t forget_us;                      /* when decisions.awaited is forgotten */
 };
 
 struct replica {

@@ -4,6 +4,7 @@ qvt_library(registry_scene SOURCES rollout_scene.c scene.c LINK registry_rules)
 
 set(modules
     conflict
+    decisions
     drain
     history
     homes
@@ -27,5 +28,6 @@ endforeach()
 
 target_link_options(server_registry_image_test PRIVATE -Wl,--wrap=protobuf_c_message_unpack)
 target_link_libraries(server_registry_memory_test PRIVATE test_alloc)
+target_link_libraries(server_registry_decisions_test PRIVATE test_alloc)
 target_link_libraries(server_registry_many_test PRIVATE test_alloc)
 qvt_repeat_without_memory(server_registry_memory_test)

@@ -70,14 +70,19 @@ static void scene_end(struct scene *scene)
     world_deinit(&scene->lost);
 }
 
-static void let_go(struct scene *scene, enum held_fate fate)
+static void turn_for_2_s(struct scene *scene)
 {
-    scene->held.holding = false;
-    held_store_release(&scene->held, fate);
     for (int i = 0; i < 4; i++) {
         virtual_clock_advance_ms(&scene->lost.clock, 500);
         replica_turn(scene->replica);
     }
+}
+
+static void let_go(struct scene *scene, enum held_fate fate)
+{
+    scene->held.holding = false;
+    held_store_release(&scene->held, fate);
+    turn_for_2_s(scene);
 }
 
 static void a_lost_policy_comes_back(void)
@@ -149,7 +154,42 @@ static void an_incarnation_of_a_wrong_clock_is_known_after_the_store_was_emptied
     scene_end(&scene);
 }
 
+static void steps_wait_until_all_trackers_had_time_to_put_back(void)
+{
+    struct scene scene;
+    const struct command step = {.kind = COMMAND_MOVE_ROLLOUT, .move_rollout = {.number = 1}};
+    scene_begin(&scene, 0);
+    CU_ASSERT_FALSE(replica_may_step(scene.replica));
+    replica_submit(scene.replica, &step, world_on_outcome, &scene.lost);
+    let_go(&scene, HELD_PASS);
+    CU_ASSERT_EQUAL(scene.lost.status, QVT_UNAVAILABLE);
+    CU_ASSERT_FALSE(replica_may_step(scene.replica));
+    turn_for_2_s(&scene);
+    CU_ASSERT_TRUE(replica_may_step(scene.replica));
+    replica_submit(scene.replica, &step, world_on_outcome, &scene.lost);
+    replica_turn(scene.replica);
+    CU_ASSERT_EQUAL(scene.lost.status, QVT_OK);
+    scene_end(&scene);
+}
+
+static void steps_wait_during_and_after_a_silence_of_the_store(void)
+{
+    struct scene scene;
+    scene_begin(&scene, 0);
+    let_go(&scene, HELD_PASS);
+    turn_for_2_s(&scene);
+    virtual_clock_advance_ms(&scene.lost.clock, 3000);
+    CU_ASSERT_FALSE(replica_may_step(scene.replica));
+    turn_for_2_s(&scene);
+    CU_ASSERT_FALSE(replica_may_step(scene.replica));
+    turn_for_2_s(&scene);
+    CU_ASSERT_TRUE(replica_may_step(scene.replica));
+    scene_end(&scene);
+}
+
 SUITE_MAIN("server/replica/restore", SUITE_CASE(a_lost_policy_comes_back),
+           SUITE_CASE(steps_wait_until_all_trackers_had_time_to_put_back),
+           SUITE_CASE(steps_wait_during_and_after_a_silence_of_the_store),
            SUITE_CASE(an_incarnation_of_a_wrong_clock_is_known_after_the_store_was_emptied),
            SUITE_CASE(a_policy_that_was_set_meanwhile_stays),
            SUITE_CASE(nothing_comes_back_into_a_cluster_that_was_deleted_meanwhile))
