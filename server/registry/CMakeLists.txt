@@ -11,6 +11,7 @@ qvt_library(qvt_registry
         cluster_info.c
         contents.c
         decisions.c
+        decisions_compare.c
         draft.c
         draft_crashes.c
         draft_drains.c

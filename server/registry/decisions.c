@@ -1,30 +1,30 @@
 #include "server/registry/decisions.h"
 
 #include "base/array.h"
-#include "base/check.h"
 #include "server/registry/audit_view.h"
+#include "server/registry/decisions_state.h"
 #include "server/registry/drain_view.h"
 #include "server/registry/rollout_record.h"
 #include "server/registry/silo_view.h"
 
 /* ---- the lists ---- */
 
-static qvt_slice id_of(const struct lost_silo *lost)
+qvt_slice lost_silo_id(const struct lost_silo *lost)
 {
     return image_key(lost->silo != NULL ? lost->silo : lost->drain);
 }
 
 static bool has_id(const void *item, const void *silo_id)
 {
-    return qvt_slice_equal(id_of(item), *(const qvt_slice *)silo_id);
+    return qvt_slice_equal(lost_silo_id(item), *(const qvt_slice *)silo_id);
 }
 
-static struct lost_silo *find_silo(const struct decisions *decisions, qvt_slice silo_id)
+struct lost_silo *decisions_find_silo(const struct decisions *decisions, qvt_slice silo_id)
 {
     return table_find(&decisions->silos, table_hash(silo_id, 0), has_id, &silo_id);
 }
 
-static void hold(struct image **held, struct image *image)
+void lost_silo_hold(struct image **held, struct image *image)
 {
     if (image != NULL) {
         image_ref(image);
@@ -33,23 +33,22 @@ static void hold(struct image **held, struct image *image)
     }
 }
 
-/* Adds the silo, or gives it these newer records. One of the two may be NULL. NULL: out of memory. */
-static struct lost_silo *keep_silo(struct decisions *decisions, struct image *silo, struct image *drain)
+struct lost_silo *decisions_keep_silo(struct decisions *decisions, struct image *silo, struct image *drain)
 {
     qvt_slice silo_id = image_key(silo != NULL ? silo : drain);
-    struct lost_silo *lost = find_silo(decisions, silo_id);
+    struct lost_silo *lost = decisions_find_silo(decisions, silo_id);
     if (lost == NULL) {
         if (table_reserve(&decisions->silos, 1) != QVT_OK || (lost = calloc(1, sizeof *lost)) == NULL) {
             return NULL;
         }
         table_add(&decisions->silos, table_hash(silo_id, 0), lost);
     }
-    hold(&lost->silo, silo);
-    hold(&lost->drain, drain);
+    lost_silo_hold(&lost->silo, silo);
+    lost_silo_hold(&lost->drain, drain);
     return lost;
 }
 
-static struct lost_rollout *find_rollout(const struct decisions *decisions, uint64_t identity)
+struct lost_rollout *decisions_find_rollout(const struct decisions *decisions, uint64_t identity)
 {
     for (size_t i = 0; i < decisions->rollout_count; i++) {
         if (decisions->rollouts[i].identity == identity) {
@@ -67,8 +66,7 @@ static void drop_rollout(struct decisions *decisions, struct lost_rollout *lost)
     memmove(lost, lost + 1, (size_t)(decisions->rollouts + decisions->rollout_count - lost) * sizeof *lost);
 }
 
-/* Adds the rollout as the newest one, without states. NULL: out of memory. */
-static struct lost_rollout *keep_rollout(struct decisions *decisions, struct image *image)
+struct lost_rollout *decisions_keep_rollout(struct decisions *decisions, struct image *image)
 {
     uint64_t identity = audit_rollout_identity(image_value(image));
     struct lost_rollout *rollouts = realloc(decisions->rollouts, (decisions->rollout_count + 1) * sizeof *rollouts);
@@ -76,7 +74,7 @@ static struct lost_rollout *keep_rollout(struct decisions *decisions, struct ima
         return NULL;
     }
     decisions->rollouts = rollouts;
-    struct lost_rollout *older = find_rollout(decisions, identity);
+    struct lost_rollout *older = decisions_find_rollout(decisions, identity);
     if (older != NULL) {
         drop_rollout(decisions, older);
     }
@@ -84,7 +82,7 @@ static struct lost_rollout *keep_rollout(struct decisions *decisions, struct ima
     return &rollouts[decisions->rollout_count++];
 }
 
-static qvt_status keep_entry(struct decisions *decisions, struct image *entry)
+qvt_status decisions_keep_entry(struct decisions *decisions, struct image *entry)
 {
     struct image **entries = array_grow(decisions->entries, decisions->entry_count, sizeof(struct image *));
     if (entries == NULL) {
@@ -160,8 +158,7 @@ static bool yield_rollout(struct lost_rollout *lost, const struct audit_view *en
     return effect == AUDIT_LIFTS || (effect == AUDIT_DECIDES && !is_rolled_back);
 }
 
-/* Notes an entry of the store's audit log that the tracker did not know when it kept its decisions. */
-static void yield(struct decisions *decisions, struct image *image)
+void decisions_yield(struct decisions *decisions, struct image *image)
 {
     const struct audit_view entry = audit_view(image);
     for (size_t i = decisions->rollout_count; i-- > 0;) {
@@ -170,7 +167,7 @@ static void yield(struct decisions *decisions, struct image *image)
             drop_rollout(decisions, lost);
         }
     }
-    struct lost_silo *lost = find_silo(decisions, entry.key);
+    struct lost_silo *lost = decisions_find_silo(decisions, entry.key);
     if (lost != NULL && entry.time_us >= lost->mark_trail.last_us && audit_effect_on_mark(&entry) != AUDIT_LEAVES) {
         lost->has_mark = false;
     }
@@ -179,7 +176,7 @@ static void yield(struct decisions *decisions, struct image *image)
     }
 }
 
-static enum placement_scheduling mark_of(struct image *image)
+enum placement_scheduling decisions_mark_of(struct image *image)
 {
     struct registry_silo room;
     const struct registry_silo *silo = image == NULL ? NULL : silo_view_of(image, &room);
@@ -190,9 +187,11 @@ void decisions_recall(struct decisions *decisions, const struct change *change)
 {
     for (size_t i = 0; decisions->silos.count > 0 && i < change->put_count; i++) {
         struct image *image = change->puts[i];
-        struct lost_silo *lost = image_kind(image) == RECORD_SILO ? find_silo(decisions, image_key(image)) : NULL;
+        struct lost_silo *lost =
+            image_kind(image) == RECORD_SILO ? decisions_find_silo(decisions, image_key(image)) : NULL;
         if (lost != NULL && lost->has_mark && change->time_us >= image_origin(lost->silo).time_us &&
-            mark_of(image) != PLACEMENT_SCHEDULING_UNSPECIFIED && mark_of(image) == mark_of(lost->silo)) {
+            decisions_mark_of(image) != PLACEMENT_SCHEDULING_UNSPECIFIED &&
+            decisions_mark_of(image) == decisions_mark_of(lost->silo)) {
             lost->has_mark = false;
         }
     }
@@ -207,7 +206,7 @@ static void meet_ready(struct decisions *decisions, const struct registry_silo *
     struct image *known = images_find(&decisions->awaited, RECORD_SILO, now->id);
     const struct registry_silo *before = known == NULL ? NULL : silo_view_of(known, &room);
     bool is_due = before != NULL && !now->was_ready && qvt_slice_equal(before->versions, now->versions);
-    struct lost_silo *lost = is_due ? keep_silo(decisions, known, NULL) : NULL;
+    struct lost_silo *lost = is_due ? decisions_keep_silo(decisions, known, NULL) : NULL;
     if (lost != NULL) {
         lost->has_ready = true;
     }
@@ -218,15 +217,14 @@ static void meet_drain(struct decisions *decisions, const struct registry_silo *
 {
     struct image *known = images_find(&decisions->awaited, RECORD_DRAIN, now->id);
     bool is_due = drain_view(known).awaited_until_us > image_origin(now->image).time_us && !registry_silo_drains(now);
-    struct lost_silo *lost = is_due ? keep_silo(decisions, NULL, known) : NULL;
+    struct lost_silo *lost = is_due ? decisions_keep_silo(decisions, NULL, known) : NULL;
     if (lost != NULL) {
         lost->has_drain = lost->was_emptied = true;
         lost->drain_trail.last_us = image_origin(known).time_us;
     }
 }
 
-/* The silo has this record in the store. */
-static void meet_silo(struct decisions *decisions, struct image *image)
+void decisions_meet_silo(struct decisions *decisions, struct image *image)
 {
     struct registry_silo room;
     const struct registry_silo *now = silo_view_of(image, &room);
@@ -262,262 +260,10 @@ void decisions_follow(struct decisions *decisions, const struct change *change)
     }
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_AUDIT) {
-            yield(decisions, change->puts[i]);
+            decisions_yield(decisions, change->puts[i]);
         } else if (image_kind(change->puts[i]) == RECORD_SILO) {
-            meet_silo(decisions, change->puts[i]);
+            decisions_meet_silo(decisions, change->puts[i]);
         }
     }
     decisions_recall(decisions, change);
-}
-
-/* ---- comparing two registries ---- */
-
-struct weighing {
-    struct decisions *decisions;
-    const struct registry *before;
-    const struct registry *after;
-    struct table old_entries; /* as audit_index_new */
-    struct table new_entries;
-    uint64_t first_number; /* of the new entries; those before it were too old, or too many */
-    bool was_emptied;
-    bool is_other_history;
-    struct decisions all; /* everything that `before` has, lost or not */
-};
-
-static struct image *first_of(const struct registry *registry, uint32_t kind)
-{
-    struct image *image = registry_record_after(registry, kind, qvt_slice_make(NULL, 0));
-    return image != NULL && image_kind(image) == kind ? image : NULL;
-}
-
-static struct image *next_of(const struct registry *registry, const struct image *last)
-{
-    struct image *image = registry_record_after(registry, image_kind(last), image_key(last));
-    return image != NULL && image_kind(image) == image_kind(last) ? image : NULL;
-}
-
-static bool is_missing(const struct weighing *comparison, const struct audit_view *entry)
-{
-    return entry->number >= comparison->first_number && audit_index_find(&comparison->new_entries, entry) == NULL;
-}
-
-static void extend_trail(const struct weighing *comparison, struct decision_trail *trail,
-                         const struct audit_view *entry, enum audit_effect effect)
-{
-    bool lacks_it = is_missing(comparison, entry);
-    trail->lacks_entry = trail->lacks_entry || lacks_it;
-    if (entry->time_us < trail->last_us) {
-        return;
-    }
-    trail->last_us = entry->time_us;
-    if (effect == AUDIT_DECIDES) {
-        const struct image *stored = audit_index_find(&comparison->new_entries, entry);
-        bool was_put_back = stored != NULL && image_origin(stored).time_us != entry->time_us;
-        trail->lacks_origin = lacks_it || was_put_back || comparison->was_emptied;
-    }
-}
-
-static bool is_lost(const struct decision_trail *trail)
-{
-    return trail->lacks_entry && trail->lacks_origin;
-}
-
-/* *out NULL: `before` has no record of the silo. */
-static qvt_status list_silo(struct weighing *comparison, qvt_slice silo_id, struct lost_silo **out)
-{
-    const struct registry_silo *silo = registry_silo(comparison->before, silo_id);
-    struct image *drain = registry_drain(comparison->before, silo_id).image;
-    bool is_known = silo != NULL || drain != NULL;
-    *out = is_known ? keep_silo(&comparison->all, silo == NULL ? NULL : silo->image, drain) : NULL;
-    return is_known && *out == NULL ? QVT_NO_MEMORY : QVT_OK;
-}
-
-static qvt_status list_entry(struct weighing *comparison, const struct audit_view *entry)
-{
-    enum audit_effect on_mark = audit_effect_on_mark(entry);
-    enum audit_effect on_drain = audit_effect_on_drain(entry);
-    struct lost_silo *silo = NULL;
-    struct lost_rollout *rollout =
-        entry->kind == RECORD_ROLLOUT ? find_rollout(&comparison->all, audit_rollout_identity(entry->after)) : NULL;
-    if (rollout != NULL) {
-        extend_trail(comparison, &rollout->trail, entry, audit_effect_on_rollout(entry));
-    }
-    if (on_mark != AUDIT_LEAVES || on_drain != AUDIT_LEAVES) {
-        QVT_TRY(list_silo(comparison, entry->key, &silo));
-    }
-    if (silo != NULL && on_mark != AUDIT_LEAVES) {
-        extend_trail(comparison, &silo->mark_trail, entry, on_mark);
-    }
-    if (silo != NULL && on_drain != AUDIT_LEAVES) {
-        extend_trail(comparison, &silo->drain_trail, entry, on_drain);
-    }
-    return QVT_OK;
-}
-
-static qvt_status list_all(struct weighing *comparison)
-{
-    const struct registry *before = comparison->before;
-    struct lost_silo *listed;
-    for (struct image *image = first_of(before, RECORD_ROLLOUT); image != NULL; image = next_of(before, image)) {
-        if (keep_rollout(&comparison->all, image) == NULL) {
-            return QVT_NO_MEMORY;
-        }
-    }
-    for (struct image *image = first_of(before, RECORD_SILO); image != NULL; image = next_of(before, image)) {
-        QVT_TRY(mark_of(image) == PLACEMENT_SCHEDULING_UNSPECIFIED ? QVT_OK
-                                                                   : list_silo(comparison, image_key(image), &listed));
-    }
-    for (struct image *image = first_of(before, RECORD_DRAIN); image != NULL; image = next_of(before, image)) {
-        QVT_TRY(list_silo(comparison, image_key(image), &listed));
-    }
-    for (struct image *image = first_of(before, RECORD_AUDIT); image != NULL; image = next_of(before, image)) {
-        const struct audit_view entry = audit_view(image);
-        QVT_TRY(list_entry(comparison, &entry));
-    }
-    return QVT_OK;
-}
-
-static bool has_rollout(const struct registry *registry, uint64_t identity)
-{
-    const struct image *image = first_of(registry, RECORD_ROLLOUT);
-    while (image != NULL && audit_rollout_identity(image_value(image)) != identity) {
-        image = next_of(registry, image);
-    }
-    return image != NULL;
-}
-
-/* The end of a rollout also comes back if the start of the next one does. */
-static qvt_status choose_rollout(const struct weighing *comparison, struct lost_rollout *known)
-{
-    const Quark__Version__V1__Rollout *rollout = image_message(known->image);
-    for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
-        const struct registry_type_state *state = registry_type_state(comparison->before, actor_type);
-        if (state != NULL && registry_last_rollout(comparison->before, actor_type) == known->image) {
-            QVT_TRY(images_put(&known->states, state->image));
-        }
-    }
-    bool has_successor = known->states.table.count < rollout->n_actor_types;
-    bool is_gone = comparison->was_emptied && !has_rollout(comparison->after, known->identity);
-    if (!is_lost(&known->trail) && !(has_successor && known->trail.lacks_entry) && !is_gone) {
-        return QVT_OK;
-    }
-    struct lost_rollout *lost = keep_rollout(comparison->decisions, known->image);
-    if (lost == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    lost->trail = known->trail;
-    lost->states = known->states;
-    known->states = (struct images){.table = {NULL, 0, 0}};
-    return QVT_OK;
-}
-
-/* Silos are not part of the change that makes an emptied store anew. So the store may have the audit entry of a mark or a
- * drain, and still lack it. */
-static qvt_status choose_silo(const struct weighing *comparison, struct lost_silo *known)
-{
-    const struct registry_silo *stored = registry_silo(comparison->after, id_of(known));
-    enum placement_scheduling mark = mark_of(known->silo);
-    bool lacks_mark = mark != PLACEMENT_SCHEDULING_UNSPECIFIED && (stored == NULL || stored->mark != mark);
-    bool lacks_drain = registry_drain_holds(comparison->before, id_of(known)) && !registry_silo_drains(stored);
-    known->has_mark =
-        known->silo != NULL && (is_lost(&known->mark_trail) || (comparison->is_other_history && lacks_mark));
-    known->has_drain =
-        known->drain != NULL && (is_lost(&known->drain_trail) || (comparison->is_other_history && lacks_drain));
-    if (!known->has_mark && !known->has_drain) {
-        return QVT_OK;
-    }
-    struct lost_silo *lost =
-        keep_silo(comparison->decisions, known->has_mark ? known->silo : NULL, known->has_drain ? known->drain : NULL);
-    if (lost == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    hold(&lost->silo, lost->has_mark ? NULL : known->silo);
-    lost->mark_trail = known->has_mark ? known->mark_trail : lost->mark_trail;
-    lost->drain_trail = known->has_drain ? known->drain_trail : lost->drain_trail;
-    lost->has_mark = lost->has_mark || known->has_mark;
-    lost->has_drain = lost->has_drain || known->has_drain;
-    lost->was_emptied = lost->was_emptied || comparison->was_emptied;
-    return QVT_OK;
-}
-
-/* Whether the entry is about something that comes back. */
-static bool is_chosen(const struct weighing *comparison, const struct audit_view *entry)
-{
-    if (entry->kind == RECORD_ROLLOUT) {
-        return find_rollout(comparison->decisions, audit_rollout_identity(entry->after)) != NULL;
-    }
-    const struct lost_silo *silo = find_silo(&comparison->all, entry->key);
-    return silo != NULL && ((silo->has_mark && audit_effect_on_mark(entry) != AUDIT_LEAVES) ||
-                            (silo->has_drain && audit_effect_on_drain(entry) != AUDIT_LEAVES));
-}
-
-static qvt_status choose(struct weighing *comparison)
-{
-    const struct registry *before = comparison->before;
-    size_t cursor = 0;
-    struct lost_silo *silo;
-    for (size_t i = 0; i < comparison->all.rollout_count; i++) {
-        QVT_TRY(choose_rollout(comparison, &comparison->all.rollouts[i]));
-    }
-    while ((silo = table_next(&comparison->all.silos, &cursor)) != NULL) {
-        QVT_TRY(choose_silo(comparison, silo));
-    }
-    for (struct image *image = first_of(before, RECORD_AUDIT); image != NULL; image = next_of(before, image)) {
-        const struct audit_view entry = audit_view(image);
-        if (is_missing(comparison, &entry) && (comparison->was_emptied || is_chosen(comparison, &entry))) {
-            QVT_TRY(keep_entry(comparison->decisions, image));
-        }
-    }
-    return QVT_OK;
-}
-
-static qvt_status keep_ready(const struct weighing *comparison)
-{
-    struct decisions *decisions = comparison->decisions;
-    const struct registry_silo *silo = registry_silo_after(comparison->before, qvt_slice_make(NULL, 0));
-    for (; comparison->is_other_history && silo != NULL; silo = registry_silo_next(silo)) {
-        QVT_TRY(silo->was_ready && silo->status != PLACEMENT_DEAD ? images_put(&decisions->awaited, silo->image)
-                                                                  : QVT_OK);
-    }
-    silo = registry_silo_after(comparison->after, qvt_slice_make(NULL, 0));
-    for (; decisions->awaited.table.count > 0 && silo != NULL; silo = registry_silo_next(silo)) {
-        meet_silo(decisions, silo->image);
-    }
-    return QVT_OK;
-}
-
-static qvt_status compare(struct weighing *comparison)
-{
-    const struct registry *after = comparison->after;
-    struct image *first = first_of(after, RECORD_AUDIT);
-    comparison->first_number = first == NULL ? 0 : audit_view(first).number;
-    QVT_TRY(audit_index_new(&comparison->old_entries, comparison->before));
-    QVT_TRY(audit_index_new(&comparison->new_entries, after));
-    QVT_TRY(list_all(comparison));
-    QVT_TRY(choose(comparison));
-    for (struct image *image = first; image != NULL; image = next_of(after, image)) {
-        const struct audit_view entry = audit_view(image);
-        if (audit_index_find(&comparison->old_entries, &entry) == NULL) {
-            yield(comparison->decisions, image);
-        }
-    }
-    return keep_ready(comparison);
-}
-
-qvt_status decisions_compare(struct decisions *decisions, const struct registry *before, const struct registry *after,
-                             bool was_emptied)
-{
-    struct weighing comparison = {
-        .decisions = decisions,
-        .before = before,
-        .after = after,
-        .was_emptied = was_emptied,
-        .is_other_history = strcmp(registry_head(before)->store_id, registry_head(after)->store_id) != 0,
-    };
-    qvt_status status = compare(&comparison);
-    table_deinit(&comparison.old_entries);
-    table_deinit(&comparison.new_entries);
-    decisions_deinit(&comparison.all);
-    return status;
 }

@@ -1,5 +1,5 @@
 /* Decisions that a store has lost and that a tracker still knows: what became of rollouts, the marks CORDONED and STAGED, and
- * drains. decisions.c finds them, and propose_decisions.c puts them back.
+ * drains. decisions_compare.c finds them, and propose_decisions.c puts them back.
  *
  * The tracker keeps the records as it last saw them, and the audit entries that the store lacks. The entries say which decision
  * is the later one, so the result is the same whichever tracker comes first. Steps and notes of trackers overrule nothing.
