@@ -110,17 +110,24 @@ public sealed class RolloutTests : SiloTest
     }
 
     [Theory]
-    [InlineData(0.001, Verdict.Slower)]
-    [InlineData(30, Verdict.NotWorse)]
-    public async Task ASlowerVersionIsBadUnlessItIsFastEnough(double fastEnoughSeconds, Verdict verdict)
+    [InlineData(0.001, true)]
+    [InlineData(30, false)]
+    public async Task ASlowerVersionIsBadUnlessItIsFastEnough(double fastEnoughSeconds, bool isBad)
     {
-        void Configure(QuarkVersionOptions options) => options.FastEnough = TimeSpan.FromSeconds(fastEnoughSeconds);
+        void Configure(QuarkVersionOptions options) =>
+            (options.FastEnough, options.LeaseTime) = (TimeSpan.FromSeconds(fastEnoughSeconds), TimeSpan.FromSeconds(9));
         TestSilo a = await Start("a", "1.0.0", Configure);
         TestSilo b = await Start("b", "2.0.0", Configure);
         b.Script.OnCall = _ => Task.Delay(TimeSpan.FromSeconds(2));
-        await Operate("rollout start plain 2.0.0 --steps 50%,100% --step-time 1h");
-        await a.Ask("plain", Enumerable.Range(0, 500).Select(number => $"{number}"));
-        await Wait.Until(async () => (await RolloutOf("plain")).Progress.Comparisons[0].Verdict == verdict);
+
+        // The tracker does not judge the speed of calls in the first quarter of a short step.
+        await Operate("rollout start plain 2.0.0 --steps 50%:12s,51%:1h,100%:1h");
+        await Wait.Until(async () =>
+        {
+            await a.Ask("plain", Enumerable.Range(0, 500).Select(number => $"{number}"));
+            Rollout rollout = (await RolloutOf("plain")).Rollout;
+            return isBad ? rollout is { State: RolloutState.Frozen, Decision.Verdict: Verdict.Slower } : rollout.Step == 1;
+        });
     }
 
     [Fact]
