@@ -45,6 +45,7 @@ class StandStill(redis_harness.TestCase):
 
     def test_sole_tracker_hears_the_heartbeat_that_waits(self):
         for seconds in (LEASE_S + 1, LEASE_S - 0.3):
+            self.redis.cli("FLUSHALL")  # or else the silo of the round before might expire in this one
             with self.subTest(seconds=seconds), harness.Server(store=self.redis.url) as server:
                 self.register(server)
                 command = ["curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "-d", "{}"]
@@ -57,16 +58,22 @@ class StandStill(redis_harness.TestCase):
 
     def test_tracker_that_wakes_believes_the_one_that_ran(self):
         with harness.Server(store=self.redis.url) as sleeper, harness.Server(store=self.redis.url) as runner:
-            self.register(sleeper)
-            beat = lambda: self.assertEqual(200, runner.curl("POST", "/v1/silos/s1/heartbeat", "{}").status)  # noqa: E731
-            until(lambda: runner.curl("GET", "/v1/silos/s1").status == 200)
+            # The runner takes a while to find a new cluster. That must not use up the silo's short lease.
+            self.assertEqual(200, sleeper.curl("PUT", "/v1/policy", {"policy": {"mode": "MAJOR"}}).status)
+            until(lambda: runner.curl("GET", "/v1/policies").json.get("policies"))
+            # gRPC from this process, because a busy machine may need a second to start curl.
+            pb, to_sleeper, to_runner = harness.messages(), sleeper.stub(), runner.stub()
+            silo = pb.SiloInfo(silo_id="s1", address="10.0.0.1", port=1, lease_ttl={"seconds": LEASE_S})
+            to_sleeper.RegisterSilo(pb.RegisterSiloRequest(silo=silo))
+            beat = lambda: to_runner.Heartbeat(pb.HeartbeatRequest(silo_id="s1"))  # noqa: E731
+            beat()
             self.stop_for(sleeper, 2 * LEASE_S, beat)
             begun = time.monotonic()
             while time.monotonic() < begun + LEASE_S:
                 beat()
                 time.sleep(0.2)
-                silo = sleeper.curl("GET", "/v1/silos/s1").json["silo"]
-                self.assertEqual(("SILO_STATUS_ACTIVE", False), (silo["status"], silo.get("suspect", False)))
+                silo = to_sleeper.GetSilo(pb.GetSiloRequest(silo_id="s1")).silo
+                self.assertEqual((pb.SILO_STATUS_ACTIVE, False), (silo.status, silo.suspect))
 
     def test_silence_of_redis_begins_leases_anew_and_says_so(self):
         with harness.Server(store=self.redis.url) as server:
