@@ -10,11 +10,12 @@ void replica_hold_steps(struct replica *replica)
     replica->steps_us = replica_now_us(replica) + STEPS_HELD_US;
 }
 
-/* A tracker that never saw the lost writes notices only this. */
+/* A tracker that never saw the lost writes notices only this. Some of its first connections come up after the first load. */
 static bool has_just_reconnected(const struct replica *replica)
 {
     int64_t connected_us = store_connected_us(replica->log);
-    return connected_us > replica->loaded_us && replica_now_us(replica) < connected_us + STEPS_HELD_US;
+    bool is_first = connected_us <= replica->loaded_us + REPLICA_SILENCE_US;
+    return !is_first && replica_now_us(replica) < connected_us + STEPS_HELD_US;
 }
 
 bool replica_may_step(const struct replica *replica)
