@@ -67,11 +67,42 @@ groups:
         annotations:
           summary: "{{ $value }} silos of {{ $labels.cluster }} miss heartbeats"
       - alert: QvtRolloutFrozen
-        expr: max by (cluster) (qvt_rollouts{state="FROZEN"}) > 0
+        expr: max by (cluster, actor_type, version) (qvt_rollout_state{state="FROZEN"}) > 0
         labels: {severity: warning}
         annotations:
-          summary: "a new version in {{ $labels.cluster }} fails more often or is slower than the old one"
-          description: qvtctl rollout status has the numbers. Roll it back, or resume it.
+          summary: "the rollout of {{ $labels.actor_type }} {{ $labels.version }} in {{ $labels.cluster }} is frozen"
+          description: qvtctl rollout status says why. Roll it back, or resume it.
+      # Ends after an hour, or when the next rollout of the type starts.
+      - alert: QvtRolloutRolledBack
+        expr: >-
+          max by (cluster, actor_type, version) (qvt_rollout_state{state="ROLLED_BACK"}
+          and ignoring (state) (time() - qvt_rollout_changed_seconds < 3600))
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.actor_type }} {{ $labels.version }} in {{ $labels.cluster }} was rolled back"
+          description: qvtctl rollout status says why. Replace the silos that still run this version.
+      - alert: QvtRolloutStalled
+        expr: max by (cluster, actor_type, version) (qvt_rollout_stalled) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "the rollout of {{ $labels.actor_type }} {{ $labels.version }} in {{ $labels.cluster }} is stalled"
+          description: qvtctl rollout status says which silos or calls it waits for.
+      - alert: QvtCurrentVersionShort
+        expr: max by (cluster, actor_type, version) (qvt_current_version_silos_missing) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.actor_type }} {{ $labels.version }} in {{ $labels.cluster }} lacks {{ $value }} silos for its actors"
+          description: Start silos with this version, or start a rollout to the version that has replaced them.
+      - alert: QvtOverflow
+        expr: max by (cluster, actor_type, version) (qvt_current_version_overflow_ratio) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $value | humanizePercentage }} of the actors of {{ $labels.actor_type }} {{ $labels.version }}
+            in {{ $labels.cluster }} go to a later version without a rollout
+          description: No guard watches that version. Start silos with the current version, or start a rollout.
       - alert: QvtDrainTimedOut
         expr: max by (cluster) (qvt_drains{phase="TIMED_OUT"}) > 0
         labels: {severity: warning}

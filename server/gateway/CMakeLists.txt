@@ -17,6 +17,7 @@ qvt_library(qvt_gateway
         metrics_calls.c
         metrics_clusters.c
         metrics_page.c
+        metrics_rollouts.c
         pages.c
         precondition.c
         process_stats.c

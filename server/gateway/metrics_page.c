@@ -148,6 +148,7 @@ void metrics_page_serve(struct request *request)
     write_build(&prometheus, gateway);
     metrics_calls_write(&prometheus, service_metrics(gateway->options.service));
     metrics_clusters_write(&prometheus, gateway->options.service);
+    metrics_rollouts_write(&prometheus, gateway->options.service);
     write_auth(&prometheus, gateway->options.guard);
     write_store(&prometheus, service_store_metrics(gateway->options.service));
     write_transport(&prometheus, gateway);

@@ -16,4 +16,7 @@ void metrics_calls_write(struct prometheus *prometheus, const struct service_met
 /* Silos, leases, watchers, revision and history of every cluster; NO_MEMORY in its status. */
 void metrics_clusters_write(struct prometheus *prometheus, const struct service *service);
 
+/* The last rollout and the current version of each actor type; NO_MEMORY in its status. */
+void metrics_rollouts_write(struct prometheus *prometheus, const struct service *service);
+
 #endif

@@ -103,6 +103,13 @@ void prometheus_time_us(struct prometheus *prometheus, const struct prometheus_l
     put_sample(prometheus, "", labels, NULL, number);
 }
 
+void prometheus_ratio(struct prometheus *prometheus, const struct prometheus_label *labels, uint32_t basis_points)
+{
+    char number[NUMBER_MAX];
+    snprintf(number, sizeof(number), "%g", basis_points / 10000.0);
+    put_sample(prometheus, "", labels, NULL, number);
+}
+
 void prometheus_histogram(struct prometheus *prometheus, const struct prometheus_label *labels,
                           const struct histogram *histogram, const struct histogram_scale *scale)
 {

@@ -36,6 +36,9 @@ void prometheus_family(struct prometheus *prometheus, const char *name, enum pro
 void prometheus_uint(struct prometheus *prometheus, const struct prometheus_label *labels, uint64_t value);
 void prometheus_time_us(struct prometheus *prometheus, const struct prometheus_label *labels, uint64_t us);
 
+/* The same for a share in hundredths of a percent. It is written as a number from 0 to 1. */
+void prometheus_ratio(struct prometheus *prometheus, const struct prometheus_label *labels, uint32_t basis_points);
+
 /* A family of one sample without labels. */
 void prometheus_single(struct prometheus *prometheus, const char *name, enum prometheus_type type, const char *help,
                        uint64_t value);

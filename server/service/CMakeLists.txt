@@ -34,6 +34,8 @@ qvt_library(qvt_service
         page.c
         read.c
         rollout_homes.c
+        rollout_log.c
+        rollout_metrics.c
         rollout_warnings.c
         rollout_words.c
         service.c

@@ -78,6 +78,7 @@ static void on_change(void *data, struct change *change)
     conflicts_note(cluster, change);
     upgrade_note(cluster->upgrade, change);
     drain_log_note(cluster, change);
+    rollout_log_note(cluster, change);
     cluster->known_empty = false;
     memcpy(cluster->store_id, change->position.store_id, sizeof(cluster->store_id));
     note_news(cluster);
@@ -125,6 +126,7 @@ static void on_ready(void *data)
         cluster->left_us = store_monotonic_us(store);
     }
     upgrade_note(cluster->upgrade, NULL);
+    rollout_log_note(cluster, NULL);
     note_news(cluster);
     write_release_waiting(cluster);
 }
@@ -150,6 +152,7 @@ static void on_replica_closed(void *data)
     struct service *service = cluster->service;
     list_remove(&cluster->touched);
     change_log_flush(&cluster->changes, service->options.log, cluster->name);
+    rollout_log_forget(cluster);
     upgrade_free(cluster->upgrade);
     free(cluster);
     service_closed_one(service);

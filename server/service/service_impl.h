@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/list.h"
+#include "server/registry/table.h"
 #include "server/registry/validate.h"
 #include "server/replica/replica.h"
 #include "server/service/answer_cache.h"
@@ -44,6 +45,7 @@ struct cluster {
     int64_t waiting_till_us; /* then they fail */
 
     struct change_log changes;
+    struct table logged;    /* struct image: the records that rollout_log_note compares changes with */
     uint64_t silos_expired; /* since this tracker started */
 
     struct list watchers; /* struct watcher.in_cluster */
@@ -168,6 +170,12 @@ void conflicts_note(struct cluster *cluster, const struct change *change);
 
 /* Logs that drains begin and end with the change. */
 void drain_log_note(const struct cluster *cluster, const struct change *change);
+
+/* Logs the suspicions, crashes and overflows that are new with the change. NULL: the mirror was loaded anew. */
+void rollout_log_note(struct cluster *cluster, const struct change *change);
+
+/* Frees what rollout_log_note keeps. */
+void rollout_log_forget(struct cluster *cluster);
 
 /* A record of a drain as the answer's body, with what this tracker knows of it. cluster: NULL if nobody created it. */
 void drain_encode(struct encoder *encoder, const struct cluster *cluster, const struct image *image);

@@ -1,3 +1,7 @@
 qvt_script_test(integration_observability
     COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_observability.py"
     LABELS integration)
+
+qvt_script_test(integration_observability_rollouts
+    COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_rollouts.py"
+    LABELS integration)

@@ -21,7 +21,11 @@ tests:
         values: 0x60
       - series: qvt_silos_suspect{instance="a", cluster="default"}
         values: 0x60
-      - series: qvt_rollouts{instance="a", cluster="default", state="FROZEN"}
+      - series: qvt_rollout_state{instance="a", cluster="default", actor_type="Order", version="2.0.0", state="COMPLETED"}
+        values: 1x60
+      - series: qvt_rollout_changed_seconds{instance="a", cluster="default", actor_type="Order", version="2.0.0"}
+        values: 0x60
+      - series: qvt_rollout_stalled{instance="a", cluster="default", actor_type="Order", version="2.0.0"}
         values: 0x60
       - series: qvt_drains{instance="a", cluster="default", phase="QUEUED"}
         values: 0x60
@@ -158,14 +162,18 @@ tests:
         exp_samples: []
 
   - name: a rollout freezes, and is rolled back after five minutes
-    interval: 10s
+    interval: 1m
     input_series:
       - series: up{job="qvt", instance="a"}
-        values: 1x120
-      - series: qvt_rollouts{instance="a", cluster="default", state="RUNNING"}
-        values: 1x30 0x60
-      - series: qvt_rollouts{instance="a", cluster="default", state="FROZEN"}
-        values: 0x30 1x30 0x30
+        values: 1x90
+      - series: qvt_rollout_state{instance="a", cluster="default", actor_type="Order", version="2.0.0", state="RUNNING"}
+        values: 1x4 stale
+      - series: qvt_rollout_state{instance="a", cluster="default", actor_type="Order", version="2.0.0", state="FROZEN"}
+        values: _x5 1x4 stale
+      - series: qvt_rollout_state{instance="a", cluster="default", actor_type="Order", version="2.0.0", state="ROLLED_BACK"}
+        values: _x10 1x80
+      - series: qvt_rollout_changed_seconds{instance="a", cluster="default", actor_type="Order", version="2.0.0"}
+        values: 0x4 300x4 600x80
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 4m
@@ -173,10 +181,75 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 6m
         exp_samples:
-          - {labels: 'ALERTS{alertname="QvtRolloutFrozen", alertstate="firing", cluster="default", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="QvtRolloutFrozen", alertstate="firing", cluster="default", actor_type="Order", version="2.0.0", severity="warning"}', value: 1}
       - expr: ALERTS{alertstate="firing"}
         eval_time: 12m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtRolloutRolledBack", alertstate="firing", cluster="default", actor_type="Order", version="2.0.0", severity="warning"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 69m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtRolloutRolledBack", alertstate="firing", cluster="default", actor_type="Order", version="2.0.0", severity="warning"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 71m
         exp_samples: []
+    alert_rule_test:
+      - alertname: QvtRolloutFrozen
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {cluster: default, actor_type: Order, version: 2.0.0, severity: warning}
+            exp_annotations:
+              summary: the rollout of Order 2.0.0 in default is frozen
+              description: qvtctl rollout status says why. Roll it back, or resume it.
+
+  - name: a version that was rolled back gets another rollout, which stalls
+    interval: 1m
+    input_series:
+      - series: up{job="qvt", instance="a"}
+        values: 1x90
+      - series: qvt_rollout_state{instance="a", cluster="default", actor_type="Order", version="2.0.0", state="ROLLED_BACK"}
+        values: 1x4 stale
+      - series: qvt_rollout_state{instance="a", cluster="default", actor_type="Order", version="2.0.0", state="RUNNING"}
+        values: _x5 1x30
+      - series: qvt_rollout_changed_seconds{instance="a", cluster="default", actor_type="Order", version="2.0.0"}
+        values: 0x4 300x30
+      - series: qvt_rollout_stalled{instance="a", cluster="default", actor_type="Order", version="2.0.0"}
+        values: 0x19 1x15
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtRolloutRolledBack", alertstate="firing", cluster="default", actor_type="Order", version="2.0.0", severity="warning"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 21m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtRolloutStalled", alertstate="firing", cluster="default", actor_type="Order", version="2.0.0", severity="warning"}', value: 1}
+
+  - name: the current version lacks silos for a moment, and later overflows
+    interval: 1m
+    input_series:
+      - series: up{job="qvt", instance="a"}
+        values: 1x90
+      - series: qvt_current_version_silos_missing{instance="a", cluster="default", actor_type="Order", version="1.0.0"}
+        values: 2x2 0x6 3x20
+      - series: qvt_current_version_overflow_ratio{instance="a", cluster="default", actor_type="Order", version="1.0.0"}
+        values: 0x9 0.75x20
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 12m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtOverflow", alertstate="firing", cluster="default", actor_type="Order", version="1.0.0", severity="warning"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 16m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtCurrentVersionShort", alertstate="firing", cluster="default", actor_type="Order", version="1.0.0", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="QvtOverflow", alertstate="firing", cluster="default", actor_type="Order", version="1.0.0", severity="warning"}', value: 1}
 
   - name: one silo does not empty itself, and in another cluster a queue stands still
     interval: 10s
