@@ -1,6 +1,6 @@
 // What an operator can change. Each action makes its request and its qvtctl command in one place.
 import { askFor } from './answers.js';
-import { drainOf, isAlive, isOpen, livingSilos, rollouts, typesOf } from './cluster.js';
+import { drainOf, isAlive, isOpen, lastRollout, livingSilos, typesOf } from './cluster.js';
 import { h } from './dom.js';
 import { ago, count, percent } from './format.js';
 import { checkbox, field, note, options } from './parts.js';
@@ -63,18 +63,22 @@ export const resumeExpiry = silent => ({
   write: () => ({ method: 'POST', path: ['expiry', 'resume'], command: 'expiry resume', operands: [] }),
 });
 
+/** What an operator decides on. It stays the same when the tracker only notes the step's time and calls. @param {Rollout} rollout */
+const standing = ({ state, step, changedAt, crashes, actorTypes }) => JSON.stringify(
+  [state, step, changedAt, crashes?.processes, actorTypes.map(type => type.suspicion?.revision)]);
+
 /** @param {Rollout} rollout @returns {Action[]} */
 export function rolloutActions(rollout) {
   const { actorType } = rollout.actorTypes[0];
-  const newest = () => rollouts().find(other => other.actorTypes.some(type => type.actorType === actorType));
   /** @param {string} label @param {Sent<'RolloutAction'>} action @param {string} effect @returns {Action} */
   const control = (label, action, effect) => ({
     label, title: `${label} ${typesOf(rollout)} ${rollout.targetVersion}`, effect, dangerous: action === 'ROLLOUT_ACTION_ROLL_BACK',
     write() {
-      if (newest()?.number !== rollout.number) throw new Error('Another rollout of this type has begun. Close this dialog, and look at it.');
+      const newest = lastRollout(actorType);
+      if (newest?.number !== rollout.number) throw new Error('Another rollout of this type has begun. Close this dialog, and look at it.');
       // The etag keeps an action from meeting another state than the dialog names. A step must not get in the way of a stop.
       const stops = isOpen(rollout) && (action === 'ROLLOUT_ACTION_PAUSE' || action === 'ROLLOUT_ACTION_ROLL_BACK');
-      const ifMatch = stops ? '' : rollout.etag;
+      const ifMatch = stops ? '' : (standing(newest) === standing(rollout) ? newest : rollout).etag;
       return { method: 'POST', path: ['actor-types', actorType, 'rollout'], body: { action, ifMatch },
         command: `rollout ${label.toLowerCase().replace(' ', '')}`, operands: [actorType], flags: { 'if-match': ifMatch } };
     },
@@ -83,7 +87,7 @@ export function rolloutActions(rollout) {
   const back = control('Roll back', 'ROLLOUT_ACTION_ROLL_BACK',
     `Finds send all actors to ${before} again at once. Running actors may stay until you drain their silos.${
       rollout.oneWay ? ' This rollout is one-way: the old version may be unable to read the saved states.' : ''}`);
-  if (!isOpen(rollout)) return newest() === rollout && rollout.state === 'ROLLOUT_STATE_COMPLETED' ? [back] : [];
+  if (!isOpen(rollout)) return lastRollout(actorType) === rollout && rollout.state === 'ROLLOUT_STATE_COMPLETED' ? [back] : [];
   if (rollout.state === 'ROLLOUT_STATE_FROZEN') {
     return [back, control('Resume', 'ROLLOUT_ACTION_RESUME', 'The rollout goes on, although the new version did worse in this step.')];
   }

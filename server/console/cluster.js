@@ -7,6 +7,7 @@ import { byName, groupBy, versionKey, words } from './format.js';
 const POLL_MS = 2000;
 const RETRY_MS = 1000;
 const BLOCK_SLOTS = 32;
+const OVERFLOW = '4294967295'; // in place of the number of a rollout
 
 /** @type {Map<string, Message<'Record'>>} */
 let records = new Map();
@@ -97,8 +98,11 @@ export function drainOf(silo) {
 /** @param {Silo} [silo] */
 export const isDrained = silo => silo && drainOf(silo)?.phase === 'DRAIN_PHASE_EMPTY';
 
-export const rolledBackTypes = derived(() => [...records.values()]
-  .flatMap(({ actorType: state }) => state?.rolledBackVersions.length ? state.actorType : []));
+export const typeStates = derived(() => [...records.values()].flatMap(record => record.actorType ?? []));
+export const rolledBackTypes = derived(() => typeStates().flatMap(state => state.rolledBackVersions.length > 0 ? state.actorType : []));
+
+/** Whether a later version takes actors without a rollout. @param {Message<'ActorTypeState'>} state */
+export const overflows = state => state.rollout === OVERFLOW;
 
 /** @param {string} type @param {string} version */
 export function wasRolledBack(type, version = '') {
@@ -121,8 +125,19 @@ export const versionsByType = derived(
   () => new Map([...groupBy(versions().value ?? [], version => version.actorType)].sort(([a], [b]) => byName(a, b))),
   () => versions().value);
 
-/** @param {Rollout} rollout an open one @returns {Message<'RolloutProgress'> | undefined} */
-export const progressOf = rollout => askFor('actor-types', rollout.actorTypes[0].actorType, 'rollout').value?.progress;
+/** @param {string} type */
+export const lastRollout = type => rollouts().find(rollout => rollout.actorTypes.some(one => one.actorType === type));
+/** @param {string} type one that has had a rollout @returns {Message<'GetRolloutResponse'> | undefined} */
+const rolloutStatus = type => askFor('actor-types', type, 'rollout').value;
+/** @param {Rollout} rollout an open one */
+export const progressOf = rollout => rolloutStatus(rollout.actorTypes[0].actorType)?.progress;
+/** What the tracker says of the silos of the type's last rollout. @param {string} type */
+export const warningsOf = type => rolloutStatus(type)?.warnings ?? [];
+
+/** An older tracker leaves `stepState` as it is when it takes a step. @param {Rollout} rollout */
+export const stepStateOf = ({ step, stepState }) => stepState?.step === step ? stepState : undefined;
+/** The target's share of the actors. It grows between two steps. @param {Rollout} rollout */
+export const basisPointsOf = rollout => Math.max(rollout.steps[rollout.step ?? 0]?.basisPoints ?? 0, stepStateOf(rollout)?.basisPoints ?? 0);
 
 /** @param {Silo} silo */
 export const isAlive = silo => silo.status !== 'SILO_STATUS_DEAD';

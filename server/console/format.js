@@ -7,6 +7,9 @@ const ENUM = /^(SILO_STATUS|SCHEDULING|\w+?_(STATE|PHASE|RESULT|EVENT|REASON|MOD
 /** `SILO_STATUS_SHUTTING_DOWN` becomes `shutting down`. @param {string | number} name a number if the tracker has no name for it */
 export const words = (name = '') => String(name).replace(ENUM, '').replaceAll('_', ' ').toLowerCase();
 
+/** Makes a sentence of the tracker's words. @param {string} text */
+export const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
+
 /** @param {string | number} value */
 export const number = (value = 0) => Number(value).toLocaleString('en');
 

@@ -14,6 +14,7 @@ const TONES = {
   announced: 'busy', unreachable: 'busy', emptying: 'busy', moving: 'busy', overdue: 'bad', 'target of a rollout': 'busy',
   unhealthy: 'warn', cordoned: 'warn', paused: 'warn', degraded: 'warn', 'rolled back': 'warn', forced: 'warn', 'other build': 'bad',
   suspect: 'bad', frozen: 'bad', blocked: 'bad', 'timed out': 'bad', 'fails more': 'bad', slower: 'bad', lost: 'bad',
+  crashes: 'bad', stalled: 'warn', 'under suspicion': 'warn',
 };
 
 /** @param {string} state */

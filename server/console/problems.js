@@ -1,11 +1,11 @@
 // What needs attention, and what to do about it. The tone `plain` marks what is only good to know.
 import { cancelDrain, cancelMove, cordon, drain, resumeExpiry, rolloutActions, unregister } from './actions.js';
 import {
-  derived, drainOf, isAlive, isDrained, isOpen, livingSilos, progressOf, rolledBackTypes, rollouts, silos, slotGroups, status,
-  typesOf, versionsByType, wasRolledBack,
+  derived, drainOf, isAlive, isDrained, isOpen, lastRollout, livingSilos, overflows, progressOf, rolledBackTypes, rollouts, silos,
+  slotGroups, status, typesOf, typeState, typeStates, versionsByType, warningsOf, wasRolledBack,
 } from './cluster.js';
 import { h } from './dom.js';
-import { count, duration, fingerprint, getOrAdd, groupBy, percent, time, versionKey } from './format.js';
+import { count, duration, fingerprint, getOrAdd, groupBy, percent, sentence, time, versionKey } from './format.js';
 import { to } from './route.js';
 
 /** @type {Tone[]} */
@@ -42,27 +42,72 @@ function* ofTracker() {
 /** @param {Message<'ComparedCalls'> | undefined} calls @param {'failed' | 'slow'} kind */
 export const shareOf = (calls, kind) => percent(10000 * Number(calls?.[kind] ?? 0) / Number(calls?.calls ?? 1));
 
-/** Why the tracker stopped a rollout. @param {Rollout} rollout */
-export function decisionOf({ decision, targetVersion }) {
-  if (!decision) return '';
-  const kind = decision.verdict === 'VERDICT_SLOWER' ? 'slow' : 'failed';
-  return `${shareOf(decision.target, kind)} of the calls to ${targetVersion} ${
-    kind === 'slow' ? `took over ${decision.slowAboveMs} ms` : 'failed'}, against ${shareOf(decision.current, kind)} with the old version.`;
+/** @param {Rollout} rollout @param {Message<'Comparison'>} comparison one that speaks against the target */
+function describeCalls({ targetVersion }, { verdict, target, current, slowAboveMs }) {
+  const kind = verdict === 'VERDICT_SLOWER' ? 'slow' : 'failed';
+  return `${shareOf(target, kind)} of the calls to ${targetVersion} ${
+    kind === 'slow' ? `took over ${slowAboveMs} ms` : 'failed'}, against ${shareOf(current, kind)} with the old version.`;
 }
+
+/** @param {Rollout} rollout */
+export const crashesOf = ({ targetVersion, crashes, currentCrashes }) => crashes?.count
+  ? `Silos of ${targetVersion} crashed ${count(crashes.count, 'time')}, most recently ${crashes.siloId}. `
+    + `Silos of the old version crashed ${count(currentCrashes?.count, 'time')}.` : '';
+
+/** Why the tracker stopped a rollout. @param {Rollout} rollout */
+export function decisionOf(rollout) {
+  if (!rollout.decision) return '';
+  return rollout.decision.verdict === 'VERDICT_CRASHES' ? crashesOf(rollout) : describeCalls(rollout, rollout.decision);
+}
+
+/** @param {Rollout} rollout */
+export const suspicionsOf = rollout => rollout.actorTypes.flatMap(({ actorType, suspicion }) => suspicion
+  ? `${actorType}: ${describeCalls(rollout, suspicion)} The step waits until fresh calls confirm this or clear it.` : []);
 
 /** @returns {Generator<Problem>} */
 function* ofRollouts() {
   for (const rollout of rollouts().filter(isOpen)) {
     const name = `The rollout of ${typesOf(rollout)} ${rollout.targetVersion}`;
-    const { targetSilos = 0, targetSilosNeeded = 0, stepLeft = '0s' } = progressOf(rollout) ?? {};
+    const { targetSilos = 0, targetSilosNeeded = 0, stalled, waitsFor } = progressOf(rollout) ?? {};
     if (rollout.state === 'ROLLOUT_STATE_FROZEN') {
       yield { tone: 'bad', title: `${name} is frozen`, actions: rolloutActions(rollout),
-        advice: `${decisionOf(rollout)} It still has ${percent(rollout.steps[rollout.step ?? 0].basisPoints)} of the actors. `
+        advice: `${decisionOf(rollout)} It still has ${percent(typeState(rollout.actorTypes[0].actorType)?.basisPoints)} of the actors. `
           + 'Roll back, or resume if the version is not the cause.' };
-    } else if (rollout.state === 'ROLLOUT_STATE_RUNNING' && targetSilos < targetSilosNeeded && (!targetSilos || !parseFloat(stepLeft))) {
+    } else if (stalled) {
+      yield { tone: 'warn', title: `${name} is stalled`, advice: `It waits for ${waitsFor}.`, actions: rolloutActions(rollout) };
+    } else if (suspicionsOf(rollout).length > 0) {
+      yield { tone: 'plain', title: `${name} is under suspicion`, advice: suspicionsOf(rollout).join(' ') };
+    } else if (rollout.state === 'ROLLOUT_STATE_RUNNING' && targetSilos < targetSilosNeeded) {
       yield { tone: 'warn', title: `${name} waits for silos`,
         advice: `Start ${count(targetSilosNeeded - targetSilos, 'more silo')} with this version, or roll back.` };
     }
+  }
+}
+
+/** If this is false, the tracker has no warning about the type, and need not be asked. @param {Message<'ActorTypeState'>} state */
+function mayLackSilos({ actorType, size = 0 }) {
+  const all = versionsByType().get(actorType);
+  return all && size > (all.find(version => version.state === 'VERSION_STATE_CURRENT')?.eligibleSilos ?? 0);
+}
+
+/** Current versions with too few silos. @returns {Generator<Problem>} */
+function* ofShares() {
+  /** @type {Map<Rollout, string>} the types of a rollout have the same warnings, so one of them is asked */
+  const asked = new Map();
+  for (const state of typeStates()) {
+    const rollout = mayLackSilos(state) && lastRollout(state.actorType);
+    if (overflows(state)) {
+      yield { tone: 'warn', title: `${state.actorType} ${state.currentVersion} overflows`,
+        advice: `It has too few silos, so ${percent(state.basisPoints)} of its actors go to ${state.targetVersion}, which no guard watches. `
+          + `Start silos with ${state.currentVersion}, or start a rollout.` };
+    } else if (rollout) {
+      asked.set(rollout, state.actorType);
+    }
+  }
+  for (const [rollout, type] of asked) {
+    if (warningsOf(type).length === 0) continue;
+    yield { tone: 'warn', title: `The current version of ${typesOf(rollout)} lacks silos`,
+      advice: [...warningsOf(type).map(sentence), 'Start silos with this version.'].join(' ') };
   }
 }
 
@@ -187,8 +232,8 @@ function* ofMoves() {
 }
 
 /** The most urgent first. */
-export const problems = () => [...ofTracker(), ...ofRollouts(), ...ofTypes(), ...ofLostTypes(), ...ofContents(), ...ofMoves(), ...ofSilos(), ...ofZones()]
-  .sort((a, b) => URGENCY.indexOf(a.tone) - URGENCY.indexOf(b.tone));
+export const problems = () => [...ofTracker(), ...ofRollouts(), ...ofShares(), ...ofTypes(), ...ofLostTypes(), ...ofContents(), ...ofMoves(),
+  ...ofSilos(), ...ofZones()].sort((a, b) => URGENCY.indexOf(a.tone) - URGENCY.indexOf(b.tone));
 
 /** @param {Problem} problem */
 export const needsAttention = problem => problem.tone !== 'plain';

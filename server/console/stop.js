@@ -3,7 +3,7 @@ import { ask } from './answers.js';
 import { inCluster, send } from './api.js';
 import { isDrained, siloNamed } from './cluster.js';
 import { h } from './dom.js';
-import { words } from './format.js';
+import { sentence, words } from './format.js';
 import { badge, callerList, table, toneOf, whenAnswered } from './parts.js';
 
 /** @type {Record<string, string>} */
@@ -16,9 +16,6 @@ const MEANINGS = {
 
 /** @type {Record<string, string>} */
 const VERDICTS = { degraded: 'With a risk.', blocked: 'No.' };
-
-/** @param {string} text */
-const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
 
 /**
  * The rows about versions bring their own words. So do the warnings, which are the only reason if there is no row.

@@ -2,7 +2,7 @@
 import { cancelMove, freeSlot, moveActor } from './actions.js';
 import { ask, askFor } from './answers.js';
 import { inCluster, read } from './api.js';
-import { homedTypes, slotGroups, typeState, versionsByType } from './cluster.js';
+import { homedTypes, overflows, slotGroups, typeState, versionsByType } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
 import { endpoint, percent, words } from './format.js';
@@ -44,7 +44,8 @@ function whyVersion(type, { silos, otherVersion, home }) {
   const state = typeState(type);
   if (otherVersion) return 'No silo of the version that the actor belongs to can serve it, so it gets another version.';
   if (!state?.rollout) return state?.currentVersion && `All actors of this type belong to the current version, ${state.currentVersion}.`;
-  return `A rollout gives ${state.targetVersion} to ${percent(state.basisPoints)} of the actors. `
+  const cause = overflows(state) ? `Version ${state.currentVersion} has too few silos, so an overflow` : 'A rollout';
+  return `${cause} gives ${state.targetVersion} to ${percent(state.basisPoints)} of the actors. `
     + `This one ${home ? 'runs on' : 'belongs to'} ${silos[0].version}.`;
 }
 

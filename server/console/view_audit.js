@@ -1,7 +1,7 @@
 // Who made which administrative change, the newest first.
 import { ask } from './answers.js';
 import { inCluster, list } from './api.js';
-import { connection, typesOf } from './cluster.js';
+import { basisPointsOf, connection, typesOf } from './cluster.js';
 import { h } from './dom.js';
 import { percent, time, words } from './format.js';
 import { badge, command, heading, search, table, whenAnswered } from './parts.js';
@@ -11,7 +11,7 @@ import { searchTest } from './route.js';
 function describe({ silo, rollout, drain, policy, actorType } = {}) {
   if (silo) return words(silo.status === 'SILO_STATUS_DEAD' ? silo.status : silo.scheduling);
   if (rollout?.state === 'ROLLOUT_STATE_ROLLED_BACK') return words(rollout.state);
-  if (rollout) return `${words(rollout.state)} at ${percent(rollout.steps[rollout.step ?? 0]?.basisPoints)}`;
+  if (rollout) return `${words(rollout.state)} at ${percent(basisPointsOf(rollout))}`;
   if (actorType) return `${actorType.currentVersion ?? ''} with state floor ${actorType.stateFloor ?? 0}`;
   if (!policy) return words(drain?.phase).replace('announced', 'draining');
   const { mode, range, selector, minReady, noOlder, otherContents, ramp } = policy;

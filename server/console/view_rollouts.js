@@ -1,12 +1,12 @@
 // Rollouts with their progress, and drains.
 import { cancelDrain, rolloutActions } from './actions.js';
 import { askList } from './answers.js';
-import { drainOf, isOpen, livingSilos, progressOf, rollouts, typesOf } from './cluster.js';
+import { basisPointsOf, drainOf, isOpen, livingSilos, progressOf, rollouts, stepStateOf, typesOf, warningsOf } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
-import { count, duration, number, percent, time, words } from './format.js';
+import { count, duration, number, percent, sentence, time, words } from './format.js';
 import { badge, card, command, facts, heading, note, row, siloLink, table, toneOf, versionChip } from './parts.js';
-import { decisionOf, shareOf } from './problems.js';
+import { crashesOf, decisionOf, shareOf, suspicionsOf } from './problems.js';
 import { to } from './route.js';
 import { startActions } from './start_rollout.js';
 
@@ -15,22 +15,28 @@ const fromTo = ({ actorTypes, targetVersion }) => h('span', {},
   [...new Map(actorTypes.map(type => [type.fromVersion, type.actorType]))].map(([from, type]) => [versionChip(type, from), ' ']),
   '→ ', versionChip(actorTypes[0].actorType, targetVersion));
 
+/** @param {Rollout} rollout an open one */
+const badges = rollout => [badge(words(rollout.state)), progressOf(rollout)?.stalled && badge('stalled'),
+  suspicionsOf(rollout).length > 0 && badge('under suspicion')];
+
 /** @param {Rollout} rollout */
 function steps(rollout) {
   const now = rollout.step ?? 0;
   const progress = progressOf(rollout);
-  const rest = rollout.state === 'ROLLOUT_STATE_RUNNING' ? `${duration(progress?.stepLeft)} left` : 'stopped';
+  const left = stepStateOf(rollout)?.passed ? 'the step has passed' : `${duration(progress?.stepLeft)} left`;
+  const rest = rollout.state === 'ROLLOUT_STATE_RUNNING' ? left : 'stopped';
   return h(`ol.steps.${toneOf(words(rollout.state))}`, { 'aria-label': 'Steps' }, rollout.steps.map((step, index) => {
     const runs = index === now && progress;
     const done = runs ? 1 - parseFloat(progress.stepLeft ?? '0') / (parseFloat(step.time ?? '0') || 1) : Number(index < now);
     return h(index < now ? 'li.good' : 'li', { 'aria-current': index === now && 'step', '--done': done },
-      h('strong', {}, percent(step.basisPoints)), runs ? ` of actors now, ${rest}` : index < rollout.steps.length - 1 && ` for ${duration(step.time)}`);
+      h('strong', {}, percent(index === now ? basisPointsOf(rollout) : step.basisPoints)),
+      runs ? ` of actors now, ${rest}` : index < rollout.steps.length - 1 && ` for ${duration(step.time)}`);
   }));
 }
 
 /** @param {Rollout} rollout */
 export const rolloutSummary = rollout => h('li', { key: rollout.number },
-  row(h('a', { href: to('rollouts') }, typesOf(rollout)), fromTo(rollout), badge(words(rollout.state))), steps(rollout));
+  row(h('a', { href: to('rollouts') }, typesOf(rollout)), fromTo(rollout), badges(rollout)), steps(rollout));
 
 /** @param {Message<'ComparedCalls'>} [calls] */
 const callsText = calls => calls?.calls ? `${count(calls.calls, 'call')}, ${shareOf(calls, 'failed')} failed, ${shareOf(calls, 'slow')} slow` : 'no calls';
@@ -41,11 +47,15 @@ function openRollout(rollout) {
   const isFrozen = rollout.state === 'ROLLOUT_STATE_FROZEN';
   const comparisons = isFrozen && rollout.decision ? [rollout.decision] : progress?.comparisons ?? [];
   return h('section.card', { key: rollout.number },
-    h('div.row.heading', {}, row(h('h2', {}, typesOf(rollout)), fromTo(rollout), badge(words(rollout.state))), buttons(rolloutActions(rollout))),
+    h('div.row.heading', {}, row(h('h2', {}, typesOf(rollout)), fromTo(rollout), badges(rollout)), buttons(rolloutActions(rollout))),
     steps(rollout), isFrozen && h('p.notice.bad', {}, decisionOf(rollout)),
+    [...suspicionsOf(rollout), ...warningsOf(rollout.actorTypes[0].actorType).map(sentence)].map(text => h('p.notice.warn', {}, text)),
     facts({
       'Waits for': progress?.waitsFor?.replace(/\b\d+ s(?= left)/, duration),
-      'New silos': progress && `${number(progress.targetSilos)} ready, and the next step needs ${number(progress.targetSilosNeeded)}`,
+      'New silos': progress && `${number(progress.targetSilos)} ready, and ${
+        stepStateOf(rollout)?.passed ? 'the next' : 'this'} step needs ${number(progress.targetSilosNeeded)}`,
+      'Share of calls': progress?.calledBasisPoints !== undefined && `the new version got ${percent(progress.calledBasisPoints)} of the calls in this step`,
+      Crashes: crashesOf(rollout),
       'If it does worse': rollout.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK' ? 'the tracker rolls back' : 'the tracker freezes the rollout',
       Started: time(rollout.startedAt),
     }),
@@ -61,7 +71,8 @@ export function rolloutsView() {
     open.length > 0 ? open.map(openRollout) : card('No rollout is open', note('A rollout takes actors to another version, one share after the other.')),
     ended.length > 0 && card('Ended', table('Ended rollouts', ['Actor types', 'Versions', 'Ended', 'Result'], ended.map(rollout => [
       typesOf(rollout), fromTo(rollout), time(rollout.changedAt),
-      row(badge(words(rollout.state)), decisionOf(rollout), buttons(rolloutActions(rollout)))]))),
+      row(badge(words(rollout.state)), decisionOf(rollout), rollout.nothingCompared && 'Nothing was compared, because there were too few calls.',
+        buttons(rolloutActions(rollout)))]))),
     command('rollout list'),
   ];
 }

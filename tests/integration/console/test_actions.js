@@ -151,6 +151,28 @@ scenes({
     await see(page, '3 silos are still on a version that was rolled back');
   },
 
+  async 'an action goes through although the tracker notes the step meanwhile'({ start, open, allow }) {
+    allow(/status of 409/);
+    const tracker = await start();
+    await tracker.fillShop();
+    tracker.run('qvtctl rollout start OrderActor 2.1.0 --steps 5%:0s,90%:1h,100%');
+    const page = await open(tracker, '#rollouts');
+    async function letShareGrow(siloId, share) {
+      await tracker.register(siloId, { OrderActor: '2.1.0' });
+      await see(page, `${share} of actors now`);
+    }
+    await page.route(url => url.pathname.endsWith('/rollout'), async route => {
+      if (route.request().method() === 'POST') await letShareGrow('while-sent', '66.66%');
+      await route.continue();
+    });
+    await see(page, '33.33% of actors now');
+    await act(page, 'Advance OrderActor 2.1.0', async dialog => {
+      await letShareGrow('while-open', '50%');
+      await see(dialog, (await rolloutOf(tracker)).etag);
+    });
+    assert.equal((await rolloutOf(tracker)).step, 1);
+  },
+
   async 'the last silo of a caller is drained only by force'({ start, open, allow }) {
     allow(/status of 400/);
     const tracker = await start({ 'cache-ttl': '1s' });

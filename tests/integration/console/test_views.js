@@ -1,5 +1,6 @@
 // What the console shows.
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { act, follow, inspect, press, scenes, see, seeNo } from './browser.js';
 import { freePort, startProgram, temporaryFolder, until } from './tracker.js';
 
@@ -40,6 +41,57 @@ scenes({
     await see(page, 'Start 2 more silos with this version');
     await follow(page, 'Drains');
     await see(page.getByRole('row', { name: 'orders-1' }), 'unknown');
+  },
+
+  async 'a rollout shows its grown share, a stall, a suspicion and crashes'({ start, open }) {
+    const tracker = await start({ 'stalled-after': '1s' });
+    await tracker.fillShop();
+    tracker.run('qvtctl rollout start OrderActor 2.1.0 --steps 5%:1s,50%:1h,100%');
+    const page = await open(tracker);
+    await see(page, 'The rollout of OrderActor 2.1.0 is stalled');
+    await follow(page, 'Rollouts');
+    await see(page, '33.33% of actors now, the step has passed');
+    await see(page, '2 ready, and the next step needs 3');
+    await act(page, 'Advance OrderActor 2.1.0');
+    await see(page.getByRole('status'), 'has 2 of the 3 silos that 50% of the actors need');
+    await press(page, 'Dismiss');
+    for (const n of [9, 10]) await tracker.register(`orders-${n}`, { OrderActor: '2.1.0' });
+    for (const n of [1, 2, 3, 4]) tracker.run(`qvtctl silo cordon orders-${n}`);
+    await see(page, 'Version 2.0.0 of "OrderActor" has 2 of the 3 silos');
+    const restart = () => tracker.register('loop', { OrderActor: '2.1.0' }, { instanceId: randomBytes(16).toString('base64') });
+    for (let n = 0; n < 2; n++) await restart();
+    await see(page, 'Silos of 2.1.0 crashed 1 time, most recently loop.');
+    await tracker.heartbeat('orders-5', { calls: [{ actorType: 'OrderActor', version: '2.0.0', ok: 3000 }] });
+    await tracker.heartbeat('orders-7', { calls: [{ actorType: 'OrderActor', version: '2.1.0', ok: 700, failed: 300 }] });
+    await see(page, 'OrderActor: 30% of the calls to 2.1.0 failed');
+    await see(page, 'the new version got 25% of the calls');
+    for (let n = 0; n < 2; n++) await restart();
+    await see(page, 'an operator: the rollout is frozen');
+    await see(page, 'crashed 3 times');
+    await inspect(page, 'rollout-crashes');
+    await follow(page, 'Overview');
+    await see(page, 'The current version of OrderActor lacks silos');
+    await act(page, 'Roll back OrderActor 2.1.0');
+    await see(page.getByRole('status'), 'has 2 of the 6 silos');
+    await see(page.locator('.problem'), 'has 2 of the 6 silos');
+  },
+
+  async 'an overflow needs attention, and is not called a rollout'({ start, open }) {
+    const tracker = await start();
+    for (let n = 1; n <= 4; n++) await tracker.register(`old-${n}`, { Order: '1.0.0' });
+    tracker.run('qvtctl rollout start Order 1.0.0 --from 0.9.0 --steps 100% && qvtctl rollout advance Order');
+    for (let n = 1; n <= 3; n++) {
+      await tracker.register(`new-${n}`, { Order: '2.0.0' });
+      tracker.run(`qvtctl silo unregister old-${n}`);
+    }
+    const page = await open(tracker);
+    await see(page, 'Order 1.0.0 overflows');
+    await see(page, '75% of its actors go to 2.0.0');
+    await follow(page, 'Rollouts');
+    await see(page, 'No rollout is open');
+    await see(page, 'Nothing was compared');
+    await page.goto(`${tracker.url}#actor?type=Order&id=a`);
+    await see(page, 'too few silos, so an overflow gives 2.0.0 to 75% of the actors');
   },
 
   async 'the matrix is searched by silo, type, version and zone'({ start, open }) {
