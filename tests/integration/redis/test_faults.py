@@ -69,12 +69,12 @@ class TestFaults(redis_harness.TestCase):
         finally:
             redis.signal(signal.SIGCONT)
         until(lambda: all(age_s(server) == 0 for server in servers), what="recovery")
+        for _ in range(5):
+            beat(stub, "short")
         for server in servers:
             ready = server.curl("GET", "/readyz").json
             self.assertEqual((ready["status"], ready["ageMs"], ready["clusters"]), ("ready", 0, []))
             self.assertEqual(cluster_age_s(server), 0)
-        for _ in range(5):
-            beat(stub, "short")
         load.progress()
         self.assertEqual(load.judge(), [])
         self.assertRegex(servers[0].log(), r'event="store out of reach" cluster=default age_ms=\d+')

@@ -122,9 +122,14 @@ class Workload:
         status = self.servers[0].stub().GetClusterStatus(
             self.messages.GetClusterStatusRequest(linearizable=True), timeout=10
         )
+
+        def has_reached_the_head(position):
+            """The head may move on meanwhile, because trackers mark the silos that have fallen silent."""
+            is_beyond = position.store_id == status.position.store_id and position.revision > status.position.revision
+            return is_beyond or key(position) == key(status.position)
+
         for watcher in self.history.watchers:
-            until(lambda: watcher.position is not None and key(watcher.position) == key(status.position), 60,
-                  "the watcher at the head")
+            until(lambda: watcher.position is not None and has_reached_the_head(watcher.position), 60, "the watcher at the head")
             watcher.stop()
         changes = {}
         for watcher in self.history.watchers:
