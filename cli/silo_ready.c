@@ -118,7 +118,7 @@ const struct command command_silo_ready = {
         "With --remember, a silo that was ready also succeeds while no tracker answers. It also succeeds for 12 "
         "refusals in a\nrow, so that it can register again after an outage. A rollback makes it fail at once.\n"
         "Each silo needs a file of its own, which must not outlive its pod.\n"
-        "example: qvtctl silo ready orders-1 --remember /run/qvt/ready --timeout 3s\n",
+        "example: qvtctl silo ready orders-1 --remember /dev/shm/qvt-ready --timeout 3s\n",
     .flags = ready_flags,
     .options_size = sizeof(struct options),
     .question = {QUESTION(CHECK_SILO_READY, check_silo_ready), NULL, show_ready},

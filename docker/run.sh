@@ -63,6 +63,9 @@ test)
     install_kubernetes
     echo "# kubernetes_test.py"
     /usr/bin/python3 -B tests/docker/kubernetes_test.py
+    echo "# kubernetes_rollout_test.py"
+    ./dev build qvtd qvtctl >/dev/null
+    /usr/bin/python3 -B tests/docker/kubernetes_rollout_test.py
     ;;
 *)
     echo "usage: $0 build|test" >&2

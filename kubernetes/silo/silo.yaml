@@ -23,7 +23,7 @@ spec:
           envFrom: [{configMapRef: {name: tracker}}]
           # A liveness probe must not ask the tracker, or an outage of the tracker would restart every silo.
           readinessProbe:
-            exec: {command: [sh, -c, 'qvtctl silo ready "$SILO_ID" --remember /run/qvt/ready --timeout 3s']}
+            exec: {command: [sh, -c, 'qvtctl silo ready "$SILO_ID" --remember /dev/shm/qvt-ready --timeout 3s']}
             periodSeconds: 5
             timeoutSeconds: 10 # well above --timeout, or trackers that hang would make the probe fail
           lifecycle:
@@ -33,12 +33,8 @@ spec:
           resources:
             requests: {cpu: 100m, memory: 64Mi}
             limits: {memory: 256Mi}
-          volumeMounts:
-            - {name: qvt, mountPath: /etc/qvt}
-            - {name: probe, mountPath: /run/qvt}
-      volumes:
-        - {name: qvt, secret: {secretName: qvt-orders, defaultMode: 0440}}
-        - {name: probe, emptyDir: {}}
+          volumeMounts: [{name: qvt, mountPath: /etc/qvt}]
+      volumes: [{name: qvt, secret: {secretName: qvt-orders, defaultMode: 0440}}]
 ---
 apiVersion: v1
 kind: Service

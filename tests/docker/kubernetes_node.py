@@ -13,9 +13,9 @@ import ssl
 import time
 from pathlib import Path
 
-from project import BASE, ROOT, TAG, docker, inspect, run, until
+from control_plane import PROGRAMS, make_certificate
+from project import BASE, ROOT, TAG, docker, inspect, until
 
-PROGRAMS = ROOT / "build/kubernetes"
 NAME = f"qvt-test-{os.getpid()}"
 NETWORK = "172.30.80"
 IN_NETWORK = (f"--network={NAME}", "--dns=127.0.0.1")  # Docker asks nobody else for names that it does not know
@@ -48,7 +48,7 @@ class Pod:
         for volume in self.spec["volumes"]:
             folder = self.node.folder / self.id / volume["name"]
             folder.mkdir(parents=True, exist_ok=True)
-            folder.chmod(0o777 if "emptyDir" in volume else 0o755)
+            folder.chmod(0o755)
             for name, text in self.files_of(volume).items():
                 (folder / "next").write_text(text)
                 (folder / "next").chmod(0o644)
@@ -64,16 +64,16 @@ class Pod:
         return found
 
     def mounts(self):
-        volumes = {volume["name"]: volume for volume in self.spec["volumes"]}
+        claims = {volume["name"]: volume.get("persistentVolumeClaim") for volume in self.spec["volumes"]}
         for mount in self.container["volumeMounts"]:
             name, path = mount["name"], mount["mountPath"]
-            if claim := volumes[name].get("persistentVolumeClaim"):
-                volume = f"--volume={NAME}-{claim['claimName']}:{path}:nocopy"
+            if claims[name]:
+                volume = f"--volume={NAME}-{claims[name]['claimName']}:{path}:nocopy"
                 group = self.spec["securityContext"]["fsGroup"]
                 docker("run", "--rm", "--network=none", volume, BASE, "install", "-d", "-m", "2770", "-g", group, path)
                 yield volume
             else:
-                yield f"--volume={self.node.folder / self.id / name}:{path}:{'rw' if 'emptyDir' in volumes[name] else 'ro'}"
+                yield f"--volume={self.node.folder / self.id / name}:{path}:ro"
 
     def aliases(self):
         for (kind, namespace, name), service in self.node.objects.items():
@@ -154,14 +154,12 @@ class Node:
         self.pods = {}  # by uid
 
     def start(self):
-        run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-subj", "/O=system:masters/CN=test",
-            "-addext", "subjectAltName=DNS:kubernetes.default.svc,IP:127.0.0.1", "-keyout", "api.key",
-            "-out", "api.crt", cwd=self.folder)
+        make_certificate(self.folder)
         docker("network", "create", "--internal", f"--subnet={NETWORK}.0/24", NAME)
         docker("run", "--detach", f"--name={NAME}-control", *IN_NETWORK, "--env=KUBECONFIG=/tmp/config",
                "--network-alias=kubernetes.default.svc", f"--volume={PROGRAMS.resolve()}:/usr/local:ro",
                f"--volume={self.folder}:/control", f"--volume={ROOT}:/source:ro", "--workdir=/source",
-               BASE, "bash", "tests/docker/control_plane.sh")
+               BASE, "bash", "tests/docker/control_plane.sh", "/control", "0.0.0.0", 6443, 2379, 2380)
         until(lambda: (self.folder / "ready").exists() or time.sleep(0.1), "the API server")
 
     def close(self):

@@ -83,7 +83,14 @@ class Kubernetes(unittest.TestCase):
         for pod in self.node.ready("qvtd"):
             self.node.until(lambda: ssl.get_server_certificate((pod.address, 7080)) == renewed, "the new certificate")
             self.node.until(lambda: "credentials read again" in pod.log(), "the new credentials")
-        self.assertTrue(all(pod.passes("readinessProbe") for pod in self.node.ready("orders")))
+        for pod in self.node.ready("orders"):  # not with the probe, which would remember its last success
+            docker("exec", pod.id, "qvtctl", "silo", "ready", pod.name, "--timeout=60s")
+
+    def test_3_silos_stay_ready_while_the_trackers_hang(self):
+        trackers = [pod.id for pod in self.node.ready("qvtd")]
+        docker("pause", *trackers)
+        self.addCleanup(docker, "unpause", *trackers)
+        self.assertTrue(self.node.ready("orders")[0].passes("readinessProbe"))
 
     def test_4_scaling_in_removes_the_drained_silo_and_then_the_cordoned_one(self):
         drained, cordoned, *others = self.node.ready("orders")

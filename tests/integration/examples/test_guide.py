@@ -109,7 +109,7 @@ class Manifest(harness.TestCase):
         return subprocess.run(command, env={**self.environment, "HOSTNAME": pod}, stdout=subprocess.DEVNULL).returncode
 
     def test_a_pod_becomes_ready_and_leaves_in_good_order(self):
-        probe = [word.replace("/run/qvt", self.folder) for word in self.container["readinessProbe"]["exec"]["command"]]
+        probe = [word.replace("/dev/shm", self.folder) for word in self.container["readinessProbe"]["exec"]["command"]]
         curl = ["sh", "-c", self.curl.replace("qvtd:7080", self.server.http)]
         before = self.container["lifecycle"]["preStop"]["exec"]["command"]
         self.assertNotIn(0, (self.run_in("orders-x", probe), self.run_in("orders-x", curl)))
