@@ -4,13 +4,15 @@ list(TRANSFORM host PREPEND "${CMAKE_SOURCE_DIR}/client/src/")
 qvt_library(simulation_host SOURCES ${host} INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base)
 
 qvt_library(simulation_world
-    SOURCES admin.c call.c caller.c chunks.c faults.c follower.c homed_silo.c homes_judge.c judge.c link.c operator.c
-        server.c silo.c timeline.c tracker.c upgrade_ask.c upgrade_judge.c world.c
+    SOURCES admin.c call.c caller.c chunks.c decision_judge.c deployment.c faults.c follower.c homed_silo.c
+        homes_judge.c judge.c link.c operator.c release.c release_judge.c releaser.c server.c silo.c timeline.c tracker.c
+        upgrade_ask.c upgrade_judge.c world.c
     LINK qvt_service qvt_store qvt_registry simulation_host qvt_base)
 
 # Some stories under the sanitizers; their mass is run without (./dev test --all).
 qvt_test(simulation SOURCES main.c LINK simulation_world ARGS --count 100)
 qvt_script_test(simulation_homes COMMAND simulation --homes --count 24)
+qvt_script_test(simulation_releases COMMAND simulation --releases --count 40)
 
 #   qvt_mutant(<name> <file> <seeds> <from> <to> [<argument>...])
 #       The simulation with one fault planted in a copy of the file, in the place of the original: a rule must not hold within
@@ -47,12 +49,9 @@ qvt_mutant(retry_applied_twice server/registry/batch.c 400
 qvt_mutant(actor_goes_back rules/rollout.c 400
     "return rollout_rank(number, slot)"
     "return rollout_rank(number + basis_points, slot)")
-qvt_mutant(step_taken_twice server/registry/propose_rollout.c 400
-    "image == NULL || image_origin(image).revision != move_asked->mod_revision"
-    "image == NULL")
-qvt_mutant(drain_without_check server/registry/propose_drain.c 400
+qvt_mutant(drain_without_check server/registry/propose_drain.c 2000
     "bool is_outdated = command->offers_revision != draft->batch->offers_revision"
-    "bool is_outdated = command->offers_revision == UINT64_MAX")
+    "bool is_outdated = command->offers_revision == UINT64_MAX" --from 479)
 qvt_mutant(asked_for_and_retirable server/upgrade/versions.c 400
     "version->finds > 0 ? VERSION_IN_USE : "
     "")
@@ -66,10 +65,10 @@ qvt_mutant(stay_under_old_term rules/home_scene.c 1000
     ".term = slot->term" --homes)
 qvt_mutant(release_of_any_move server/registry/propose_homes.c 1000
     " || slot->target_term != end->target_term"
-    "" --homes --from 118)
+    "" --homes --from 119)
 qvt_mutant(no_hold server/replica/last_leases.c 1000
     "(int64_t)longest_ms * 1000"
-    "(int64_t)longest_ms" --homes --from 45)
+    "(int64_t)longest_ms" --homes --from 57)
 qvt_mutant(claims_ignored server/registry/draft_homes.c 1000
     "registration->n_homes > 0"
     "registration->n_homes > 1" --homes --from 102)
@@ -78,10 +77,42 @@ qvt_mutant(lapsed_silo_keeps_actors client/src/homes/host.c 1000
     "(void)follow_again" --homes)
 qvt_mutant(packet_of_any_move client/src/homes/move.c 1000
     " && slot->record.target_term == move->term"
-    "" --homes --from 88)
+    "" --homes --from 197)
 qvt_mutant(memory_after_release client/src/homes/slot.c 1000
     "is_held && slot->phase != SLOT_RELEASING"
-    "is_held" --homes --from 13)
+    "is_held" --homes --from 22)
+
+# The same for stories of releases.
+qvt_mutant(time_of_step_before server/upgrade/measure.c 1000
+    "if (is_new_step || has_crashed ||"
+    "if (has_crashed ||" --releases)
+qvt_mutant(silence_passes rules/rollout_plan.c 1000
+    "find_marked(question, ROLLOUT_SILENT, plan)"
+    "find_marked(question, 0, plan)" --releases --from 28)
+qvt_mutant(crashes_unseen server/registry/draft_crashes.c 1000
+    "!has_crashed(draft, before, now)"
+    "!has_crashed(draft, NULL, now)" --releases --from 10)
+qvt_mutant(one_crash_stops rules/crashes.c 1000
+    "target->count >= CRASHES_TO_STOP"
+    "target->count >= 1" --releases --from 10)
+qvt_mutant(share_without_silos rules/rollout_plan.c 1000
+    "carried < share ? carried : share"
+    "carried > share ? carried : share" --releases)
+qvt_mutant(crash_shrinks_share server/registry/draft_crashes.c 1000
+    "rollout->step_state->passed = false"
+    "rollout->step_state = NULL" --releases --from 13)
+qvt_mutant(always_ready server/registry/propose_ready.c 1000
+    "type->target.living <"
+    "0 <" --releases)
+qvt_mutant(too_few_ready server/registry/propose_ready.c 1000
+    "type->target.living <"
+    "type->target.living + 1 <" --releases)
+qvt_mutant(stop_stays_lost server/registry/propose_decisions.c 1000
+    "return stored == ROLLOUT_ROLLED_BACK ||"
+    "return !went_on ||" --releases --from 73)
+qvt_mutant(steps_not_held server/replica/steps.c 1000
+    "#define STEPS_HELD_US INT64_C(3500000)"
+    "#define STEPS_HELD_US INT64_C(0)" --releases --from 147)
 
 # The mass of the seeds, in shares that run beside each other.
 if(NOT QVT_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")

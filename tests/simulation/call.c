@@ -9,7 +9,7 @@
 #include "tests/simulation/upgrade_ask.h"
 #include "tests/simulation/world.h"
 
-enum { ARENA_MAX = 1 << 18, TYPES = 2 };
+enum { ARENA_MAX = 1 << 18, TYPES = 2, BUSY_ACTORS = 1000 };
 
 union request {
     Quark__Version__V1__RegisterSiloRequest register_silo;
@@ -52,6 +52,8 @@ struct call {
     char version[16];
     Quark__Version__V1__SiloInfo silo;
     Quark__Version__V1__Policy policy;
+    Quark__Version__V1__CallCount count;
+    Quark__Version__V1__CallCount *counts[1];
     Quark__Version__V1__HeldIncarnation held;
     Google__Protobuf__Duration lease;
     Quark__Version__V1__Position min_position;
@@ -169,6 +171,7 @@ static void fill_silo_write(struct call *call)
         Quark__Version__V1__UpdateSiloRequest *request = &call->request.update;
         quark__version__v1__update_silo_request__init(request);
         call->silo.port = call->ask.port;
+        call->silo.scheduling = (Quark__Version__V1__Scheduling)call->ask.scheduling;
         request->silo_id = call->ask.key;
         request->silo = &call->silo;
         request->incarnation = call->ask.incarnation;
@@ -183,6 +186,29 @@ static void fill_silo_write(struct call *call)
         request->request_id = call->ask.request_id;
         request->if_match = call->ask.if_match;
     }
+}
+
+static void fill_heartbeat(struct call *call)
+{
+    static char actor_type[] = RELEASE_TYPE;
+    Quark__Version__V1__HeartbeatRequest *request = &call->request.heartbeat;
+    quark__version__v1__heartbeat_request__init(request);
+    quark__version__v1__call_count__init(&call->count);
+    ask_version(call->version, call->ask.minor);
+    call->count.actor_type = actor_type;
+    call->count.version = call->version;
+    call->count.ok = call->ask.calls.ok;
+    call->count.failed = call->ask.calls.failed;
+    call->count.latency_buckets = call->ask.calls.buckets;
+    call->count.n_latency_buckets = ASK_BUCKETS;
+    call->count.actors = BUSY_ACTORS;
+    call->counts[0] = &call->count;
+    request->silo_id = call->ask.key;
+    request->incarnation = call->ask.incarnation;
+    request->empty = call->ask.is_empty;
+    request->report = call->ask.report;
+    request->calls = call->counts;
+    request->n_calls = call->ask.report == 0 ? 0 : 1;
 }
 
 static void fill_policy_write(struct call *call)
@@ -243,12 +269,7 @@ static void fill(struct call *call)
     case ASK_VERSIONS:
     case ASK_UPDATE:
     case ASK_UNREGISTER: fill_silo_write(call); break;
-    case ASK_HEARTBEAT:
-        quark__version__v1__heartbeat_request__init(&call->request.heartbeat);
-        call->request.heartbeat.silo_id = call->ask.key;
-        call->request.heartbeat.incarnation = call->ask.incarnation;
-        call->request.heartbeat.empty = call->ask.is_empty;
-        break;
+    case ASK_HEARTBEAT: fill_heartbeat(call); break;
     case ASK_SET_POLICY:
     case ASK_DELETE_POLICY: fill_policy_write(call); break;
     case ASK_DELETE_CLUSTER: fill_deletion(call); break;

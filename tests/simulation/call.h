@@ -32,7 +32,17 @@ enum ask_kind {
     ASK_GET_POLICY,
     ASK_FIND,
     ASK_CHECK_STOP,
-    ASK_LIST_VERSIONS
+    ASK_LIST_VERSIONS,
+    ASK_CHECK_READY
+};
+
+#define ASK_BUCKETS 10u
+
+/* Calls that a silo has answered, with their latencies as in the contract's CallCount. */
+struct ask_calls {
+    uint64_t ok;
+    uint64_t failed;
+    uint64_t buckets[ASK_BUCKETS];
 };
 
 /* What is asked, for all methods. */
@@ -51,7 +61,10 @@ struct ask {
     char request_id[24];          /* "": none */
     struct position min_position; /* revision 0: none */
     bool linearizable;
-    bool is_empty; /* the silo has no actors left */
+    bool is_empty;   /* the silo has no actors left */
+    int scheduling;  /* that an update sets; 0: it sets none */
+    uint64_t report; /* the number of a heartbeat's calls; 0: it has none */
+    struct ask_calls calls;
     /* Homes. ASK_MOVE_ACTOR moves actor_id to the silo, or cancels its move if the key is empty. */
     int homed; /* Homed, for all its types */
     bool has_lapsed;
@@ -61,9 +74,11 @@ struct ask {
     /* Upgrades; see upgrade_ask.h. */
     bool is_careful;
     bool is_forced;
-    bool has_version; /* the caller names one */
-    int action;       /* RolloutAction */
-    uint32_t step_ms; /* how long each step of a rollout or a whole drain may take */
+    bool has_version;       /* the caller names one */
+    int action;             /* RolloutAction */
+    uint32_t step_ms;       /* how long each step of a rollout or a whole drain may take */
+    const uint32_t *shares; /* of the UPGRADE_ASK_STEPS steps; NULL: the usual ones */
+    bool rolls_back;        /* the rollout does so after a finding */
     char caller[8];
     char actor_id[8];
 };

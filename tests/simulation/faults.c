@@ -14,8 +14,12 @@ static struct tracker *any_tracker(struct world *world)
     return &world->trackers[dice_roll(&world->dice, world->tracker_count)];
 }
 
+/* NULL: none may be harmed. */
 static struct silo *any_silo(struct world *world)
 {
+    if (world->has_release) {
+        return release_pick_victim(&world->release);
+    }
     return &world->silos[dice_roll(&world->dice, world->silo_count)];
 }
 
@@ -68,6 +72,7 @@ static void step_clock(struct world *world)
 static void fail_over(struct world *world)
 {
     uint64_t before = world->server.primary.head.revision;
+    decision_judge_losing(&world->decisions);
     server_fail_over(&world->server, world->timeline.now_us);
     world->homes.is_loss_unnoticed |= world->server.primary.head.revision < before;
     for (unsigned i = 0; i < world->tracker_count; i++) {
@@ -82,6 +87,7 @@ static void empty(struct world *world)
 {
     world_trace(world, "the store is emptied");
     judge_emptying(&world->judge);
+    decision_judge_losing(&world->decisions);
     server_empty(&world->server);
     world->homes.is_loss_unnoticed = false;
     judge_data_changed(&world->judge);
@@ -128,6 +134,9 @@ static void harm_silo(struct world *world)
         return;
     }
     struct silo *silo = any_silo(world);
+    if (silo == NULL) {
+        return;
+    }
     switch (dice_roll(&world->dice, 3)) {
     case 0: silo_kill(silo, dice_between(&world->dice, 10000, 9000000)); break;
     case 1:
@@ -156,7 +165,7 @@ static void run_next(struct event *event)
     switch (dice_roll(&world->dice, 12)) {
     case 0: harm_store(faults); break;
     case 1:
-        if (world->has_homes && world->loses_data) {
+        if ((world->has_homes || world->has_release) && world->loses_data) {
             take_replica_along(world);
             fail_over(world);
         }

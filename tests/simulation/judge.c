@@ -434,12 +434,17 @@ void judge_data_changed(struct judge *judge)
         return;
     }
     uint64_t kept = strcmp(chapter->store_id, head->store_id) == 0 ? head->revision : 0;
-    while (chapter->head > kept && judge->lost_count < JUDGE_LOST) {
+    for (; chapter->head > kept; chapter->head--) {
+        /* A history that was restored has no changes before its first one. */
+        if (chapter->tokens[chapter->head] == 0) {
+            continue;
+        }
+        QVT_ASSERT(judge->lost_count < JUDGE_LOST);
         struct lost_change *lost = &judge->lost[judge->lost_count++];
         *lost = (struct lost_change){.position = {.revision = chapter->head, .token = chapter->tokens[chapter->head]}};
         memcpy(lost->position.store_id, chapter->store_id, sizeof lost->position.store_id);
         lost->seen_by = mirrors_at(judge, &lost->position, lost->boots);
-        chapter->tokens[chapter->head--] = 0;
+        chapter->tokens[chapter->head] = 0;
     }
 }
 

@@ -8,10 +8,10 @@
 struct world;
 struct tracker;
 
-#define JUDGE_STORES 32u
+#define JUDGE_STORES 64u
 #define JUDGE_LOG 8192u
-#define JUDGE_LOST 1024u
-#define JUDGE_LEASES 512u
+#define JUDGE_LOST JUDGE_LOG
+#define JUDGE_LEASES 2048u
 #define JUDGE_CONDITIONS 64u
 #define JUDGE_REQUESTS 65536u
 #define JUDGE_POLICIES 32u

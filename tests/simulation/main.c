@@ -1,5 +1,5 @@
-/* simulation [--seed N | --from N --count N] [--homes] [--trace]: one story a seed; a rule that does not hold is printed with what
- * repeats it. */
+/* simulation [--seed N | --from N --count N] [--homes | --releases] [--trace]: one story a seed; a rule that does not hold is
+ * printed with what repeats it. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,13 +12,13 @@ struct plan {
     uint64_t from;
     uint64_t count;
     bool tracing;
-    bool has_homes;
+    enum story story;
     bool expects_broken; /* a mutant is planted: a rule must not hold */
 };
 
 static struct {
     uint64_t changes, acknowledged, refused, uncertain, expired, watched, resets, reads, steps, drained, called,
-        retirable, homed_calls, arrivals, blamed;
+        retirable, homed_calls, arrivals, blamed, good, bad, completed, put_back, unguarded;
 } total;
 
 static bool read_number(const char *text, uint64_t *out)
@@ -37,7 +37,9 @@ static bool read_plan(struct plan *plan, int argc, char **argv)
         if (strcmp(argv[i], "--trace") == 0) {
             plan->tracing = true;
         } else if (strcmp(argv[i], "--homes") == 0) {
-            plan->has_homes = true;
+            plan->story = STORY_HOMES;
+        } else if (strcmp(argv[i], "--releases") == 0) {
+            plan->story = STORY_RELEASE;
         } else if (strcmp(argv[i], "--expect-broken") == 0) {
             plan->expects_broken = true;
         } else if (strcmp(argv[i], "--seed") == 0 && has_value && read_number(argv[++i], &plan->from)) {
@@ -69,21 +71,35 @@ static void add(const struct judge *judge, const struct upgrade_judge *upgrades)
     total.reads += judge->reads;
 }
 
+static void add_release(const struct world *world)
+{
+    total.good += world->release.flaw == FLAW_NONE;
+    total.bad += world->release.flaw != FLAW_NONE;
+    total.completed += world->releases.has_completed;
+    total.put_back += world->decisions.put_back;
+    total.unguarded += world->decisions.has_lost_start;
+}
+
 static int tell(const struct plan *plan, uint64_t seed, const char *broken, const char *program)
 {
+    static const char *const FLAGS[] = {"", " --homes", " --releases"};
     if (broken != NULL) {
         printf("seed %" PRIu64 ": %s\nreplay: %s --seed %" PRIu64 "%s --trace\n", seed, broken, program, seed,
-               plan->has_homes ? " --homes" : "");
+               FLAGS[plan->story]);
     }
     printf("%" PRIu64 " changes, %" PRIu64 " writes acknowledged, %" PRIu64 " refused, %" PRIu64 " in doubt, %" PRIu64
            " reads, %" PRIu64 " silos expired, %" PRIu64 " changes watched, %" PRIu64 " resets, %" PRIu64
            " changes of rollouts, %" PRIu64 " silos drained, %" PRIu64 " calls, %" PRIu64 " retirable versions\n",
            total.changes, total.acknowledged, total.refused, total.uncertain, total.reads, total.expired, total.watched,
            total.resets, total.steps, total.drained, total.called, total.retirable);
-    if (plan->has_homes) {
+    if (plan->story == STORY_HOMES) {
         printf("%" PRIu64 " calls of actors with homes, %" PRIu64 " actors moved, %" PRIu64
                " stories in which trackers acted on an unnoticed loss\n",
                total.homed_calls, total.arrivals, total.blamed);
+    } else if (plan->story == STORY_RELEASE) {
+        printf("%" PRIu64 " good releases, %" PRIu64 " bad ones, %" PRIu64 " completed, %" PRIu64
+               " decisions put back, %" PRIu64 " stories in which nobody knew the rollout any more\n",
+               total.good, total.bad, total.completed, total.put_back, total.unguarded);
     }
     return (broken != NULL) == plan->expects_broken ? 0 : 1;
 }
@@ -93,13 +109,14 @@ int main(int argc, char **argv)
     static struct world world;
     struct plan plan;
     if (!read_plan(&plan, argc, argv)) {
-        fprintf(stderr, "usage: %s [--seed N | --from N --count N] [--homes] [--trace]\n", argv[0]);
+        fprintf(stderr, "usage: %s [--seed N | --from N --count N] [--homes | --releases] [--trace]\n", argv[0]);
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
     for (uint64_t seed = plan.from; seed < plan.from + plan.count; seed++) {
-        world_run(&world, seed, plan.has_homes, plan.tracing);
+        world_run(&world, seed, plan.story, plan.tracing);
         add(&world.judge, &world.upgrades);
+        add_release(&world);
         total.homed_calls += world.homes.calls;
         total.arrivals += world.homes.arrivals;
         total.blamed += world.homes.is_store_to_blame;

@@ -388,6 +388,10 @@ void server_fail_over(struct server *server, int64_t timeline_us)
 {
     catch_up(server, timeline_us);
     forget_behind(server);
+    /* A standby that is so far behind lacks the last ticks too, so its leases begin anew. */
+    if (server->lag_us > SERVER_TICK_GAP_US && server->standby.tick_us != 0) {
+        server->standby.tick_us -= server->lag_us;
+    }
     struct truth old = server->primary;
     server->primary = server->standby;
     server->standby = (struct truth){.head = server->primary.head};

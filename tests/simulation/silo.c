@@ -70,7 +70,11 @@ static void end_process(struct silo *silo, int64_t down_us)
     call_cancel(silo->beat);
     silo->call = silo->beat = NULL;
     timeline_remove(&silo->world->timeline, &silo->pulse);
-    timeline_set(&silo->world->timeline, &silo->again, now(silo) + down_us);
+    if (silo->is_in_pod) {
+        timeline_remove(&silo->world->timeline, &silo->again);
+    } else {
+        repeat_at(silo, down_us);
+    }
 }
 
 static void on_registered(struct silo *silo, const struct reply *reply)
@@ -141,8 +145,7 @@ static void follow_drain(struct silo *silo, int phase)
 {
     bool empties = phase == DRAIN_UNREACHABLE || phase == DRAIN_EMPTYING;
     if (phase == DRAIN_EMPTY && !silo->writing) {
-        silo->state = SILO_LEAVING;
-        begin_write(silo, ASK_UNREGISTER);
+        silo_leave(silo);
     } else if (!empties) {
         silo->empty_us = INT64_MAX;
     } else if (silo->empty_us == INT64_MAX) {
@@ -158,6 +161,7 @@ static void on_beat(void *data, const struct ask *ask, const struct reply *reply
         return;
     }
     if (reply->status == QVT_OK) {
+        silo->is_report_open = false;
         follow_drain(silo, reply->drain_phase);
     } else if (reply->status == QVT_NOT_FOUND) {
         world_trace(silo->world, "silo %s beats: %s", silo->id, reply->reason);
@@ -168,6 +172,20 @@ static void on_beat(void *data, const struct ask *ask, const struct reply *reply
         move_on(silo);
         timeline_set(&silo->world->timeline, &silo->pulse, now(silo) + 50000);
     }
+}
+
+/* A report is sent again, with the same number and the same calls, until a tracker answers it. */
+static void add_report(struct silo *silo, struct ask *ask)
+{
+    if (!silo->is_report_open) {
+        silo->is_report_open = true;
+        silo->report++;
+        silo->reported = silo->counted;
+        silo->counted = (struct ask_calls){.ok = 0};
+    }
+    ask->minor = silo->minor;
+    ask->report = silo->report;
+    ask->calls = silo->reported;
 }
 
 static void run_pulse(struct event *event)
@@ -182,19 +200,36 @@ static void run_pulse(struct event *event)
         struct ask ask = {
             .kind = ASK_HEARTBEAT, .incarnation = silo->incarnation, .is_empty = silo->empty_us <= now(silo)};
         memcpy(ask.key, silo->id, sizeof ask.key);
+        if (silo->is_in_pod) {
+            add_report(silo, &ask);
+        }
         silo->beat = call_new(silo->world, endpoint(silo), &ask, (int64_t)silo->ttl_ms * 1000 / 6, on_beat, silo);
     }
 }
 
 /* ---- life ---- */
 
-void silo_init(struct silo *silo, struct world *world, unsigned index)
+static void init_down(struct silo *silo, struct world *world, unsigned index)
 {
     *silo = (struct silo){.world = world, .state = SILO_DOWN};
     snprintf(silo->id, sizeof silo->id, "s%u", index);
-    silo->ttl_ms = (2000 + 1000 * dice_roll(&world->dice, 4)) * (world->slowness > 1 ? 10 : 1);
     silo->again = (struct event){.index = EVENT_NONE, .run = run_again};
     silo->pulse = (struct event){.index = EVENT_NONE, .run = run_pulse};
+}
+
+void silo_init_in_pod(struct silo *silo, struct world *world, unsigned number, unsigned minor, uint32_t ttl_ms)
+{
+    init_down(silo, world, number);
+    silo->is_in_pod = true;
+    silo->types = 1;
+    silo->minor = minor;
+    silo->ttl_ms = ttl_ms;
+}
+
+void silo_init(struct silo *silo, struct world *world, unsigned index)
+{
+    init_down(silo, world, index);
+    silo->ttl_ms = (2000 + 1000 * dice_roll(&world->dice, 4)) * (world->slowness > 1 ? 10 : 1);
     timeline_set(&world->timeline, &silo->again, world->timeline.now_us + dice_between(&world->dice, 1000000, 9000000));
 }
 
@@ -204,8 +239,14 @@ void silo_start(struct silo *silo)
     entropy_fill(&dice->entropy, silo->instance, sizeof silo->instance);
     silo->incarnation = 0;
     silo->store_id[0] = '\0';
-    silo->types = dice_roll(dice, 4);
-    silo->minor = dice_mille(dice, 600) || silo->world->newest == 0 ? silo->world->newest : silo->world->newest - 1;
+    if (!silo->is_in_pod) {
+        silo->types = dice_roll(dice, 4);
+        silo->minor = dice_mille(dice, 600) || silo->world->newest == 0 ? silo->world->newest : silo->world->newest - 1;
+    }
+    silo->started_us = now(silo);
+    silo->counted = (struct ask_calls){.ok = 0};
+    silo->report = 0;
+    silo->is_report_open = false;
     silo->empty_us = INT64_MAX;
     silo->endpoint = dice_roll(dice, silo->world->tracker_count);
     silo->stopped_us = 0;
@@ -217,6 +258,16 @@ void silo_kill(struct silo *silo, int64_t down_us)
 {
     if (silo->state != SILO_DOWN) {
         end_process(silo, down_us);
+    }
+}
+
+void silo_leave(struct silo *silo)
+{
+    if (silo->state != SILO_DOWN && silo->state != SILO_LEAVING) {
+        call_cancel(silo->call);
+        timeline_remove(&silo->world->timeline, &silo->again);
+        silo->state = SILO_LEAVING;
+        begin_write(silo, ASK_UNREGISTER);
     }
 }
 
@@ -235,10 +286,7 @@ void silo_act(struct silo *silo)
         return;
     }
     switch (dice_roll(dice, 12)) {
-    case 0:
-        silo->state = SILO_LEAVING;
-        begin_write(silo, ASK_UNREGISTER);
-        break;
+    case 0: silo_leave(silo); break;
     case 1:
     case 2:
     case 3:

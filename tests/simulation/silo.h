@@ -27,15 +27,28 @@ struct silo {
     struct call *beat;
     struct event again; /* the write is repeated, or the next process starts */
     struct event pulse;
+    /* In a pod. */
+    bool is_in_pod; /* it keeps its version, and the pod starts its processes */
+    int64_t started_us;
+    struct ask_calls counted;  /* calls that are in no report yet */
+    struct ask_calls reported; /* those of the last report */
+    uint64_t report;           /* its number */
+    bool is_report_open;       /* no tracker has answered it */
 };
 
 void silo_init(struct silo *silo, struct world *world, unsigned index);
+
+/* It offers 1.MINOR.0 of the release's type and reports its calls. Only silo_start starts a process. */
+void silo_init_in_pod(struct silo *silo, struct world *world, unsigned number, unsigned minor, uint32_t ttl_ms);
 
 /* A new process, at once; what ran before under the id is gone. */
 void silo_start(struct silo *silo);
 
 /* The process is gone without a word; a successor comes after a while. */
 void silo_kill(struct silo *silo, int64_t down_us);
+
+/* The process unregisters and ends. Nothing if there is none. */
+void silo_leave(struct silo *silo);
 
 /* SIGSTOP until then. */
 void silo_stop(struct silo *silo, int64_t until_us);

@@ -25,13 +25,16 @@ static void fill_start(struct upgrade_ask *upgrade, struct ask *ask)
     upgrade->types[0] = &upgrade->type;
     for (size_t i = 0; i < UPGRADE_ASK_STEPS; i++) {
         quark__version__v1__rollout_step__init(&upgrade->step[i]);
-        upgrade->step[i].basis_points = SHARES[i];
+        upgrade->step[i].basis_points = (ask->shares == NULL ? SHARES : ask->shares)[i];
         upgrade->step[i].time = &upgrade->time;
         upgrade->steps[i] = &upgrade->step[i];
     }
     rollout->target_version = upgrade->version;
     rollout->actor_types = upgrade->types;
     rollout->n_actor_types = 1;
+    if (ask->rolls_back) {
+        rollout->on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK;
+    }
     rollout->steps = upgrade->steps;
     rollout->n_steps = UPGRADE_ASK_STEPS;
     upgrade->request.start.rollout = rollout;
@@ -73,6 +76,7 @@ void upgrade_ask_fill(struct upgrade_ask *upgrade, struct ask *ask)
         quark__version__v1__control_rollout_request__init(&upgrade->request.control);
         upgrade->request.control.actor_type = ask->key;
         upgrade->request.control.action = (Quark__Version__V1__RolloutAction)ask->action;
+        upgrade->request.control.if_match = ask->if_match;
         upgrade->request.control.request_id = ask->request_id;
         break;
     case ASK_DRAIN: fill_drain(upgrade, ask); break;
@@ -88,6 +92,10 @@ void upgrade_ask_fill(struct upgrade_ask *upgrade, struct ask *ask)
         upgrade->request.check_stop.n_silo_ids = 1;
         break;
     case ASK_LIST_VERSIONS: quark__version__v1__list_versions_request__init(&upgrade->request.list_versions); break;
+    case ASK_CHECK_READY:
+        quark__version__v1__check_silo_ready_request__init(&upgrade->request.check_ready);
+        upgrade->request.check_ready.silo_id = ask->key;
+        break;
     default: fill_find(upgrade, ask); break;
     }
 }
@@ -102,6 +110,7 @@ void upgrade_ask_handle(const struct upgrade_ask *upgrade, enum ask_kind kind, s
     case ASK_CANCEL_DRAIN: handle_cancel_drain(service, unary, &upgrade->request.cancel); break;
     case ASK_CHECK_STOP: handle_check_stop(service, unary, &upgrade->request.check_stop); break;
     case ASK_LIST_VERSIONS: handle_list_versions(service, unary, &upgrade->request.list_versions); break;
+    case ASK_CHECK_READY: handle_check_silo_ready(service, unary, &upgrade->request.check_ready); break;
     default: handle_find_compatible_silos(service, unary, &upgrade->request.find); break;
     }
 }

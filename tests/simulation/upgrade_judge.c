@@ -160,7 +160,7 @@ static void check_rollout(struct upgrade_judge *judge, const struct change *chan
     quark__version__v1__rollout__free_unpacked(after, NULL);
 }
 
-/* Rule: the share of a rollout only grows. */
+/* Rule: the share of a rollout only grows. An overflow is no rollout, and its share may shrink. */
 static void note_state(struct upgrade_judge *judge, const struct change *change, const struct image *image)
 {
     size_t type = type_index(image_key(image));
@@ -170,9 +170,10 @@ static void note_state(struct upgrade_judge *judge, const struct change *change,
     QVT_ASSERT(state != NULL && judge->state_count[type] < UPGRADE_JUDGE_STATES);
     struct upgrade_state *states = judge->states[type];
     size_t count = judge->state_count[type]++;
-    states[count] = (struct upgrade_state){change->position.revision, state->rollout, state->basis_points, ""};
+    uint64_t rollout = state->rollout == PLACEMENT_OVERFLOW ? 0 : state->rollout;
+    states[count] = (struct upgrade_state){change->position.revision, rollout, state->basis_points, ""};
     (void)snprintf(states[count].target, sizeof states[count].target, "%s", state->target_version);
-    if (count > 0 && state->rollout != 0 && states[count - 1].rollout == state->rollout &&
+    if (count > 0 && rollout != 0 && states[count - 1].rollout == rollout &&
         states[count - 1].basis_points > state->basis_points) {
         BROKEN(judge, "the share of rollout %" PRIu64 " falls from %u to %u", state->rollout,
                states[count - 1].basis_points, state->basis_points);

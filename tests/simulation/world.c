@@ -18,6 +18,11 @@
 #define SLOW_SEEDS 50u
 #define SLOWNESS 26u
 
+/* A release has faults for the first time. It must end within the second time. An operator gives up a bad one after the third. */
+#define RELEASE_US INT64_C(120000000)
+#define RELEASE_END_US INT64_C(400000000)
+#define GIVE_UP_US INT64_C(150000000)
+
 #define PEACEFUL_SEEDS 8u /* one of so many stories with homes has no faults */
 
 enum { ETAG_FIELD = 20 };
@@ -116,6 +121,7 @@ uint64_t world_request_number(qvt_slice request_id)
 static void on_changed(void *data)
 {
     struct world *world = data;
+    decision_judge_changed(&world->decisions);
     for (unsigned i = 0; i < world->tracker_count; i++) {
         link_news(&world->trackers[i].link);
     }
@@ -128,6 +134,10 @@ static bool on_append(void *data, struct change *change)
     upgrade_judge_append(&world->upgrades, change);
     if (world->has_homes) {
         homes_judge_append(&world->homes, change);
+    }
+    if (world->has_release) {
+        release_judge_append(&world->releases, change);
+        decision_judge_append(&world->decisions, change);
     }
     return world->broken[0] == '\0';
 }
@@ -170,16 +180,18 @@ static void set_network(struct world *world)
     world->loss_mille = dice_mille(&world->dice, 600) ? dice_roll(&world->dice, 30) : 0;
 }
 
-static void begin(struct world *world, uint64_t seed, bool has_homes, bool tracing)
+static void begin(struct world *world, uint64_t seed, enum story story, bool tracing)
 {
     memset(world, 0, sizeof *world);
     world->tracing = tracing;
-    world->has_homes = has_homes;
+    world->has_homes = story == STORY_HOMES;
+    world->has_release = story == STORY_RELEASE;
+    world->releases.world = world->decisions.world = world;
     dice_init(&world->dice, seed);
     dice_init(&world->tokens, ~seed);
     judge_init(&world->judge, world);
     upgrade_judge_init(&world->upgrades, world);
-    world->slowness = seed % SLOW_SEEDS == 0 && !has_homes ? SLOWNESS : 1;
+    world->slowness = seed % SLOW_SEEDS == 0 && story == STORY_PLAIN ? SLOWNESS : 1;
     world->timeline.now_us = world->begin_us = BEGIN_US;
     server_init(&world->server);
     world->server.on_changed = on_changed;
@@ -217,6 +229,22 @@ static void plan_homes(struct world *world, bool is_peaceful)
     world->server.lag_us *= 10; /* so that a fail-over loses whole moves */
     world->homes.may_lose_messages = !is_peaceful;
     homes_judge_init(&world->homes, world);
+}
+
+/* The admin rests until the end, because its policies would change what a step needs. */
+static void plan_release(struct world *world)
+{
+    world->limits.lease_default_ms = dice_mille(&world->dice, 500) ? 3000 : 6000;
+    world->silo_count = world->operator_count = world->caller_count = 0;
+    world->admin_count = world->follower_count = 1;
+    world->quiet_until_us = INT64_MAX;
+    world->loses_data = dice_mille(&world->dice, 600);
+    world->deletes = false;
+    if (dice_mille(&world->dice, 700)) {
+        world->server.lag_us = dice_between(&world->dice, 3000000, 12000000); /* so that a fail-over loses decisions */
+    }
+    world->slowness = 2;
+    release_init(&world->release, world);
 }
 
 static void populate(struct world *world)
@@ -315,11 +343,30 @@ static void tell_of_homes(struct world *world, bool is_peaceful)
     run_until(world, world->timeline.now_us + CALM_US);
 }
 
-void world_run(struct world *world, uint64_t seed, bool has_homes, bool tracing)
+static void tell_of_release(struct world *world)
 {
-    begin(world, seed, has_homes, tracing);
-    if (has_homes) {
+    struct releaser *releaser = &world->release.releaser;
+    plan_release(world);
+    populate(world);
+    run_until(world, world->begin_us + RELEASE_US);
+    faults_end(&world->faults);
+    const int64_t calm_us = world->timeline.now_us;
+    do {
+        releaser->gives_up = world->release.flaw != FLAW_NONE && world->timeline.now_us >= calm_us + GIVE_UP_US;
+        run_until(world, world->timeline.now_us + CALM_US);
+    } while (world->broken[0] == '\0' && !releaser_is_done(releaser) && !world->decisions.has_lost_start &&
+             world->timeline.now_us < calm_us + RELEASE_END_US);
+    release_judge_end(&world->releases);
+    release_end(&world->release);
+}
+
+void world_run(struct world *world, uint64_t seed, enum story story, bool tracing)
+{
+    begin(world, seed, story, tracing);
+    if (story == STORY_HOMES) {
         tell_of_homes(world, seed % PEACEFUL_SEEDS == 0);
+    } else if (story == STORY_RELEASE) {
+        tell_of_release(world);
     } else {
         populate(world);
         run_acting(world, world->begin_us + STORY_US * world->slowness);

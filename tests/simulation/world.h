@@ -3,6 +3,7 @@
 #ifndef QVT_TESTS_SIMULATION_WORLD_H
 #define QVT_TESTS_SIMULATION_WORLD_H
 
+#include "tests/simulation/decision_judge.h"
 #include "tests/simulation/dice.h"
 #include "tests/simulation/faults.h"
 #include "tests/simulation/follower.h"
@@ -12,6 +13,8 @@
 #include "tests/simulation/admin.h"
 #include "tests/simulation/caller.h"
 #include "tests/simulation/operator.h"
+#include "tests/simulation/release.h"
+#include "tests/simulation/release_judge.h"
 #include "tests/simulation/silo.h"
 #include "tests/simulation/upgrade_judge.h"
 
@@ -22,6 +25,8 @@
 #define WORLD_OPERATORS 2u
 #define WORLD_CALLERS 3u
 
+enum story { STORY_PLAIN, STORY_HOMES, STORY_RELEASE };
+
 struct world {
     struct timeline timeline;
     struct dice dice;   /* chance and mischance */
@@ -30,6 +35,8 @@ struct world {
     struct judge judge;
     struct upgrade_judge upgrades;
     struct homes_judge homes;
+    struct release_judge releases;
+    struct decision_judge decisions;
     struct registry_limits limits;
     unsigned tracker_count;
     unsigned silo_count;
@@ -44,6 +51,7 @@ struct world {
     struct admin admins[WORLD_ADMINS];
     struct operator operators[WORLD_OPERATORS];
     struct caller callers[WORLD_CALLERS];
+    struct release release;
     struct faults faults;
     int64_t begin_us;
     int64_t quiet_until_us;           /* silos and admins rest before */
@@ -53,17 +61,18 @@ struct world {
     unsigned newest;       /* silos may offer 1.0.0 to 1.NEWEST.0 */
     uint32_t slowness;     /* how many times longer the story lasts; everybody takes as much more time */
     uint64_t requests;
-    bool has_homes;  /* the story has homed_silos instead of silos */
-    bool loses_data; /* the store fails over and is emptied */
-    bool deletes;    /* admins delete the cluster */
-    bool calm;       /* nothing goes wrong any more */
-    bool ending;     /* and admins begin nothing any more */
+    bool has_homes;   /* the story has homed_silos instead of silos */
+    bool has_release; /* it has the pods of a deployment instead of silos */
+    bool loses_data;  /* the store fails over and is emptied */
+    bool deletes;     /* admins delete the cluster */
+    bool calm;        /* nothing goes wrong any more */
+    bool ending;      /* and admins begin nothing any more */
     bool tracing;
     char broken[512]; /* the first rule that did not hold; "": none */
 };
 
 /* Runs the whole story of the seed. The world may be anywhere; it is large. */
-void world_run(struct world *world, uint64_t seed, bool has_homes, bool tracing);
+void world_run(struct world *world, uint64_t seed, enum story story, bool tracing);
 
 /* The id of any silo. */
 void world_pick_silo(struct world *world, char out[16]);

@@ -1,0 +1,201 @@
+#include "tests/simulation/decision_judge.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "server/registry/drain_view.h"
+#include "server/registry/silo_view.h"
+#include "tests/simulation/world.h"
+
+#define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
+
+/* A tracker that reaches the store puts a decision back within this time, although messages get lost. */
+#define PUT_BACK_US INT64_C(15000000)
+
+static const char *const NAMES[] = {"start", "pause or freeze", "rollback", "cordon of ", "drain of "};
+
+static int64_t now(const struct decision_judge *judge)
+{
+    return judge->world->timeline.now_us;
+}
+
+/* ---- which decisions stand ---- */
+
+static void lift(struct decision_judge *judge, enum decision_kind kind, qvt_slice silo_id)
+{
+    for (size_t i = judge->count; i-- > 0;) {
+        if (judge->decisions[i].kind == kind && qvt_slice_equal(qvt_slice_text(judge->decisions[i].silo_id), silo_id)) {
+            judge->decisions[i] = judge->decisions[--judge->count];
+        }
+    }
+}
+
+static void decide(struct decision_judge *judge, enum decision_kind kind, qvt_slice silo_id)
+{
+    lift(judge, kind, silo_id);
+    QVT_ASSERT(judge->count < DECISION_JUDGE_DECISIONS);
+    struct decision *decision = &judge->decisions[judge->count++];
+    *decision = (struct decision){.kind = kind};
+    (void)snprintf(decision->silo_id, sizeof decision->silo_id, "%.*s", (int)silo_id.len, (const char *)silo_id.data);
+}
+
+static void follow_rollout(struct decision_judge *judge, uint32_t event)
+{
+    const qvt_slice none = qvt_slice_text("");
+    if (event == CHANGE_ROLLOUT_STARTED) {
+        decide(judge, DECISION_START, none);
+    } else if (event == CHANGE_ROLLOUT_PAUSED || event == CHANGE_ROLLOUT_FROZEN) {
+        decide(judge, DECISION_STOP, none);
+    } else if (event == CHANGE_ROLLOUT_ROLLED_BACK) {
+        decide(judge, DECISION_ROLLBACK, none);
+    } else if (event == CHANGE_ROLLOUT_RESUMED) {
+        lift(judge, DECISION_STOP, none);
+        lift(judge, DECISION_ROLLBACK, none);
+    }
+}
+
+/* Silos in pods send no updates, so each one is the operator's. */
+static void follow_silo(struct decision_judge *judge, const struct change *change, struct image *image)
+{
+    struct registry_silo silo;
+    bool is_by_operator = change->event == CHANGE_SILO_UPDATED && change->request_id.len > 0;
+    if (image_kind(image) == RECORD_SILO && is_by_operator && silo_view_parse(&silo, image) == QVT_OK) {
+        (silo.mark == PLACEMENT_CORDONED ? decide : lift)(judge, DECISION_CORDON, silo.id);
+    } else if (image_kind(image) == RECORD_DRAIN && !drain_is_open(drain_view(image).phase)) {
+        lift(judge, DECISION_DRAIN, image_key(image));
+    } else if (image_kind(image) == RECORD_DRAIN && change->event == CHANGE_DRAIN_CHANGED &&
+               change->request_id.len > 0) {
+        decide(judge, DECISION_DRAIN, image_key(image));
+    }
+}
+
+static bool is_stored(const struct decision_judge *judge, const struct decision *decision)
+{
+    const struct server *server = &judge->world->server;
+    const qvt_slice silo_id = qvt_slice_text(decision->silo_id);
+    struct registry_silo silo;
+    if (decision->kind == DECISION_CORDON) {
+        struct image *image = server_record(server, RECORD_SILO, silo_id);
+        return image != NULL && silo_view_parse(&silo, image) == QVT_OK && silo.mark == PLACEMENT_CORDONED;
+    }
+    if (decision->kind == DECISION_DRAIN) {
+        return drain_is_open(drain_view(server_record(server, RECORD_DRAIN, silo_id)).phase);
+    }
+    const rollout_message *rollout = release_rollout(&judge->world->release);
+    if (rollout == NULL || decision->kind == DECISION_START) {
+        return rollout != NULL;
+    }
+    const enum rollout_state state = (enum rollout_state)rollout->state;
+    if (state == ROLLOUT_ROLLED_BACK) {
+        return release_type_state(&judge->world->release) != NULL &&
+               release_type_state(&judge->world->release)->basis_points == 0;
+    }
+    return decision->kind == DECISION_STOP && (state == ROLLOUT_PAUSED || state == ROLLOUT_FROZEN);
+}
+
+/* ---- who knows them ---- */
+
+static bool has_seen(const struct decision_judge *judge, const struct tracker *tracker, const struct position *position)
+{
+    const struct change *last = history_at(&judge->world->server.primary.history, tracker->head.revision);
+    return tracker->up && last != NULL && position_equal(&last->position, &tracker->head) &&
+           tracker->head.revision >= position->revision;
+}
+
+void decision_judge_losing(struct decision_judge *judge)
+{
+    for (struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
+        decision->lost_us = now(judge);
+        for (unsigned i = 0; decision->is_stored && i < judge->world->tracker_count; i++) {
+            if (has_seen(judge, &judge->world->trackers[i], &decision->position)) {
+                decision->boots[i] = judge->world->trackers[i].boot;
+            }
+        }
+    }
+}
+
+void decision_judge_changed(struct decision_judge *judge)
+{
+    const struct position *head = &judge->world->server.primary.head;
+    for (struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
+        bool was_stored = decision->is_stored;
+        decision->is_stored = is_stored(judge, decision);
+        if (!was_stored && decision->is_stored) {
+            decision->position = *head;
+            judge->put_back += decision->lost_us != 0;
+        } else if (was_stored && !decision->is_stored && decision->lost_us != now(judge)) {
+            BROKEN(judge, "the %s%s is undone, and nobody asked for that", NAMES[decision->kind], decision->silo_id);
+        }
+    }
+}
+
+/* Since when some tracker that knows the lost decision has been free to put it back; INT64_MAX: none survives. */
+static int64_t free_since_us(const struct decision_judge *judge, const struct decision *decision)
+{
+    int64_t since_us = INT64_MAX;
+    for (unsigned i = 0; i < judge->world->tracker_count; i++) {
+        const struct tracker *tracker = &judge->world->trackers[i];
+        if (tracker->up && tracker->boot == decision->boots[i] && judge->hindered_us[i] < since_us) {
+            since_us = judge->hindered_us[i];
+        }
+    }
+    return since_us > decision->lost_us ? since_us : decision->lost_us;
+}
+
+/* ---- the rules ---- */
+
+/* Rule: the rollout takes no step while the store lacks a stop or a rollback that a tracker could have put back. */
+static void check_step(struct decision_judge *judge)
+{
+    for (const struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
+        bool stops = decision->kind == DECISION_STOP || decision->kind == DECISION_ROLLBACK;
+        if (stops && !decision->is_stored && free_since_us(judge, decision) == decision->lost_us) {
+            BROKEN(judge, "the rollout goes on before the lost %s is back", NAMES[decision->kind]);
+        }
+    }
+}
+
+void decision_judge_append(struct decision_judge *judge, const struct change *change)
+{
+    if (change->event == CHANGE_ROLLOUT_STEPPED || change->event == CHANGE_ROLLOUT_COMPLETED) {
+        check_step(judge);
+    }
+    follow_rollout(judge, change->event);
+    for (size_t i = 0; i < change->put_count; i++) {
+        follow_silo(judge, change, change->puts[i]);
+    }
+}
+
+/* A drain means nothing after the process of its silo has ended. */
+static bool is_pointless(const struct decision_judge *judge, const struct decision *decision)
+{
+    const struct deployment *deployment = &judge->world->release.deployment;
+    for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
+        if (pod_runs(pod) && strcmp(pod->silo.id, decision->silo_id) == 0) {
+            return false;
+        }
+    }
+    return decision->kind == DECISION_DRAIN;
+}
+
+/* Rule: a lost decision comes back if a tracker that knew it survives. */
+void decision_judge_turn(struct decision_judge *judge)
+{
+    const struct world *world = judge->world;
+    for (unsigned i = 0; i < world->tracker_count; i++) {
+        if (!world->server.up || world->trackers[i].link.cut || !tracker_listens(&world->trackers[i])) {
+            judge->hindered_us[i] = now(judge);
+        }
+    }
+    for (size_t i = judge->count; i-- > 0;) {
+        struct decision *decision = &judge->decisions[i];
+        const int64_t since_us = free_since_us(judge, decision);
+        if (is_pointless(judge, decision) || (!decision->is_stored && since_us == INT64_MAX)) {
+            judge->has_lost_start |= decision->kind == DECISION_START;
+            *decision = judge->decisions[--judge->count];
+        } else if (!decision->is_stored && now(judge) - since_us > PUT_BACK_US) {
+            BROKEN(judge, "the %s%s stays lost, and a tracker knew it", NAMES[decision->kind], decision->silo_id);
+        }
+    }
+}

@@ -1,0 +1,224 @@
+#include "tests/simulation/deployment.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "tests/simulation/world.h"
+
+enum { CALL_US = 900000, PROBE_EVERY_US = 2000000, REFUSALS_TO_FAIL = 3, REPLICAS_MIN = 4, REPLICAS_MAX = 20 };
+
+/* The pods of one version that are not deleted. */
+struct pod_set {
+    unsigned all;
+    unsigned ready;
+};
+
+static int64_t now(const struct deployment *deployment)
+{
+    return deployment->world->timeline.now_us;
+}
+
+static int64_t soon_us(struct deployment *deployment)
+{
+    return now(deployment) + dice_between(&deployment->world->dice, 500000, 3000000);
+}
+
+static bool is_member(const struct pod *pod, unsigned minor)
+{
+    return pod->exists && !pod->is_deleted && pod->silo.minor == minor;
+}
+
+static struct pod_set count_pods(const struct deployment *deployment, unsigned minor)
+{
+    struct pod_set set = {0, 0};
+    for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
+        set.all += is_member(pod, minor);
+        set.ready += is_member(pod, minor) && pod->is_ready;
+    }
+    return set;
+}
+
+bool pod_runs(const struct pod *pod)
+{
+    return pod->exists && !pod->is_deleted && pod->silo.state != SILO_DOWN;
+}
+
+unsigned deployment_running(const struct deployment *deployment, unsigned minor)
+{
+    unsigned count = 0;
+    for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
+        count += pod_runs(pod) && pod->silo.minor == minor;
+    }
+    return count;
+}
+
+struct pod *deployment_pick(struct deployment *deployment)
+{
+    unsigned count = deployment_running(deployment, OLD_MINOR) + deployment_running(deployment, NEW_MINOR);
+    unsigned skipped = count == 0 ? 0 : dice_roll(&deployment->world->dice, count);
+    for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
+        if (pod_runs(pod) && skipped-- == 0) {
+            return pod;
+        }
+    }
+    return NULL;
+}
+
+bool deployment_is_done(const struct deployment *deployment)
+{
+    return count_pods(deployment, deployment->minor).ready == deployment->replicas &&
+           count_pods(deployment, 1 - deployment->minor).all == 0;
+}
+
+/* ---- one pod ---- */
+
+/* A pod stays as it is while no tracker answers. */
+static void on_probed(void *data, const struct ask *ask, const struct reply *reply)
+{
+    struct pod *pod = data;
+    bool was_ready = pod->is_ready;
+    pod->probe = NULL;
+    if (reply->status == QVT_OK) {
+        pod->is_ready = true;
+        pod->refusals = 0;
+    } else if (reply->status != QVT_UNAVAILABLE && reply->status != QVT_DEADLINE_EXCEEDED) {
+        pod->is_ready = pod->is_ready && ++pod->refusals < REFUSALS_TO_FAIL;
+    }
+    if (pod->is_ready != was_ready) {
+        world_trace(pod->silo.world, "pod %s is %s", ask->key, pod->is_ready ? "ready" : "not ready");
+    }
+}
+
+static void probe(struct deployment *deployment, struct pod *pod)
+{
+    struct world *world = deployment->world;
+    struct ask ask = {.kind = ASK_CHECK_READY};
+    memcpy(ask.key, pod->silo.id, sizeof ask.key);
+    pod->probes_us = now(deployment) + PROBE_EVERY_US;
+    pod->probe =
+        call_new(world, &world->trackers[dice_roll(&world->dice, world->tracker_count)], &ask, CALL_US, on_probed, pod);
+}
+
+static void keep_running(struct deployment *deployment, struct pod *pod)
+{
+    if (pod->silo.state != SILO_DOWN) {
+        if (!pod->is_deleted && pod->probes_us <= now(deployment)) {
+            probe(deployment, pod);
+        }
+        return;
+    }
+    call_cancel(pod->probe);
+    pod->probe = NULL;
+    pod->is_ready = false;
+    if (pod->is_deleted) {
+        pod->exists = false;
+    } else if (pod->starts_us == INT64_MAX) {
+        pod->starts_us = soon_us(deployment);
+    } else if (pod->starts_us <= now(deployment)) {
+        pod->starts_us = pod->crashes_us = INT64_MAX;
+        if (release_can_start(&deployment->world->release, pod->silo.minor)) {
+            silo_start(&pod->silo);
+        }
+    }
+}
+
+static void create_pod(struct deployment *deployment, unsigned minor)
+{
+    struct pod *pod = deployment->pods;
+    while (pod->exists) {
+        pod++;
+        QVT_ASSERT(pod < deployment->pods + DEPLOYMENT_PODS);
+    }
+    *pod = (struct pod){.exists = true, .starts_us = INT64_MAX};
+    silo_init_in_pod(&pod->silo, deployment->world, ++deployment->created, minor, deployment->ttl_ms);
+    world_trace(deployment->world, "pod %s is created with 1.%u.0", pod->silo.id, minor);
+}
+
+/* Pods that are not ready go first. */
+static void delete_pod(struct deployment *deployment, unsigned minor)
+{
+    struct pod *chosen = NULL;
+    for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
+        if (is_member(pod, minor) && (chosen == NULL || !pod->is_ready)) {
+            chosen = pod;
+        }
+    }
+    QVT_ASSERT(chosen != NULL);
+    world_trace(deployment->world, "pod %s is deleted", chosen->silo.id);
+    release_judge_pod_deleted(&deployment->world->releases, chosen);
+    chosen->is_deleted = true;
+    silo_leave(&chosen->silo);
+}
+
+static void resize(struct deployment *deployment, unsigned minor, unsigned wanted)
+{
+    for (unsigned count = count_pods(deployment, minor).all; count < wanted; count++) {
+        create_pod(deployment, minor);
+    }
+    for (unsigned count = count_pods(deployment, minor).all; count > wanted; count--) {
+        delete_pod(deployment, minor);
+    }
+}
+
+/* ---- all pods ---- */
+
+/* Pods with the image that are not ready count as unavailable, so they keep the other pods alive. */
+static void roll(struct deployment *deployment)
+{
+    const unsigned wanted = deployment->minor, other = 1 - wanted;
+    const unsigned others = count_pods(deployment, other).all;
+    const unsigned most = deployment->replicas + deployment->max_surge;
+    const unsigned room = most > others ? most - others : 0;
+    const struct pod_set set = count_pods(deployment, wanted);
+    const unsigned grown = room > set.all ? room : set.all;
+    resize(deployment, wanted, grown < deployment->replicas ? grown : deployment->replicas);
+    const unsigned available = deployment->replicas - deployment->max_unavailable;
+    const unsigned kept = available > set.ready ? available - set.ready : 0;
+    resize(deployment, other, kept < others ? kept : others);
+}
+
+/* It changes the number by up to a third. In the middle of a rollout, both versions keep their proportion. */
+static void scale(struct deployment *deployment)
+{
+    struct dice *dice = &deployment->world->dice;
+    const unsigned before = deployment->replicas;
+    const unsigned asked = (unsigned)dice_between(dice, before - before / 3, before + before / 3);
+    const unsigned newer = count_pods(deployment, NEW_MINOR).all, older = count_pods(deployment, OLD_MINOR).all;
+    deployment->replicas = asked < REPLICAS_MIN ? REPLICAS_MIN : asked > REPLICAS_MAX ? REPLICAS_MAX : asked;
+    deployment->scales_us = now(deployment) + dice_between(dice, 10000000, 40000000);
+    world_trace(deployment->world, "the autoscaler wants %u pods", deployment->replicas);
+    if (newer > 0 && older > 0) {
+        const unsigned most = deployment->replicas + deployment->max_surge;
+        const unsigned part = (2 * newer * most + newer + older) / (2 * (newer + older));
+        resize(deployment, NEW_MINOR, part);
+        resize(deployment, OLD_MINOR, most - part);
+    }
+}
+
+void deployment_turn(struct deployment *deployment)
+{
+    if (deployment->scales_us <= now(deployment) && !deployment->world->calm) {
+        scale(deployment);
+    }
+    roll(deployment);
+    for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
+        if (pod->exists) {
+            keep_running(deployment, pod);
+        }
+    }
+}
+
+void deployment_init(struct deployment *deployment, struct world *world)
+{
+    struct dice *dice = &world->dice;
+    *deployment = (struct deployment){.world = world, .minor = OLD_MINOR, .scales_us = INT64_MAX};
+    deployment->replicas = (unsigned)dice_between(dice, REPLICAS_MIN, REPLICAS_MAX);
+    deployment->max_unavailable = dice_mille(dice, 300) ? 1 : 0;
+    deployment->max_surge = (unsigned)dice_between(dice, 1 - deployment->max_unavailable, deployment->replicas / 4);
+    deployment->ttl_ms = world->limits.lease_default_ms;
+    if (dice_mille(dice, 400)) {
+        deployment->scales_us = now(deployment) + dice_between(dice, 10000000, 40000000);
+    }
+    world_trace(world, "%u pods with leases of %u ms, maxSurge %u, maxUnavailable %u", deployment->replicas,
+                deployment->ttl_ms, deployment->max_surge, deployment->max_unavailable);
+}

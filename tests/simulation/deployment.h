@@ -1,0 +1,55 @@
+/* A deployment as Kubernetes runs it. It replaces pods within maxSurge and maxUnavailable, asks the trackers whether a pod is
+ * ready, and restarts processes that have ended. An autoscaler may change the number of its pods. */
+#ifndef QVT_TESTS_SIMULATION_DEPLOYMENT_H
+#define QVT_TESTS_SIMULATION_DEPLOYMENT_H
+
+#include "tests/simulation/silo.h"
+
+#define DEPLOYMENT_PODS 64u
+
+/* The MINOR of the two versions in a release. */
+enum { OLD_MINOR = 0, NEW_MINOR = 1 };
+
+struct pod {
+    struct silo silo;
+    bool exists;
+    bool is_deleted; /* its process is leaving */
+    bool is_ready;
+    unsigned refusals;  /* of the readiness check, in a row */
+    int64_t starts_us;  /* its next process; INT64_MAX: one runs */
+    int64_t probes_us;  /* its next readiness check */
+    struct call *probe; /* NULL: none is under way */
+    /* For release.c. */
+    int64_t crashes_us; /* its process; INT64_MAX: it does not */
+    double calls_due;   /* the fraction of a call that it has not got yet */
+    double failures_due;
+};
+
+struct deployment {
+    struct world *world;
+    struct pod pods[DEPLOYMENT_PODS];
+    unsigned minor; /* of the image: set it to replace the pods */
+    unsigned replicas;
+    unsigned max_surge;
+    unsigned max_unavailable;
+    unsigned created;
+    uint32_t ttl_ms;
+    int64_t scales_us; /* when the autoscaler acts next; INT64_MAX: there is none */
+};
+
+void deployment_init(struct deployment *deployment, struct world *world);
+
+/* Does what is due. Call it several times a second. */
+void deployment_turn(struct deployment *deployment);
+
+/* How many pods of the version have a process that is not leaving. */
+unsigned deployment_running(const struct deployment *deployment, unsigned minor);
+bool pod_runs(const struct pod *pod);
+
+/* Any such pod; NULL: there is none. */
+struct pod *deployment_pick(struct deployment *deployment);
+
+/* Whether it has just the pods that it should have, all ready. */
+bool deployment_is_done(const struct deployment *deployment);
+
+#endif

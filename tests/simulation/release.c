@@ -1,0 +1,170 @@
+#include "tests/simulation/release.h"
+
+#include <string.h>
+
+#include "tests/simulation/upgrade_ask.h"
+#include "tests/simulation/world.h"
+
+enum { TURN_US = 250000, HANG_US = 3000000, CALLS_A_TURN = 1000, FAST_BUCKET = 2, SLOW_BUCKET = 9 };
+
+static int64_t now(const struct release *release)
+{
+    return release->world->timeline.now_us;
+}
+
+const rollout_message *release_rollout(const struct release *release)
+{
+    const struct truth *truth = &release->world->server.primary;
+    const rollout_message *last = NULL;
+    for (size_t i = 0; i < truth->record_count; i++) {
+        const rollout_message *rollout =
+            image_kind(truth->records[i]) == RECORD_ROLLOUT ? image_message(truth->records[i]) : NULL;
+        last = rollout != NULL && (last == NULL || rollout->number > last->number) ? rollout : last;
+    }
+    return last;
+}
+
+const Quark__Version__V1__ActorTypeState *release_type_state(const struct release *release)
+{
+    const struct image *image = server_record(&release->world->server, RECORD_ACTOR_TYPE, qvt_slice_text(RELEASE_TYPE));
+    return image == NULL ? NULL : image_message(image);
+}
+
+/* If a version has no pod, the other one gets its actors. */
+double release_share(const struct release *release, unsigned minor)
+{
+    const Quark__Version__V1__ActorTypeState *state = release_type_state(release);
+    const unsigned own = deployment_running(&release->deployment, minor);
+    const unsigned others = deployment_running(&release->deployment, 1 - minor);
+    char version[16];
+    if (own == 0 || others == 0 || state == NULL) {
+        return own == 0 ? 0 : (double)own / (own + others);
+    }
+    ask_version(version, minor);
+    const double target = state->basis_points / 10000.0;
+    return strcmp(state->current_version, version) == 0 ? 1 - target : target;
+}
+
+bool release_can_start(const struct release *release, unsigned minor)
+{
+    return minor == OLD_MINOR || release->flaw != FLAW_NO_START;
+}
+
+struct silo *release_pick_victim(struct release *release)
+{
+    struct pod *pod = release->harms_pods ? deployment_pick(&release->deployment) : NULL;
+    if (pod == NULL) {
+        return NULL;
+    }
+    release_judge_pod_harmed(&release->world->releases, pod);
+    return &pod->silo;
+}
+
+/* ---- calls ---- */
+
+static uint64_t take_whole(double *due)
+{
+    uint64_t whole = (uint64_t)*due;
+    *due -= (double)whole;
+    return whole;
+}
+
+/* Failures are spread evenly, so chance never makes a good version look bad. */
+static void serve(struct release *release, struct pod *pod, enum flaw flaw, double share)
+{
+    struct ask_calls *counted = &pod->silo.counted;
+    pod->calls_due += share * CALLS_A_TURN;
+    const uint64_t calls = take_whole(&pod->calls_due);
+    if (flaw == FLAW_HANGS || flaw == FLAW_MUTE) {
+        int64_t since_us = release->flawed_us > pod->silo.started_us ? release->flawed_us : pod->silo.started_us;
+        counted->failed += flaw == FLAW_HANGS && now(release) >= since_us + HANG_US ? calls : 0;
+        return;
+    }
+    pod->failures_due += (double)calls * (flaw == FLAW_FAILS ? 0.2 : release->failure_rate);
+    const uint64_t failed = take_whole(&pod->failures_due);
+    counted->ok += calls - failed;
+    counted->failed += failed;
+    counted->buckets[flaw == FLAW_SLOW ? SLOW_BUCKET : FAST_BUCKET] += calls;
+}
+
+static void crash_soon(struct release *release, struct pod *pod)
+{
+    if (pod->crashes_us == INT64_MAX) {
+        pod->crashes_us = now(release) + dice_between(&release->world->dice, 0, 3000000);
+    } else if (pod->crashes_us <= now(release)) {
+        silo_kill(&pod->silo, 0);
+    }
+}
+
+static void run_version(struct release *release, unsigned minor)
+{
+    struct deployment *deployment = &release->deployment;
+    const enum flaw flaw = minor == NEW_MINOR && release->flawed_us <= now(release) ? release->flaw : FLAW_NONE;
+    const unsigned running = deployment_running(deployment, minor);
+    const double share = release_share(release, minor);
+    for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
+        if (!pod_runs(pod) || pod->silo.minor != minor) {
+            continue;
+        }
+        if (pod->silo.incarnation != 0 && pod->silo.stopped_us <= now(release)) {
+            serve(release, pod, flaw, share / running);
+        }
+        if (flaw == FLAW_CRASHES) {
+            crash_soon(release, pod);
+        }
+    }
+}
+
+/* ---- turns ---- */
+
+static void show_flaw(struct release *release)
+{
+    const rollout_message *rollout = release_rollout(release);
+    if (release->flawed_us == INT64_MAX && rollout != NULL && rollout->step >= release->flawed_step) {
+        release->flawed_us = now(release) + dice_between(&release->world->dice, 0, release->step_ms * 1000 / 4);
+        world_trace(release->world, "the flaw shows in %lld ms", (long long)(release->flawed_us - now(release)) / 1000);
+    }
+}
+
+static void run_turn(struct event *event)
+{
+    struct release *release = (struct release *)(void *)((char *)event - offsetof(struct release, turn));
+    show_flaw(release);
+    run_version(release, OLD_MINOR);
+    run_version(release, NEW_MINOR);
+    deployment_turn(&release->deployment);
+    releaser_turn(&release->releaser);
+    release_judge_turn(&release->world->releases);
+    decision_judge_turn(&release->world->decisions);
+    timeline_set(&release->world->timeline, event, now(release) + TURN_US);
+}
+
+void release_init(struct release *release, struct world *world)
+{
+    static const uint32_t SHARES[][UPGRADE_ASK_STEPS] = {
+        {100, 500, 2500, 10000}, {500, 2500, 6000, 10000}, {1000, 5000, 9000, 10000}};
+    static const char *const NAMES[FLAWS] = {
+        "is good", "fails", "is slow", "hangs", "crashes", "hangs without a word", "does not start"};
+    struct dice *dice = &world->dice;
+    *release = (struct release){.world = world, .turn = {.index = EVENT_NONE, .run = run_turn}};
+    release->flaw = dice_mille(dice, 400) ? FLAW_NONE : (enum flaw)(1 + dice_roll(dice, FLAWS - 1));
+    if (release->flaw != FLAW_NONE && release->flaw <= FLAW_CRASHES) {
+        release->flawed_step = dice_roll(dice, UPGRADE_ASK_STEPS);
+    }
+    release->flawed_us = release->flawed_step == 0 ? 0 : INT64_MAX;
+    release->shares = SHARES[dice_roll(dice, sizeof SHARES / sizeof SHARES[0])];
+    release->step_ms = 16000 + dice_roll(dice, 8000);
+    release->failure_rate = dice_mille(dice, 500) ? 0.005 : 0;
+    release->rolls_back = dice_mille(dice, 500);
+    release->harms_pods = dice_mille(dice, 400);
+    world_trace(world, "the new version %s from step %u on; steps take %u ms, and the first has %u basis points",
+                NAMES[release->flaw], release->flawed_step, release->step_ms, release->shares[0]);
+    deployment_init(&release->deployment, world);
+    releaser_init(&release->releaser, world);
+    timeline_set(&world->timeline, &release->turn, world->timeline.now_us);
+}
+
+void release_end(struct release *release)
+{
+    timeline_remove(&release->world->timeline, &release->turn);
+}

@@ -1,0 +1,108 @@
+#include "tests/simulation/release_judge.h"
+
+#include "tests/simulation/world.h"
+
+#define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
+
+enum { CRASHES_ALLOWED = 2 };
+
+void release_judge_pod_harmed(struct release_judge *judge, const struct pod *pod)
+{
+    judge->harmed += pod->silo.minor == NEW_MINOR;
+}
+
+/* A process that leaves may reach no tracker. Its lease then expires. */
+void release_judge_pod_deleted(struct release_judge *judge, const struct pod *pod)
+{
+    if (!judge->world->calm) {
+        release_judge_pod_harmed(judge, pod);
+    }
+}
+
+/* Rule: no step ends in which the new version shows its flaw. */
+static void check_evidence(struct release_judge *judge, const rollout_message *rollout)
+{
+    const struct release *release = &judge->world->release;
+    const step_state_message *step = rollout->step_state;
+    bool has_passed = (enum rollout_state)rollout->state == ROLLOUT_COMPLETED ||
+                      (step != NULL && step->step == rollout->step && step->passed);
+    if (release->flaw != FLAW_NONE && rollout->step + has_passed > release->flawed_step) {
+        BROKEN(judge, "step %u ends although the new version is bad", release->flawed_step);
+    }
+}
+
+/* Rule: a tracker stops a good version only if its pods were harmed three times. */
+static void check_finding(struct release_judge *judge, const rollout_message *rollout)
+{
+    const struct release *release = &judge->world->release;
+    bool is_good = release->flaw == FLAW_NONE || release->flawed_us > judge->world->timeline.now_us;
+    bool is_for_crashes = rollout->decision != NULL && (int)rollout->decision->verdict == COMPARISON_CRASHES;
+    if (is_good && !(is_for_crashes && judge->harmed > CRASHES_ALLOWED)) {
+        BROKEN(judge, "a tracker stops a good version for its %s; its pods were harmed %u times",
+               is_for_crashes ? "crashes" : "calls", judge->harmed);
+    }
+}
+
+void release_judge_append(struct release_judge *judge, const struct change *change)
+{
+    bool stops = change->event == CHANGE_ROLLOUT_FROZEN || change->event == CHANGE_ROLLOUT_ROLLED_BACK;
+    judge->has_completed |= change->event == CHANGE_ROLLOUT_COMPLETED;
+    judge->was_rolled_back |= change->event == CHANGE_ROLLOUT_ROLLED_BACK;
+    for (size_t i = 0; i < change->put_count; i++) {
+        if (image_kind(change->puts[i]) != RECORD_ROLLOUT) {
+            continue;
+        }
+        check_evidence(judge, image_message(change->puts[i]));
+        if (stops && change->request_id.len == 0) {
+            check_finding(judge, image_message(change->puts[i]));
+        }
+    }
+}
+
+/* Rule: while no pod is harmed, no pod carries more than twice its even share. */
+static void check_load(struct release_judge *judge, unsigned minor)
+{
+    const struct release *release = &judge->world->release;
+    const struct deployment *deployment = &release->deployment;
+    const unsigned own = deployment_running(deployment, minor);
+    const unsigned running = own + deployment_running(deployment, 1 - minor);
+    const unsigned all = running < deployment->replicas ? running : deployment->replicas;
+    const double share = release_share(release, minor);
+    if (share * all > 2.001 * own) {
+        BROKEN(judge, "%u of %u pods have 1.%u.0, and carry %.0f %% of the actors", own, running, minor, 100 * share);
+    }
+}
+
+void release_judge_turn(struct release_judge *judge)
+{
+    const struct release *release = &judge->world->release;
+    bool crashes = release->flaw == FLAW_CRASHES && release->flawed_us <= judge->world->timeline.now_us;
+    const rollout_message *rollout = release_rollout(release);
+    if (rollout == NULL) {
+        return;
+    }
+    const uint32_t share = (enum rollout_state)rollout->state == ROLLOUT_COMPLETED
+                               ? ROLLOUT_BASIS_POINTS_ALL
+                               : release_type_state(release)->basis_points;
+    if (share < judge->highest_share) {
+        return;
+    }
+    judge->highest_share = share;
+    if (!release->harms_pods && !crashes && !judge->was_rolled_back) {
+        check_load(judge, OLD_MINOR);
+        check_load(judge, NEW_MINOR);
+    }
+}
+
+/* Rule: once the faults are over, the rollout ends, and the deployment gets all its pods ready. */
+void release_judge_end(struct release_judge *judge)
+{
+    const struct release *release = &judge->world->release;
+    const rollout_message *rollout = release_rollout(release);
+    if (!releaser_is_done(&release->releaser) && !judge->world->decisions.has_lost_start) {
+        BROKEN(judge, "the release does not end: step %u, state %d, %u old and %u new pods",
+               rollout == NULL ? 0 : rollout->step, rollout == NULL ? 0 : (int)rollout->state,
+               deployment_running(&release->deployment, OLD_MINOR),
+               deployment_running(&release->deployment, NEW_MINOR));
+    }
+}

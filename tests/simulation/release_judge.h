@@ -1,0 +1,32 @@
+/* The rules about evidence and shares in a release (docs/simulation.md). They go by what the story knows: the flaw of the new
+ * version, and the processes that run. */
+#ifndef QVT_TESTS_SIMULATION_RELEASE_JUDGE_H
+#define QVT_TESTS_SIMULATION_RELEASE_JUDGE_H
+
+#include "server/registry/change.h"
+#include "tests/simulation/deployment.h"
+
+struct release_judge {
+    struct world *world;
+    unsigned harmed;        /* how often a pod of the new version may have ended without leaving in order */
+    uint32_t highest_share; /* of the new version; a store that loses writes may have a lower one for a while */
+    bool has_completed;
+    bool was_rolled_back; /* the old version then gets all actors at once, however few pods it has */
+};
+
+/* A fault, a cordon or a drain is about to hit the pod. */
+void release_judge_pod_harmed(struct release_judge *judge, const struct pod *pod);
+
+/* The deployment is about to delete the pod. */
+void release_judge_pod_deleted(struct release_judge *judge, const struct pod *pod);
+
+/* The primary is about to make this change. */
+void release_judge_append(struct release_judge *judge, const struct change *change);
+
+/* Call it several times a second. */
+void release_judge_turn(struct release_judge *judge);
+
+/* Nothing has been wrong for longer than a release takes. */
+void release_judge_end(struct release_judge *judge);
+
+#endif

@@ -1,0 +1,25 @@
+/* The operator of a release. It starts the rollout and changes the image, and it undoes that after a rollback. In between it may
+ * pause the rollout, roll it back, and cordon or drain pods. It never advances the rollout, and never accepts a bad version. */
+#ifndef QVT_TESTS_SIMULATION_RELEASER_H
+#define QVT_TESTS_SIMULATION_RELEASER_H
+
+#include "tests/simulation/call.h"
+
+struct releaser {
+    struct world *world;
+    struct call *call;  /* NULL: none is under way */
+    int64_t acts_us;    /* it does nothing before */
+    int64_t goes_on_us; /* it leaves the stopped rollout alone until then; INT64_MAX: it has not seen it stopped */
+    bool has_started;
+    bool gives_up; /* it rolls back whatever is open */
+};
+
+void releaser_init(struct releaser *releaser, struct world *world);
+
+/* Looks at the store, and does what is due. */
+void releaser_turn(struct releaser *releaser);
+
+/* Whether the rollout is over, and the deployment has only the version that won. */
+bool releaser_is_done(const struct releaser *releaser);
+
+#endif
