@@ -5,7 +5,7 @@ import {
   slotGroups, status, typesOf, typeState, typeStates, versionsByType, warningsOf, wasRolledBack,
 } from './cluster.js';
 import { h } from './dom.js';
-import { count, duration, fingerprint, getOrAdd, groupBy, percent, sentence, time, versionKey } from './format.js';
+import { count, duration, fingerprint, getOrAdd, groupBy, number, percent, sentence, time, versionKey } from './format.js';
 import { to } from './route.js';
 
 /** @type {Tone[]} */
@@ -51,8 +51,8 @@ function describeCalls({ targetVersion }, { verdict, target, current, slowAboveM
 
 /** @param {Rollout} rollout */
 export const crashesOf = ({ targetVersion, crashes, currentCrashes }) => crashes?.count
-  ? `Silos of ${targetVersion} crashed ${count(crashes.count, 'time')}, most recently ${crashes.siloId}. `
-    + `Silos of the old version crashed ${count(currentCrashes?.count, 'time')}.` : '';
+  ? `Silos of ${targetVersion} crashed ${count(crashes.count, 'time')}, against ${number(currentCrashes?.count)} with the old version. `
+    + `The silo ${crashes.siloId} crashed last.` : '';
 
 /** Why the tracker stopped a rollout. @param {Rollout} rollout */
 export function decisionOf(rollout) {

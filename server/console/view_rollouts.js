@@ -55,7 +55,7 @@ function openRollout(rollout) {
       'New silos': progress && `${number(progress.targetSilos)} ready, and ${
         stepStateOf(rollout)?.passed ? 'the next' : 'this'} step needs ${number(progress.targetSilosNeeded)}`,
       'Share of calls': progress?.calledBasisPoints !== undefined && `the new version got ${percent(progress.calledBasisPoints)} of the calls in this step`,
-      Crashes: crashesOf(rollout),
+      Crashes: !(isFrozen && rollout.decision?.verdict === 'VERDICT_CRASHES') && crashesOf(rollout),
       'If it does worse': rollout.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK' ? 'the tracker rolls back' : 'the tracker freezes the rollout',
       Started: time(rollout.startedAt),
     }),

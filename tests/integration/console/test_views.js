@@ -60,7 +60,7 @@ scenes({
     await see(page, 'Version 2.0.0 of "OrderActor" has 2 of the 3 silos');
     const restart = () => tracker.register('loop', { OrderActor: '2.1.0' }, { instanceId: randomBytes(16).toString('base64') });
     for (let n = 0; n < 2; n++) await restart();
-    await see(page, 'Silos of 2.1.0 crashed 1 time, most recently loop.');
+    await see(page, 'Silos of 2.1.0 crashed 1 time, against 0 with the old version. The silo loop crashed last.');
     await tracker.heartbeat('orders-5', { calls: [{ actorType: 'OrderActor', version: '2.0.0', ok: 3000 }] });
     await tracker.heartbeat('orders-7', { calls: [{ actorType: 'OrderActor', version: '2.1.0', ok: 700, failed: 300 }] });
     await see(page, 'OrderActor: 30% of the calls to 2.1.0 failed');
