@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Rollouts as operators and silos see them: over JSON and gRPC, over a crash, and for readiness probes."""
 
+import base64
 import re
-import time
 
 import grpc
 
@@ -35,10 +35,12 @@ class Rollouts(harness.TestCase):
     def set_policy(self, mode):
         self.ok("PUT", "/v1/actor-types/Order/policy", {"policy": {"mode": mode}})
 
-    def register(self, silo_id, version, **more):
+    def register(self, silo_id, version, instance=0, ttl=None, **more):
         versions = {"Order": {"version": version, **more}}
         info = {"siloId": silo_id, "address": silo_id, "port": 1, "actorTypeVersions": versions}
-        self.ok("POST", "/v1/silos", {"silo": info})
+        if instance:
+            info["instanceId"] = base64.b64encode(bytes([instance]) * 16).decode()
+        self.ok("POST", "/v1/silos", {"silo": {**info, **({"leaseTtl": ttl} if ttl else {})}})
 
     def start(self, target="2.0.0", **rollout):
         rollout = {"targetVersion": target, "actorTypes": [{"actorType": "Order"}], **rollout}
@@ -50,8 +52,12 @@ class Rollouts(harness.TestCase):
     def control(self, action):
         return self.ok("POST", "/v1/actor-types/Order/rollout", {"action": f"ROLLOUT_ACTION_{action}"})["rollout"]
 
-    def until_state(self, state):
-        harness.until(lambda: self.rollout()["rollout"]["state"] == f"ROLLOUT_STATE_{state}")
+    def until_state(self, state, meanwhile=lambda: None):
+        harness.until(lambda: meanwhile() or self.rollout()["rollout"]["state"] == f"ROLLOUT_STATE_{state}")
+
+    def beat_new_silos(self):
+        for i in range(3):
+            self.ok("POST", f"/v1/silos/new-{i}/heartbeat", {})
 
     def actors_at(self, version):
         """The actors whose calls go to this version."""
@@ -81,16 +87,20 @@ class Rollouts(harness.TestCase):
         self.assertEqual(self.actors_at("2.0.0"), set())
 
     def test_steps_wait_for_time_and_silos_and_say_so(self):
-        self.begin()
+        self.begin("--stalled-after=1s")
         self.start(steps=steps(10, 100))
-        self.assertRegex(self.rollout()["progress"]["waitsFor"], "^time: the step has 1 s left$")
-        harness.until(lambda: self.rollout()["progress"]["waitsFor"].startswith("silos"))
-        progress = self.rollout()["progress"]
-        self.assertEqual(progress["waitsFor"], 'silos: "Order" has 0 eligible silos at version 2.0.0, and the next step needs 3')
-        self.assertEqual(progress["targetSilosNeeded"], 3)
-        for i in range(3):
+        self.assertEqual(self.rollout()["progress"]["waitsFor"], 'silos: "Order" has 0 eligible silos at version 2.0.0, and this step needs 2')
+        harness.until(lambda: self.rollout()["progress"].get("stalled"))
+        self.assertEqual(self.rollout()["progress"]["stepLeft"], "1s")
+        for i in range(2):
             self.register(f"new-{i}", "2.0.0")
+        harness.until(lambda: self.rollout()["rollout"]["stepState"].get("basisPoints") == 6666)
+        progress = self.rollout()["progress"]
+        self.assertEqual(progress["waitsFor"], 'silos: "Order" has 2 eligible silos at version 2.0.0, and the next step needs 3')
+        self.assertEqual(progress["targetSilosNeeded"], 3)
+        self.register("new-2", "2.0.0")
         self.until_state("COMPLETED")
+        self.assertTrue(self.rollout()["rollout"]["nothingCompared"])
         self.assertNotIn("progress", self.rollout())
 
     def test_rollout_goes_on_after_a_crash_and_takes_each_step_once(self):
@@ -101,7 +111,8 @@ class Rollouts(harness.TestCase):
         harness.until(lambda: self.rollout()["rollout"].get("step") == 1)
         self.server.restart(crash=True)
         self.assertGreaterEqual(self.rollout()["rollout"]["step"], 1)
-        self.until_state("COMPLETED")
+        self.assertRegex(self.rollout()["progress"]["waitsFor"], "^reports: ")
+        self.until_state("COMPLETED", self.beat_new_silos)
         harness.until(lambda: "rollout completed" in self.server.log())
         events = re.findall(r'event="rollout (stepped|completed)" cluster=default revision=(\d+)', self.server.log())
         self.assertEqual(sorted(event for event, _ in set(events)), ["completed"] + ["stepped"] * 4)
@@ -115,7 +126,7 @@ class Rollouts(harness.TestCase):
         self.server.restart()
         self.assertEqual(self.rollout()["progress"]["waitsFor"], "an operator: the rollout is paused")
         self.control("RESUME")
-        self.until_state("COMPLETED")
+        self.until_state("COMPLETED", self.beat_new_silos)
 
     def test_readiness_probe_holds_the_deployment(self):
         self.begin()
@@ -126,11 +137,11 @@ class Rollouts(harness.TestCase):
         self.register("new-1", "2.0.0")
         self.assertEqual(self.refused("GET", "/v1/silos/new-1/ready"), (400, "NOT_READY"))
         self.control("ADVANCE")
+        self.assertEqual(self.refused("GET", "/v1/silos/new-1/ready"), (400, "NOT_READY"))
+        self.control("ADVANCE")
         self.ok("GET", "/v1/silos/new-1/ready")
         self.control("ROLL_BACK")
-        self.ok("GET", "/v1/silos/new-1/ready")
-        self.register("new-2", "2.0.0")
-        self.assertEqual(self.refused("GET", "/v1/silos/new-2/ready"), (400, "NOT_READY"))
+        self.assertEqual(self.refused("GET", "/v1/silos/new-1/ready"), (400, "NOT_READY"))
         self.assertTrue(self.ok("GET", "/v1/silos/new-1")["silo"]["wasReady"])
 
     def test_strict_policy_is_a_warning_and_a_stale_etag_a_refusal(self):
@@ -164,22 +175,78 @@ class Rollouts(harness.TestCase):
         self.start(steps=steps(10, 100, seconds=3600))
         self.report_calls(99, 1)
         self.assertNotIn("verdict", self.rollout()["progress"]["comparisons"][0])
-        self.report_calls(800, 200)
-        self.until_state("FROZEN")
+        self.assertEqual(self.rollout()["progress"]["calledBasisPoints"], 909)
+        self.until_state("FROZEN", lambda: self.report_calls(800, 200))
         decision = self.rollout()["rollout"]["decision"]
         self.assertEqual(decision["verdict"], "VERDICT_FAILS_MORE")
-        self.assertEqual(decision["target"], {"calls": "1100", "failed": "201"})
+        self.assertEqual(int(decision["target"]["calls"]), 5 * int(decision["target"]["failed"]))
         self.assertEqual(
             self.rollout()["progress"]["waitsFor"],
             'an operator: the rollout is frozen, because calls of "Order" fail more often at version 2.0.0 than before',
         )
-        self.control("RESUME")
-        time.sleep(2.5)  # the tracker compares once a second
-        self.assertEqual(self.rollout()["rollout"]["state"], "ROLLOUT_STATE_RUNNING")
+        warnings = self.ok("POST", "/v1/actor-types/Order/rollout", {"action": "ROLLOUT_ACTION_ADVANCE"})["warnings"]
+        self.assertRegex(warnings[0], "was frozen")
+        self.assertEqual(warnings[1], 'version 2.0.0 of "Order" has 1 of the 3 silos that 100% of the actors need')
         self.control("ROLL_BACK")
         self.start(steps=steps(10, 100, seconds=3600), onBadVersion="BAD_VERSION_ACTION_ROLL_BACK")
-        self.report_calls(800, 200)
-        self.until_state("ROLLED_BACK")
+        self.control("PAUSE")
+        self.until_state("ROLLED_BACK", lambda: self.report_calls(800, 200))
+
+    def crashes(self, of="crashes"):
+        return self.rollout()["rollout"].get(of, {}).get("count", 0)
+
+    def test_three_crashes_stop_the_rollout_although_the_tracker_restarts(self):
+        self.begin(store=self.sqlite())
+        self.start(steps=steps(10, 100, seconds=3600))
+        self.register("new-0", "2.0.0", instance=1)
+        self.register("new-0", "2.0.0", instance=1)
+        self.ok("DELETE", "/v1/silos/new-0")
+        self.register("new-0", "2.0.0", instance=2)
+        self.register("old-0", "2.0.0", instance=2)
+        self.assertEqual((self.crashes(), self.crashes("currentCrashes")), (0, 0))
+        self.register("new-0", "2.0.0", instance=3, ttl="2s")
+        harness.until(lambda: self.crashes() == 2)
+        self.server.restart(crash=True)
+        self.register("old-0", "2.0.0", instance=3)
+        self.until_state("FROZEN")
+        self.assertEqual(self.rollout()["rollout"]["decision"]["verdict"], "VERDICT_CRASHES")
+        self.control("RESUME")
+        self.assertEqual(self.control("ADVANCE")["state"], "ROLLOUT_STATE_RUNNING")
+        self.assertNotRegex(self.rollout()["progress"]["waitsFor"], "stops")
+        self.register("old-0", "2.0.0", instance=4)
+        self.until_state("FROZEN")
+
+    def test_silence_of_a_step_is_not_forgotten_in_a_restart(self):
+        self.begin(store=self.sqlite())
+        self.start(steps=steps(50, 100))
+        self.control("PAUSE")
+        for i in range(3):
+            self.register(f"new-{i}", "2.0.0")
+        self.report_calls(0, 0)
+        self.control("RESUME")
+        self.server.restart(crash=True)
+        harness.until(lambda: self.beat_new_silos() or self.rollout()["progress"]["waitsFor"].startswith("answers"))
+
+    def test_single_step_needs_a_baseline_and_a_new_cluster_has_none(self):
+        self.begin()
+        rollout = {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Order"}], "steps": steps(100), "requireComparison": True}
+        self.register("new-0", "2.0.0")
+        self.report_calls(0, 0)
+        self.assertEqual(self.ok("POST", "/v1/rollouts", {"rollout": rollout})["warnings"], [])
+        self.ok("DELETE", "/v1/clusters/default?force=true")
+        self.register("old-0", "1.0.0")
+        self.assertEqual(self.refused("POST", "/v1/rollouts", {"rollout": rollout})[0], 400)
+        self.assertRegex(" ".join(self.start(steps=steps(100))["warnings"]), "cannot be compared")
+
+    def test_silos_that_are_replaced_without_a_rollout_share_the_actors(self):
+        self.begin()
+        self.start("1.5.0")
+        self.control("ROLL_BACK")
+        for i in range(2):
+            self.register(f"new-{i}", "2.0.0")
+            self.ok("DELETE", f"/v1/silos/old-{i}")
+        harness.until(lambda: "takes 66.66% of them without a rollout" in " ".join(self.rollout().get("warnings", [])))
+        self.assertAlmostEqual(len(self.actors_at("2.0.0")) / ACTORS, 2 / 3, delta=0.1)
 
     def test_states_that_the_version_before_cannot_read_freeze_the_rollout(self):
         self.begin()
@@ -195,6 +262,7 @@ class Rollouts(harness.TestCase):
         self.assertEqual(self.refused("POST", "/v1/rollouts", {"rollout": rollout}), (400, "STATE_UNREADABLE"))
         self.start(steps=steps(100, seconds=0), oneWay=True)
         self.register("new-1", "2.0.0")
+        self.register("new-2", "2.0.0")
         self.until_state("COMPLETED")
         path = "/v1/actor-types/Order/rollout"
         self.assertEqual(self.refused("POST", path, {"action": "ROLLOUT_ACTION_ROLL_BACK"}), (400, "STATE_UNREADABLE"))

@@ -17,18 +17,18 @@ class TestRollouts(redis_harness.TestCase):
         self.one = self.replica(self.redis.url, harness.LONG_LEASES)
         self.two = self.replica(self.redis.url, harness.LONG_LEASES)
 
-    def post(self, path, body):
-        answer = self.one.curl("POST", path, body)
+    def post(self, path, body, server=None):
+        answer = (server or self.one).curl("POST", path, body)
         self.assertEqual(answer.status, 200, answer)
 
-    def start(self):
+    def start(self, time="0.5s"):
         for i in range(2):
             for version in ("1.0.0", "2.0.0"):
                 name = f"silo-{version}-{i}"
                 versions = {"Order": {"version": version}}
                 self.post("/v1/silos", {"silo": {"siloId": name, "address": name, "port": 1, "actorTypeVersions": versions}})
         until(lambda: len(self.two.curl("GET", "/v1/silos").json["silos"]) == 4)
-        steps = [{"basisPoints": percent * 100, "time": "0.5s"} for percent in PERCENTS]
+        steps = [{"basisPoints": percent * 100, "time": time} for percent in PERCENTS]
         rollout = {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Order", "fromVersion": "1.0.0"}], "steps": steps}
         self.post("/v1/rollouts", {"rollout": rollout})
 
@@ -57,6 +57,41 @@ class TestRollouts(redis_harness.TestCase):
             return b"soft:calls" not in commands
 
         until(is_quiet)
+
+    def report(self, server, version, **heartbeat):
+        calls = [{"actorType": "Order", "version": version, "ok": heartbeat.pop("ok", 0), "failed": heartbeat.pop("failed", 0)}]
+        self.post(f"/v1/silos/silo-{version}-0/heartbeat", {"calls": calls, **heartbeat}, server)
+
+    def target_calls(self, server):
+        progress = server.curl("GET", "/v1/actor-types/Order/rollout").json["progress"]
+        return int(progress["comparisons"][0]["target"].get("calls", 0))
+
+    def test_report_that_is_repeated_at_another_tracker_counts_once(self):
+        self.start("3600s")
+        until(lambda: self.rollout(self.two)["state"] == "ROLLOUT_STATE_RUNNING")
+        self.report(self.one, "2.0.0", ok=100, report=1)
+        until(lambda: self.target_calls(self.two) == 100)
+        self.report(self.two, "2.0.0", ok=100, report=1)
+        self.report(self.two, "2.0.0", ok=1, report=2)
+        self.assertEqual(self.target_calls(self.two), 101)
+
+    def test_trackers_that_each_hear_one_version_stop_the_bad_one(self):
+        self.start("3600s")
+
+        def is_frozen():
+            self.report(self.one, "1.0.0", ok=1000)
+            self.report(self.two, "2.0.0", ok=80, failed=20)
+            return self.rollout(self.one)["state"] == "ROLLOUT_STATE_FROZEN"
+
+        until(is_frozen)
+
+    def test_baseline_has_the_calls_that_another_tracker_counted(self):
+        self.start("3600s")
+        self.post("/v1/actor-types/Order/rollout", {"action": "ROLLOUT_ACTION_ROLL_BACK"})
+        self.report(self.one, "1.0.0", ok=1000)
+        rollout = {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Order"}], "steps": [{"basisPoints": 10000}], "requireComparison": True}
+        until(lambda: self.two.curl("POST", "/v1/rollouts", {"rollout": rollout}).status == 200)
+        self.assertEqual(self.rollout(self.two)["actorTypes"][0]["baseline"]["calls"]["ok"], "1000")
 
     def test_other_tracker_goes_on_when_one_is_killed(self):
         self.start()

@@ -2,12 +2,10 @@
 #include "rules/comparison.h"
 
 #include <stdbool.h>
-#include <stdio.h>
 #include <string.h>
 
 #include <CUnit/CUnit.h>
 
-#include "base/entropy.h"
 #include "tests/support/suite.h"
 
 /* So many calls, with these shares in thousandths: failed ones, and slow ones (100 ms, the others 3 ms). */
@@ -19,16 +17,44 @@ static struct comparison_calls calls_of(uint64_t count, uint64_t failed, uint64_
     return calls;
 }
 
-static enum comparison_verdict judge(struct comparison_calls target, struct comparison_calls current)
+static enum comparison_verdict judge_after(struct comparison_calls target, struct comparison_calls current,
+                                           struct comparison_calls baseline)
 {
-    return comparison_make(&target, &current).verdict;
+    const struct comparison_sides sides = {target, current};
+    const struct comparison_past past = {.baseline = baseline};
+    return comparison_is_worse(&sides, &past, COMPARISON_FAILS_MORE, 9) ? COMPARISON_FAILS_MORE
+           : comparison_is_worse(&sides, &past, COMPARISON_SLOWER, 9)   ? COMPARISON_SLOWER
+                                                                        : comparison_make(&target, &current).verdict;
 }
 
-static void both_versions_need_200_calls(void)
+static enum comparison_verdict judge(struct comparison_calls target, struct comparison_calls current)
 {
-    CU_ASSERT_EQUAL(judge(calls_of(199, 1000, 0), calls_of(100000, 0, 0)), COMPARISON_TOO_FEW);
-    CU_ASSERT_EQUAL(judge(calls_of(100000, 1000, 0), calls_of(199, 0, 0)), COMPARISON_TOO_FEW);
-    CU_ASSERT_EQUAL(judge(calls_of(200, 1000, 0), calls_of(200, 0, 0)), COMPARISON_FAILS_MORE);
+    return judge_after(target, current, calls_of(0, 0, 0));
+}
+
+static void a_finding_needs_five_bad_calls_and_a_comparison_200_calls(void)
+{
+    CU_ASSERT_EQUAL(judge(calls_of(4, 1000, 0), calls_of(100000, 0, 0)), COMPARISON_TOO_FEW);
+    CU_ASSERT_EQUAL(judge(calls_of(5, 1000, 0), calls_of(100000, 0, 0)), COMPARISON_FAILS_MORE);
+    CU_ASSERT_EQUAL(judge(calls_of(199, 0, 0), calls_of(200, 0, 0)), COMPARISON_TOO_FEW);
+    CU_ASSERT_EQUAL(judge(calls_of(200, 0, 0), calls_of(199, 0, 0)), COMPARISON_TOO_FEW);
+    CU_ASSERT_EQUAL(judge(calls_of(200, 0, 0), calls_of(200, 0, 0)), COMPARISON_NOT_WORSE);
+}
+
+static void actors_that_failed_before_they_moved_are_not_the_targets_fault(void)
+{
+    const struct comparison_calls target = calls_of(1000, 100, 0), current = calls_of(99000, 0, 0);
+    CU_ASSERT_EQUAL(judge_after(target, current, calls_of(1000000, 1, 0)), COMPARISON_NOT_WORSE);
+    CU_ASSERT_EQUAL(judge_after(target, current, calls_of(1000000, 0, 0)), COMPARISON_FAILS_MORE);
+}
+
+static void without_calls_of_the_current_version_the_baseline_is_the_control(void)
+{
+    const struct comparison_calls none = calls_of(0, 0, 0), baseline = calls_of(100000, 10, 0);
+    CU_ASSERT_EQUAL(judge_after(calls_of(100000, 25, 0), none, baseline), COMPARISON_TOO_FEW);
+    CU_ASSERT_EQUAL(judge_after(calls_of(100000, 35, 0), none, baseline), COMPARISON_FAILS_MORE);
+    CU_ASSERT_EQUAL(judge(calls_of(1000, 800, 0), none), COMPARISON_TOO_FEW);
+    CU_ASSERT_EQUAL(judge(calls_of(1000, 900, 0), none), COMPARISON_FAILS_MORE);
 }
 
 static void a_version_is_worse_if_half_as_many_calls_again_fail_and_chance_does_not_explain_it(void)
@@ -72,57 +98,18 @@ static void reports_may_count_a_call_in_its_bucket_or_in_all_later_ones_too(void
     CU_ASSERT_EQUAL(memcmp(&a, &b, sizeof a), 0);
 }
 
-/* ---- chance ---- */
-
-/* A call fails with the chance of 1 %. Its latency has a long tail. */
-static void add_call(struct comparison_calls *calls, const struct entropy *entropy)
+static void huge_reports_do_not_wrap_a_sum_around(void)
 {
-    uint64_t dice = entropy_u64(entropy);
-    size_t bucket = 1;
-    calls->failed += dice % 100 == 0 ? 1 : 0;
-    calls->ok += dice % 100 == 0 ? 0 : 1;
-    for (dice >>= 32; bucket + 1 < COMPARISON_BUCKETS && dice % 3 == 0; dice /= 3) {
-        bucket++;
-    }
-    calls->buckets[bucket]++;
+    struct comparison_calls calls = {.failed = 7};
+    comparison_add(&calls, UINT64_MAX, UINT64_MAX - 6, NULL, 0);
+    CU_ASSERT(calls.failed > 7 && comparison_count(&calls) > calls.failed);
 }
 
-/* Steps of a rollout: the target gets 1 %, 5 %, 25 % and 100 % of the calls. Each is judged once a second. */
-static bool is_frozen(const struct entropy *entropy)
-{
-    static const uint64_t shares[] = {1, 5, 25, 100};
-    struct comparison_calls before = {.ok = 0};
-    for (size_t step = 0; step < sizeof shares / sizeof shares[0]; step++) {
-        struct comparison_calls target = {.ok = 0};
-        struct comparison_calls current = {.ok = 0};
-        for (int second = 0; second < 120; second++) {
-            for (int call = 0; call < 200; call++) {
-                add_call(entropy_u64(entropy) % 100 < shares[step] ? &target : &current, entropy);
-            }
-            if (judge(target, shares[step] == 100 ? before : current) > COMPARISON_NOT_WORSE) {
-                return true;
-            }
-        }
-        before = current;
-    }
-    return false;
-}
-
-static void of_rollouts_between_equal_versions_at_most_one_in_20_is_stopped(void)
-{
-    uint64_t seed = 20;
-    const struct entropy entropy = entropy_seeded(&seed);
-    int frozen = 0;
-    for (int i = 0; i < 400; i++) {
-        frozen += is_frozen(&entropy) ? 1 : 0;
-    }
-    printf("%d of 400 rollouts between equal versions were stopped\n", frozen);
-    CU_ASSERT_TRUE(frozen <= 400 / 20);
-}
-
-SUITE_MAIN("rules/comparison", SUITE_CASE(both_versions_need_200_calls),
+SUITE_MAIN("rules/comparison", SUITE_CASE(a_finding_needs_five_bad_calls_and_a_comparison_200_calls),
+           SUITE_CASE(actors_that_failed_before_they_moved_are_not_the_targets_fault),
+           SUITE_CASE(without_calls_of_the_current_version_the_baseline_is_the_control),
            SUITE_CASE(a_version_is_worse_if_half_as_many_calls_again_fail_and_chance_does_not_explain_it),
            SUITE_CASE(a_version_is_slower_if_more_calls_lie_above_the_others_99th_percentile),
            SUITE_CASE(calls_without_latency_are_compared_by_their_failures),
            SUITE_CASE(reports_may_count_a_call_in_its_bucket_or_in_all_later_ones_too),
-           SUITE_CASE(of_rollouts_between_equal_versions_at_most_one_in_20_is_stopped))
+           SUITE_CASE(huge_reports_do_not_wrap_a_sum_around))

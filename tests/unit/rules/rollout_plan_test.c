@@ -16,12 +16,12 @@ static void silos_needed_are_min_ready_and_the_share_rounded_up(void)
         {100, 10, 500, 10}, {100, 2, 10000, 100}, {6, 2, 500, 2},
         {6, 2, 2500, 2},    {6, 2, 5000, 3},      {6, 2, 10000, 6},
         {3, 2, 2500, 2},    {3, 2, 10000, 3},     {2, 2, 500, 2},
-        {1, 2, 500, 1},     {1, 2, 10000, 1},     {0, 2, 10000, 0},
-        {5, 9, 500, 5},     {5, 0, 500, 1},       {5, 0, 0, 0},
+        {1, 2, 500, 1},     {1, 2, 10000, 1},     {0, 2, 10000, 1},
+        {5, 9, 500, 5},     {5, 0, 500, 1},       {5, 0, 0, 1},
         {5, 2, 0, 2},       {1, 2, 0, 1},         {4000000000u, 2, 10000, 4000000000u},
     };
     for (size_t i = 0; i < sizeof TABLE / sizeof TABLE[0]; i++) {
-        const struct rollout_plan_type type = {.silos = TABLE[i].silos, .min_ready = TABLE[i].min_ready};
+        const struct rollout_plan_type type = {.size = TABLE[i].silos, .min_ready = TABLE[i].min_ready};
         uint32_t needed = rollout_silos_needed(&type, TABLE[i].basis_points);
         if (needed != TABLE[i].needed) {
             printf("row %zu: %u\n", i, (unsigned)needed);
@@ -38,9 +38,14 @@ struct row {
     enum rollout_wait waits_for;
 };
 
-#define RUNNING(next) .state = ROLLOUT_RUNNING, .next_basis_points = (next)
-#define SILOS(at_start, others, targets)                                                                               \
-    .silos = (at_start), .other_silos = (others), .target_silos = (targets), .min_ready = 2
+#define RUNNING(step, next)                                                                                            \
+    .state = ROLLOUT_RUNNING, .step_basis_points = (step), .basis_points = (step), .next_basis_points = (next)
+#define WELL(silos)                                                                                                    \
+    {                                                                                                                  \
+        silos, silos, silos, silos                                                                                     \
+    }
+#define SILOS(of_size, currents, targets)                                                                              \
+    .size = (of_size), .current = WELL(currents), .target = WELL(targets), .min_ready = 2
 
 static void check_rows(const struct row *rows, size_t count)
 {
@@ -57,22 +62,36 @@ static void check_rows(const struct row *rows, size_t count)
     }
 }
 
-static void next_step_needs_time_and_silos(void)
+#define STAYS(wait) ROLLOUT_STAYS, ROLLOUT_WAITS_FOR_##wait
+#define STEPS ROLLOUT_STEPS, ROLLOUT_WAITS_FOR_NOTHING
+#define GROWS ROLLOUT_GROWS, ROLLOUT_WAITS_FOR_SILOS
+#define STOPS(how) ROLLOUT_##how, ROLLOUT_WAITS_FOR_OPERATOR
+
+static void step_needs_silos_time_and_evidence(void)
 {
     static const struct row ROWS[] = {
-        {"time", {RUNNING(2500), .left_us = 1}, {SILOS(6, 4, 2)}, ROLLOUT_STAYS, ROLLOUT_WAITS_FOR_TIME},
-        {"over", {RUNNING(2500)}, {SILOS(6, 4, 2)}, ROLLOUT_STEPS, ROLLOUT_WAITS_FOR_NOTHING},
-        {"too few", {RUNNING(2500)}, {SILOS(6, 5, 1)}, ROLLOUT_STAYS, ROLLOUT_WAITS_FOR_SILOS},
-        {"all but one", {RUNNING(10000)}, {SILOS(6, 1, 5)}, ROLLOUT_STAYS, ROLLOUT_WAITS_FOR_SILOS},
-        {"all", {RUNNING(10000)}, {SILOS(6, 0, 6)}, ROLLOUT_STEPS, ROLLOUT_WAITS_FOR_NOTHING},
-        {"one silo, not replaced", {RUNNING(10000)}, {SILOS(1, 1, 0)}, ROLLOUT_STAYS, ROLLOUT_WAITS_FOR_SILOS},
-        {"one silo", {RUNNING(10000)}, {SILOS(1, 0, 1)}, ROLLOUT_STEPS, ROLLOUT_WAITS_FOR_NOTHING},
-        {"never had a silo", {RUNNING(10000)}, {SILOS(0, 0, 0)}, ROLLOUT_STEPS, ROLLOUT_WAITS_FOR_NOTHING},
-        {"scaled to zero", {RUNNING(10000)}, {SILOS(3, 0, 0)}, ROLLOUT_STAYS, ROLLOUT_WAITS_FOR_SILOS},
-        {"replaced and scaled down", {RUNNING(10000)}, {SILOS(6, 0, 2)}, ROLLOUT_STEPS, ROLLOUT_WAITS_FOR_NOTHING},
-        {"one left after an outage", {RUNNING(10000)}, {SILOS(6, 0, 1)}, ROLLOUT_STAYS, ROLLOUT_WAITS_FOR_SILOS},
-        {"last step", {RUNNING(0)}, {SILOS(6, 4, 2)}, ROLLOUT_STEPS, ROLLOUT_WAITS_FOR_NOTHING},
-        {"last step, nobody there", {RUNNING(0)}, {SILOS(6, 6, 0)}, ROLLOUT_STAYS, ROLLOUT_WAITS_FOR_SILOS},
+        {"silos come first", {RUNNING(500, 2500), .left_us = 1}, {SILOS(6, 5, 1)}, STAYS(SILOS)},
+        {"time", {RUNNING(500, 2500), .left_us = 1}, {SILOS(6, 4, 2)}, STAYS(TIME)},
+        {"over", {RUNNING(500, 2500)}, {SILOS(6, 4, 2)}, STEPS},
+        {"never had a silo", {RUNNING(500, 10000)}, {SILOS(0, 0, 0)}, STAYS(SILOS)},
+        {"one silo", {RUNNING(500, 10000)}, {SILOS(1, 0, 1)}, STEPS},
+        {"last step", {RUNNING(10000, 0)}, {SILOS(6, 1, 6)}, STEPS},
+        {"last step, all but one", {RUNNING(10000, 0)}, {SILOS(6, 1, 5)}, STAYS(SILOS)},
+        {"restart", {RUNNING(500, 2500), .lacks_reports = true}, {SILOS(6, 4, 2)}, STAYS(REPORTS)},
+        {"suspicion", {RUNNING(500, 2500)}, {SILOS(6, 4, 2), .marks = ROLLOUT_SUSPECTED}, STAYS(FRESH_CALLS)},
+        {"silence", {RUNNING(500, 2500)}, {SILOS(6, 4, 2), .marks = ROLLOUT_SILENT}, STAYS(ANSWERS)},
+        {"not compared", {RUNNING(500, 2500)}, {SILOS(6, 4, 2), .marks = ROLLOUT_UNCOMPARED}, STEPS},
+        {"must be compared",
+         {RUNNING(500, 2500), .require_comparison = true},
+         {SILOS(6, 4, 2), .marks = ROLLOUT_UNCOMPARED},
+         STAYS(COMPARISON)},
+        {"was compared", {RUNNING(500, 2500), .require_comparison = true}, {SILOS(6, 4, 2)}, STEPS},
+        {"next step lacks silos", {RUNNING(500, 10000)}, {SILOS(6, 4, 2)}, GROWS},
+        {"has passed", {RUNNING(5000, 10000), .has_passed = true}, {SILOS(6, 4, 2)}, STAYS(SILOS)},
+        {"passed, then suspected",
+         {RUNNING(500, 10000), .has_passed = true},
+         {SILOS(6, 1, 6), .marks = ROLLOUT_SUSPECTED},
+         STAYS(FRESH_CALLS)},
     };
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
 }
@@ -80,111 +99,67 @@ static void next_step_needs_time_and_silos(void)
 static void rollout_that_stands_still_stays(void)
 {
     static const struct row ROWS[] = {
-        {"paused", {.state = ROLLOUT_PAUSED}, {SILOS(6, 0, 6)}, ROLLOUT_STAYS, ROLLOUT_WAITS_FOR_RESUME},
-        {"frozen", {.state = ROLLOUT_FROZEN}, {SILOS(6, 0, 6)}, ROLLOUT_STAYS, ROLLOUT_WAITS_FOR_OPERATOR},
-        {"completed", {.state = ROLLOUT_COMPLETED}, {SILOS(6, 0, 6)}, ROLLOUT_STAYS, ROLLOUT_WAITS_FOR_NOTHING},
-        {"rolled back", {.state = ROLLOUT_ROLLED_BACK}, {SILOS(6, 0, 6)}, ROLLOUT_STAYS, ROLLOUT_WAITS_FOR_NOTHING},
+        {"paused", {.state = ROLLOUT_PAUSED}, {SILOS(6, 0, 6)}, STAYS(RESUME)},
+        {"frozen", {.state = ROLLOUT_FROZEN}, {SILOS(6, 0, 6), .marks = ROLLOUT_WORSE}, STAYS(OPERATOR)},
+        {"completed", {.state = ROLLOUT_COMPLETED}, {SILOS(6, 0, 6), .marks = ROLLOUT_WORSE}, STAYS(NOTHING)},
+        {"rolled back", {.state = ROLLOUT_ROLLED_BACK}, {SILOS(6, 0, 6)}, STAYS(NOTHING)},
     };
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
 }
 
-static void worse_target_stops_the_rollout_before_the_step_is_over(void)
+static void findings_stop_the_rollout_before_the_step_is_over(void)
 {
     static const struct row ROWS[] = {
-        {"freezes",
-         {RUNNING(2500), .left_us = 9},
-         {SILOS(6, 4, 2), .is_compared = true, .is_worse = true},
-         ROLLOUT_FREEZES,
-         ROLLOUT_WAITS_FOR_OPERATOR},
-        {"rolls back",
-         {RUNNING(2500), .left_us = 9, .rolls_back = true},
-         {SILOS(6, 4, 2), .is_compared = true, .is_worse = true},
-         ROLLOUT_ROLLS_BACK,
-         ROLLOUT_WAITS_FOR_OPERATOR},
-        {"not compared", {RUNNING(2500)}, {SILOS(6, 4, 2)}, ROLLOUT_STEPS, ROLLOUT_WAITS_FOR_NOTHING},
-        {"must be compared",
-         {RUNNING(2500), .require_comparison = true},
-         {SILOS(6, 4, 2)},
-         ROLLOUT_STAYS,
-         ROLLOUT_WAITS_FOR_COMPARISON},
-        {"was compared",
-         {RUNNING(2500), .require_comparison = true},
-         {SILOS(6, 4, 2), .is_compared = true},
-         ROLLOUT_STEPS,
-         ROLLOUT_WAITS_FOR_NOTHING},
+        {"worse", {RUNNING(500, 2500), .left_us = 9}, {SILOS(6, 4, 2), .marks = ROLLOUT_WORSE}, STOPS(FREEZES)},
+        {"crashes",
+         {RUNNING(500, 2500), .rolls_back = true},
+         {SILOS(6, 4, 0), .marks = ROLLOUT_CRASHES},
+         STOPS(ROLLS_BACK)},
+        {"paused",
+         {.state = ROLLOUT_PAUSED, .rolls_back = true},
+         {SILOS(6, 4, 2), .marks = ROLLOUT_WORSE},
+         STOPS(ROLLS_BACK)},
+        {"unreadable",
+         {RUNNING(500, 2500), .rolls_back = true},
+         {SILOS(6, 4, 2), .marks = ROLLOUT_UNREADABLE},
+         STOPS(FREEZES)},
+        {"one way", {RUNNING(500, 2500), .one_way = true}, {SILOS(6, 4, 2), .marks = ROLLOUT_UNREADABLE}, STEPS},
     };
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
 }
 
-static void unreadable_states_freeze_the_rollout_unless_it_is_one_way(void)
+static void impaired_silos_count_only_if_the_current_version_is_no_better(void)
 {
-    static const struct row ROWS[] = {
-        {"frozen, never rolled back",
-         {RUNNING(2500), .left_us = 9, .rolls_back = true},
-         {SILOS(6, 4, 2), .is_unreadable = true},
-         ROLLOUT_FREEZES,
-         ROLLOUT_WAITS_FOR_OPERATOR},
-        {"one way",
-         {RUNNING(2500), .one_way = true},
-         {SILOS(6, 4, 2), .is_unreadable = true},
-         ROLLOUT_STEPS,
-         ROLLOUT_WAITS_FOR_NOTHING},
-    };
-    check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
-}
-
-static void type_that_lacks_the_most_silos_is_named(void)
-{
-    static const struct rollout_plan_type TYPES[] = {{SILOS(6, 3, 3)}, {SILOS(20, 16, 4)}, {SILOS(2, 1, 1)}};
-    struct rollout_plan_question question = {RUNNING(5000), .types = TYPES, .count = 3};
-    struct rollout_plan plan = rollout_plan_make(&question);
-    CU_ASSERT_EQUAL(plan.waits_for, ROLLOUT_WAITS_FOR_SILOS);
-    CU_ASSERT_EQUAL(plan.type, 1);
-    CU_ASSERT_EQUAL(plan.needed, 10);
-}
-
-/* A deployment that replaces its pods one by one: a new pod comes first, and an old one goes when the new one is ready.
- * It is ready while the next step needs more pods. Returns how many new pods run at the end of this step. */
-static uint32_t deploy(struct rollout_plan_type *type, uint32_t next_basis_points)
-{
-    for (;;) {
-        bool waits = type->silos < type->other_silos + type->target_silos;
-        if (!waits && type->other_silos == 0) {
-            return type->target_silos;
-        }
-        type->target_silos += waits ? 0 : 1;
-        if (next_basis_points != 0 && type->target_silos >= rollout_silos_needed(type, next_basis_points)) {
-            return type->target_silos;
-        }
-        type->other_silos--;
-    }
-}
-
-/* With maxSurge 1 and maxUnavailable 0. No step may begin with too few pods, and the deployment must come to its end. */
-static void deployments_of_all_sizes_come_to_their_end(void)
-{
-    static const uint32_t STEPS[] = {500, 2500, 5000, 10000, 0};
     static const struct {
-        uint32_t silos;
-        uint32_t new_silos[4]; /* at the end of each step */
+        struct shares_silos target, current;
+        uint32_t counted;
     } TABLE[] = {
-        {1, {1, 1, 1, 1}}, {2, {2, 2, 2, 2}}, {3, {2, 2, 3, 3}}, {6, {2, 3, 6, 6}}, {40, {10, 20, 40, 40}},
+        {{2, 2, 2, 1}, WELL(8), 1},      {{2, 2, 1, 1}, WELL(8), 1},      {{2, 2, 2, 1}, {8, 8, 8, 4}, 2},
+        {{2, 2, 2, 0}, {8, 8, 8, 1}, 0}, {{2, 2, 2, 0}, {8, 8, 8, 0}, 2}, {{2, 2, 0, 0}, {8, 8, 0, 0}, 0},
+        {{2, 2, 2, 0}, WELL(0), 0},      {{3, 2, 2, 2}, WELL(8), 2},
     };
     for (size_t i = 0; i < sizeof TABLE / sizeof TABLE[0]; i++) {
-        uint32_t silos = TABLE[i].silos;
-        struct rollout_plan_type type = {SILOS(silos, silos, 0)};
-        for (size_t step = 0; step < 4; step++) {
-            uint32_t next = STEPS[step + 1];
-            CU_ASSERT_EQUAL(deploy(&type, next), TABLE[i].new_silos[step]);
-            CU_ASSERT_EQUAL(type.other_silos > 0, next != 0); /* the version before can still serve */
-            struct rollout_plan_question question = {RUNNING(next), .types = &type, .count = 1};
-            CU_ASSERT_EQUAL(rollout_plan_make(&question).next, ROLLOUT_STEPS);
-        }
+        const struct rollout_plan_type type = {.target = TABLE[i].target, .current = TABLE[i].current};
+        CU_ASSERT_EQUAL(rollout_silos_counted(&type), TABLE[i].counted);
     }
+}
+
+static void share_follows_the_type_that_can_carry_the_least(void)
+{
+    static const struct rollout_plan_type TYPES[] = {{SILOS(6, 3, 3)}, {SILOS(20, 16, 4)}, {SILOS(2, 1, 2)}};
+    struct rollout_plan_question question = {RUNNING(500, 5000), .types = TYPES, .count = 3};
+    struct rollout_plan plan = rollout_plan_make(&question);
+    CU_ASSERT_EQUAL(plan.next, ROLLOUT_GROWS);
+    CU_ASSERT_EQUAL(plan.basis_points, 2000);
+    CU_ASSERT_EQUAL(plan.type, 1);
+    CU_ASSERT_EQUAL(plan.needed, 10);
+    question.has_passed = true;
+    question.basis_points = 3000;
+    CU_ASSERT_EQUAL(rollout_plan_make(&question).basis_points, 3000);
 }
 
 SUITE_MAIN("rules/rollout_plan", SUITE_CASE(silos_needed_are_min_ready_and_the_share_rounded_up),
-           SUITE_CASE(next_step_needs_time_and_silos), SUITE_CASE(rollout_that_stands_still_stays),
-           SUITE_CASE(worse_target_stops_the_rollout_before_the_step_is_over),
-           SUITE_CASE(unreadable_states_freeze_the_rollout_unless_it_is_one_way),
-           SUITE_CASE(type_that_lacks_the_most_silos_is_named), SUITE_CASE(deployments_of_all_sizes_come_to_their_end))
+           SUITE_CASE(step_needs_silos_time_and_evidence), SUITE_CASE(rollout_that_stands_still_stays),
+           SUITE_CASE(findings_stop_the_rollout_before_the_step_is_over),
+           SUITE_CASE(impaired_silos_count_only_if_the_current_version_is_no_better),
+           SUITE_CASE(share_follows_the_type_that_can_carry_the_least))

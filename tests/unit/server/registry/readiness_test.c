@@ -30,6 +30,8 @@ static void ready_silo_stays_ready_with_one_change(void)
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK); /* the same process again */
     CU_ASSERT_EQUAL(scene_revision(&scene), 2);
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 2, "Order=1.0.0"), QVT_OK);
+    CU_ASSERT_TRUE(scene_silo(&scene, "a")->was_ready);
+    CU_ASSERT_EQUAL(scene_register(&scene, "a", 3, "Order=1.0.1"), QVT_OK);
     CU_ASSERT_FALSE(scene_silo(&scene, "a")->was_ready);
     CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     CU_ASSERT_EQUAL(check_ready(&scene, "a"), QVT_FAILED_PRECONDITION);
@@ -37,12 +39,12 @@ static void ready_silo_stays_ready_with_one_change(void)
     scene_deinit(&scene);
 }
 
-static void deployment_waits_until_the_next_step_needs_its_silos(void)
+static void deployment_waits_until_a_step_needs_its_silos(void)
 {
     struct scene scene;
     struct start start;
     scene_begin_rollouts(&scene, &start, 6);
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK); /* 1 %, and the next step needs 2 silos */
+    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK); /* 1 %, which needs 2 silos */
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
     CU_ASSERT_EQUAL(check_ready(&scene, "new1"), QVT_OK);
     scene_register_many(&scene, "next", 1, "Order=2.0.0");
@@ -52,7 +54,15 @@ static void deployment_waits_until_the_next_step_needs_its_silos(void)
     for (int i = 0; i < 3; i++) {
         CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ADVANCE)), QVT_OK);
     }
-    CU_ASSERT_EQUAL(check_ready(&scene, "next1"), QVT_OK); /* no step follows */
+    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
+    CU_ASSERT_EQUAL(check_ready(&scene, "next1"), QVT_FAILED_PRECONDITION);
+    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_OK);
+    CU_ASSERT_EQUAL(check_ready(&scene, "next1"), QVT_OK);
+    scene_register_many(&scene, "third", 1, "Order=2.0.1");
+    CU_ASSERT_EQUAL(check_ready(&scene, "third1"), QVT_FAILED_PRECONDITION);
+    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
+    CU_ASSERT_EQUAL(check_ready(&scene, "next1"), QVT_FAILED_PRECONDITION);
+    CU_ASSERT_EQUAL(check_ready(&scene, "third1"), QVT_OK);
     scene_deinit(&scene);
 }
 
@@ -60,9 +70,7 @@ static void silos_of_a_frozen_or_rolled_back_version_are_not_ready(void)
 {
     struct scene scene;
     struct start start;
-    Quark__Version__V1__Comparison decision;
-    quark__version__v1__comparison__init(&decision);
-    decision.verdict = QUARK__VERSION__V1__VERDICT__VERDICT_FAILS_MORE;
+    const struct comparison decision = {.verdict = COMPARISON_FAILS_MORE};
     scene_begin_rollouts(&scene, &start, 6);
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_move(&scene, "Order", &decision);
@@ -228,7 +236,7 @@ static void oldest_closed_rollouts_are_deleted_and_numbers_go_on(void)
 }
 
 SUITE_MAIN("server/registry/readiness", SUITE_CASE(ready_silo_stays_ready_with_one_change),
-           SUITE_CASE(deployment_waits_until_the_next_step_needs_its_silos),
+           SUITE_CASE(deployment_waits_until_a_step_needs_its_silos),
            SUITE_CASE(silos_of_a_frozen_or_rolled_back_version_are_not_ready),
            SUITE_CASE(rollout_that_would_strand_actors_needs_one_way),
            SUITE_CASE(target_whose_states_turn_out_unreadable_gets_no_actors),

@@ -6,7 +6,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/registry/rollout_record.h"
+#include "server/registry/rollout_view.h"
 #include "tests/support/suite.h"
 
 void given_start(struct start *start, const char *target, const char *actor_type)
@@ -53,14 +53,26 @@ qvt_status scene_control(struct scene *scene, const char *actor_type, int action
     return scene_run(scene, &command);
 }
 
-void scene_move(struct scene *scene, const char *actor_type, const Quark__Version__V1__Comparison *decision)
+static const struct rollout_evidence *tell_evidence(void *data, const rollout_message *rollout)
 {
+    struct rollout_evidence *evidence = data;
+    evidence->time_us = rollout_step_us(rollout);
+    return evidence;
+}
+
+void scene_move(struct scene *scene, const char *actor_type, const struct comparison *finding)
+{
+    struct rollout_type_evidence types[4] = {{.verdict.move = VERDICT_STAYS}};
+    struct rollout_evidence evidence = {.types = types};
+    const struct rollout_witness witness = {.evidence = tell_evidence, .data = &evidence};
     const struct image *image = registry_last_rollout(scene->registry, qvt_slice_text(actor_type));
-    struct command command = {.kind = COMMAND_MOVE_ROLLOUT};
+    struct command command = {.kind = COMMAND_MOVE_ROLLOUT, .witness = &witness};
     CU_ASSERT_PTR_NOT_NULL_FATAL(image);
     command.move_rollout.number = strtoull((const char *)image_key(image).data, NULL, 10);
     command.move_rollout.mod_revision = image_origin(image).revision;
-    command.move_rollout.decision = decision;
+    if (finding != NULL) {
+        types[0].verdict = (struct verdict){.move = VERDICT_FINDS, .reason = *finding};
+    }
     CU_ASSERT_EQUAL(scene_run(scene, &command), QVT_OK);
 }
 

@@ -2,6 +2,7 @@
 #ifndef QVT_TESTS_UNIT_SERVER_REGISTRY_ROLLOUT_SCENE_H
 #define QVT_TESTS_UNIT_SERVER_REGISTRY_ROLLOUT_SCENE_H
 
+#include "rules/comparison.h"
 #include "tests/unit/server/registry/scene.h"
 
 #define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
@@ -34,8 +35,8 @@ void scene_register_schema(struct scene *scene, const char *silo_id, const char 
 qvt_status scene_start(struct scene *scene, const struct start *start);
 qvt_status scene_control(struct scene *scene, const char *actor_type, int action);
 
-/* What a tracker does that sees the step's time over, or a target that is worse. */
-void scene_move(struct scene *scene, const char *actor_type, const Quark__Version__V1__Comparison *decision);
+/* What a tracker does that sees the step's time over. finding: against the rollout's first type; NULL: none. */
+void scene_move(struct scene *scene, const char *actor_type, const struct comparison *finding);
 
 /* `number state step share current>target floor` of the type's last rollout and its state. */
 void scene_expect_rollout(const struct scene *scene, const char *actor_type, const char *expected);

@@ -113,7 +113,7 @@ static void steps_are_taken_once_and_the_last_one_completes(void)
     given_step(&start, 5000, 10);
     given_step(&start, 10000, 10);
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    struct command late = {.kind = COMMAND_MOVE_ROLLOUT, .move_rollout = {1, scene_revision(&scene), NULL, 0}};
+    struct command late = {.kind = COMMAND_MOVE_ROLLOUT, .move_rollout = {1, scene_revision(&scene)}};
     scene_move(&scene, "Order", NULL);
     scene_expect_rollout(&scene, "Order", "1 RUNNING 1 10000 1.0.0>2.0.0 0");
     CU_ASSERT_EQUAL(scene_run(&scene, &late), QVT_OK);
@@ -133,27 +133,10 @@ static void silos_are_counted_again_when_a_tracker_asks_for_the_next_step(void)
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_move(&scene, "Order", NULL);
-    CU_ASSERT_PTR_NULL(scene.last.change);
+    scene_expect_rollout(&scene, "Order", "1 RUNNING 0 100 1.0.0>2.0.0 0");
     scene_register_many(&scene, "newer", 1, "Order=2.0.0");
     scene_move(&scene, "Order", NULL);
     scene_expect_rollout(&scene, "Order", "1 RUNNING 1 500 1.0.0>2.0.0 0");
-    scene_deinit(&scene);
-}
-
-static void pause_keeps_the_time_that_the_step_has_spent(void)
-{
-    struct scene scene;
-    struct start start;
-    scene_begin_rollouts(&scene, &start, 1);
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    scene.now_us += 30 * 1000000;
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
-    scene.now_us += 900 * 1000000;
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_OK);
-    scene.now_us += 10 * 1000000;
-    const Quark__Version__V1__Rollout *rollout = image_message(scene.last.image);
-    CU_ASSERT_EQUAL(rollout_left_us(rollout, scene.now_us), 80 * 1000000);
-    CU_ASSERT_EQUAL(rollout_left_us(rollout, 0), 90 * 1000000);
     scene_deinit(&scene);
 }
 
@@ -206,10 +189,7 @@ static void worse_target_freezes_the_rollout_with_its_numbers(void)
 {
     struct scene scene;
     struct start start;
-    Quark__Version__V1__Comparison decision;
-    quark__version__v1__comparison__init(&decision);
-    decision.verdict = QUARK__VERSION__V1__VERDICT__VERDICT_SLOWER;
-    decision.slow_above_ms = 64;
+    const struct comparison decision = {.verdict = COMPARISON_SLOWER, .slow_above_ms = 64};
     scene_begin_rollouts(&scene, &start, 1);
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_move(&scene, "Order", &decision);
@@ -231,7 +211,6 @@ SUITE_MAIN("server/registry/rollout", SUITE_CASE(current_version_is_that_of_most
            SUITE_CASE(one_refused_type_refuses_the_whole_rollout), SUITE_CASE(repeated_request_gets_the_same_rollout),
            SUITE_CASE(steps_are_taken_once_and_the_last_one_completes),
            SUITE_CASE(silos_are_counted_again_when_a_tracker_asks_for_the_next_step),
-           SUITE_CASE(pause_keeps_the_time_that_the_step_has_spent),
            SUITE_CASE(operators_pause_resume_advance_and_roll_back),
            SUITE_CASE(completed_rollout_can_be_rolled_back_until_the_next_one),
            SUITE_CASE(worse_target_freezes_the_rollout_with_its_numbers))

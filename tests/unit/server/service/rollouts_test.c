@@ -1,6 +1,8 @@
 /* What the tracker does for rollouts by itself, on virtual time. */
 #include "server/service/service.h"
 
+#include <stdio.h>
+
 #include <CUnit/Basic.h>
 
 #include "server/service/service_impl.h"
@@ -47,13 +49,15 @@ static void start_rollout(const char *target, const char *from)
     fake_call_deinit(&call);
 }
 
-static void roll_back(void)
+#define CONTROL(action) control(QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##action)
+
+static void control(Quark__Version__V1__RolloutAction action)
 {
     struct fake_call call;
     Quark__Version__V1__ControlRolloutRequest request;
     quark__version__v1__control_rollout_request__init(&request);
     request.actor_type = text("Order");
-    request.action = QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ROLL_BACK;
+    request.action = action;
     fake_call_init(&call);
     service_handlers()->control_rollout(fixture.service, &call.unary, &request);
     fixture_settle(&fixture);
@@ -92,7 +96,7 @@ static void version_that_nobody_offers_for_10_minutes_is_no_longer_current(void)
     (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
     (void)fixture_register(&fixture, "", "newest", "Order", "3.0.0");
     start_rollout("3.0.0", "1.0.0");
-    roll_back();
+    CONTROL(ROLL_BACK);
     (void)fixture_unregister(&fixture, "", "old");
     fixture_advance_ms(&fixture, 9 * MINUTE_MS);
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
@@ -110,14 +114,272 @@ static void tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one(voi
     open_service();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     start_rollout("2.0.0", "");
-    fixture_advance_ms(&fixture, 3 * MINUTE_MS + 1); /* the step is over, and waits for silos */
+    fixture_advance_ms(&fixture, 3 * MINUTE_MS + 100); /* the step waits for silos */
     CU_ASSERT_TRUE(service_deadline_us(fixture.service) - fixture.clock.monotonic_us > 500000);
-    roll_back();
+    CONTROL(ROLL_BACK);
     fixture_advance_ms(&fixture, 1000);
     CU_ASSERT_TRUE(service_deadline_us(fixture.service) - fixture.clock.monotonic_us > INT64_C(1000) * MINUTE_MS);
     fixture_close(&fixture);
 }
 
+/* ---- evidence ---- */
+
+static const rollout_message *last_rollout(void)
+{
+    const struct cluster *cluster = cluster_find(fixture.service, "default");
+    return image_message(registry_last_rollout(replica_registry(cluster->replica), qvt_slice_text("Order")));
+}
+
+static bool is(enum rollout_state state, uint32_t step)
+{
+    return (int)last_rollout()->state == (int)state && last_rollout()->step == step;
+}
+
+static struct rollout_status status_now(void)
+{
+    struct rollout_status status;
+    struct rollouts *rollouts = upgrade_rollouts(cluster_find(fixture.service, "default")->upgrade);
+    CU_ASSERT_EQUAL_FATAL(rollouts_status(rollouts, last_rollout(), &status), QVT_OK);
+    rollout_view_deinit(&status.view);
+    return status;
+}
+
+/* What a silo reports with each heartbeat. */
+struct served {
+    uint64_t ok, failed;
+    bool is_slow;
+    uint32_t actors;
+    uint64_t report;
+};
+
+static void beat(const char *silo_id, const char *version, struct served served)
+{
+    struct fake_call call;
+    uint64_t buckets[9] = {0};
+    Quark__Version__V1__HeartbeatRequest request;
+    Quark__Version__V1__CallCount count, *counts[] = {&count};
+    quark__version__v1__heartbeat_request__init(&request);
+    quark__version__v1__call_count__init(&count);
+    buckets[served.is_slow ? 8 : 1] = served.ok + served.failed;
+    count.actor_type = text("Order"), count.version = text(version);
+    count.ok = served.ok, count.failed = served.failed, count.actors = served.actors;
+    count.latency_buckets = buckets, count.n_latency_buckets = 9;
+    request.silo_id = text(silo_id), request.report = served.report;
+    request.calls = counts, request.n_calls = 1;
+    fake_call_init(&call);
+    service_handlers()->heartbeat(fixture.service, &call.unary, &request);
+    fixture_settle(&fixture);
+    CU_ASSERT_EQUAL(call.error.status, QVT_OK);
+    fake_call_deinit(&call);
+}
+
+/* The silos "old" and "new" report every 5 s. */
+static void serve(int seconds, struct served old, struct served new)
+{
+    for (int i = 0; i < seconds; i += 5) {
+        fixture_advance_ms(&fixture, 4500);
+        beat("old", "1.0.0", old);
+        beat("new", "2.0.0", new);
+        fixture_advance_ms(&fixture, 500);
+    }
+}
+
+static const struct served BUSY = {.ok = 10000}, GOOD = {.ok = 100}, FAILING = {.failed = 100}, IDLE = {.ok = 0};
+static const struct served SLOW = {.ok = 100, .is_slow = true};
+
+static void begin_rollout(int baseline_s)
+{
+    open_service();
+    (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
+    (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
+    serve(baseline_s, BUSY, IDLE);
+    start_rollout("2.0.0", "");
+}
+
+static void time_of_a_step_runs_only_with_silos_and_not_in_a_pause(void)
+{
+    open_service();
+    (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
+    start_rollout("2.0.0", "");
+    fixture_advance_ms(&fixture, 15 * MINUTE_MS - 1000);
+    CU_ASSERT_FALSE(status_now().is_stalled);
+    fixture_advance_ms(&fixture, 2000);
+    CU_ASSERT_TRUE(status_now().is_stalled);
+    (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
+    fixture_advance_ms(&fixture, MINUTE_MS);
+    CU_ASSERT_FALSE(status_now().is_stalled);
+    CONTROL(PAUSE);
+    fixture_advance_ms(&fixture, 20 * MINUTE_MS);
+    CU_ASSERT_FALSE(status_now().is_stalled);
+    CONTROL(RESUME);
+    fixture_advance_ms(&fixture, MINUTE_MS - 1000);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 0));
+    fixture_advance_ms(&fixture, 2000);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 1));
+    fixture_close(&fixture);
+}
+
+static void suspicion_holds_the_step_until_fresh_calls_clear_it(void)
+{
+    begin_rollout(0);
+    serve(115, BUSY, GOOD);
+    serve(5, BUSY, FAILING);
+    serve(5, BUSY, GOOD);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 0) && last_rollout()->actor_types[0]->suspicion != NULL);
+    serve(15, BUSY, GOOD);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 1) && last_rollout()->actor_types[0]->suspicion == NULL);
+    serve(15, BUSY, FAILING);
+    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 1));
+    fixture_close(&fixture);
+}
+
+static void suspicion_stands_if_no_call_comes_for_15_s(void)
+{
+    begin_rollout(0);
+    serve(5, BUSY, FAILING);
+    serve(10, BUSY, IDLE);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 0));
+    serve(10, BUSY, IDLE);
+    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 0));
+    fixture_close(&fixture);
+}
+
+static void resume_accepts_one_finding_for_one_step(void)
+{
+    begin_rollout(0);
+    serve(30, BUSY, SLOW); /* caches are cold */
+    CU_ASSERT_PTR_NULL(last_rollout()->actor_types[0]->suspicion);
+    serve(20, BUSY, SLOW);
+    CU_ASSERT_TRUE_FATAL(is(ROLLOUT_FROZEN, 0));
+    CU_ASSERT_EQUAL((int)last_rollout()->decision->verdict, COMPARISON_SLOWER);
+    CONTROL(RESUME);
+    serve(20, BUSY, SLOW);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 0));
+    serve(15, BUSY, FAILING);
+    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 0));
+    CONTROL(RESUME);
+    serve(20, BUSY, (struct served){.failed = 100, .is_slow = true});
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 0));
+    serve(50, BUSY, FAILING);
+    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 1));
+    fixture_close(&fixture);
+}
+
+static void silent_target_holds_the_step_unless_few_actors_are_called(void)
+{
+    begin_rollout(0);
+    serve(150, (struct served){.ok = 10000, .actors = 700}, IDLE);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 1));
+    serve(10, (struct served){.ok = 10000, .actors = 700}, GOOD);
+    serve(300, (struct served){.ok = 10000, .actors = 700}, IDLE); /* it hangs after its first calls */
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 1));
+    CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
+    serve(5, BUSY, GOOD);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 2));
+    fixture_close(&fixture);
+}
+
+static void last_step_is_judged_by_the_baseline(void)
+{
+    begin_rollout(60);
+    for (int step = 0; step < 3; step++) {
+        CONTROL(ADVANCE);
+    }
+    serve(300, IDLE, IDLE);
+    CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
+    serve(15, IDLE, (struct served){.ok = 900, .failed = 100});
+    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 3));
+    fixture_close(&fixture);
+}
+
+static void type_that_nobody_calls_goes_through_and_says_so(void)
+{
+    begin_rollout(60);
+    serve(11 * 60, IDLE, IDLE);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 3));
+    CONTROL(ROLL_BACK);
+    start_rollout("2.0.0", ""); /* the calls are too old for a baseline now */
+    serve(9 * 60, IDLE, IDLE);
+    CU_ASSERT_TRUE(is(ROLLOUT_COMPLETED, 3) && last_rollout()->nothing_compared);
+    fixture_close(&fixture);
+}
+
+static void repeated_report_counts_once(void)
+{
+    begin_rollout(0);
+    for (int i = 0; i < 3; i++) {
+        beat("new", "2.0.0", (struct served){.ok = 10, .report = 1});
+    }
+    beat("new", "2.0.0", (struct served){.ok = 5, .report = 2});
+    beat("new", "1.0.0", (struct served){.ok = 7, .report = 3}); /* it does not offer this version */
+    CONTROL(ADVANCE);
+    CU_ASSERT_EQUAL(last_rollout()->actor_types[0]->steps[0]->target->ok, 15);
+    CU_ASSERT_EQUAL(last_rollout()->actor_types[0]->steps[0]->current->ok, 0);
+    fixture_close(&fixture);
+}
+
+/* ---- shares ---- */
+
+static void set_silos(const char *prefix, const char *version, int from, int until)
+{
+    for (int i = from < until ? from : until; i < (from < until ? until : from); i++) {
+        char id[16];
+        snprintf(id, sizeof id, "%s%d", prefix, i);
+        (void)(from < until ? fixture_register(&fixture, "", id, "Order", version)
+                            : fixture_unregister(&fixture, "", id));
+    }
+    fixture_advance_ms(&fixture, 200);
+}
+
+static void share_follows_the_silos_between_two_steps(void)
+{
+    open_service();
+    set_silos("old", "1.0.0", 0, 20);
+    start_rollout("2.0.0", "");
+    set_silos("new", "2.0.0", 0, 2);
+    fixture_advance_ms(&fixture, 5 * MINUTE_MS);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 1) && type_state()->placement.basis_points == 1000);
+    set_silos("new", "2.0.0", 2, 4);
+    CU_ASSERT_EQUAL(type_state()->placement.basis_points, 2000);
+    set_silos("new", "2.0.0", 4, 2);
+    CONTROL(PAUSE);
+    set_silos("new", "2.0.0", 2, 5);
+    CU_ASSERT_EQUAL(type_state()->placement.basis_points, 2000);
+    CONTROL(RESUME);
+    fixture_advance_ms(&fixture, 200);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 2) && type_state()->placement.basis_points == 2500);
+    fixture_close(&fixture);
+}
+
+static void only_a_later_good_version_takes_the_overflow(void)
+{
+    open_service();
+    set_silos("old", "1.0.0", 0, 8);
+    start_rollout("3.0.0", "");
+    CONTROL(ROLL_BACK);
+    set_silos("bad", "3.0.0", 0, 4);
+    set_silos("older", "0.9.0", 0, 4);
+    set_silos("candidate", "2.1.0-rc.1", 0, 4);
+    set_silos("old", "1.0.0", 8, 4);
+    CU_ASSERT(type_state()->size == 8 && type_state()->placement.target == NULL);
+    set_silos("new", "2.0.0", 0, 4);
+    CU_ASSERT(type_state()->placement.rollout == PLACEMENT_OVERFLOW && type_state()->placement.basis_points == 5000);
+    EXPECT_SLICE(type_state()->target_version, "2.0.0");
+    set_silos("old", "1.0.0", 4, 6);
+    CU_ASSERT(type_state()->placement.rollout == 0 && type_state()->placement.target == NULL);
+    set_silos("old", "1.0.0", 6, 2);
+    start_rollout("2.0.0", ""); /* an overflow is no open rollout */
+    CU_ASSERT(placement_has_rollout(&type_state()->placement) && type_state()->size == 8);
+    fixture_close(&fixture);
+}
+
 SUITE_MAIN("server/service/rollouts", SUITE_CASE(each_step_begins_when_the_one_before_is_over),
            SUITE_CASE(version_that_nobody_offers_for_10_minutes_is_no_longer_current),
-           SUITE_CASE(tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one))
+           SUITE_CASE(tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one),
+           SUITE_CASE(time_of_a_step_runs_only_with_silos_and_not_in_a_pause),
+           SUITE_CASE(suspicion_holds_the_step_until_fresh_calls_clear_it),
+           SUITE_CASE(suspicion_stands_if_no_call_comes_for_15_s), SUITE_CASE(resume_accepts_one_finding_for_one_step),
+           SUITE_CASE(silent_target_holds_the_step_unless_few_actors_are_called),
+           SUITE_CASE(last_step_is_judged_by_the_baseline), SUITE_CASE(type_that_nobody_calls_goes_through_and_says_so),
+           SUITE_CASE(repeated_report_counts_once), SUITE_CASE(share_follows_the_silos_between_two_steps),
+           SUITE_CASE(only_a_later_good_version_takes_the_overflow))
