@@ -73,6 +73,14 @@ static void cool_down(struct measure *measure)
     measure->step.warm_us = measure->ticked_us + verdict_cold_us(rollout_step_us(rollout_of(measure)));
 }
 
+/* Lets the step's time run or stand as the record asks for. After a failure, the next view does so. */
+static void set_clock(struct measure *measure)
+{
+    struct rollout_view view;
+    (void)!measure_view(measure, &view);
+    rollout_view_deinit(&view);
+}
+
 /* ---- following the record ---- */
 
 static void begin_step(struct measure *measure, bool takes_calls)
@@ -126,7 +134,6 @@ void measure_follow(struct measure *measure, struct image *image)
     bool has_crashed = count_crashed(rollout) != count_crashed(before);
     tick(measure);
     measure->image = image_ref(image);
-    measure->time_runs = measure->time_runs && rollout_state_of(image) == ROLLOUT_RUNNING;
     if (is_new_step) {
         begin_step(measure, false);
     }
@@ -139,6 +146,7 @@ void measure_follow(struct measure *measure, struct image *image)
     }
     follow_suspicions(measure);
     image_unref(old);
+    set_clock(measure);
 }
 
 /* ---- life ---- */
@@ -182,6 +190,7 @@ qvt_status measure_new(struct measure **out, struct calls *calls, struct image *
         measure->types[i].calls.actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
         calls_add(calls, &measure->types[i].calls);
     }
+    set_clock(measure);
     *out = measure;
     return QVT_OK;
 }

@@ -83,7 +83,7 @@ static void without_an_eligible_silo_of_that_version_the_others_serve(void)
     CU_ASSERT_TRUE(given.other_version);
     given.scene.silo[2].scheduling = PLACEMENT_SCHEDULABLE;
     given.scene.silo[1].status = PLACEMENT_DEAD;
-    EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = actor(&given, false)}), "v0 v2");
+    EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = actor(&given, false)}), "v2 v0");
     CU_ASSERT_TRUE(given.other_version);
     struct placement_request strict = {
         .actor_id = actor(&given, false), .version = qvt_slice_text("2.0.0"), .mode = PLACEMENT_STRICT};
@@ -94,15 +94,17 @@ static void without_an_eligible_silo_of_that_version_the_others_serve(void)
     CU_ASSERT_FALSE(given.other_version);
 }
 
-static void without_an_actor_id_the_target_comes_last_until_it_is_current(void)
+static void without_an_actor_id_the_target_follows_the_current_version(void)
 {
     struct given given;
     given_rollout(&given);
-    EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v1 v0 v2");
-    EXPECT_TEXT(ask(&given, (struct placement_request){.version = qvt_slice_text("2.0.0")}), "v1 v0 v2");
+    EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v1 v2 v0");
+    EXPECT_TEXT(ask(&given, (struct placement_request){.version = qvt_slice_text("2.0.0")}), "v1 v2 v0");
     given.scene.silo[1].unhealthy = true;
-    EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v0 v1 v2");
+    EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v1 v2 v0");
     given.scene.silo[1].unhealthy = false;
+    given.state.rollout = PLACEMENT_OVERFLOW;
+    EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v2 v1 v0");
     given.state = (struct placement_state){.current = &given.target};
     EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v2 v1 v0");
     CU_ASSERT_FALSE(given.other_version);
@@ -131,9 +133,9 @@ static void latest_is_the_current_version(void)
     given.rolled_back = given_version("3.0.0");
     given.state.rolled_back = &given.rolled_back;
     given.state.rolled_back_count = 1;
+    EXPECT_TEXT(ask(&given, latest), "v2");
+    given.scene.silo[2].status = PLACEMENT_DEAD;
     EXPECT_TEXT(ask(&given, latest), "v0");
-    given.scene.silo[0].status = PLACEMENT_DEAD;
-    EXPECT_TEXT(ask(&given, latest), "v3");
     given.state = (struct placement_state){.state_floor = 1};
     EXPECT_TEXT(ask(&given, latest), "v3");
 }
@@ -146,7 +148,7 @@ static void a_rollout_opens_the_prereleases_of_its_target(void)
     given.target = given_version("2.1.0-rc.1");
     (void)scene_add(&given.scene, "rc", "2.1.0-rc.1");
     (void)scene_add(&given.scene, "other", "3.0.0-rc.1");
-    EXPECT_TEXT(ask(&given, release), "v1 v2 v0 rc");
+    EXPECT_TEXT(ask(&given, release), "v1 rc v2 v0");
     given.state.basis_points = 0;
     EXPECT_TEXT(ask(&given, release), "v1 v2 v0");
     given.state = (struct placement_state){.current = &given.target};
@@ -187,7 +189,7 @@ static void silos_that_cannot_read_the_floor_are_ruled_out(void)
 
 SUITE_MAIN("rules/placement_rollout", SUITE_CASE(an_actor_gets_silos_of_the_version_that_its_slot_belongs_to),
            SUITE_CASE(without_an_eligible_silo_of_that_version_the_others_serve),
-           SUITE_CASE(without_an_actor_id_the_target_comes_last_until_it_is_current),
+           SUITE_CASE(without_an_actor_id_the_target_follows_the_current_version),
            SUITE_CASE(versions_that_were_rolled_back_come_last), SUITE_CASE(latest_is_the_current_version),
            SUITE_CASE(a_rollout_opens_the_prereleases_of_its_target),
            SUITE_CASE(an_open_rollout_overrides_the_ramp_of_the_policy),

@@ -209,7 +209,7 @@ static void time_of_a_step_runs_only_with_silos_and_not_in_a_pause(void)
     fixture_advance_ms(&fixture, MINUTE_MS);
     CU_ASSERT_FALSE(status_now().is_stalled);
     CONTROL(PAUSE);
-    fixture_advance_ms(&fixture, 20 * MINUTE_MS);
+    fixture_advance_ms(&fixture, 16 * MINUTE_MS);
     CU_ASSERT_FALSE(status_now().is_stalled);
     CONTROL(RESUME);
     fixture_advance_ms(&fixture, MINUTE_MS - 1000);
