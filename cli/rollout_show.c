@@ -189,10 +189,7 @@ static enum exit_code show_status(const void *message)
     if (answer->rollout->nothing_compared) {
         table_add_pair(&table, "calls", "nothing was compared: the versions had fewer than 200 calls each");
     }
-    for (size_t i = 0; i < answer->n_warnings; i++) {
-        table_add(&table, "warning");
-        table_add_styled(&table, STYLE_WARNING, "%s", answer->warnings[i]);
-    }
+    show_add_warnings(&table, answer->warnings, answer->n_warnings);
     return table.cell_count > 0 ? table_show(&table) : code;
 }
 

@@ -145,3 +145,11 @@ const char *show_time(const Google__Protobuf__Timestamp *time, char *room)
     room[is_known ? strftime(room, SHOW_TIME_MAX, "%Y-%m-%dT%H:%M:%SZ", &parts) : 0] = '\0';
     return room;
 }
+
+void show_add_warnings(struct table *table, char *const *warnings, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        table_add(table, "warning");
+        table_add_styled(table, STYLE_WARNING, "%s", warnings[i]);
+    }
+}

@@ -48,4 +48,7 @@ const char *show_duration(const Google__Protobuf__Duration *duration, char *room
 /* "2026-01-31T12:00:00Z", in room of SHOW_TIME_MAX bytes; "" for NULL. */
 const char *show_time(const Google__Protobuf__Timestamp *time, char *room);
 
+/* Adds a row for each warning to a table of two columns. */
+void show_add_warnings(struct table *table, char *const *warnings, size_t count);
+
 #endif

@@ -68,6 +68,7 @@ static enum exit_code show(const void *message)
     add_count(&table, "actor types", answer->actor_types, STYLE_PLAIN);
     add_count(&table, "policies", answer->policies, STYLE_PLAIN);
     add_expiry(&table, answer);
+    show_add_warnings(&table, answer->warnings, answer->n_warnings);
     return table_show(&table);
 }
 

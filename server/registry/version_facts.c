@@ -63,7 +63,8 @@ uint32_t registry_type_size(const struct registry *registry, const struct regist
         return 0;
     }
     struct version_facts facts = registry_version_facts(registry, state->actor_type, state->placement.current);
-    return version_facts_size(&facts, find_size_before(registry, state));
+    bool has_silos = facts.silos.offered + facts.others.offered > 0;
+    return has_silos ? version_facts_size(&facts, find_size_before(registry, state)) : 0;
 }
 
 bool registry_version_is_offered(const struct registry *registry, qvt_slice actor_type, const struct semver *version)

@@ -1,6 +1,7 @@
 #include "server/service/handlers.h"
 
 #include "server/service/read.h"
+#include "server/service/rollout_words.h"
 
 /* Fields of GetClusterStatusResponse and StatusCount. */
 enum {
@@ -12,6 +13,7 @@ enum {
     STATUS_EXPIRY_PAUSED = 9,
     STATUS_EXPIRY_PAUSE = 10,
     STATUS_EXPIRY_PAUSE_LEFT = 11,
+    STATUS_WARNINGS = 12,
     COUNT_STATUS = 1,
     COUNT_SILOS = 2
 };
@@ -46,6 +48,7 @@ static qvt_status get_status(struct read *read, const void *message, qvt_error *
     encode_uint(encoder, STATUS_POLICIES, counts->policies);
     encode_uint(encoder, STATUS_EXPIRY_PAUSED, counts->expiry_paused);
     encode_rest(read);
+    rollout_warn_of_types(encoder, STATUS_WARNINGS, read->registry);
     return QVT_OK;
 }
 

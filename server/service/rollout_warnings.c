@@ -11,6 +11,9 @@
 #define CALLERS_NAMED 5u
 #define CALLERS_READ 256u
 
+/* The status of a cluster names so many types. */
+#define TYPES_NAMED 100u
+
 typedef Quark__Version__V1__RolloutType type_message;
 
 #define WARN(encoder, field, ...)                                                                                      \
@@ -181,6 +184,20 @@ void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct
         if (state != NULL && state->placement.current != NULL) {
             warn_of_current(encoder, field, registry, state);
         }
+    }
+}
+
+void rollout_warn_of_types(struct encoder *encoder, uint32_t field, const struct registry *registry)
+{
+    const struct image *image = registry_record_after(registry, RECORD_ACTOR_TYPE, qvt_slice_make(NULL, 0));
+    for (unsigned named = 0; named < TYPES_NAMED && image != NULL && image_kind(image) == RECORD_ACTOR_TYPE;
+         image = registry_record_after(registry, RECORD_ACTOR_TYPE, image_key(image))) {
+        const struct registry_type_state *state = registry_type_state(registry, image_key(image));
+        size_t len = encoder->out->len;
+        if (registry_type_size(registry, state) > 0) {
+            warn_of_current(encoder, field, registry, state);
+        }
+        named += encoder->out->len > len ? 1 : 0;
     }
 }
 

@@ -18,7 +18,10 @@ void rollout_describe_wait(char out[ROLLOUT_WORDS_MAX], const rollout_message *r
 void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct registry *registry,
                            const rollout_message *rollout);
 
-/* The same, and of types that cannot be compared, and of policies that keep callers of the version before from the target. */
+/* The same for all types of the cluster that still have silos. */
+void rollout_warn_of_types(struct encoder *encoder, uint32_t field, const struct registry *registry);
+
+/* As rollout_warn_of_silos, and of types that cannot be compared, and of policies that keep callers of the version before from the target. */
 void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
                            struct demand *demand, const rollout_message *rollout);
 

@@ -24,6 +24,7 @@ struct measure {
     struct calls_step step;
     struct rollout_evidence evidence;
     bool time_runs;
+    bool may_step;            /* at the last tick */
     bool has_silos;           /* every type has a silo of the target */
     int64_t ticked_us;        /* store_monotonic_us */
     int64_t reports_since_us; /* the same: silos must report after it; INT64_MAX: they have */
@@ -54,14 +55,19 @@ static uint32_t count_crashed(const rollout_message *rollout)
 
 /* ---- time ---- */
 
+/* If steps are held although they were not before, the store has had a fail-over. */
 static void tick(struct measure *measure)
 {
     int64_t now_us = store_monotonic_us(store_of(measure));
     int64_t gap_us = now_us - measure->ticked_us;
-    measure->ticked_us = now_us;
-    if (!replica_may_step(measure->calls->exchange.replica)) {
+    bool is_cut_off = replica_mirror_age_ms(measure->calls->exchange.replica) > 0;
+    bool may_step = replica_may_step(measure->calls->exchange.replica);
+    if (is_cut_off || (measure->may_step && !may_step)) {
         measure->reports_since_us = now_us;
-    } else if (gap_us <= GAP_MAX_US) {
+    }
+    measure->ticked_us = now_us;
+    measure->may_step = may_step;
+    if (!is_cut_off && gap_us <= GAP_MAX_US) {
         measure->counted_us += gap_us;
         measure->evidence.time_us += measure->time_runs ? gap_us : 0;
     }

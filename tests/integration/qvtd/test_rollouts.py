@@ -246,6 +246,7 @@ class Rollouts(harness.TestCase):
             self.register(f"new-{i}", "2.0.0")
             self.ok("DELETE", f"/v1/silos/old-{i}")
         harness.until(lambda: "takes 66.66% of them without a rollout" in " ".join(self.rollout().get("warnings", [])))
+        self.assertEqual(self.ok("GET", "/v1/status")["warnings"], self.rollout()["warnings"])
         self.assertAlmostEqual(len(self.actors_at("2.0.0")) / ACTORS, 2 / 3, delta=0.1)
 
     def test_states_that_the_version_before_cannot_read_freeze_the_rollout(self):

@@ -33,6 +33,9 @@ class TestRollouts(redis_harness.TestCase):
         self.post("/v1/rollouts", {"rollout": rollout})
 
     def rollout(self, server):
+        """The new silos send heartbeats, because a tracker that lost Redis for a moment waits for them."""
+        for i in range(2):
+            server.curl("POST", f"/v1/silos/silo-2.0.0-{i}/heartbeat", {})
         return server.curl("GET", "/v1/actor-types/Order/rollout").json.get("rollout", {"state": "unknown"})
 
     def expect_each_step_once(self):
@@ -81,7 +84,7 @@ class TestRollouts(redis_harness.TestCase):
         def is_frozen():
             self.report(self.one, "1.0.0", ok=1000)
             self.report(self.two, "2.0.0", ok=80, failed=20)
-            return self.rollout(self.one)["state"] == "ROLLOUT_STATE_FROZEN"
+            return self.one.curl("GET", "/v1/actor-types/Order/rollout").json["rollout"]["state"] == "ROLLOUT_STATE_FROZEN"
 
         until(is_frozen)
 

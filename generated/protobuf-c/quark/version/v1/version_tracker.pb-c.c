@@ -8262,7 +8262,7 @@ const ProtobufCMessageDescriptor quark__version__v1__status_count__descriptor =
   (ProtobufCMessageInit) quark__version__v1__status_count__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__get_cluster_status_response__field_descriptors[11] =
+static const ProtobufCFieldDescriptor quark__version__v1__get_cluster_status_response__field_descriptors[12] =
 {
   {
     "position",
@@ -8396,6 +8396,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__get_cluster_status_res
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "warnings",
+    12,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__GetClusterStatusResponse, n_warnings),
+    offsetof(Quark__Version__V1__GetClusterStatusResponse, warnings),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__get_cluster_status_response__field_indices_by_name[] = {
   6,   /* field[6] = actor_types */
@@ -8409,11 +8421,12 @@ static const unsigned quark__version__v1__get_cluster_status_response__field_ind
   3,   /* field[3] = silos */
   4,   /* field[4] = suspect_silos */
   5,   /* field[5] = unhealthy_silos */
+  11,   /* field[11] = warnings */
 };
 static const ProtobufCIntRange quark__version__v1__get_cluster_status_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__get_cluster_status_response__descriptor =
 {
@@ -8423,7 +8436,7 @@ const ProtobufCMessageDescriptor quark__version__v1__get_cluster_status_response
   "Quark__Version__V1__GetClusterStatusResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__GetClusterStatusResponse),
-  11,
+  12,
   quark__version__v1__get_cluster_status_response__field_descriptors,
   quark__version__v1__get_cluster_status_response__field_indices_by_name,
   1,  quark__version__v1__get_cluster_status_response__number_ranges,

@@ -1145,10 +1145,15 @@ struct  Quark__Version__V1__GetClusterStatusResponse
    * How long this can still last. Absent if nobody knows, or if there is no pause.
    */
   Google__Protobuf__Duration *expiry_pause_left;
+  /*
+   * For people: at most 100 types whose current version has too few silos for its actors.
+   */
+  size_t n_warnings;
+  char **warnings;
 };
 #define QUARK__VERSION__V1__GET_CLUSTER_STATUS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_cluster_status_response__descriptor) \
-    , NULL, NULL, NULL, 0,NULL, 0, 0, 0, 0, 0, QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_UNSPECIFIED, NULL }
+    , NULL, NULL, NULL, 0,NULL, 0, 0, 0, 0, 0, QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_UNSPECIFIED, NULL, 0,NULL }
 
 
 struct  Quark__Version__V1__ListClustersRequest
