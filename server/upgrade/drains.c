@@ -45,6 +45,9 @@ static int64_t judge(const struct drains *drains, struct open_drain *open, int64
     int64_t cached_us = open->announced_us + (int64_t)drains->acks.source.cache_ttl_ms * 1000;
     int64_t held_us = cached_us;
     int64_t late_us = open->announced_us + drain->timeout_us;
+    if (drain->awaited_until_us != 0) {
+        return INT64_MAX; /* it was put back, and waits until its silo registers again */
+    }
     if (!open->is_seen) {
         open->is_seen = true;
         open->found_us = drains->acks.own.found_us;
@@ -86,8 +89,8 @@ static struct open_drain *next_queued(const struct drains *drains, const struct 
     struct open_drain *open;
     struct open_drain *next = NULL;
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
-        if (open->drain.phase == DRAIN_QUEUED && (last == NULL || is_before(last, open)) &&
-            (next == NULL || is_before(open, next))) {
+        if (open->drain.phase == DRAIN_QUEUED && open->drain.awaited_until_us == 0 &&
+            (last == NULL || is_before(last, open)) && (next == NULL || is_before(open, next))) {
             next = open;
         }
     }
@@ -164,7 +167,8 @@ static void note_needs(const struct drains *drains, const struct open_drain *beg
     size_t cursor = 0;
     struct open_drain *open;
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
-        if (open == begins || open->drain.phase != DRAIN_QUEUED || open->drain.forced) {
+        if (open == begins || open->drain.phase != DRAIN_QUEUED || open->drain.forced ||
+            open->drain.awaited_until_us != 0) {
             continue;
         }
         if (is_check_due(drains, open, now_us)) {

@@ -2,7 +2,8 @@
  * suspicion begins the count of fresh calls.
  *
  * Each tracker keeps the step's time itself, and the record only gets it now and then. The time runs only while the tracker can
- * count calls. It does not run while the store is out of reach, or while the process stands still. */
+ * count calls. It does not run while the store is out of reach, while silos register again after the store was emptied, or while
+ * the process stands still. */
 #include "server/upgrade/measure.h"
 
 #include <stdlib.h>
@@ -60,7 +61,7 @@ static void tick(struct measure *measure)
 {
     int64_t now_us = store_monotonic_us(store_of(measure));
     int64_t gap_us = now_us - measure->ticked_us;
-    bool is_cut_off = replica_mirror_age_ms(measure->calls->exchange.replica) > 0;
+    bool is_cut_off = replica_age_ms(measure->calls->exchange.replica) > 0;
     bool may_step = replica_may_step(measure->calls->exchange.replica);
     if (is_cut_off || (measure->may_step && !may_step)) {
         measure->reports_since_us = now_us;

@@ -158,6 +158,11 @@ void types_turn(struct types *types, int64_t now_us)
         return;
     }
     types->has_news = false;
+    /* After the store was emptied, silos are missing only because they have not registered again yet. */
+    if (!replica_may_step(types->replica) || replica_age_ms(types->replica) > 0) {
+        types->next_us = now_us + RETRY_US;
+        return;
+    }
     types->next_us = INT64_MAX;
     types->may_look_us = now_us + LOOK_EVERY_US;
     const struct image *image = registry_record_after(registry, RECORD_ACTOR_TYPE, qvt_slice_make(NULL, 0));

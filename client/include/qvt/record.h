@@ -150,7 +150,8 @@ typedef enum qvt_change_event {
     QVT_CHANGE_HOLD_ENDED,
     QVT_CHANGE_MOVE_GIVEN_UP,
     QVT_CHANGE_ROLLOUT_NOTED,
-    QVT_CHANGE_SHARES_CHANGED
+    QVT_CHANGE_SHARES_CHANGED,
+    QVT_CHANGE_DECISIONS_PUT_BACK
 } qvt_change_event;
 
 /* One committed step of a cluster. */
