@@ -63,11 +63,11 @@ public sealed class CutTrackerTests : TrackerTest
         await using var watch = new ClusterWatch(client);
         await Wait.Until(() => watch.IsLive && watch.Snapshot?.Silo("first") is { Scheduling: Scheduling.Cordoned });
 
-        // The first tracker does not know of the cordon.
+        // The first tracker does not know of the cordon. The watch tries it between two tries at the other one.
         await Cut(otherLink, other);
         var waited = Stopwatch.StartNew();
-        long watches = await Metric(Tracker, "qvt_watches_total");
-        await Wait.Until(async () => await Metric(Tracker, "qvt_watches_total") >= watches + 3);
+        long watches = await Metric(other, "qvt_watches_total");
+        await Wait.Until(async () => await Metric(other, "qvt_watches_total") >= watches + 3);
         Assert.True(waited.ElapsedMilliseconds >= 400, "the watch must pause for at least 100 ms before each try");
         Assert.False(watch.IsLive);
         Assert.Equal(Scheduling.Cordoned, watch.Snapshot?.Silo("first")?.Scheduling);

@@ -107,7 +107,7 @@ public sealed class ClusterWatch : IAsyncDisposable
         await foreach (WatchResponse message in call.ResponseStream.ReadAllAsync())
         {
             silence.CancelAfter(LongestSilence);
-            if (message.Progress?.Age is not null || (message.Reset is not null && snapshot is not null && await IsCutAsync()))
+            if (message.Progress?.Age is not null)
             {
                 throw new RpcException(new Status(StatusCode.Unavailable, "the tracker is cut from its store"));
             }
@@ -128,10 +128,6 @@ public sealed class ClusterWatch : IAsyncDisposable
             }
         }
         throw new RpcException(new Status(StatusCode.Unavailable, "the tracker ended the watch"));
-
-        // A walk does not say how old its records are. Those of a cut tracker may be older than the snapshot, and lack a rollback.
-        async Task<bool> IsCutAsync() =>
-            (await tracker.GetClusterStatusAsync(new() { Cluster = client.Cluster }, options.WithDeadline(client.Deadline))).Age is not null;
 
         // If a write fails, the call is over, and the next read tells why.
         async Task SendAsync(WatchRequest request) =>

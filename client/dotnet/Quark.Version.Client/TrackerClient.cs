@@ -37,8 +37,6 @@ public sealed class TrackerClient : IDisposable
 
     internal ILogger Logger { get; }
 
-    internal DateTime Deadline => DateTime.UtcNow + settings.CallTimeout;
-
     /// <summary>
     /// Calls any unary method with the token and a deadline. After a transient error, it asks each other tracker once.
     /// Give a write a <c>RequestId</c>, so that this is safe.
@@ -55,7 +53,7 @@ public sealed class TrackerClient : IDisposable
                 T answer = default!;
                 int index = await UseTrackerAsync(async (tracker, options) =>
                 {
-                    using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(Deadline));
+                    using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(DateTime.UtcNow + settings.CallTimeout));
                     answer = await call.ConfigureAwait(false);
                 }, cancel).ConfigureAwait(false);
                 if (answer is IMessage message && message.Descriptor.FindFieldByName("age")?.Accessor.HasValue(message) == true)
