@@ -80,14 +80,33 @@ static const char *find_hold(const rollout_message *rollout)
     return NULL;
 }
 
+/* The same for what only the tracker knows. Each silo that is let in replaces one of the current version, so between two steps the
+ * share must be free to follow. */
+static const char *find_wait(const struct rollout_view *view)
+{
+    enum rollout_wait wait = view->plan.waits_for;
+    if (view->evidence == NULL) {
+        return NULL;
+    }
+    if (view->evidence->may_lack_silos) {
+        return "waits for silos to register again, because the store lost them";
+    }
+    bool is_share_held = wait == ROLLOUT_WAITS_FOR_REPORTS || wait == ROLLOUT_WAITS_FOR_ANSWERS;
+    return view->question.has_passed && is_share_held ? "waits for calls of the target before its share may grow"
+                                                      : NULL;
+}
+
 static qvt_status check_target(struct draft *draft, const struct registry_silo *silo, const struct offer *offer,
                                const rollout_message *rollout)
 {
     const struct registry *registry = draft->batch->registry;
+    const struct rollout_witness *witness = draft->witness;
     const char *hold = find_hold(rollout);
     struct rollout_view view;
     char why[160];
-    qvt_status status = rollout_view_init(&view, registry, rollout, NULL);
+    qvt_status status =
+        rollout_view_init(&view, registry, rollout, witness == NULL ? NULL : witness->evidence(witness->data, rollout));
+    hold = status == QVT_OK && hold == NULL ? find_wait(&view) : hold;
     if (status == QVT_OK && hold == NULL && !is_needed(registry, silo, rollout, &view, &offer->version)) {
         hold = "has enough silos for now: wait until it needs more";
     }

@@ -13,6 +13,7 @@ struct rollout_type_evidence {
 struct rollout_evidence {
     int64_t time_us; /* how much of the step's time has run */
     bool lacks_reports;
+    bool may_lack_silos;                 /* the store was emptied, and not all silos may have registered again */
     struct rollout_type_evidence *types; /* one for each of the rollout's types */
 };
 

@@ -304,6 +304,7 @@ const struct rollout_evidence *measure_evidence(struct measure *measure, const r
     }
     tick(measure);
     measure->evidence.lacks_reports = lacks_reports(measure);
+    measure->evidence.may_lack_silos = replica_age_ms(measure->calls->exchange.replica) > 0;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         judge_type(measure, i);
     }

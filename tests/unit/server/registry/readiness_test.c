@@ -3,17 +3,31 @@
 
 #include <CUnit/CUnit.h>
 
+#include "server/registry/rollout_view.h"
 #include "server/registry/version_facts.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/rollout_scene.h"
 
-static qvt_status check_ready(struct scene *scene, const char *silo_id)
+static const struct rollout_evidence *tell_evidence(void *data, const rollout_message *rollout)
+{
+    (void)rollout;
+    return data;
+}
+
+/* evidence NULL: the tracker has none. */
+static qvt_status check_ready_with(struct scene *scene, const char *silo_id, struct rollout_evidence *evidence)
 {
     Quark__Version__V1__CheckSiloReadyRequest request;
     quark__version__v1__check_silo_ready_request__init(&request);
     request.silo_id = text(silo_id);
-    const struct command command = {.kind = COMMAND_NOTE_READY, .note_ready = &request};
+    const struct rollout_witness witness = {.evidence = tell_evidence, .data = evidence};
+    const struct command command = {.kind = COMMAND_NOTE_READY, .witness = &witness, .note_ready = &request};
     return scene_run(scene, &command);
+}
+
+static qvt_status check_ready(struct scene *scene, const char *silo_id)
+{
+    return check_ready_with(scene, silo_id, NULL);
 }
 
 /* ---- readiness ---- */
@@ -63,6 +77,45 @@ static void deployment_waits_until_a_step_needs_its_silos(void)
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     CU_ASSERT_EQUAL(check_ready(&scene, "next1"), QVT_FAILED_PRECONDITION);
     CU_ASSERT_EQUAL(check_ready(&scene, "third1"), QVT_OK);
+    scene_deinit(&scene);
+}
+
+static void nobody_is_let_in_while_the_share_cannot_follow(void)
+{
+    struct scene scene;
+    struct start start;
+    struct rollout_type_evidence type = {.verdict.move = VERDICT_STAYS};
+    struct rollout_evidence evidence = {.lacks_reports = true, .types = &type};
+    scene_begin_rollouts(&scene, &start, 10);
+    given_step(&start, 1000, 60);
+    given_step(&start, 10000, 60);
+    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    scene_register_many(&scene, "new", 1, "Order=2.0.0");
+    CU_ASSERT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_OK); /* the step itself needs it */
+    scene_register_many(&scene, "next", 2, "Order=2.0.0");
+    scene_move(&scene, "Order", NULL);
+    CU_ASSERT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_FAILED_PRECONDITION);
+    evidence.lacks_reports = false;
+    type.verdict.is_silent = true;
+    CU_ASSERT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_FAILED_PRECONDITION);
+    type.verdict.is_silent = false;
+    CU_ASSERT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_OK);
+    scene_deinit(&scene);
+}
+
+static void nobody_is_let_in_while_silos_return_to_an_emptied_store(void)
+{
+    struct scene scene;
+    struct start start;
+    struct rollout_type_evidence type = {.verdict.move = VERDICT_STAYS};
+    struct rollout_evidence evidence = {.may_lack_silos = true, .types = &type};
+    scene_begin_rollouts(&scene, &start, 6);
+    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    scene_register_many(&scene, "new", 1, "Order=2.0.0");
+    CU_ASSERT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_FAILED_PRECONDITION);
+    CU_ASSERT_EQUAL(check_ready_with(&scene, "old1", &evidence), QVT_OK);
+    evidence.may_lack_silos = false;
+    CU_ASSERT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_OK);
     scene_deinit(&scene);
 }
 
@@ -237,6 +290,8 @@ static void oldest_closed_rollouts_are_deleted_and_numbers_go_on(void)
 
 SUITE_MAIN("server/registry/readiness", SUITE_CASE(ready_silo_stays_ready_with_one_change),
            SUITE_CASE(deployment_waits_until_a_step_needs_its_silos),
+           SUITE_CASE(nobody_is_let_in_while_the_share_cannot_follow),
+           SUITE_CASE(nobody_is_let_in_while_silos_return_to_an_emptied_store),
            SUITE_CASE(silos_of_a_frozen_or_rolled_back_version_are_not_ready),
            SUITE_CASE(rollout_that_would_strand_actors_needs_one_way),
            SUITE_CASE(target_whose_states_turn_out_unreadable_gets_no_actors),
