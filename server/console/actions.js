@@ -63,10 +63,6 @@ export const resumeExpiry = silent => ({
   write: () => ({ method: 'POST', path: ['expiry', 'resume'], command: 'expiry resume', operands: [] }),
 });
 
-/** What an operator decides on. It stays the same when the tracker only notes the step's time and calls. @param {Rollout} rollout */
-const standing = ({ state, step, changedAt, crashes, actorTypes }) => JSON.stringify(
-  [state, step, changedAt, crashes?.processes, actorTypes.map(type => type.suspicion?.revision)]);
-
 /** @param {Rollout} rollout @returns {Action[]} */
 export function rolloutActions(rollout) {
   const { actorType } = rollout.actorTypes[0];
@@ -74,11 +70,10 @@ export function rolloutActions(rollout) {
   const control = (label, action, effect) => ({
     label, title: `${label} ${typesOf(rollout)} ${rollout.targetVersion}`, effect, dangerous: action === 'ROLLOUT_ACTION_ROLL_BACK',
     write() {
-      const newest = lastRollout(actorType);
-      if (newest?.number !== rollout.number) throw new Error('Another rollout of this type has begun. Close this dialog, and look at it.');
+      if (lastRollout(actorType)?.number !== rollout.number) throw new Error('Another rollout of this type has begun. Close this dialog, and look at it.');
       // The etag keeps an action from meeting another state than the dialog names. A step must not get in the way of a stop.
       const stops = isOpen(rollout) && (action === 'ROLLOUT_ACTION_PAUSE' || action === 'ROLLOUT_ACTION_ROLL_BACK');
-      const ifMatch = stops ? '' : (standing(newest) === standing(rollout) ? newest : rollout).etag;
+      const ifMatch = stops ? '' : rollout.etag;
       return { method: 'POST', path: ['actor-types', actorType, 'rollout'], body: { action, ifMatch },
         command: `rollout ${label.toLowerCase().replace(' ', '')}`, operands: [actorType], flags: { 'if-match': ifMatch } };
     },

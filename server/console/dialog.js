@@ -1,12 +1,11 @@
 // The buttons of actions, and the dialog that says what an action does before it is done.
-import { pause, renewAnswers } from './answers.js';
+import { renewAnswers } from './answers.js';
 import { inCluster, Refusal, send } from './api.js';
 import { identity } from './cluster.js';
 import { h, redraw } from './dom.js';
 import { command, failure, field, note } from './parts.js';
 
 const OUTCOME_MS = 6000;
-const WATCH_DELAY_MS = 500; // a change has usually reached the page after this time
 
 /** @typedef {{ action: Action, form: FormData, shown?: boolean, busy?: boolean, error?: string }} Open */
 /** @type {Open | undefined} */
@@ -63,23 +62,6 @@ function writeOf({ action, form }) {
   }
 }
 
-/**
- * The record may get a new etag while the request is on its way. If the action accepts that etag, it is sent again.
- * @param {Open} state @param {Write} write @returns {Promise<{ warnings?: string[] }>}
- */
-async function deliver(state, write) {
-  try {
-    return await send(write.method, inCluster(...write.path), write.body ?? {});
-  } catch (error) {
-    const etag = write.flags?.['if-match'];
-    if (!etag || !(error instanceof Refusal) || error.status !== 409) throw error;
-    await pause(WATCH_DELAY_MS);
-    const again = writeOf(state);
-    if (again instanceof Error || again.flags?.['if-match'] === etag) throw error;
-    return deliver(state, again);
-  }
-}
-
 /** @param {Open} state */
 async function submit(state) {
   const write = writeOf(state);
@@ -89,7 +71,7 @@ async function submit(state) {
   state.busy = true;
   lastWho = String(state.form.get('who') ?? '');
   try {
-    const { warnings = [] } = await deliver(state, write);
+    const { warnings = [] } = await send(write.method, inCluster(...write.path), write.body ?? {});
     if (open === state) element().close();
     tell({ title: state.action.begun ?? `Done: ${state.action.title}`, warnings });
   } catch (error) {

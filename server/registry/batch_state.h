@@ -150,6 +150,10 @@ void draft_take_back(struct draft *draft, size_t index);
  * message. */
 QVT_MUST_CHECK qvt_status draft_put_message(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
                                             ProtobufCMessage *message);
+
+/* The same, but the message keeps its etag, so the change does not get in the way of a write with if_match. */
+QVT_MUST_CHECK qvt_status draft_put_note(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
+                                         ProtobufCMessage *message);
 QVT_MUST_CHECK qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t number, const char *text);
 
 /* Puts the same record again. It must not be that of a silo or of homes. */

@@ -29,24 +29,24 @@ static struct image *next_of(const struct registry *registry, const struct image
     return image != NULL && image_kind(image) == image_kind(last) ? image : NULL;
 }
 
-static bool is_missing(const struct weighing *comparison, const struct audit_view *entry)
+static bool is_missing(const struct weighing *weighing, const struct audit_view *entry)
 {
-    return entry->number >= comparison->first_number && audit_index_find(&comparison->new_entries, entry) == NULL;
+    return entry->number >= weighing->first_number && audit_index_find(&weighing->new_entries, entry) == NULL;
 }
 
-static void extend_trail(const struct weighing *comparison, struct decision_trail *trail,
+static void extend_trail(const struct weighing *weighing, struct decision_trail *trail,
                          const struct audit_view *entry, enum audit_effect effect)
 {
-    bool lacks_it = is_missing(comparison, entry);
+    bool lacks_it = is_missing(weighing, entry);
     trail->lacks_entry = trail->lacks_entry || lacks_it;
     if (entry->time_us < trail->last_us) {
         return;
     }
     trail->last_us = entry->time_us;
     if (effect == AUDIT_DECIDES) {
-        const struct image *stored = audit_index_find(&comparison->new_entries, entry);
+        const struct image *stored = audit_index_find(&weighing->new_entries, entry);
         bool was_put_back = stored != NULL && image_origin(stored).time_us != entry->time_us;
-        trail->lacks_origin = lacks_it || was_put_back || comparison->was_emptied;
+        trail->lacks_origin = lacks_it || was_put_back || weighing->was_emptied;
     }
 }
 
@@ -56,58 +56,58 @@ static bool is_lost(const struct decision_trail *trail)
 }
 
 /* *out NULL: `before` has no record of the silo. */
-static qvt_status list_silo(struct weighing *comparison, qvt_slice silo_id, struct lost_silo **out)
+static qvt_status list_silo(struct weighing *weighing, qvt_slice silo_id, struct lost_silo **out)
 {
-    const struct registry_silo *silo = registry_silo(comparison->before, silo_id);
-    struct image *drain = registry_drain(comparison->before, silo_id).image;
+    const struct registry_silo *silo = registry_silo(weighing->before, silo_id);
+    struct image *drain = registry_drain(weighing->before, silo_id).image;
     bool is_known = silo != NULL || drain != NULL;
-    *out = is_known ? decisions_keep_silo(&comparison->all, silo == NULL ? NULL : silo->image, drain) : NULL;
+    *out = is_known ? decisions_keep_silo(&weighing->all, silo == NULL ? NULL : silo->image, drain) : NULL;
     return is_known && *out == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
-static qvt_status list_entry(struct weighing *comparison, const struct audit_view *entry)
+static qvt_status list_entry(struct weighing *weighing, const struct audit_view *entry)
 {
     enum audit_effect on_mark = audit_effect_on_mark(entry);
     enum audit_effect on_drain = audit_effect_on_drain(entry);
     struct lost_silo *silo = NULL;
     struct lost_rollout *rollout = entry->kind == RECORD_ROLLOUT
-                                       ? decisions_find_rollout(&comparison->all, audit_rollout_identity(entry->after))
+                                       ? decisions_find_rollout(&weighing->all, audit_rollout_identity(entry->after))
                                        : NULL;
     if (rollout != NULL) {
-        extend_trail(comparison, &rollout->trail, entry, audit_effect_on_rollout(entry));
+        extend_trail(weighing, &rollout->trail, entry, audit_effect_on_rollout(entry));
     }
     if (on_mark != AUDIT_LEAVES || on_drain != AUDIT_LEAVES) {
-        QVT_TRY(list_silo(comparison, entry->key, &silo));
+        QVT_TRY(list_silo(weighing, entry->key, &silo));
     }
     if (silo != NULL && on_mark != AUDIT_LEAVES) {
-        extend_trail(comparison, &silo->mark_trail, entry, on_mark);
+        extend_trail(weighing, &silo->mark_trail, entry, on_mark);
     }
     if (silo != NULL && on_drain != AUDIT_LEAVES) {
-        extend_trail(comparison, &silo->drain_trail, entry, on_drain);
+        extend_trail(weighing, &silo->drain_trail, entry, on_drain);
     }
     return QVT_OK;
 }
 
-static qvt_status list_all(struct weighing *comparison)
+static qvt_status list_all(struct weighing *weighing)
 {
-    const struct registry *before = comparison->before;
+    const struct registry *before = weighing->before;
     struct lost_silo *listed;
     for (struct image *image = first_of(before, RECORD_ROLLOUT); image != NULL; image = next_of(before, image)) {
-        if (decisions_keep_rollout(&comparison->all, image) == NULL) {
+        if (decisions_keep_rollout(&weighing->all, image) == NULL) {
             return QVT_NO_MEMORY;
         }
     }
     for (struct image *image = first_of(before, RECORD_SILO); image != NULL; image = next_of(before, image)) {
         QVT_TRY(decisions_mark_of(image) == PLACEMENT_SCHEDULING_UNSPECIFIED
                     ? QVT_OK
-                    : list_silo(comparison, image_key(image), &listed));
+                    : list_silo(weighing, image_key(image), &listed));
     }
     for (struct image *image = first_of(before, RECORD_DRAIN); image != NULL; image = next_of(before, image)) {
-        QVT_TRY(list_silo(comparison, image_key(image), &listed));
+        QVT_TRY(list_silo(weighing, image_key(image), &listed));
     }
     for (struct image *image = first_of(before, RECORD_AUDIT); image != NULL; image = next_of(before, image)) {
         const struct audit_view entry = audit_view(image);
-        QVT_TRY(list_entry(comparison, &entry));
+        QVT_TRY(list_entry(weighing, &entry));
     }
     return QVT_OK;
 }
@@ -122,22 +122,22 @@ static bool has_rollout(const struct registry *registry, uint64_t identity)
 }
 
 /* The end of a rollout also comes back if the start of the next one does. */
-static qvt_status choose_rollout(const struct weighing *comparison, struct lost_rollout *known)
+static qvt_status choose_rollout(const struct weighing *weighing, struct lost_rollout *known)
 {
     const Quark__Version__V1__Rollout *rollout = image_message(known->image);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
-        const struct registry_type_state *state = registry_type_state(comparison->before, actor_type);
-        if (state != NULL && registry_last_rollout(comparison->before, actor_type) == known->image) {
+        const struct registry_type_state *state = registry_type_state(weighing->before, actor_type);
+        if (state != NULL && registry_last_rollout(weighing->before, actor_type) == known->image) {
             QVT_TRY(images_put(&known->states, state->image));
         }
     }
     bool has_successor = known->states.table.count < rollout->n_actor_types;
-    bool is_gone = comparison->was_emptied && !has_rollout(comparison->after, known->identity);
+    bool is_gone = weighing->was_emptied && !has_rollout(weighing->after, known->identity);
     if (!is_lost(&known->trail) && !(has_successor && known->trail.lacks_entry) && !is_gone) {
         return QVT_OK;
     }
-    struct lost_rollout *lost = decisions_keep_rollout(comparison->decisions, known->image);
+    struct lost_rollout *lost = decisions_keep_rollout(weighing->decisions, known->image);
     if (lost == NULL) {
         return QVT_NO_MEMORY;
     }
@@ -149,20 +149,20 @@ static qvt_status choose_rollout(const struct weighing *comparison, struct lost_
 
 /* Silos are not part of the change that makes an emptied store anew. So the store may have the audit entry of a mark or a
  * drain, and still lack it. */
-static qvt_status choose_silo(const struct weighing *comparison, struct lost_silo *known)
+static qvt_status choose_silo(const struct weighing *weighing, struct lost_silo *known)
 {
-    const struct registry_silo *stored = registry_silo(comparison->after, lost_silo_id(known));
+    const struct registry_silo *stored = registry_silo(weighing->after, lost_silo_id(known));
     enum placement_scheduling mark = decisions_mark_of(known->silo);
     bool lacks_mark = mark != PLACEMENT_SCHEDULING_UNSPECIFIED && (stored == NULL || stored->mark != mark);
-    bool lacks_drain = registry_drain_holds(comparison->before, lost_silo_id(known)) && !registry_silo_drains(stored);
+    bool lacks_drain = registry_drain_holds(weighing->before, lost_silo_id(known)) && !registry_silo_drains(stored);
     known->has_mark =
-        known->silo != NULL && (is_lost(&known->mark_trail) || (comparison->is_other_history && lacks_mark));
+        known->silo != NULL && (is_lost(&known->mark_trail) || (weighing->is_other_history && lacks_mark));
     known->has_drain =
-        known->drain != NULL && (is_lost(&known->drain_trail) || (comparison->is_other_history && lacks_drain));
+        known->drain != NULL && (is_lost(&known->drain_trail) || (weighing->is_other_history && lacks_drain));
     if (!known->has_mark && !known->has_drain) {
         return QVT_OK;
     }
-    struct lost_silo *lost = decisions_keep_silo(comparison->decisions, known->has_mark ? known->silo : NULL,
+    struct lost_silo *lost = decisions_keep_silo(weighing->decisions, known->has_mark ? known->silo : NULL,
                                                  known->has_drain ? known->drain : NULL);
     if (lost == NULL) {
         return QVT_NO_MEMORY;
@@ -172,87 +172,87 @@ static qvt_status choose_silo(const struct weighing *comparison, struct lost_sil
     lost->drain_trail = known->has_drain ? known->drain_trail : lost->drain_trail;
     lost->has_mark = lost->has_mark || known->has_mark;
     lost->has_drain = lost->has_drain || known->has_drain;
-    lost->was_emptied = lost->was_emptied || comparison->was_emptied;
+    lost->was_emptied = lost->was_emptied || weighing->was_emptied;
     return QVT_OK;
 }
 
 /* Whether the entry is about something that comes back. */
-static bool is_chosen(const struct weighing *comparison, const struct audit_view *entry)
+static bool is_chosen(const struct weighing *weighing, const struct audit_view *entry)
 {
     if (entry->kind == RECORD_ROLLOUT) {
-        return decisions_find_rollout(comparison->decisions, audit_rollout_identity(entry->after)) != NULL;
+        return decisions_find_rollout(weighing->decisions, audit_rollout_identity(entry->after)) != NULL;
     }
-    const struct lost_silo *silo = decisions_find_silo(&comparison->all, entry->key);
+    const struct lost_silo *silo = decisions_find_silo(&weighing->all, entry->key);
     return silo != NULL && ((silo->has_mark && audit_effect_on_mark(entry) != AUDIT_LEAVES) ||
                             (silo->has_drain && audit_effect_on_drain(entry) != AUDIT_LEAVES));
 }
 
-static qvt_status choose(struct weighing *comparison)
+static qvt_status choose(struct weighing *weighing)
 {
-    const struct registry *before = comparison->before;
+    const struct registry *before = weighing->before;
     size_t cursor = 0;
     struct lost_silo *silo;
-    for (size_t i = 0; i < comparison->all.rollout_count; i++) {
-        QVT_TRY(choose_rollout(comparison, &comparison->all.rollouts[i]));
+    for (size_t i = 0; i < weighing->all.rollout_count; i++) {
+        QVT_TRY(choose_rollout(weighing, &weighing->all.rollouts[i]));
     }
-    while ((silo = table_next(&comparison->all.silos, &cursor)) != NULL) {
-        QVT_TRY(choose_silo(comparison, silo));
+    while ((silo = table_next(&weighing->all.silos, &cursor)) != NULL) {
+        QVT_TRY(choose_silo(weighing, silo));
     }
     for (struct image *image = first_of(before, RECORD_AUDIT); image != NULL; image = next_of(before, image)) {
         const struct audit_view entry = audit_view(image);
-        if (is_missing(comparison, &entry) && (comparison->was_emptied || is_chosen(comparison, &entry))) {
-            QVT_TRY(decisions_keep_entry(comparison->decisions, image));
+        if (is_missing(weighing, &entry) && (weighing->was_emptied || is_chosen(weighing, &entry))) {
+            QVT_TRY(decisions_keep_entry(weighing->decisions, image));
         }
     }
     return QVT_OK;
 }
 
-static qvt_status keep_ready(const struct weighing *comparison)
+static qvt_status keep_ready(const struct weighing *weighing)
 {
-    struct decisions *decisions = comparison->decisions;
-    const struct registry_silo *silo = registry_silo_after(comparison->before, qvt_slice_make(NULL, 0));
-    for (; comparison->is_other_history && silo != NULL; silo = registry_silo_next(silo)) {
+    struct decisions *decisions = weighing->decisions;
+    const struct registry_silo *silo = registry_silo_after(weighing->before, qvt_slice_make(NULL, 0));
+    for (; weighing->is_other_history && silo != NULL; silo = registry_silo_next(silo)) {
         QVT_TRY(silo->was_ready && silo->status != PLACEMENT_DEAD ? images_put(&decisions->awaited, silo->image)
                                                                   : QVT_OK);
     }
-    silo = registry_silo_after(comparison->after, qvt_slice_make(NULL, 0));
+    silo = registry_silo_after(weighing->after, qvt_slice_make(NULL, 0));
     for (; decisions->awaited.table.count > 0 && silo != NULL; silo = registry_silo_next(silo)) {
         decisions_meet_silo(decisions, silo->image);
     }
     return QVT_OK;
 }
 
-static qvt_status compare(struct weighing *comparison)
+static qvt_status compare(struct weighing *weighing)
 {
-    const struct registry *after = comparison->after;
+    const struct registry *after = weighing->after;
     struct image *first = first_of(after, RECORD_AUDIT);
-    comparison->first_number = first == NULL ? 0 : audit_view(first).number;
-    QVT_TRY(audit_index_new(&comparison->old_entries, comparison->before));
-    QVT_TRY(audit_index_new(&comparison->new_entries, after));
-    QVT_TRY(list_all(comparison));
-    QVT_TRY(choose(comparison));
+    weighing->first_number = first == NULL ? 0 : audit_view(first).number;
+    QVT_TRY(audit_index_new(&weighing->old_entries, weighing->before));
+    QVT_TRY(audit_index_new(&weighing->new_entries, after));
+    QVT_TRY(list_all(weighing));
+    QVT_TRY(choose(weighing));
     for (struct image *image = first; image != NULL; image = next_of(after, image)) {
         const struct audit_view entry = audit_view(image);
-        if (audit_index_find(&comparison->old_entries, &entry) == NULL) {
-            decisions_yield(comparison->decisions, image);
+        if (audit_index_find(&weighing->old_entries, &entry) == NULL) {
+            decisions_yield(weighing->decisions, image);
         }
     }
-    return keep_ready(comparison);
+    return keep_ready(weighing);
 }
 
 qvt_status decisions_compare(struct decisions *decisions, const struct registry *before, const struct registry *after,
                              bool was_emptied)
 {
-    struct weighing comparison = {
+    struct weighing weighing = {
         .decisions = decisions,
         .before = before,
         .after = after,
         .was_emptied = was_emptied,
         .is_other_history = strcmp(registry_head(before)->store_id, registry_head(after)->store_id) != 0,
     };
-    qvt_status status = compare(&comparison);
-    table_deinit(&comparison.old_entries);
-    table_deinit(&comparison.new_entries);
-    decisions_deinit(&comparison.all);
+    qvt_status status = compare(&weighing);
+    table_deinit(&weighing.old_entries);
+    table_deinit(&weighing.new_entries);
+    decisions_deinit(&weighing.all);
     return status;
 }

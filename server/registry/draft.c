@@ -197,9 +197,14 @@ static void *member(ProtobufCMessage *message, unsigned number)
 qvt_status draft_put_message(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
                              ProtobufCMessage *message)
 {
+    *(char **)member(message, RECORD_ETAG) = draft->etag;
+    return draft_put_note(draft, kind, field, key, message);
+}
+
+qvt_status draft_put_note(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key, ProtobufCMessage *message)
+{
     struct buf *value = draft_value(draft);
     *(uint64_t *)member(message, RECORD_MOD_REVISION) = draft->change.position.revision;
-    *(char **)member(message, RECORD_ETAG) = draft->etag;
     QVT_TRY(buf_reserve(value, protobuf_c_message_get_packed_size(message)));
     value->len = protobuf_c_message_pack(message, value->data);
     return draft_put(draft, kind, field, key, message);

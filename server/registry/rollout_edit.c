@@ -226,7 +226,8 @@ static void share_out(struct rollout_edit *edit, type_state_message *state)
     }
 }
 
-/* A note leaves the states alone unless the share grows, because every caller of the types hears of a new state. */
+/* A note keeps the rollout's etag. It leaves the states alone unless the share grows, because every caller of the types hears of a
+ * new state. */
 static qvt_status put_records(struct rollout_edit *edit, bool is_note)
 {
     struct draft *draft = edit->draft;
@@ -239,9 +240,10 @@ static qvt_status put_records(struct rollout_edit *edit, bool is_note)
         edit->changed_at = timestamp_of(draft->now_us);
         rollout->changed_at = &edit->changed_at;
         rollout->step_spent = &edit->step_time;
+        rollout->etag = draft->etag;
     }
-    QVT_TRY(draft_put_message(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
-                              &rollout->base));
+    QVT_TRY(draft_put_note(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
+                           &rollout->base));
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         type_state_message *state = &edit->states[i];
         if (!is_note || state->basis_points != rollout_basis_points(rollout)) {

@@ -17,4 +17,14 @@ struct type_shares type_shares_make(const struct registry *registry, const struc
 /* Whether the state says something else. */
 bool type_shares_are_news(const struct type_shares *shares, const struct registry_type_state *state);
 
+/* The silos of the current version, beside what its share of the actors needs. */
+struct type_need {
+    uint32_t offered;
+    uint32_t needed;
+    bool is_short;
+};
+
+/* The type must have a current version. */
+struct type_need type_need_of_current(const struct registry *registry, const struct registry_type_state *state);
+
 #endif

@@ -5,7 +5,7 @@
 #include "base/array.h"
 #include "base/check.h"
 #include "server/registry/rollout_edit.h"
-#include "server/registry/version_facts.h"
+#include "server/registry/type_shares.h"
 #include "server/service/service_impl.h"
 
 /* ---- rollouts ---- */
@@ -122,15 +122,6 @@ static void keep_last_rollouts(struct rollout_metrics *metrics)
 
 /* ---- current versions ---- */
 
-static uint32_t count_missing(const struct registry *registry, const struct registry_type_state *state)
-{
-    const struct placement_state *placement = &state->placement;
-    const struct version_facts facts = registry_version_facts(registry, state->actor_type, placement->current);
-    uint32_t share = ROLLOUT_BASIS_POINTS_ALL - (placement_has_rollout(placement) ? placement->basis_points : 0);
-    uint32_t size = version_facts_size(&facts, state->size);
-    return shares_is_short(size, share, facts.silos.offered) ? shares_needed(size, share) - facts.silos.offered : 0;
-}
-
 static qvt_status add_currents(struct rollout_metrics *metrics, const struct cluster *cluster)
 {
     const struct registry *registry = replica_registry(cluster->replica);
@@ -146,12 +137,13 @@ static qvt_status add_currents(struct rollout_metrics *metrics, const struct clu
         if (all == NULL) {
             return QVT_NO_MEMORY;
         }
+        const struct type_need need = type_need_of_current(registry, state);
         metrics->currents = all;
         all[metrics->current_count++] = (struct current_version_metrics){
             .cluster = cluster->name,
             .actor_type = record->actor_type,
             .version = record->current_version,
-            .silos_missing = count_missing(registry, state),
+            .silos_missing = need.is_short ? need.needed - need.offered : 0,
             .overflow_basis_points = record->rollout == PLACEMENT_OVERFLOW ? record->basis_points : 0,
         };
     }

@@ -3,6 +3,7 @@
 
 #include "base/utf8.h"
 #include "rules/range.h"
+#include "server/registry/type_shares.h"
 #include "server/registry/version_facts.h"
 #include "server/service/rollout_words.h"
 #include "server/upgrade/questions.h"
@@ -157,21 +158,20 @@ static void warn_of_current(struct encoder *encoder, uint32_t field, const struc
                             const struct registry_type_state *state)
 {
     const struct placement_state *placement = &state->placement;
-    uint32_t share = ROLLOUT_BASIS_POINTS_ALL - (placement_has_rollout(placement) ? placement->basis_points : 0);
-    uint32_t size = registry_type_size(registry, state);
-    uint32_t silos = registry_version_facts(registry, state->actor_type, placement->current).silos.offered;
-    if (share > 0 && silos == 0) {
+    const struct type_need need = type_need_of_current(registry, state);
+    bool has_actors = !placement_has_rollout(placement) || placement->basis_points < ROLLOUT_BASIS_POINTS_ALL;
+    if (has_actors && need.offered == 0) {
         WARN(encoder, field, "no silo offers version %s of \"%s\", so its actors go to other versions if there are any",
              UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type));
     } else if (placement->rollout == PLACEMENT_OVERFLOW) {
         WARN(encoder, field,
              "version %s of \"%s\" has %" PRIu32 " of the %" PRIu32 " silos that its actors need, so version %s takes "
              "%g%% of them without a rollout",
-             UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type), silos, size,
+             UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type), need.offered, need.needed,
              UTF8_SHORT(state->target_version), placement->basis_points / 100.0);
-    } else if (shares_is_short(size, share, silos)) {
+    } else if (need.is_short) {
         WARN(encoder, field, "version %s of \"%s\" has %" PRIu32 " of the %" PRIu32 " silos that its actors need",
-             UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type), silos, shares_needed(size, share));
+             UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type), need.offered, need.needed);
     }
 }
 

@@ -151,8 +151,7 @@ scenes({
     await see(page, '3 silos are still on a version that was rolled back');
   },
 
-  async 'an action goes through although the tracker notes the step meanwhile'({ start, open, allow }) {
-    allow(/status of 409/);
+  async 'an action goes through although the tracker notes the step meanwhile'({ start, open }) {
     const tracker = await start();
     await tracker.fillShop();
     tracker.run('qvtctl rollout start OrderActor 2.1.0 --steps 5%:0s,90%:1h,100%');

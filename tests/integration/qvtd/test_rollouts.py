@@ -86,6 +86,17 @@ class Rollouts(harness.TestCase):
         self.assertEqual(self.control("ROLL_BACK")["state"], "ROLLOUT_STATE_ROLLED_BACK")
         self.assertEqual(self.actors_at("2.0.0"), set())
 
+    def test_etag_outlasts_what_the_tracker_notes(self):
+        self.begin()
+        self.register("new-0", "2.0.0")
+        self.start(steps=steps(1, seconds=0) + steps(90, 100, seconds=3600))
+        harness.until(lambda: self.rollout()["rollout"].get("stepState", {}).get("passed"))
+        before = self.rollout()["rollout"]
+        self.register("new-1", "2.0.0")
+        harness.until(lambda: self.rollout()["rollout"]["modRevision"] != before["modRevision"])
+        self.ok("POST", "/v1/actor-types/Order/rollout", {"action": "ROLLOUT_ACTION_PAUSE", "ifMatch": before["etag"]})
+        self.assertNotEqual(self.rollout()["rollout"]["etag"], before["etag"])
+
     def test_steps_wait_for_time_and_silos_and_say_so(self):
         self.begin("--stalled-after=1s")
         self.start(steps=steps(10, 100))

@@ -243,7 +243,8 @@ typedef struct _quark_version_v1_Rollout {
     bool nothing_compared;
     /* Output only: the revision of the record's last change. */
     uint64_t mod_revision;
-    /* Output only: pass it as `if_match` to write only if nobody changed the record since. */
+    /* Output only: pass it as `if_match` to write only if nobody changed the record since. The etag stays when a tracker only
+ notes the step's time, its calls, a suspicion, or a share that has grown. */
     pb_callback_t etag;
 } quark_version_v1_Rollout;
 

@@ -469,7 +469,8 @@ struct  Quark__Version__V1__Rollout
    */
   uint64_t mod_revision;
   /*
-   * Output only: pass it as `if_match` to write only if nobody changed the record since.
+   * Output only: pass it as `if_match` to write only if nobody changed the record since. The etag stays when a tracker only
+   * notes the step's time, its calls, a suspicion, or a share that has grown.
    */
   char *etag;
 };
