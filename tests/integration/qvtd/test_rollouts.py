@@ -88,11 +88,12 @@ class Rollouts(harness.TestCase):
 
     def test_etag_outlasts_what_the_tracker_notes(self):
         self.begin()
-        self.register("new-0", "2.0.0")
+        for silo_id, version in (("old-3", "1.0.0"), ("new-0", "2.0.0"), ("new-1", "2.0.0")):
+            self.register(silo_id, version)
         self.start(steps=steps(1, seconds=0) + steps(90, 100, seconds=3600))
         harness.until(lambda: self.rollout()["rollout"].get("stepState", {}).get("passed"))
         before = self.rollout()["rollout"]
-        self.register("new-1", "2.0.0")
+        self.register("new-2", "2.0.0")
         harness.until(lambda: self.rollout()["rollout"]["modRevision"] != before["modRevision"])
         self.ok("POST", "/v1/actor-types/Order/rollout", {"action": "ROLLOUT_ACTION_PAUSE", "ifMatch": before["etag"]})
         self.assertNotEqual(self.rollout()["rollout"]["etag"], before["etag"])
