@@ -112,9 +112,9 @@ static void remember(struct verdict_memory *memory, const struct verdict_questio
         memory->called = comparison_count(&question->counts->doubted.target);
         memory->called_us = question->now_us;
     }
-    if (!question->has_silos) {
-        memory->unserved = comparison_count(&step->current);
-    }
+    uint64_t seen = comparison_count(&step->current);
+    memory->served += question->has_silos && seen > memory->seen ? seen - memory->seen : 0;
+    memory->seen = seen;
 }
 
 /* ---- suspicions ---- */
@@ -227,6 +227,11 @@ static bool has_answered(const struct comparison_calls *target)
     return target->ok > 0 || target->failed >= COMPARISON_BAD_MIN;
 }
 
+void verdict_recall_silence(struct verdict_memory *memory, const struct comparison_sides *noted)
+{
+    memory->served = has_answered(&noted->target) ? 0 : comparison_count(&noted->current);
+}
+
 static bool misses_share(const struct comparison_calls *target, double current_calls, double share)
 {
     return !has_answered(target) && current_calls * share >= COMPARISON_CALLS_MIN * (1 - share);
@@ -245,7 +250,7 @@ static bool is_silent(const struct verdict_memory *memory, const struct verdict_
                baseline * (double)question->step_us >= COMPARISON_CALLS_MIN * (double)question->baseline_us;
     }
     const struct comparison_sides last = last_30_s(memory, question);
-    double served = (double)comparison_count(&step->current) - (double)memory->unserved;
+    double served = (double)memory->served;
     return misses_share(&step->target, served, share) ||
            misses_share(&last.target, fmin(served, (double)comparison_count(&last.current)), share);
 }

@@ -54,11 +54,17 @@ struct verdict_memory {
     int64_t suspected_us;
     int64_t called_us; /* when the target last had a call under suspicion */
     uint64_t called;   /* how many it had then */
-    uint64_t unserved; /* the current version's calls until the target had silos */
+    uint64_t seen;     /* the current version's calls at the last verdict */
+    uint64_t served;   /* those of them that came while the target had silos */
     unsigned clearings;
 };
 
 void verdict_begin_step(struct verdict_memory *memory, const struct comparison_sides *carried, int64_t now_us);
+
+/* For a judge that joins a step whose counts may be lost. `noted` are the calls that the rollout's record has for the step. A target
+ * that was silent in them stays so until it answers. */
+void verdict_recall_silence(struct verdict_memory *memory, const struct comparison_sides *noted);
+
 void verdict_begin_suspicion(struct verdict_memory *memory, int64_t now_us);
 void verdict_clear_suspicion(struct verdict_memory *memory, const struct verdict_counts *counts);
 

@@ -105,6 +105,9 @@ static void begin_step(struct measure *measure, bool takes_calls)
             type->calls.own.step = past.step;
         }
         verdict_begin_step(&type->memory, &past.carried, measure->counted_us);
+        if (!takes_calls && rollout_noted_us(rollout) > 0) {
+            verdict_recall_silence(&type->memory, &past.step);
+        }
     }
 }
 
@@ -311,7 +314,7 @@ const struct rollout_evidence *measure_evidence(struct measure *measure, const r
     return &measure->evidence;
 }
 
-/* Sets has_silos before calls are judged, because silence counts from the last moment without silos. */
+/* Sets has_silos before calls are judged, because only calls that come while the target has silos count for silence. */
 static qvt_status look_for_silos(struct measure *measure)
 {
     const rollout_message *rollout = rollout_of(measure);

@@ -4,6 +4,7 @@ foreach(module IN ITEMS address comparison crashes drain etag health home_plan i
     qvt_test(rules_${module}_test SOURCES ${module}_test.c LINK rules_scene test_support qvt_rules)
 endforeach()
 
+qvt_test(rules_verdict_silence_test SOURCES verdict_silence_test.c LINK test_support qvt_rules)
 qvt_test(rules_verdict_worlds_test SOURCES verdict_worlds_test.c LINK test_support qvt_rules LABELS slow)
 
 target_link_libraries(rules_placement_walk_test PRIVATE test_alloc)
