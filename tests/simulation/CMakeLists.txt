@@ -49,9 +49,9 @@ qvt_mutant(retry_applied_twice server/registry/batch.c 400
 qvt_mutant(actor_goes_back rules/rollout.c 400
     "return rollout_rank(number, slot)"
     "return rollout_rank(number + basis_points, slot)")
-qvt_mutant(drain_without_check server/registry/propose_drain.c 2000
-    "bool is_outdated = command->offers_revision != draft->batch->offers_revision"
-    "bool is_outdated = command->offers_revision == UINT64_MAX" --from 479)
+qvt_mutant(drain_without_check server/service/handle_drains.c 400
+    "check.result == STOP_BLOCKED && may_refuse"
+    "check.result == STOP_BLOCKED && may_refuse && request->force" --from 13)
 qvt_mutant(asked_for_and_retirable server/upgrade/versions.c 400
     "version->finds > 0 ? VERSION_IN_USE : "
     "")
@@ -121,4 +121,5 @@ if(NOT QVT_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
         qvt_script_test(simulation_seeds_${share} COMMAND simulation --from ${from} --count 2500 LABELS slow)
     endforeach()
     qvt_script_test(simulation_homes_seeds COMMAND simulation --homes --from 400 --count 300 LABELS slow)
+    qvt_script_test(simulation_seeds_releases COMMAND simulation --releases --count 1000 LABELS slow)
 endif()

@@ -121,9 +121,13 @@ void decision_judge_changed(struct decision_judge *judge)
     for (struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
         bool was_stored = decision->is_stored;
         decision->is_stored = is_stored(judge, decision);
+        decision->was_lost |= head->revision < decision->position.revision;
         if (!was_stored && decision->is_stored) {
             decision->position = *head;
+            decision->was_lost = false;
             judge->put_back += decision->lost_us != 0;
+        } else if (was_stored && !decision->is_stored && decision->was_lost) {
+            decision->lost_us = now(judge);
         } else if (was_stored && !decision->is_stored && decision->lost_us != now(judge)) {
             BROKEN(judge, "the %s%s is undone, and nobody asked for that", NAMES[decision->kind], decision->silo_id);
         }

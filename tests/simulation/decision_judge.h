@@ -17,6 +17,7 @@ struct decision {
     enum decision_kind kind;
     char silo_id[16];
     bool is_stored;
+    bool was_lost;                           /* an earlier decision of its kind may stand in for it since */
     struct position position;                /* since when the store has it */
     int64_t lost_us;                         /* when the store last lost it */
     uint64_t boots[DECISION_JUDGE_TRACKERS]; /* the process of each tracker that knew it at a loss; 0: none */

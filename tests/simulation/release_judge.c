@@ -4,8 +4,6 @@
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
 
-enum { CRASHES_ALLOWED = 2 };
-
 void release_judge_pod_harmed(struct release_judge *judge, const struct pod *pod)
 {
     judge->harmed += pod->silo.minor == NEW_MINOR;
@@ -31,14 +29,14 @@ static void check_evidence(struct release_judge *judge, const rollout_message *r
     }
 }
 
-/* Rule: a tracker stops a good version only if its pods were harmed three times. A store that loses writes may count a crash
- * twice. */
+/* Rule: a tracker stops a good version only for crashes, and only if its pods were harmed more than once. Two harms are enough,
+ * because a lost or late registration may count a crash again. */
 static void check_finding(struct release_judge *judge, const rollout_message *rollout)
 {
     const struct release *release = &judge->world->release;
     bool is_good = release->flaw == FLAW_NONE || release->flawed_us > judge->world->timeline.now_us;
     bool is_for_crashes = rollout->decision != NULL && (int)rollout->decision->verdict == COMPARISON_CRASHES;
-    if (is_good && !(is_for_crashes && judge->harmed * (judge->world->loses_data ? 2 : 1) > CRASHES_ALLOWED)) {
+    if (is_good && !(is_for_crashes && judge->harmed > 1)) {
         BROKEN(judge, "a tracker stops a good version for its %s; its pods were harmed %u times",
                is_for_crashes ? "crashes" : "calls", judge->harmed);
     }
@@ -60,8 +58,8 @@ void release_judge_append(struct release_judge *judge, const struct change *chan
     }
 }
 
-/* Rule: while no pod is harmed, no pod carries more than twice its even share. An autoscaler may round one pod off,
- * and no tracker has a say in that. */
+/* Rule: while no pod is harmed, no pod carries more than twice its even share. An autoscaler or maxUnavailable may
+ * take one more pod away, and no tracker has a say in that. */
 static void check_load(struct release_judge *judge, unsigned minor)
 {
     const struct release *release = &judge->world->release;
@@ -70,7 +68,7 @@ static void check_load(struct release_judge *judge, unsigned minor)
     const unsigned running = own + deployment_running(deployment, 1 - minor);
     const unsigned all = running < deployment->replicas ? running : deployment->replicas;
     const double share = release_share(release, minor);
-    const unsigned rounded_off = deployment->scales_us == INT64_MAX ? 0 : 1;
+    const unsigned rounded_off = deployment->scales_us != INT64_MAX || deployment->max_unavailable > 0;
     if (share * all > 2.001 * (own + rounded_off)) {
         BROKEN(judge, "%u of %u pods have 1.%u.0, and carry %.0f %% of the actors", own, running, minor, 100 * share);
     }

@@ -418,6 +418,8 @@ void server_fail_over(struct server *server, int64_t timeline_us)
 
 void server_empty(struct server *server)
 {
+    soft_deinit(&server->soft);
+    soft_init(&server->soft);
     forget_behind(server);
     clear_truth(&server->primary);
     clear_truth(&server->standby);
