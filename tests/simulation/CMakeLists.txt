@@ -65,13 +65,13 @@ qvt_mutant(stay_under_old_term rules/home_scene.c 1000
     ".term = slot->term" --homes)
 qvt_mutant(release_of_any_move server/registry/propose_homes.c 1000
     " || slot->target_term != end->target_term"
-    "" --homes --from 119)
+    "" --homes --from 135)
 qvt_mutant(no_hold server/replica/last_leases.c 1000
     "(int64_t)longest_ms * 1000"
     "(int64_t)longest_ms" --homes --from 57)
 qvt_mutant(claims_ignored server/registry/draft_homes.c 1000
     "registration->n_homes > 0"
-    "registration->n_homes > 1" --homes --from 102)
+    "registration->n_homes > 1" --homes --from 143)
 qvt_mutant(lapsed_silo_keeps_actors client/src/homes/host.c 1000
     "each_slot(host, follow_again)"
     "(void)follow_again" --homes)
@@ -88,19 +88,19 @@ qvt_mutant(time_of_step_before server/upgrade/measure.c 1000
     "if (has_crashed ||" --releases)
 qvt_mutant(silence_passes rules/rollout_plan.c 1000
     "find_marked(question, ROLLOUT_SILENT, plan)"
-    "find_marked(question, 0, plan)" --releases --from 28)
+    "find_marked(question, 0, plan)" --releases --from 31)
 qvt_mutant(crashes_unseen server/registry/draft_crashes.c 1000
     "!has_crashed(draft, before, now)"
     "!has_crashed(draft, NULL, now)" --releases --from 10)
 qvt_mutant(one_crash_stops rules/crashes.c 1000
     "target->count >= CRASHES_TO_STOP"
-    "target->count >= 1" --releases --from 10)
+    "target->count >= 1" --releases --from 13)
 qvt_mutant(share_without_silos rules/rollout_plan.c 1000
     "carried < share ? carried : share"
     "carried > share ? carried : share" --releases)
 qvt_mutant(crash_shrinks_share server/registry/draft_crashes.c 1000
     "rollout->step_state->passed = false"
-    "rollout->step_state = NULL" --releases --from 13)
+    "rollout->step_state = NULL" --releases --from 20)
 qvt_mutant(always_ready server/registry/propose_ready.c 1000
     "type->target.living <"
     "0 <" --releases)
@@ -109,10 +109,10 @@ qvt_mutant(too_few_ready server/registry/propose_ready.c 1000
     "type->target.living + 1 <" --releases)
 qvt_mutant(stop_stays_lost server/registry/propose_decisions.c 1000
     "return stored == ROLLOUT_ROLLED_BACK ||"
-    "return !went_on ||" --releases --from 73)
-qvt_mutant(steps_not_held server/replica/steps.c 1000
-    "#define STEPS_HELD_US INT64_C(3500000)"
-    "#define STEPS_HELD_US INT64_C(0)" --releases --from 147)
+    "return !went_on ||" --releases --from 95)
+qvt_mutant(cordon_stays_lost server/registry/propose_decisions.c 1000
+    "lost->has_mark ? put_dead_silo(draft, edit.known)"
+    "lost->has_drain ? put_dead_silo(draft, edit.known)" --releases --from 73)
 
 # The mass of the seeds, in shares that run beside each other.
 if(NOT QVT_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
