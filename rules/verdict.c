@@ -237,17 +237,24 @@ static bool misses_share(const struct comparison_calls *target, double current_c
     return !has_answered(target) && current_calls * share >= COMPARISON_CALLS_MIN * (1 - share);
 }
 
+static bool misses_baseline(const struct verdict_question *question)
+{
+    double baseline = (double)comparison_count(&question->past->baseline);
+    return !has_answered(&question->counts->step.target) && !has_answered(&question->past->steps.target) &&
+           baseline > 0 && baseline * (double)question->step_us >= COMPARISON_CALLS_MIN * (double)question->baseline_us;
+}
+
 static bool is_silent(const struct verdict_memory *memory, const struct verdict_question *question)
 {
     const struct comparison_sides *step = &question->counts->step;
     double share = (double)question->basis_points / ROLLOUT_BASIS_POINTS_ALL;
-    if ((question->actors == 0 ? VERDICT_MANY_ACTORS : question->actors) * share < SILENT_ACTORS_MIN) {
-        return false;
+    double actors = question->actors == 0 ? VERDICT_MANY_ACTORS : question->actors;
+    bool is_last_step = question->basis_points == ROLLOUT_BASIS_POINTS_ALL;
+    if ((is_last_step || question->is_alone) && actors >= SILENT_ACTORS_MIN && misses_baseline(question)) {
+        return true;
     }
-    if (question->basis_points == ROLLOUT_BASIS_POINTS_ALL) {
-        double baseline = (double)comparison_count(&question->past->baseline);
-        return !has_answered(&step->target) && !has_answered(&question->past->steps.target) && baseline > 0 &&
-               baseline * (double)question->step_us >= COMPARISON_CALLS_MIN * (double)question->baseline_us;
+    if (is_last_step || actors * share < SILENT_ACTORS_MIN) {
+        return false;
     }
     const struct comparison_sides last = last_30_s(memory, question);
     double served = (double)memory->served;

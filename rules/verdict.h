@@ -78,6 +78,7 @@ struct verdict_question {
 
     /* These are only for silence. */
     bool has_silos;        /* the target has some */
+    bool is_alone;         /* the current version has none, so the target gets all calls, whatever its share */
     uint32_t basis_points; /* the target's share */
     uint32_t actors;       /* how many actors of the type are called; 0: not known */
     int64_t baseline_us;   /* in how much time the baseline was counted */

@@ -16,6 +16,7 @@ struct measured_type {
     struct calls_of_type calls;
     struct verdict_memory memory;
     struct comparison_past past;
+    bool is_alone; /* the current version has no silo */
 };
 
 struct measure {
@@ -290,6 +291,7 @@ static void judge_type(struct measure *measure, size_t index)
         .types = rollout->n_actor_types,
         .now_us = measure->counted_us,
         .has_silos = measure->has_silos,
+        .is_alone = type->is_alone,
         .basis_points = rollout_basis_points(rollout),
         .actors = count_actors(measure, record),
         .baseline_us = record->baseline == NULL ? 0 : duration_us(record->baseline->time),
@@ -319,10 +321,11 @@ static qvt_status look_for_silos(struct measure *measure)
 {
     const rollout_message *rollout = rollout_of(measure);
     measure->has_silos = true;
-    for (size_t i = 0; measure->has_silos && i < rollout->n_actor_types; i++) {
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
         struct rollout_plan_type type;
         QVT_TRY(rollout_read_type(registry_of(measure), rollout, i, &type));
-        measure->has_silos = type.target.offered > 0;
+        measure->has_silos = measure->has_silos && type.target.offered > 0;
+        measure->types[i].is_alone = type.current.offered == 0;
     }
     return QVT_OK;
 }

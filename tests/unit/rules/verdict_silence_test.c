@@ -45,6 +45,24 @@ static void target_stays_silent_when_the_counts_are_lost(void)
     CU_ASSERT_FALSE(is_silent(&memory, 0, 100, true));
 }
 
+static void baseline_says_what_to_expect_if_the_current_version_has_no_silo(void)
+{
+    const struct verdict_counts counts = {.interval_us = 0};
+    const struct comparison_past past = {.baseline.ok = 1000};
+    struct verdict_memory memory = {.clearings = 0};
+    struct verdict_question question = {.counts = &counts,
+                                        .past = &past,
+                                        .types = 1,
+                                        .has_silos = true,
+                                        .basis_points = 100,
+                                        .baseline_us = 10000000,
+                                        .step_us = 2000000};
+    CU_ASSERT_FALSE(verdict_make(&memory, &question).is_silent);
+    question.is_alone = true;
+    CU_ASSERT_TRUE(verdict_make(&memory, &question).is_silent);
+}
+
 SUITE_MAIN("rules/verdict_silence", SUITE_CASE(only_calls_count_that_come_while_the_target_has_silos),
            SUITE_CASE(target_stays_silent_when_its_silos_leave_and_come_back),
-           SUITE_CASE(target_stays_silent_when_the_counts_are_lost))
+           SUITE_CASE(target_stays_silent_when_the_counts_are_lost),
+           SUITE_CASE(baseline_says_what_to_expect_if_the_current_version_has_no_silo))
