@@ -87,6 +87,7 @@ struct drain_step {
     enum drain_phase from;
     enum drain_phase to;
     uint64_t offers_revision; /* to ANNOUNCED: as in drain_command; if it is outdated, the drain stays in the queue */
+    uint64_t announced_revision; /* of the drain that the step is for; a later drain of the silo has another one */
 };
 
 struct drain_steps {

@@ -189,7 +189,8 @@ qvt_status propose_cancel_drain(struct draft *draft, const cancel_request *reque
 static qvt_status take_step(struct draft *draft, const struct drain_step *step, struct tally *tally)
 {
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, step->silo_id));
-    if (drain.incarnation != step->incarnation || drain.phase != step->from || drain.awaited_until_us != 0) {
+    if (drain.incarnation != step->incarnation || drain.announced_revision != step->announced_revision ||
+        drain.phase != step->from || drain.awaited_until_us != 0) {
         return QVT_OK;
     }
     if (step->to == DRAIN_QUEUED) {

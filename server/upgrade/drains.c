@@ -32,8 +32,8 @@ static void add_step(struct drains_steps *steps, const struct open_drain *open, 
     if (steps->count < STEPS_MAX) {
         const struct registry_drain *drain = &open->drain;
         steps->images[steps->count] = image_ref(drain->image);
-        steps->steps[steps->count++] =
-            (struct drain_step){drain->silo_id, drain->incarnation, drain->phase, to, open->offers_revision};
+        steps->steps[steps->count++] = (struct drain_step){
+            drain->silo_id, drain->incarnation, drain->phase, to, open->offers_revision, drain->announced_revision};
     }
 }
 

@@ -443,8 +443,11 @@ static void a_drain_is_lost_after_a_lease_time_and_not_before(void)
     const struct command end = {.kind = COMMAND_END_AWAITED_DRAINS};
     lose_drain(&store, false);
     const struct drain_step step = {qvt_slice_text("s"),
-                                    registry_drain(store.registry, qvt_slice_text("s")).incarnation, DRAIN_ANNOUNCED,
-                                    DRAIN_LOST, 0};
+                                    registry_drain(store.registry, qvt_slice_text("s")).incarnation,
+                                    DRAIN_ANNOUNCED,
+                                    DRAIN_LOST,
+                                    0,
+                                    registry_drain(store.registry, qvt_slice_text("s")).announced_revision};
     const struct command steps = {.kind = COMMAND_DRAIN_STEPS, .drain_steps = {&step, 1}};
     store.now_us += (int64_t)store.limits.lease_default_ms * 1000 - 1;
     CU_ASSERT_EQUAL(scene_run(&store, &steps), QVT_OK);

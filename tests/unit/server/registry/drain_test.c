@@ -61,8 +61,12 @@ static qvt_status cancel(struct scene *scene, const char *silo_id)
 
 static void step(struct scene *scene, const char *silo_id, enum drain_phase from, enum drain_phase to)
 {
-    const struct drain_step step = {qvt_slice_text(silo_id), drain_of(scene, silo_id).incarnation, from, to,
-                                    registry_offers_revision(scene->registry)};
+    const struct drain_step step = {qvt_slice_text(silo_id),
+                                    drain_of(scene, silo_id).incarnation,
+                                    from,
+                                    to,
+                                    registry_offers_revision(scene->registry),
+                                    drain_of(scene, silo_id).announced_revision};
     const struct command command = {.kind = COMMAND_DRAIN_STEPS, .drain_steps = {&step, 1}};
     CU_ASSERT_EQUAL(scene_run(scene, &command), QVT_OK);
 }
@@ -167,8 +171,8 @@ static void careful_drains_need_a_new_check_when_the_silos_have_changed(void)
     struct drain_step steps[2];
     for (int i = 0; i < 2; i++) {
         qvt_slice silo_id = qvt_slice_text(i == 0 ? "silo1" : "silo2");
-        steps[i] = (struct drain_step){silo_id, registry_drain(scene.registry, silo_id).incarnation, DRAIN_QUEUED,
-                                       DRAIN_ANNOUNCED, checked};
+        steps[i] = (struct drain_step){
+            silo_id, registry_drain(scene.registry, silo_id).incarnation, DRAIN_QUEUED, DRAIN_ANNOUNCED, checked, 0};
     }
     command = (struct command){.kind = COMMAND_DRAIN_STEPS, .drain_steps = {steps, 2}};
     CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
@@ -274,10 +278,27 @@ static void a_silo_that_is_forgotten_takes_its_drain_along(void)
     scene_deinit(&scene);
 }
 
+static void a_late_step_of_a_cancelled_drain_leaves_the_next_drain_alone(void)
+{
+    struct scene scene;
+    begin(&scene, 2);
+    CU_ASSERT_EQUAL(drain(&scene, "silo1", false), QVT_OK);
+    const struct registry_drain first = drain_of(&scene, "silo1");
+    const struct drain_step late = {qvt_slice_text("silo1"), first.incarnation, DRAIN_ANNOUNCED, DRAIN_UNREACHABLE, 0,
+                                    first.announced_revision};
+    const struct command command = {.kind = COMMAND_DRAIN_STEPS, .drain_steps = {&late, 1}};
+    CU_ASSERT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
+    CU_ASSERT_EQUAL(drain(&scene, "silo1", false), QVT_OK);
+    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    expect_phase(&scene, "silo1", "ANNOUNCED");
+    scene_deinit(&scene);
+}
+
 SUITE_MAIN("server/registry/drain", SUITE_CASE(an_update_that_drains_a_silo_keeps_its_record_in_the_same_change),
            SUITE_CASE(the_end_of_the_silo_is_the_end_of_its_drain), SUITE_CASE(a_displaced_silo_does_not_drain),
            SUITE_CASE(careful_drains_wait_for_room_and_others_do_not),
            SUITE_CASE(careful_drains_need_a_new_check_when_the_silos_have_changed), SUITE_CASE(each_step_is_taken_once),
+           SUITE_CASE(a_late_step_of_a_cancelled_drain_leaves_the_next_drain_alone),
            SUITE_CASE(a_cancelled_silo_is_scheduled_as_before),
            SUITE_CASE(a_request_that_makes_no_sense_changes_nothing),
            SUITE_CASE(a_repeated_request_gets_the_same_drain),
