@@ -4,6 +4,9 @@
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
 
+/* The share follows a new silo with the next change, and a lost message may delay that. */
+#define FOLLOW_US INT64_C(2500000)
+
 void release_judge_pod_harmed(struct release_judge *judge, const struct pod *pod)
 {
     judge->harmed += pod->silo.minor == NEW_MINOR;
@@ -69,7 +72,10 @@ static void check_load(struct release_judge *judge, unsigned minor)
     const unsigned all = running < deployment->replicas ? running : deployment->replicas;
     const double share = release_share(release, minor);
     const unsigned rounded_off = deployment->scales_us != INT64_MAX || deployment->max_unavailable > 0;
-    if (share * all > 2.001 * (own + rounded_off)) {
+    const int64_t now_us = judge->world->timeline.now_us;
+    if (share * all <= 2.001 * (own + rounded_off)) {
+        judge->balanced_us[minor] = now_us;
+    } else if (now_us - judge->balanced_us[minor] > FOLLOW_US) {
         BROKEN(judge, "%u of %u pods have 1.%u.0, and carry %.0f %% of the actors", own, running, minor, 100 * share);
     }
 }
