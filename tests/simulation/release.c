@@ -80,7 +80,7 @@ static void serve(struct release *release, struct pod *pod, enum flaw flaw, doub
         counted->failed += flaw == FLAW_HANGS && now(release) >= since_us + HANG_US ? calls : 0;
         return;
     }
-    pod->failures_due += (double)calls * (flaw == FLAW_FAILS ? 0.2 : release->failure_rate);
+    pod->failures_due += (double)calls * (flaw == FLAW_FAILS ? 0.5 : release->failure_rate);
     const uint64_t failed = take_whole(&pod->failures_due);
     counted->ok += calls - failed;
     counted->failed += failed;

@@ -10,7 +10,7 @@
 
 enum flaw {
     FLAW_NONE,
-    FLAW_FAILS,   /* a fifth of the calls */
+    FLAW_FAILS,   /* half of the calls */
     FLAW_SLOW,    /* in every call */
     FLAW_HANGS,   /* in every call, and the silo reports these calls as failed after the hang time */
     FLAW_CRASHES, /* each process, within seconds */

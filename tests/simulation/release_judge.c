@@ -27,7 +27,10 @@ static void check_evidence(struct release_judge *judge, const rollout_message *r
     const step_state_message *step = rollout->step_state;
     bool has_passed = (enum rollout_state)rollout->state == ROLLOUT_COMPLETED ||
                       (step != NULL && step->step == rollout->step && step->passed);
-    if (release->flaw != FLAW_NONE && rollout->step + has_passed > release->flawed_step) {
+    /* Without old pods and without a baseline, a mute version looks like a type that nobody calls. */
+    judge->is_blind |= release->flaw == FLAW_MUTE && rollout->actor_types[0]->baseline == NULL &&
+                       deployment_running(&release->deployment, OLD_MINOR) == 0;
+    if (release->flaw != FLAW_NONE && !judge->is_blind && rollout->step + has_passed > release->flawed_step) {
         BROKEN(judge, "step %u ends although the new version is bad", release->flawed_step);
     }
 }
@@ -48,6 +51,7 @@ static void check_finding(struct release_judge *judge, const rollout_message *ro
 void release_judge_append(struct release_judge *judge, const struct change *change)
 {
     bool stops = change->event == CHANGE_ROLLOUT_FROZEN || change->event == CHANGE_ROLLOUT_ROLLED_BACK;
+    judge->suspected_us = change->event == CHANGE_SILO_SUSPECT ? judge->world->timeline.now_us : judge->suspected_us;
     judge->has_completed |= change->event == CHANGE_ROLLOUT_COMPLETED;
     judge->was_rolled_back |= change->event == CHANGE_ROLLOUT_ROLLED_BACK;
     for (size_t i = 0; i < change->put_count; i++) {
@@ -73,7 +77,9 @@ static void check_load(struct release_judge *judge, unsigned minor)
     const double share = release_share(release, minor);
     const unsigned rounded_off = deployment->scales_us != INT64_MAX || deployment->max_unavailable > 0;
     const int64_t now_us = judge->world->timeline.now_us;
-    if (share * all <= 2.001 * (own + rounded_off)) {
+    /* The share does not follow suspect silos, and they need a lease time to recover. */
+    const bool may_have_suspects = now_us - judge->suspected_us < (int64_t)deployment->ttl_ms * 1000;
+    if (share * all <= 2.001 * (own + rounded_off) || may_have_suspects) {
         judge->balanced_us[minor] = now_us;
     } else if (now_us - judge->balanced_us[minor] > FOLLOW_US) {
         BROKEN(judge, "%u of %u pods have 1.%u.0, and carry %.0f %% of the actors", own, running, minor, 100 * share);

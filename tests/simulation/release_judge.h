@@ -11,6 +11,8 @@ struct release_judge {
     unsigned harmed;        /* how often a pod of the new version may have ended without leaving in order */
     uint32_t highest_share; /* of the new version; a store that loses writes may have a lower one for a while */
     int64_t balanced_us[2]; /* by MINOR: when its pods last kept the limit of their load */
+    int64_t suspected_us;   /* when a tracker last changed which silos are suspect */
+    bool is_blind;          /* no tracker can know that the new version should have calls */
     bool has_completed;
     bool was_rolled_back; /* the old version then gets all actors at once, however few pods it has */
 };
