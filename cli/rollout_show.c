@@ -187,7 +187,7 @@ static enum exit_code show_status(const void *message)
     add_crashes(&table, "new", answer->rollout->crashes);
     add_crashes(&table, "old", answer->rollout->current_crashes);
     if (answer->rollout->nothing_compared) {
-        table_add_pair(&table, "calls", "nothing was compared: the versions had fewer than 200 calls each");
+        table_add_pair(&table, "calls", "nothing was compared: one of the versions had fewer than 200 calls");
     }
     show_add_warnings(&table, answer->warnings, answer->n_warnings);
     return table.cell_count > 0 ? table_show(&table) : code;

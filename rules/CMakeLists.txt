@@ -4,8 +4,6 @@ qvt_library(qvt_rules
     SOURCES
         address.c
         capabilities.c
-        comparison.c
-        crashes.c
         drain.c
         error_field.c
         etag.c
@@ -25,15 +23,15 @@ qvt_library(qvt_rules
         range_emit.c
         range_parse.c
         rollout.c
-        rollout_plan.c
         scan.c
         semver.c
-        shares.c
         slot_key.c
         validate.c
-        verdict.c
         watch_names.c
-    LINK qvt_base m)
+    LINK qvt_base)
+
+# Only trackers need these, so they stay out of libqvt.
+qvt_library(qvt_guard_rules SOURCES comparison.c crashes.c rollout_plan.c shares.c verdict.c LINK qvt_rules m)
 
 # Small, because registrations and watches need these, or finds that were not asked before.
 set_source_files_properties(address.c capabilities.c error_field.c incarnation.c range_emit.c range_parse.c watch_names.c

@@ -214,11 +214,17 @@ static struct share whole_type(const struct comparison_sides *sides, struct meas
     return both(share_of(&sides->target, measure), share_of(&sides->current, measure));
 }
 
-/* Whether the baseline has an outage that is over. Such a baseline would excuse a bad version. */
-static bool is_baseline_spoiled(const struct comparison_past *past, enum comparison_verdict kind, double needed)
+/* Whether the baseline has an outage that is over. Such a baseline would excuse a bad version. It shows in that the whole type has
+ * had fewer bad calls since: in the earlier steps, or in the first step itself. */
+static bool is_baseline_spoiled(const struct comparison_sides *sides, const struct comparison_past *past,
+                                enum comparison_verdict kind, double needed)
 {
-    struct measure measure = measure_by(&past->steps.current, kind);
-    return is_larger(share_of(&past->baseline, measure), whole_type(&past->steps, measure), RATIO_TO_PAST_MIN, needed);
+    bool is_first = comparison_count(&past->steps.current) == 0;
+    const struct comparison_sides *since = is_first ? sides : &past->steps;
+    struct measure measure = measure_by(&since->current, kind);
+    return comparison_count(&since->current) > 0 &&
+           is_larger(share_of(&past->baseline, measure), whole_type(since, measure),
+                     is_first ? RATIO_MIN : RATIO_TO_PAST_MIN, needed);
 }
 
 /* Actors that had bad calls before they moved are not the target's fault. So the bad calls of the whole type must have grown. */
@@ -248,7 +254,7 @@ bool comparison_is_worse(const struct comparison_sides *sides, const struct comp
         COMPARISON_BAD_MIN) {
         return false;
     }
-    bool is_spoiled = is_baseline_spoiled(past, kind, needed);
+    bool is_spoiled = is_baseline_spoiled(sides, past, kind, needed);
     const struct comparison_calls control = find_control(sides, past, !is_spoiled);
     struct measure measure = measure_by(&control, kind);
     struct share target = share_of(&sides->target, measure);
@@ -272,4 +278,28 @@ bool comparison_is_troubled(const struct comparison_calls *current, const struct
     const struct comparison_calls before = join_past(past, true);
     struct measure measure = measure_by(&before, kind);
     return is_larger(share_of(current, measure), share_of(&before, measure), RATIO_TO_PAST_MIN, needed);
+}
+
+static bool is_outage(const struct comparison_calls *part, const struct comparison_calls *sum)
+{
+    const struct comparison_past rest = {.baseline = calls_since(sum, part)};
+    return comparison_is_troubled(part, &rest, COMPARISON_FAILS_MORE, COMPARISON_EVIDENCE) ||
+           comparison_is_troubled(part, &rest, COMPARISON_SLOWER, COMPARISON_EVIDENCE);
+}
+
+struct comparison_calls comparison_sum_usual(const struct comparison_calls *const *parts, size_t count)
+{
+    struct comparison_calls sum = {.ok = 0}, usual = {.ok = 0};
+    for (size_t i = 0; i < count; i++) {
+        comparison_join(&sum, parts[i]);
+    }
+    if (count == 0 || is_outage(parts[count - 1], &sum)) {
+        return sum;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (!is_outage(parts[i], &sum)) {
+            comparison_join(&usual, parts[i]);
+        }
+    }
+    return usual;
 }

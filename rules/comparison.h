@@ -15,6 +15,9 @@ enum { COMPARISON_BUCKETS = 24 };
 /* No finding rests on fewer bad calls. */
 #define COMPARISON_BAD_MIN 5u
 
+/* Chance hardly explains a difference with this log-likelihood ratio. */
+#define COMPARISON_EVIDENCE 9
+
 /* The calls of one version. A call of unknown latency is in no bucket. */
 struct comparison_calls {
     uint64_t ok;
@@ -92,5 +95,8 @@ struct comparison_sides comparison_since(const struct comparison_sides *sum, con
  * ones. Numbers above 2^40 count as 2^40, so that sums do not wrap around. */
 void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed, const uint64_t *buckets,
                     size_t bucket_count);
+
+/* The sum of the parts of a baseline, without those of an outage that is over. The newest part is the last one. */
+struct comparison_calls comparison_sum_usual(const struct comparison_calls *const *parts, size_t count);
 
 #endif

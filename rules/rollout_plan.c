@@ -80,6 +80,9 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (question->lacks_reports) {
         return ROLLOUT_WAITS_FOR_REPORTS;
     }
+    if (find_marked(question, ROLLOUT_UNHEARD, plan)) {
+        return ROLLOUT_WAITS_FOR_EXPIRY;
+    }
     if (find_marked(question, ROLLOUT_SUSPECTED, plan)) {
         return ROLLOUT_WAITS_FOR_FRESH_CALLS;
     }
@@ -125,8 +128,9 @@ struct rollout_plan rollout_plan_make(const struct rollout_plan_question *questi
     } else if (question->state == ROLLOUT_PAUSED) {
         plan.waits_for = ROLLOUT_WAITS_FOR_RESUME;
     } else {
-        plan.time_runs = !lacks_silos && !question->lacks_reports && !question->has_passed;
         plan.waits_for = find_wait(question, lacks_silos, &plan);
+        plan.time_runs = !lacks_silos && !question->lacks_reports && !question->has_passed &&
+                         plan.waits_for != ROLLOUT_WAITS_FOR_EXPIRY;
         if (plan.waits_for == ROLLOUT_WAITS_FOR_NOTHING) {
             pass_step(question, &plan);
         }

@@ -30,7 +30,8 @@ enum rollout_mark {
     ROLLOUT_CRASHES = 4,    /* its silos crash too often */
     ROLLOUT_SUSPECTED = 8,
     ROLLOUT_SILENT = 16,
-    ROLLOUT_UNCOMPARED = 32 /* one of the versions has too few calls in this step */
+    ROLLOUT_UNCOMPARED = 32, /* one of the versions has too few calls in this step */
+    ROLLOUT_UNHEARD = 64     /* some of its silos are suspect while expiry is paused, so they may have crashed */
 };
 
 /* One actor type of the rollout. */
@@ -70,6 +71,7 @@ enum rollout_wait {
     ROLLOUT_WAITS_FOR_TIME,
     ROLLOUT_WAITS_FOR_SILOS,
     ROLLOUT_WAITS_FOR_REPORTS,
+    ROLLOUT_WAITS_FOR_EXPIRY,
     ROLLOUT_WAITS_FOR_FRESH_CALLS, /* there is a suspicion */
     ROLLOUT_WAITS_FOR_ANSWERS,     /* the target is silent */
     ROLLOUT_WAITS_FOR_COMPARISON,

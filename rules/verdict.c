@@ -12,7 +12,6 @@
 #define QUIET_US (15 * SECOND_US)      /* without a call for so long, a suspicion stands */
 #define SUSPICION_US (120 * SECOND_US) /* unconfirmed for so long, it is cleared */
 
-#define EVIDENCE_NEEDED 9   /* for a suspicion in a rollout of one type */
 #define BAD_CALLS_MISSED 30 /* so many bad calls that do not come clear a suspicion */
 #define SILENT_ACTORS_MIN 8
 
@@ -121,7 +120,7 @@ static void remember(struct verdict_memory *memory, const struct verdict_questio
 
 static double evidence_needed(const struct verdict_question *question)
 {
-    return EVIDENCE_NEEDED + log((double)question->types);
+    return COMPARISON_EVIDENCE + log((double)question->types);
 }
 
 /* window: the newest calls of the step. */

@@ -72,4 +72,4 @@ qvt_library(qvt_registry
         version_facts.c
         version_set.c
         walk.c
-    LINK qvt_rules qvt_base qvt_messages dep::xxhash)
+    LINK qvt_guard_rules qvt_rules qvt_base qvt_messages dep::xxhash)

@@ -34,8 +34,8 @@ static bool is_missing(const struct weighing *weighing, const struct audit_view 
     return entry->number >= weighing->first_number && audit_index_find(&weighing->new_entries, entry) == NULL;
 }
 
-static void extend_trail(const struct weighing *weighing, struct decision_trail *trail,
-                         const struct audit_view *entry, enum audit_effect effect)
+static void extend_trail(const struct weighing *weighing, struct decision_trail *trail, const struct audit_view *entry,
+                         enum audit_effect effect)
 {
     bool lacks_it = is_missing(weighing, entry);
     trail->lacks_entry = trail->lacks_entry || lacks_it;

@@ -127,8 +127,11 @@ qvt_status draft_follow_crashes(struct draft *draft, uint32_t event)
         }
         struct silo_versions versions = silo_versions_of(before);
         struct silo_view_version version;
+        /* While expiry is paused, the silos of a machine that died stay suspect until their successors come. */
+        bool has_expired =
+            event == CHANGE_SILO_EXPIRED || (before->suspect && registry_counts(draft->batch->registry)->expiry_paused);
         while (silo_versions_next(&versions, &version)) {
-            QVT_TRY(count_for_type(draft, &list, before, &version, event == CHANGE_SILO_EXPIRED));
+            QVT_TRY(count_for_type(draft, &list, before, &version, has_expired));
         }
     }
     for (; list != NULL; list = list->next) {

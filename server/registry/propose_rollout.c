@@ -81,13 +81,21 @@ static qvt_status check_completed(const struct rollout_edit *edit, qvt_error *er
         const char *why;
         if (find_rollout(edit->draft->batch, actor_type) != edit->before) {
             return qvt_error_set(error, QVT_FAILED_PRECONDITION, "ROLLOUT_CLOSED",
-                                 "actor type \"%s\" has had another rollout since rollout %" PRIu64,
+                                 "actor type \"%s\" has had another rollout since rollout %" PRIu64
+                                 "; to go back, start a rollout to the version before",
                                  UTF8_SHORT_TEXT(type->actor_type), rollout->number);
         }
         if (semver_parse(&from, qvt_slice_text(type->from_version), &why) != QVT_OK) {
             return QVT_DATA_LOSS;
         }
         struct version_facts facts = registry_version_facts(edit->draft->batch->registry, actor_type, &from);
+        if (edit->states[i].rollout == PLACEMENT_OVERFLOW && facts.silos.living == 0) {
+            return qvt_error_set(
+                error, QVT_FAILED_PRECONDITION, "ROLLOUT_CLOSED",
+                "no silo has version %s of \"%s\", so the overflow to version %s would get all actors; to "
+                "stop that version, start a rollout to it and roll that one back",
+                type->from_version, UTF8_SHORT_TEXT(type->actor_type), edit->states[i].target_version);
+        }
         if (!version_schema_reads(&facts.schema, edit->states[i].state_floor)) {
             return qvt_error_set(
                 error, QVT_FAILED_PRECONDITION, "STATE_UNREADABLE",
@@ -157,7 +165,8 @@ qvt_status propose_control_rollout(struct draft *draft, const control_request *r
         return rollout_refuse_unknown(request->actor_type, draft->error);
     }
     if (ends_freeze != NULL) {
-        *ends_freeze = action == ACTION(ADVANCE) && rollout_state_of(image) == ROLLOUT_FROZEN;
+        *ends_freeze =
+            (action == ACTION(ADVANCE) || action == ACTION(RESUME)) && rollout_state_of(image) == ROLLOUT_FROZEN;
     }
     rollout_edit_init(&edit, draft);
     qvt_status status = rollout_edit_open(&edit, image);

@@ -242,8 +242,8 @@ static qvt_status put_records(struct rollout_edit *edit, bool is_note)
         rollout->step_spent = &edit->step_time;
         rollout->etag = draft->etag;
     }
-    QVT_TRY(draft_put_note(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
-                           &rollout->base));
+    QVT_TRY(
+        draft_put_note(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number), &rollout->base));
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         type_state_message *state = &edit->states[i];
         if (!is_note || state->basis_points != rollout_basis_points(rollout)) {

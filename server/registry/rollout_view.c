@@ -30,6 +30,9 @@ qvt_status rollout_read_type(const struct registry *registry, const rollout_mess
         .current = before.silos,
         .marks = version_schema_reads(&before.schema, facts.schema.writes) ? 0 : ROLLOUT_UNREADABLE,
     };
+    if (registry_counts(registry)->expiry_paused && facts.silos.eligible < facts.silos.offered) {
+        out->marks |= ROLLOUT_UNHEARD;
+    }
     return QVT_OK;
 }
 

@@ -67,6 +67,32 @@ uint32_t registry_type_size(const struct registry *registry, const struct regist
     return has_silos ? version_facts_size(&facts, find_size_before(registry, state)) : 0;
 }
 
+bool registry_has_type_states(const struct registry *registry)
+{
+    return registry->type_states > 0;
+}
+
+bool registry_target_is_to_blame(const struct registry *registry, const struct registry_silo *silo)
+{
+    struct silo_versions versions = silo_versions_of(silo);
+    struct silo_view_version offered;
+    while (silo_versions_next(&versions, &offered)) {
+        const struct registry_type_state *state = registry_type_state(registry, offered.actor_type);
+        const struct semver *version = registry_silo_semver(registry, silo, offered.actor_type);
+        if (state == NULL || version == NULL || !placement_has_rollout(&state->placement) ||
+            !placement_is(state->placement.target, version)) {
+            continue;
+        }
+        struct shares_silos current =
+            registry_version_facts(registry, state->actor_type, state->placement.current).silos;
+        uint64_t suspect = current.offered - current.eligible;
+        if (current.eligible > 0 && suspect * 100 <= (uint64_t)current.offered * registry->limits.preserve_percent) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool registry_version_is_offered(const struct registry *registry, qvt_slice actor_type, const struct semver *version)
 {
     const struct actor_type *type = version_index_type(&registry->index, actor_type);

@@ -30,6 +30,13 @@ uint32_t version_facts_size(const struct version_facts *current, uint32_t size_b
  * current version. state: NULL is fine. */
 uint32_t registry_type_size(const struct registry *registry, const struct registry_type_state *state);
 
+/* Whether some type has a state. If none has, no rollout is open. */
+bool registry_has_type_states(const struct registry *registry);
+
+/* Whether the silo has the target of an open rollout, while the silos of the current version still reach the trackers. If such a
+ * silo falls silent, its version is a likelier cause than the network. */
+bool registry_target_is_to_blame(const struct registry *registry, const struct registry_silo *silo);
+
 /* Whether some silo of the version is ACTIVE and SCHEDULABLE. It may be suspect. */
 bool registry_version_is_offered(const struct registry *registry, qvt_slice actor_type, const struct semver *version);
 

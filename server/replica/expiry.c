@@ -3,6 +3,7 @@
  * over still. */
 #include <stdlib.h>
 
+#include "server/registry/version_facts.h"
 #include "server/replica/own_command.h"
 
 #define STRAYS_PAUSE_US INT64_C(10000)
@@ -108,14 +109,27 @@ static void obey(struct replica *replica, enum preserve_verdict verdict, struct 
     own_command_free(own);
 }
 
-/* Actors that stop without a lease run nowhere until their silo is DEAD. So such silos expire while the others wait. */
-static void expire_stopped(struct replica *replica, const uint64_t *incarnations, size_t count)
+/* Actors that stop without a lease run nowhere until their silo is DEAD. And a pause must not hide the crashes of a rollout's
+ * target. */
+static bool cannot_wait(const struct registry *registry, const struct registry_silo *silo)
+{
+    return registry_silo_homed(silo) == HOMED_STOP ||
+           (silo != NULL && registry_counts(registry)->expiry_paused && registry_target_is_to_blame(registry, silo));
+}
+
+static bool may_have_urgent(const struct registry *registry)
+{
+    return registry_has_homes(registry) || registry_has_type_states(registry);
+}
+
+/* These silos expire while the others wait. */
+static void expire_urgent(struct replica *replica, const uint64_t *incarnations, size_t count)
 {
     size_t most = replica->limits.bulk_silos;
     struct own_command *own = own_command_new(replica, &replica->expiring, most);
     for (size_t i = 0; own != NULL && i < count && own->count < most; i++) {
         const struct pulse *pulse = replica_find_living(replica, incarnations[i]);
-        if (pulse != NULL && registry_silo_homed(replica_find_silo(replica, pulse)) == HOMED_STOP) {
+        if (pulse != NULL && cannot_wait(replica->registry, replica_find_silo(replica, pulse))) {
             own_command_add(own, pulse, true);
         }
     }
@@ -149,8 +163,8 @@ static void judge_lapsed(struct replica *replica, qvt_status status, const uint6
     }
     enum preserve_verdict verdict = replica_judge_lapsed(replica, incarnations, count, dropped);
     obey(replica, verdict, own);
-    if ((verdict == PRESERVE_WAIT || verdict == PRESERVE_HOLD) && registry_has_homes(replica->registry)) {
-        expire_stopped(replica, incarnations, count);
+    if ((verdict == PRESERVE_WAIT || verdict == PRESERVE_HOLD) && may_have_urgent(replica->registry)) {
+        expire_urgent(replica, incarnations, count);
     }
 }
 
@@ -198,8 +212,8 @@ static size_t lapsed_most(const struct replica *replica)
     if (judged > 0) {
         return judged < limits->bulk_silos ? judged : limits->bulk_silos;
     }
-    if (registry_counts(replica->registry)->expiry_paused && registry_has_homes(replica->registry)) {
-        return replica->pulses.table.count + limits->bulk_silos; /* expire_stopped needs all */
+    if (registry_counts(replica->registry)->expiry_paused && may_have_urgent(replica->registry)) {
+        return replica->pulses.table.count + limits->bulk_silos; /* expire_urgent needs all */
     }
     size_t telling = replica->pulses.table.count * limits->preserve_percent / 100 + 1;
     telling = telling < limits->preserve_silos ? limits->preserve_silos : telling;

@@ -77,11 +77,16 @@ void rollout_describe_wait(char out[ROLLOUT_WORDS_MAX], const rollout_message *r
             "silo at version %s",
             rollout->target_version);
         break;
+    case ROLLOUT_WAITS_FOR_EXPIRY:
+        snprintf(out, ROLLOUT_WORDS_MAX,
+                 "heartbeats: silos at version %s are suspect while expiry is paused, so they may have crashed",
+                 rollout->target_version);
+        break;
     case ROLLOUT_WAITS_FOR_FRESH_CALLS: describe_suspicion(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_ANSWERS:
         snprintf(
             out, ROLLOUT_WORDS_MAX,
-            "answers: \"%s\" is silent at version %s, although its actors are called. Its calls hang, or no caller "
+            "answers: \"%s\" is silent at version %s, although calls were to be expected. Its calls hang, or no caller "
             "gets this version, or its silos do not report their calls",
             UTF8_SHORT_TEXT(actor_type), rollout->target_version);
         break;

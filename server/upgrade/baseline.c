@@ -117,15 +117,18 @@ void baseline_note(struct baseline *baseline, qvt_slice actor_type, const struct
 static struct rollout_baseline read_own(const struct baseline_version *version, int64_t now_us)
 {
     struct rollout_baseline own = {.time_us = 0};
+    const struct comparison_calls *parts[MINUTES];
+    size_t count = 0;
     int64_t oldest = now_us / MINUTE_US - MINUTES + 1;
-    for (size_t i = 0; i < MINUTES; i++) {
-        const struct minute *minute = &version->minutes[i];
-        if (minute->number >= oldest && comparison_count(&minute->calls) > 0) {
-            comparison_join(&own.calls, &minute->calls);
+    for (int64_t number = oldest > 0 ? oldest : 0; number < oldest + MINUTES; number++) {
+        const struct minute *minute = &version->minutes[number % MINUTES];
+        if (minute->number == number && comparison_count(&minute->calls) > 0) {
+            parts[count++] = &minute->calls;
             own.actors = minute->actors > own.actors ? minute->actors : own.actors;
             own.time_us = now_us - (version->first_us > oldest * MINUTE_US ? version->first_us : oldest * MINUTE_US);
         }
     }
+    own.calls = comparison_sum_usual(parts, count);
     return own;
 }
 

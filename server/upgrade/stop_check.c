@@ -159,8 +159,11 @@ static struct stop_row judge_question(struct judge *judge, const struct demand_q
     row.mode = before.mode;
     row.silos_before = before.all;
     row.silos_left = left.all;
-    if (left.all < before.all) {
-        row.result = left.all == 0 ? STOP_BLOCKED : STOP_DEGRADED;
+    if (type_served_loses_last(before, left)) {
+        row.result = STOP_BLOCKED;
+        row.silos_left = 0;
+    } else if (left.all < before.all) {
+        row.result = STOP_DEGRADED;
     }
     return row;
 }

@@ -59,10 +59,9 @@ static struct tally count(const struct type_silos *silos, unsigned roles)
     return tally;
 }
 
-/* Finds avoid suspect silos if there are others, so it is not enough that suspect ones remain. */
 static bool loses_last(struct tally tally)
 {
-    return tally.before.ready > 0 ? tally.left.ready == 0 : tally.before.all > 0 && tally.left.all == 0;
+    return type_served_loses_last(tally.before, tally.left);
 }
 
 /* ---- the rules ---- */

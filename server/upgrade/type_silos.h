@@ -38,6 +38,12 @@ struct type_served {
     enum placement_mode mode; /* that applies to the question */
 };
 
+/* Suspect silos may be dead, so it is not enough that only they are left. */
+static inline bool type_served_loses_last(struct type_served before, struct type_served left)
+{
+    return before.ready > 0 ? left.ready == 0 : before.all > 0 && left.all == 0;
+}
+
 /* The plan is borrowed. NO_MEMORY. Call type_silos_deinit in any case. */
 QVT_MUST_CHECK qvt_status type_silos_init(struct type_silos *silos, const struct stop_plan *plan);
 void type_silos_deinit(struct type_silos *silos);

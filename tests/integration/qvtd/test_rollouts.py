@@ -101,7 +101,8 @@ class Rollouts(harness.TestCase):
     def test_steps_wait_for_time_and_silos_and_say_so(self):
         self.begin("--stalled-after=1s")
         self.start(steps=steps(10, 100))
-        self.assertEqual(self.rollout()["progress"]["waitsFor"], 'silos: "Order" has 0 eligible silos at version 2.0.0, and this step needs 2')
+        self.assertEqual(self.rollout()["progress"]["waitsFor"],
+                         'silos: "Order" has 0 eligible silos at version 2.0.0, and this step needs 2')
         harness.until(lambda: self.rollout()["progress"].get("stalled"))
         self.assertEqual(self.rollout()["progress"]["stepLeft"], "1s")
         for i in range(2):
@@ -241,7 +242,8 @@ class Rollouts(harness.TestCase):
 
     def test_single_step_needs_a_baseline_and_a_new_cluster_has_none(self):
         self.begin()
-        rollout = {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Order"}], "steps": steps(100), "requireComparison": True}
+        rollout = {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Order"}], "steps": steps(100),
+                   "requireComparison": True}
         self.register("new-0", "2.0.0")
         self.report_calls(0, 0)
         self.assertEqual(self.ok("POST", "/v1/rollouts", {"rollout": rollout})["warnings"], [])
@@ -260,6 +262,55 @@ class Rollouts(harness.TestCase):
         harness.until(lambda: "takes 66.66% of them without a rollout" in " ".join(self.rollout().get("warnings", [])))
         self.assertEqual(self.ok("GET", "/v1/status")["warnings"], self.rollout()["warnings"])
         self.assertAlmostEqual(len(self.actors_at("2.0.0")) / ACTORS, 2 / 3, delta=0.1)
+
+    def test_rollback_does_not_give_all_actors_to_an_overflow(self):
+        self.begin()
+        self.start("1.5.0", steps=steps(100, seconds=0))
+        for i in range(3):
+            self.register(f"mid-{i}", "1.5.0")
+        self.until_state("COMPLETED")
+        for silo_id in ("old-0", "old-1", "old-2"):
+            self.ok("DELETE", f"/v1/silos/{silo_id}")
+        for i in range(2):
+            self.register(f"new-{i}", "2.0.0")
+            self.ok("DELETE", f"/v1/silos/mid-{i}")
+        harness.until(lambda: self.actors_at("2.0.0"))
+        rollback = {"action": "ROLLOUT_ACTION_ROLL_BACK"}
+        self.assertEqual(self.refused("POST", "/v1/actor-types/Order/rollout", rollback), (400, "ROLLOUT_CLOSED"))
+        self.start()
+        self.control("ROLL_BACK")
+        self.assertEqual(self.actors_at("2.0.0"), set())
+
+    def pause_expiry(self, *living):
+        """Three silos of the target fall silent, which pauses expiry. Only the living ones send heartbeats."""
+        self.server = self.serve("--lease-ttl=2s")
+        self.set_policy("COMPATIBILITY_MODE_MAJOR")
+        self.register("old-0", "1.0.0", ttl="600s")
+        self.register("new-3", "2.0.0", ttl="600s")
+        self.start(steps=steps(10, 100, seconds=3600))
+        for silo_id in {"old-0"} - set(living):
+            self.ok("DELETE", f"/v1/silos/{silo_id}")
+        for i in range(3):
+            self.register(f"new-{i}", "2.0.0", instance=1, ttl="5s")
+        harness.until(lambda: self.ok("GET", "/v1/status").get("expiryPaused"))
+
+    def test_paused_expiry_does_not_hide_crashes_while_old_silos_are_heard(self):
+        self.pause_expiry("old-0")
+        harness.until(lambda: self.rollout()["rollout"].get("crashes", {}).get("processes") == 3)
+        self.assertEqual(self.crashes(), 1)
+
+    def test_paused_expiry_holds_the_step_and_a_reboot_is_one_crash(self):
+        self.pause_expiry()
+        self.assertRegex(self.rollout()["progress"]["waitsFor"], "^heartbeats")
+        for i in range(3):
+            self.register(f"new-{i}", "2.0.0", instance=2, ttl="600s")
+        self.assertEqual(self.crashes(), 1)
+        self.assertRegex(self.rollout()["progress"]["waitsFor"], "^time")
+
+    def test_suspect_silos_do_not_replace_the_last_one_that_is_heard(self):
+        self.pause_expiry()
+        self.actors_at("2.0.0")
+        self.assertEqual(self.ok("POST", "/v1/stop-check", {"siloIds": ["new-3"]})["result"], "STOP_RESULT_BLOCKED")
 
     def test_states_that_the_version_before_cannot_read_freeze_the_rollout(self):
         self.begin()

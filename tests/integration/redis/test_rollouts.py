@@ -92,7 +92,8 @@ class TestRollouts(redis_harness.TestCase):
         self.start("3600s")
         self.post("/v1/actor-types/Order/rollout", {"action": "ROLLOUT_ACTION_ROLL_BACK"})
         self.report(self.one, "1.0.0", ok=1000)
-        rollout = {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Order"}], "steps": [{"basisPoints": 10000}], "requireComparison": True}
+        rollout = {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Order"}], "steps": [{"basisPoints": 10000}],
+                   "requireComparison": True}
         until(lambda: self.two.curl("POST", "/v1/rollouts", {"rollout": rollout}).status == 200)
         self.assertEqual(self.rollout(self.two)["actorTypes"][0]["baseline"]["calls"]["ok"], "1000")
 

@@ -105,6 +105,25 @@ static void huge_reports_do_not_wrap_a_sum_around(void)
     CU_ASSERT(calls.failed > 7 && comparison_count(&calls) > calls.failed);
 }
 
+static void an_outage_in_the_baseline_does_not_excuse_the_target_in_the_first_step(void)
+{
+    CU_ASSERT_EQUAL(judge_after(calls_of(500, 1000, 0), calls_of(50000, 0, 0), calls_of(50000, 50, 0)),
+                    COMPARISON_FAILS_MORE);
+    CU_ASSERT_EQUAL(judge_after(calls_of(500, 0, 1000), calls_of(50000, 0, 0), calls_of(50000, 0, 50)),
+                    COMPARISON_SLOWER);
+}
+
+static void a_baseline_leaves_out_an_outage_only_if_it_is_over(void)
+{
+    const struct comparison_calls usual = calls_of(1000, 10, 0), failing = calls_of(1000, 200, 0),
+                                  slow = calls_of(1000, 10, 100);
+    const struct comparison_calls *over[] = {&usual, &failing, &usual, &usual}, *lasting[] = {&usual, &usual, &failing};
+    const struct comparison_calls *slow_for_a_while[] = {&usual, &usual, &usual, &usual, &usual, &slow, &usual};
+    CU_ASSERT_EQUAL(comparison_sum_usual(over, 4).failed, 30);
+    CU_ASSERT_EQUAL(comparison_sum_usual(lasting, 3).failed, 220);
+    CU_ASSERT_EQUAL(comparison_sum_usual(slow_for_a_while, 7).buckets[7], 0);
+}
+
 SUITE_MAIN("rules/comparison", SUITE_CASE(a_finding_needs_five_bad_calls_and_a_comparison_200_calls),
            SUITE_CASE(actors_that_failed_before_they_moved_are_not_the_targets_fault),
            SUITE_CASE(without_calls_of_the_current_version_the_baseline_is_the_control),
@@ -112,4 +131,6 @@ SUITE_MAIN("rules/comparison", SUITE_CASE(a_finding_needs_five_bad_calls_and_a_c
            SUITE_CASE(a_version_is_slower_if_more_calls_lie_above_the_others_99th_percentile),
            SUITE_CASE(calls_without_latency_are_compared_by_their_failures),
            SUITE_CASE(reports_may_count_a_call_in_its_bucket_or_in_all_later_ones_too),
+           SUITE_CASE(an_outage_in_the_baseline_does_not_excuse_the_target_in_the_first_step),
+           SUITE_CASE(a_baseline_leaves_out_an_outage_only_if_it_is_over),
            SUITE_CASE(huge_reports_do_not_wrap_a_sum_around))

@@ -66,6 +66,7 @@ static const struct world WORLDS[] = {
     {"all bad, one step, no baseline", 1, .bad = 1, .has_one_step = true, .before_s = -1, .is_only_failing = true},
     {"all bad, and 70 % of the current version", 0.05, .base = 0.7, .bad = 1},
     {"5 % bad against 0.1 %", 0.05, .bad = 0.05},
+    {"all bad, an outage in the baseline", 0.01, .bad = 1, .before_bad = 0.05},
     {"5 % bad against 1 %", 0.25, .base = 0.01, .bad = 0.04},
     {"5 % bad, a baseline of 200 calls", 0.25, .bad = 0.05, .before_s = 0.1},
     {"10 % bad, an outage in the baseline", 0.25, .bad = 0.1, .before_bad = 0.05},
