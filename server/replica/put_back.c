@@ -51,7 +51,10 @@ static bool was_emptied_on_purpose(const struct replica *replica, const struct s
         empties_since(snapshot->history, snapshot->history_count, mine.oldest_us)) {
         return true;
     }
-    bool is_trimmed = snapshot->history_count > 0 && snapshot->history[0]->position.revision > 1;
+    /* After a fail-over, the first changes of the store are among the closed ones. */
+    bool shows_beginning = snapshot->closed_count > 0 && snapshot->closed[0]->position.revision == 1 &&
+                           snapshot->closed[0]->time_us > mine.newest_us;
+    bool is_trimmed = snapshot->history_count > 0 && snapshot->history[0]->position.revision > 1 && !shows_beginning;
     return is_trimmed && !was_emptied && mine.newest_us != INT64_MIN && span_of(next).oldest_us > mine.newest_us;
 }
 

@@ -224,6 +224,20 @@ class TestThreeTrackers(DecisionCase):
     def test_the_same_holds_if_the_others_have_refilled_an_emptied_redis(self):
         self.check_others_complete_the_rollout(lambda: self.redis.cli("FLUSHALL"))
 
+    def test_a_tracker_that_missed_a_flush_and_a_fail_over_puts_its_decisions_back(self):
+        self.decide(self.one)
+        self.cut(*self.all)
+        self.redis.cli("FLUSHALL")
+        fresh = self.tracker()
+        self.register(fresh, "old", instanceId=INSTANCE)
+        self.redis.cli("SAVE")
+        self.register(fresh, "lost")
+        self.redis.restart()
+        self.until_history_lost(fresh)
+        self.register(fresh, "new", "2.0.0")
+        self.join(self.one)
+        self.expect_decisions(fresh)
+
     def test_what_only_one_tracker_saw_lifted_does_not_stay(self):
         self.control(self.one, "PAUSE")
         self.schedule(self.one, "cordoned", "CORDONED")
