@@ -246,13 +246,14 @@ void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct
                  "has reported fewer than %u in the last 10 minutes",
                  UTF8_SHORT_TEXT(type->actor_type), type->from_version, COMPARISON_CALLS_MIN);
         }
-        if (rollout->n_steps == 1 && !is_offered(registry, type)) {
-            WARN(encoder, field, "no silo offers version %s of \"%s\", so a rollback has nowhere to go",
+        if (!is_offered(registry, type)) {
+            WARN(encoder, field,
+                 "no silo offers version %s of \"%s\", so its actors go to other versions, and a rollback has nowhere "
+                 "to go",
                  type->from_version, UTF8_SHORT_TEXT(type->actor_type));
         }
     }
     questions_deinit(&demanded.questions);
-    rollout_warn_of_silos(encoder, field, registry, rollout);
 }
 
 void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct registry *registry,

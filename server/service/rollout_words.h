@@ -21,7 +21,7 @@ void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct
 /* The same for all types of the cluster that still have silos. */
 void rollout_warn_of_types(struct encoder *encoder, uint32_t field, const struct registry *registry);
 
-/* As rollout_warn_of_silos, and of types that cannot be compared, and of policies that keep callers of the version before from the target. */
+/* Of a version before that has no silos, of types that cannot be compared, and of policies that keep callers of the version before from the target. */
 void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
                            struct demand *demand, const rollout_message *rollout);
 

@@ -69,10 +69,11 @@ class SmallUpgrades(DrainCase):
     def test_six_pods_are_replaced_one_by_one_and_the_canary_holds_them_back(self):
         """maxSurge 1, maxUnavailable 0: the next pod comes when the last one is ready and an old one has gone."""
         self.begin([f"old-{i}" for i in range(6)], 5, 25, 100)
-        self.control("PAUSE")
         for i in range(6):
+            if i == 1:
+                self.control("PAUSE")
             self.join(f"new-{i}")
-            if i == 1:  # the step to 25 % needs two silos, and now they are there
+            if i == 1:
                 self.assertFalse(self.is_ready("new-1"))
                 self.assertEqual(5, len(self.found("old")))
                 self.control("RESUME")
