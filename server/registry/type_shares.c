@@ -1,15 +1,6 @@
 #include "server/registry/type_shares.h"
 
 #include "server/registry/rollout_record.h"
-#include "server/registry/version_facts.h"
-
-/* Which versions may take an overflow. */
-struct helpers {
-    const struct registry *registry;
-    const struct registry_type_state *state;
-    struct version_schema schema; /* of the current version */
-    qvt_slice left;               /* the version that the last rollout left behind; it may be a higher one */
-};
 
 static qvt_slice find_left_version(const struct registry *registry, qvt_slice actor_type)
 {
@@ -18,10 +9,16 @@ static qvt_slice find_left_version(const struct registry *registry, qvt_slice ac
     return qvt_slice_text(type == NULL ? "" : type->from_version);
 }
 
-/* Actors must be able to come back, and nobody gets a pre-release by accident. */
-static bool may_help(const void *data, const struct semver *version)
+struct type_helpers type_helpers_of(const struct registry *registry, const struct registry_type_state *state)
 {
-    const struct helpers *helpers = data;
+    struct version_facts current = registry_version_facts(registry, state->actor_type, state->placement.current);
+    return (struct type_helpers){registry, state, current.schema, find_left_version(registry, state->actor_type)};
+}
+
+/* Actors must be able to come back, and nobody gets a pre-release by accident. */
+bool type_may_help(const void *type_helpers, const struct semver *version)
+{
+    const struct type_helpers *helpers = type_helpers;
     const struct semver *current = helpers->state->placement.current;
     struct semver left;
     const char *why;
@@ -45,8 +42,9 @@ struct type_shares type_shares_make(const struct registry *registry, const struc
     if (shares_overflow(shares.size, current.silos.offered, current.others.offered) == 0) {
         return shares;
     }
-    const struct helpers helpers = {registry, state, current.schema, find_left_version(registry, state->actor_type)};
-    qvt_slice text = registry_pick_version(registry, state->actor_type, REGISTRY_PICK_MOST_OFFERED, may_help, &helpers);
+    const struct type_helpers helpers = type_helpers_of(registry, state);
+    qvt_slice text =
+        registry_pick_version(registry, state->actor_type, REGISTRY_PICK_MOST_OFFERED, type_may_help, &helpers);
     struct semver version;
     const char *why;
     if (semver_parse(&version, text, &why) == QVT_OK) {

@@ -2,7 +2,21 @@
 #ifndef QVT_SERVER_REGISTRY_TYPE_SHARES_H
 #define QVT_SERVER_REGISTRY_TYPE_SHARES_H
 
-#include "server/registry/registry.h"
+#include "server/registry/version_facts.h"
+
+/* Says which versions may take an overflow. Borrowed until the next apply. */
+struct type_helpers {
+    const struct registry *registry;
+    const struct registry_type_state *state;
+    struct version_schema schema; /* of the current version */
+    qvt_slice left;               /* the version that the last rollout left behind; it may be a higher one */
+};
+
+/* The type must have a current version. */
+struct type_helpers type_helpers_of(const struct registry *registry, const struct registry_type_state *state);
+
+/* A registry_version_filter. */
+bool type_may_help(const void *type_helpers, const struct semver *version);
 
 struct type_shares {
     uint32_t size;

@@ -2,7 +2,7 @@
 
 #include "rules/rollout.h"
 #include "server/registry/rollout_record.h"
-#include "server/registry/version_facts.h"
+#include "server/registry/type_shares.h"
 
 /* ---- counting silos ---- */
 
@@ -41,12 +41,14 @@ static void add(struct type_served *sum, const struct type_silos *silos, uint32_
     sum->ready += silos->candidates[group].suspect ? 0 : silos->groups[group].silos;
 }
 
-/* Needs the result of type_silos_ask_all. */
-static struct tally count(const struct type_silos *silos, unsigned roles)
+/* Needs the result of type_silos_ask_all. With helpers, a later version counts only if it may take an overflow. */
+static struct tally count_with(const struct type_silos *silos, unsigned roles, const struct type_helpers *helpers)
 {
     struct tally tally = {.before = {.all = 0}};
     for (uint32_t i = 0; i < silos->stopping + silos->staying + silos->added; i++) {
-        if (!type_silos_serves(silos, i) || (role_of(silos->state, silos->candidates[i].version) & roles) == 0) {
+        const struct semver *version = silos->candidates[i].version;
+        unsigned role = type_silos_serves(silos, i) ? role_of(silos->state, version) & roles : 0;
+        if (role == 0 || (role == ROLE_LATER && helpers != NULL && !type_may_help(helpers, version))) {
             continue;
         }
         if (i < silos->stopping + silos->staying) {
@@ -57,6 +59,11 @@ static struct tally count(const struct type_silos *silos, unsigned roles)
         }
     }
     return tally;
+}
+
+static struct tally count(const struct type_silos *silos, unsigned roles)
+{
+    return count_with(silos, roles, NULL);
 }
 
 static bool loses_last(struct tally tally)
@@ -134,7 +141,8 @@ static struct stop_row judge_current_in_rollout(const struct judged *type)
 static struct stop_row judge_current_alone(const struct judged *type)
 {
     bool keeps_current = count(type->silos, ROLE_CURRENT).left.all > 0;
-    struct tally carrying = count(type->silos, keeps_current ? ROLE_CURRENT | ROLE_LATER : ROLES_GOOD);
+    const struct type_helpers helpers = type_helpers_of(type->silos->plan->registry, type->state);
+    struct tally carrying = count_with(type->silos, keeps_current ? ROLE_CURRENT | ROLE_LATER : ROLES_GOOD, &helpers);
     return judge_half(type, type->state->current_version, carrying, ROLLOUT_BASIS_POINTS_ALL);
 }
 

@@ -281,6 +281,15 @@ class Rollouts(harness.TestCase):
         self.control("ROLL_BACK")
         self.assertEqual(self.actors_at("2.0.0"), set())
 
+    def test_version_that_a_downgrade_left_behind_does_not_make_a_stop_safe(self):
+        self.begin()
+        for i in range(3):
+            self.register(f"new-{i}", "0.9.0")
+        self.start("0.9.0", steps=steps(100, seconds=0), actorTypes=[{"actorType": "Order", "fromVersion": "1.0.0"}])
+        self.until_state("COMPLETED")
+        check = self.ok("POST", "/v1/stop-check", {"siloIds": ["new-0", "new-1", "new-2"]})
+        self.assertEqual(check["result"], "STOP_RESULT_DEGRADED")
+
     def pause_expiry(self, *living):
         """Three silos of the target fall silent, which pauses expiry. Only the living ones send heartbeats."""
         self.server = self.serve("--lease-ttl=2s")
