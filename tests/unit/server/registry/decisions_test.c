@@ -119,7 +119,8 @@ static unsigned put_back(struct decisions *decisions, struct scene *store)
     unsigned count = 0;
     bool is_whole = false;
     const struct command command = {.kind = COMMAND_PUT_BACK, .put_back = {decisions, &is_whole}};
-    for (; !is_whole; count++) {
+    while (!is_whole) {
+        count++;
         CU_ASSERT_EQUAL_FATAL(scene_run(later(store), &command), QVT_OK);
         if (store->last.change != NULL) {
             decisions_follow(decisions, store->last.change);
