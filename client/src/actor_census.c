@@ -41,7 +41,9 @@ void census_take(struct census *census, struct census_marks *marks)
 static uint32_t count_by_empty_cells(unsigned empty)
 {
     uint32_t actors = 0;
-    for (double expected = CENSUS_CELLS; expected > empty + 0.5; expected -= expected / CENSUS_CELLS) {
+    double expected = CENSUS_CELLS;
+    while (expected > empty + 0.5) {
+        expected -= expected / CENSUS_CELLS;
         actors++;
     }
     return actors;
