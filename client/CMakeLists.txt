@@ -102,3 +102,7 @@ set(exports qvt_activity_* qvt_actor_* qvt_call_options_* qvt_capabilities_* qvt
 set(parts qvt_client qvt_rules qvt_messages_nanopb qvt_tables qvt_rpc qvt_base)
 qvt_shared(qvt PARTS ${parts} LINK dep::gnutls dep::nghttp2 dep::uv dep::zlib dep::nanopb HEADERS include EXPORTS ${exports})
 qvt_archive(qvt PARTS ${parts} ABSORB dep::nanopb EXPORTS ${exports})
+
+if(QVT_PROGRAMS)
+    add_subdirectory(cli)
+endif()

@@ -5,9 +5,9 @@ ARG BASE=debian:bookworm-slim
 FROM ${BASE} AS build
 ENV DEBIAN_FRONTEND=noninteractive
 WORKDIR /source
-COPY packaging/debian-packages.txt packaging/
+COPY tools/packaging/debian-packages.txt tools/packaging/
 RUN apt-get update \
-    && awk '/^\[/ { on = ($1 == "[build]"); next } on && /^[a-z]/ { print $1 }' packaging/debian-packages.txt \
+    && awk '/^\[/ { on = ($1 == "[build]"); next } on && /^[a-z]/ { print $1 }' tools/packaging/debian-packages.txt \
     | xargs apt-get install -y -q --no-install-recommends
 COPY . .
 RUN cmake -G Ninja -S . -B /build -DQVT_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr \
@@ -22,7 +22,7 @@ RUN cmake -G Ninja -S . -B /build -DQVT_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr \
 # What every image of qvt has: the libraries, a user without rights, no package lists.
 FROM ${BASE} AS run
 ENV DEBIAN_FRONTEND=noninteractive
-COPY packaging/debian-packages.txt /tmp/
+COPY tools/packaging/debian-packages.txt /tmp/
 RUN apt-get update \
     && awk '/^\[/ { on = ($1 == "[run]"); next } on && /^[a-z]/ { print $1 }' /tmp/debian-packages.txt \
     | xargs apt-get install -y -q --no-install-recommends \

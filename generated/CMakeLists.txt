@@ -52,7 +52,7 @@ qvt_library(qvt_server_stubs GENERATED
     SOURCES qvt/quark/version/v1/version_tracker.server.c
     LINK qvt_messages qvt_tables qvt_rpc_codec qvt_rpc)
 
-# The standard services of rpc/standard; both versions of reflection share the messages of v1.
+# The standard services of common/rpc/standard; both versions of reflection share the messages of v1.
 qvt_library(qvt_standard_services GENERATED
     SOURCES
         protobuf-c/grpc/health/v1/health.pb-c.c

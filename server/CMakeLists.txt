@@ -1,5 +1,3 @@
 foreach(layer IN ITEMS registry identity store replica upgrade service gateway app)
-    if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${layer}/CMakeLists.txt")
-        add_subdirectory(${layer})
-    endif()
+    add_subdirectory(${layer})
 endforeach()

@@ -1,9 +1,14 @@
-# A suite is added once its folder has a CMakeLists.txt.
+add_subdirectory(bench)
+if(NOT QVT_TESTS)
+    # The conformance server alone, to be run against other implementations.
+    add_subdirectory(conformance)
+    return()
+endif()
+
 set(suites
     support
     unit/base
     unit/rules
-    unit/rpc
     unit/rpc/wire
     unit/rpc/http2
     unit/rpc/net
@@ -11,7 +16,6 @@ set(suites
     unit/rpc/codec
     unit/rpc/standard
     unit/generator
-    unit/generated
     unit/server/registry
     unit/server/identity
     unit/server/store
@@ -29,10 +33,7 @@ set(suites
     model
     integration
     fuzz
-    browser
 )
 foreach(suite IN LISTS suites)
-    if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${suite}/CMakeLists.txt")
-        add_subdirectory(${suite})
-    endif()
+    add_subdirectory(${suite})
 endforeach()

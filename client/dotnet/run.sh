@@ -44,7 +44,7 @@ pack)
     ;;
 lint)
     # The rules of style and the analyzers run in every build, where their warnings are errors.
-    for folder in client/dotnet examples tests/dotnet bench/peers; do
+    for folder in client/dotnet examples tests/dotnet tests/bench/peers; do
         dotnet format whitespace "$root/$folder" --folder --verify-no-changes
     done
     ;;

@@ -5,8 +5,8 @@ function(embed_file path symbol)
     set(output "${CMAKE_CURRENT_BINARY_DIR}/${symbol}.c")
     add_custom_command(OUTPUT "${output}"
         COMMAND "${CMAKE_COMMAND}" "-DINPUT=${path}" "-DOUTPUT=${output}" -DHEADER=server/gateway/pages.h
-                "-DNAME=${symbol}" -P "${PROJECT_SOURCE_DIR}/cmake/embed.cmake"
-        DEPENDS "${path}" "${PROJECT_SOURCE_DIR}/cmake/embed.cmake"
+                "-DNAME=${symbol}" -P "${PROJECT_SOURCE_DIR}/tools/cmake/embed.cmake"
+        DEPENDS "${path}" "${PROJECT_SOURCE_DIR}/tools/cmake/embed.cmake"
         VERBATIM)
     set(embedded ${embedded} "${output}" PARENT_SCOPE)
 endfunction()

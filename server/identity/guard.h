@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "qvt/error.h"
 #include "qvt/rpc/tls.h"
-#include "server/identity/credentials.h"
+#include "credentials/credentials.h"
 #include "server/identity/rules.h"
 
 struct guard;

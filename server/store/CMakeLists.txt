@@ -4,8 +4,8 @@ set(script "${CMAKE_CURRENT_SOURCE_DIR}/redis/script.lua")
 set(embedded "${CMAKE_CURRENT_BINARY_DIR}/redis_script.c")
 add_custom_command(OUTPUT "${embedded}"
     COMMAND "${CMAKE_COMMAND}" "-DINPUT=${script}" "-DOUTPUT=${embedded}" -DHEADER=server/store/redis/script.h
-            -DNAME=redis_script -P "${PROJECT_SOURCE_DIR}/cmake/embed.cmake"
-    DEPENDS "${script}" "${PROJECT_SOURCE_DIR}/cmake/embed.cmake"
+            -DNAME=redis_script -P "${PROJECT_SOURCE_DIR}/tools/cmake/embed.cmake"
+    DEPENDS "${script}" "${PROJECT_SOURCE_DIR}/tools/cmake/embed.cmake"
     VERBATIM)
 
 qvt_library(qvt_store

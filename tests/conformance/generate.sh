@@ -10,7 +10,7 @@ plugin=${2:-"$root/build/release/bin/protoc-gen-qvt"}
 case $plugin in /*) ;; *) plugin=$PWD/$plugin ;; esac
 rm -rf "$out/grpc"
 cd "$root/tests/conformance/proto"
-protoc -I. --plugin=protoc-gen-c="$root/generator/protoc-gen-c-optional" --plugin=protoc-gen-qvt="$plugin" \
+protoc -I. --plugin=protoc-gen-c="$root/tools/generator/protoc-gen-c-optional" --plugin=protoc-gen-qvt="$plugin" \
     --c_out="$out" --qvt_out="$out" --qvt_opt=emit=methods+server+descriptor \
     grpc/testing/empty.proto grpc/testing/messages.proto grpc/testing/test.proto
 rm "$out/grpc/testing/empty.descriptor.c" "$out/grpc/testing/empty.descriptor.h" \

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "server/identity/credentials.h"
+#include "credentials/credentials.h"
 
 static void check_proof(const struct credentials *all, struct proof *proof)
 {

@@ -2,8 +2,8 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "base/check.h"
-#include "generator/generate.h"
-#include "generator/request.h"
+#include "tools/generator/generate.h"
+#include "tools/generator/request.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -18,7 +18,7 @@ add_custom_command(OUTPUT ${messages} ${nanopb_messages}
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/generate.sh" "${fixture}"
     DEPENDS
         generate.sh
-        "${CMAKE_SOURCE_DIR}/generator/protoc-gen-c-optional"
+        "${CMAKE_SOURCE_DIR}/tools/generator/protoc-gen-c-optional"
         proto/golden/v1/every.options
         proto/golden/v1/every.proto
         proto/golden/v1/legacy.proto

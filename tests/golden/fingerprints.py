@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The contract fingerprint of a service: computed anew from the descriptors by the formula of generator/emit_contract.c, and
+"""The contract fingerprint of a service: computed anew from the descriptors by the formula of tools/generator/emit_contract.c, and
 what changes it and what does not. usage: fingerprints.py PROTOC_GEN_QVT"""
 
 import re
@@ -111,7 +111,7 @@ def xxh64(data):
 
 
 class Contract:
-    """The text of generator/emit_contract.c, from a FileDescriptorSet."""
+    """The text of tools/generator/emit_contract.c, from a FileDescriptorSet."""
 
     def __init__(self, files):
         self.messages, self.enums, self.syntax = {}, {}, {}

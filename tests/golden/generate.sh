@@ -22,7 +22,7 @@ fi
 mkdir -p "$out/protobuf-c" "$out/nanopb"
 cd "$root/proto"
 # shellcheck disable=SC2086
-protoc $import --plugin=protoc-gen-c="$root/generator/protoc-gen-c-optional" --c_out="$out/protobuf-c" \
+protoc $import --plugin=protoc-gen-c="$root/tools/generator/protoc-gen-c-optional" --c_out="$out/protobuf-c" \
     $serving golden/v1/odd.proto
 # shellcheck disable=SC2086
 protoc $import --plugin=protoc-gen-nanopb=/usr/bin/protoc-gen-nanopb --nanopb_out="$out/nanopb" \

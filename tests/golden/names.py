@@ -11,7 +11,7 @@ import sys
 import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-INCLUDES = ["", "base/include", "rpc/include", "generated", "generated/protobuf-c", "generated/nanopb", "generated/qvt"]
+INCLUDES = ["common", "common/base/include", "common/rpc/include", "generated", "generated/protobuf-c", "generated/nanopb", "generated/qvt"]
 
 KEYWORDS = """and and_eq asm auto bitand bitor bool break case catch char class compl const const_cast continue default delete
 do double dynamic_cast else enum explicit extern false float for friend goto if inline int long mutable namespace new not not_eq
@@ -111,7 +111,7 @@ def write(directory, name, text):
 
 
 def protobuf_c(directory, names):
-    return protoc(directory, names, f"--plugin=protoc-gen-c={ROOT}/generator/protoc-gen-c-optional", f"--c_out={directory}")
+    return protoc(directory, names, f"--plugin=protoc-gen-c={ROOT}/tools/generator/protoc-gen-c-optional", f"--c_out={directory}")
 
 
 def compiled(directory):

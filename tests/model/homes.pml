@@ -41,7 +41,7 @@ bool is_excused; /* the store lost data and no tracker noticed, so only the stat
 #define NOBODY 0
 #define SILO_OF(number) ((number) / 10 - 1)
 
-/* The state of the slot, as struct home_slot in rules/home.h. */
+/* The state of the slot, as struct home_slot in common/rules/home.h. */
 typedef Record { byte holder; byte term; byte target; byte target_term };
 #define IS_NEWER(a, b) (a.term > b.term || (a.term == b.term && a.target_term > b.target_term))
 
@@ -244,7 +244,7 @@ end: do
     od
 }
 
-/* ---- the tracker: rules/home_plan.c, server/registry, server/replica ---- */
+/* ---- the tracker: common/rules/home_plan.c, server/registry, server/replica ---- */
 
 /* The model has no clock. Where the tracker waits for one lease time, the model waits until that lease has lapsed.
  * A lease also counts while the answer that grants it is under way. An old lease is from before the last loss. */
@@ -281,7 +281,7 @@ inline stay() {
 #define IS_TOO_LATE \
     (!is_on_hold && (ME.incarnation != entries[s].incarnation || IS_NEWER(ME.claim, SLOT)) && RULE(TOO_LATE))
 
-/* propose_register.c and rules/incarnation.c */
+/* propose_register.c and common/rules/incarnation.c */
 inline register_silo() {
     if
     :: ME.incarnation > entries[s].incarnation && !ME.has_given_up && !IS_TOO_LATE ->

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# The [run] packages of packaging/debian-packages.txt are those whose libraries the programs load, no more and no fewer; the
+# The [run] packages of tools/packaging/debian-packages.txt are those whose libraries the programs load, no more and no fewer; the
 # Dockerfile installs them from there.
 # usage: run_packages.sh PROGRAM...
 set -euo pipefail
 
 listed() {
-    awk '/^\[/ { on = ($1 == "[run]"); next } on && /^[a-z]/ { print $1 }' packaging/debian-packages.txt | sort -u
+    awk '/^\[/ { on = ($1 == "[run]"); next } on && /^[a-z]/ { print $1 }' tools/packaging/debian-packages.txt | sort -u
 }
 
 # Packages merged into /usr are registered with or without it.

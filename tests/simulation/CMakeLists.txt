@@ -46,7 +46,7 @@ qvt_mutant(stale_refusal server/replica/commit.c 400
 qvt_mutant(retry_applied_twice server/registry/batch.c 400
     "return requests_find(&batch->registry->requests, request_id)"
     "return request_id.len == 0 ? requests_find(&batch->registry->requests, request_id) : NULL")
-qvt_mutant(actor_goes_back rules/rollout.c 400
+qvt_mutant(actor_goes_back common/rules/rollout.c 400
     "return rollout_rank(number, slot)"
     "return rollout_rank(number + basis_points, slot)")
 qvt_mutant(drain_without_check server/service/handle_drains.c 400
@@ -60,7 +60,7 @@ qvt_mutant(asked_for_and_retirable server/upgrade/versions.c 400
 qvt_mutant(lease_not_awaited server/replica/last_leases.c 1000
     "is_over ? now_us :"
     "is_over || ends ? now_us :" --homes --from 6)
-qvt_mutant(stay_under_old_term rules/home_scene.c 1000
+qvt_mutant(stay_under_old_term common/rules/home_scene.c 1000
     ".term = HOME_TERM_NEW"
     ".term = slot->term" --homes)
 qvt_mutant(release_of_any_move server/registry/propose_homes.c 1000
@@ -86,16 +86,16 @@ qvt_mutant(memory_after_release client/src/homes/slot.c 1000
 qvt_mutant(time_of_step_before server/upgrade/measure.c 1000
     "if (is_new_step || has_crashed ||"
     "if (has_crashed ||" --releases)
-qvt_mutant(silence_passes rules/rollout_plan.c 1000
+qvt_mutant(silence_passes common/rules/rollout_plan.c 1000
     "find_marked(question, ROLLOUT_SILENT, plan)"
     "find_marked(question, 0, plan)" --releases --from 31)
 qvt_mutant(crashes_unseen server/registry/draft_crashes.c 1000
     "!has_crashed(draft, before, now)"
     "!has_crashed(draft, NULL, now)" --releases --from 10)
-qvt_mutant(one_crash_stops rules/crashes.c 1000
+qvt_mutant(one_crash_stops common/rules/crashes.c 1000
     "target->count >= CRASHES_TO_STOP"
     "target->count >= 1" --releases --from 13)
-qvt_mutant(share_without_silos rules/rollout_plan.c 1000
+qvt_mutant(share_without_silos common/rules/rollout_plan.c 1000
     "carried < share ? carried : share"
     "carried > share ? carried : share" --releases)
 qvt_mutant(crash_shrinks_share server/registry/draft_crashes.c 1000

@@ -5,7 +5,7 @@ namespace Quark.Version.Client;
 /// <summary>A silo, and the version at which it serves an actor type.</summary>
 public sealed record Offer(SiloInfo Silo, ActorVersion Version);
 
-/// <summary>What a snapshot knows of one actor type. The rules are those of rules/placement.c for a find without a version.</summary>
+/// <summary>What a snapshot knows of one actor type. The rules are those of common/rules/placement.c for a find without a version.</summary>
 public sealed class ActorTypeView
 {
     // The state has this in place of a rollout's number while the current version overflows.

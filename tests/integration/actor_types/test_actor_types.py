@@ -15,8 +15,8 @@ SANITIZE = os.environ.get("QVT_SANITIZE", "")
 HERE = ROOT / "tests/integration/actor_types"
 # What the library does with declarations, built by each compiler in each way, without the rest.
 LIBRARY = ["client/src/modules.c", "client/src/silo_copy.c"]
-LIBRARY += [f"base/{name}.c" for name in ("arena", "buf", "check", "error", "hex", "secrets", "status", "utf8")]
-INCLUDES = [f"-I{ROOT / folder}" for folder in ("", "base/include", "client/include")]
+LIBRARY += [f"common/base/{name}.c" for name in ("arena", "buf", "check", "error", "hex", "secrets", "status", "utf8")]
+INCLUDES = [f"-I{ROOT / folder}" for folder in ("", "common", "common/base/include", "client/include")]
 COMPILERS = {"gcc": "g++", "clang": "clang++"}
 WAYS = {
     "plain": ([], []),

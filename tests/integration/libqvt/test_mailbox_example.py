@@ -30,7 +30,7 @@ class Example(unittest.TestCase):
         example = "\n".join(line.removeprefix(INDENT) for line in about.splitlines() if line.startswith(INDENT))
         self.assertIn("qvt_mailbox_leave(", example)
         command = ["cc", "-std=c99", "-Wall", "-Werror", "-fsyntax-only", "-x", "c", "-"]
-        command += [f"-I{ROOT / folder}" for folder in ("client/include", "base/include")]
+        command += [f"-I{ROOT / folder}" for folder in ("client/include", "common/base/include")]
         done = subprocess.run(command, input=GIVEN + example, capture_output=True, text=True)
         self.assertEqual((0, ""), (done.returncode, done.stderr))
 

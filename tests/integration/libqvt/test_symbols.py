@@ -29,14 +29,14 @@ def declared(*found):
     with tempfile.TemporaryDirectory() as folder:
         source, listing = Path(folder, "all.c"), Path(folder, "functions.txt")
         source.write_text("".join(f'#include "{header}"\n' for header in found))
-        roots = [f"-I{ROOT / root}" for root in ("client/include", "base/include", "rpc/include")]
+        roots = [f"-I{ROOT / root}" for root in ("client/include", "common/base/include", "common/rpc/include")]
         subprocess.run(["gcc", "-std=c17", "-fsyntax-only", "-aux-info", listing, *roots, source], check=True)
         return set(re.findall(r"^/\* \S+:\d+:NC \*/ extern .*?\b(qvt_\w+) \(", listing.read_text(), re.MULTILINE))
 
 
 def of_libqvt():
     """blob.h is part of base/, but of libqvtrpc only."""
-    return declared(*(header for header in headers("client/include", "base/include") if header.name != "blob.h"))
+    return declared(*(header for header in headers("client/include", "common/base/include") if header.name != "blob.h"))
 
 
 class Symbols(unittest.TestCase):
@@ -48,13 +48,13 @@ class Symbols(unittest.TestCase):
         self.assertEqual(set(listed), symbols("libqvt.a", "--extern-only"))
 
     def test_libqvtrpc_has_what_its_headers_declare(self):
-        functions = declared(*headers("rpc/include", "base/include"))
+        functions = declared(*headers("common/rpc/include", "common/base/include"))
         self.assertIn("qvt_rpc_server_new", functions)
         self.assertEqual(functions - symbols("libqvtrpc.so", "-D"), set())
         self.assertEqual(functions - symbols("libqvtrpc.a", "--extern-only"), set())
 
     def test_each_init_macro_has_a_function(self):
-        for found in (headers("client/include", "base/include"), headers("rpc/include")):
+        for found in (headers("client/include", "common/base/include"), headers("common/rpc/include")):
             text = "".join(header.read_text() for header in found)
             macros = re.findall(r"^#define (QVT_\w+_INIT)\b", text, re.MULTILINE)
             self.assertGreater(len(macros), 5)

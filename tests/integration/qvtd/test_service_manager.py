@@ -58,7 +58,7 @@ class ExitCodes(harness.TestCase):
             self.assertRegex(done.stderr, "^qvtd: [^\n]+\n$")
 
     def test_the_unit_does_not_start_again_for_wrong_settings_only(self):
-        unit = (harness.ROOT / "packaging/systemd/qvtd.service.in").read_text(encoding="utf-8")
+        unit = (harness.ROOT / "tools/packaging/systemd/qvtd.service.in").read_text(encoding="utf-8")
         self.assertIn("\nType=notify\n", unit)
         self.assertIn(f"\nRestartPreventExitStatus={BAD_CONFIGURATION}\n", unit)
 

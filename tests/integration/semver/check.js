@@ -84,7 +84,7 @@ function expected([version, typed]) {
   return semver.satisfies(version, text) ? '1' : '0';
 }
 
-// Where we differ on purpose (rules/range.h): a fourth number, stray build metadata, a '*' glued to something else.
+// Where we differ on purpose (common/rules/range.h): a fourth number, stray build metadata, a '*' glued to something else.
 function isOurs(text, theirs, answer) {
   if (theirs === 'refused') return /[<>=]\s*v?=?\d+(\.\d+){3}/.test(text);
   const strayBuild = /\+/.test(text) && /build identifier|numeric part must|comparator must|pre-release|hyphen/.test(answer);

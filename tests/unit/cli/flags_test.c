@@ -1,11 +1,11 @@
-#include "cli/flags.h"
+#include "client/cli/flags.h"
 
 #include <string.h>
 
 #include <CUnit/CUnit.h>
 
-#include "cli/command.h"
-#include "cli/place.h"
+#include "client/cli/command.h"
+#include "client/cli/place.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 #include "tests/support/suite.h"
 

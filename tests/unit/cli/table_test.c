@@ -1,4 +1,4 @@
-#include "cli/table.h"
+#include "client/cli/table.h"
 
 #include <stdlib.h>
 

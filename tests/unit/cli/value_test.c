@@ -1,4 +1,4 @@
-#include "cli/value.h"
+#include "client/cli/value.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@ if(CMAKE_CXX_COMPILER)
     target_sources(client_headers PRIVATE headers_cxx.cc)
 endif()
 target_include_directories(client_headers PRIVATE
-    "${CMAKE_SOURCE_DIR}/client/include" "${CMAKE_SOURCE_DIR}/base/include")
+    "${CMAKE_SOURCE_DIR}/client/include" "${CMAKE_SOURCE_DIR}/common/base/include")
 target_link_libraries(client_headers PRIVATE qvt_warnings)
 
 qvt_library(client_answers SOURCES answers.c watch_answers.c LINK qvt_client)

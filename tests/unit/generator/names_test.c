@@ -1,4 +1,4 @@
-#include "generator/names.h"
+#include "tools/generator/names.h"
 
 #include <CUnit/CUnit.h>
 

@@ -1,4 +1,4 @@
-#include "generator/request.h"
+#include "tools/generator/request.h"
 
 #include <CUnit/CUnit.h>
 

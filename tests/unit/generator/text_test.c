@@ -1,4 +1,4 @@
-#include "generator/text.h"
+#include "tools/generator/text.h"
 
 #include <CUnit/CUnit.h>
 

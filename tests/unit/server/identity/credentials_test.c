@@ -1,4 +1,4 @@
-#include "server/identity/credentials.h"
+#include "credentials/credentials.h"
 
 #include <stdio.h>
 #include <stdlib.h>

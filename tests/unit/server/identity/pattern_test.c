@@ -1,4 +1,4 @@
-#include "server/identity/pattern.h"
+#include "credentials/pattern.h"
 
 #include <CUnit/CUnit.h>
 

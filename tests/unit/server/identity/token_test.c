@@ -1,4 +1,4 @@
-#include "server/identity/token.h"
+#include "credentials/token.h"
 
 #include <CUnit/CUnit.h>
 

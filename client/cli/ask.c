@@ -1,0 +1,146 @@
+#include "client/cli/ask.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "base/check.h"
+#include "client/cli/json_output.h"
+#include "client/cli/output.h"
+#include "client/cli/place.h"
+#include "client/cli/report.h"
+#include "client/cli/table.h"
+#include "protobuf-c/quark/version/v1/change.pb-c.h"
+
+/* A list's last answer, whose position is the newest, gets the items of all. */
+qvt_status ask_pages(struct session *session, const struct question *question, ProtobufCMessage *request,
+                     ProtobufCMessage **answer, qvt_error *error)
+{
+    const ProtobufCMessageDescriptor *type = question->answer->descriptor;
+    const ProtobufCFieldDescriptor *list = protobuf_c_message_descriptor_get_field_by_name(type, question->list);
+    void *all = NULL;
+    size_t count = 0;
+    char *token, **page_token = place_of(&session->memory, request, "page_token").member, *first_page = *page_token;
+    do {
+        QVT_TRY(session_call(session, question->method, request, type, answer, error));
+        void ***items = (void *)((char *)*answer + list->offset);
+        size_t *item_count = (void *)((char *)*answer + list->quantifier_offset);
+        for (size_t i = 0; i < *item_count; i++) {
+            *(void **)place_append(&session->memory, &all, &count, sizeof(void *)) = (*items)[i];
+        }
+        *items = all;
+        *item_count = count;
+        token = *(char **)place_of(&session->memory, *answer, "next_page_token").member;
+        *page_token = token;
+    } while (token[0] != '\0');
+    *page_token = first_page;
+    return QVT_OK;
+}
+
+/* How many things the answer to a list has. */
+static size_t count_items(const struct question *question, const ProtobufCMessage *answer)
+{
+    const ProtobufCFieldDescriptor *list =
+        protobuf_c_message_descriptor_get_field_by_name(question->answer->descriptor, question->list);
+    return *(const size_t *)((const char *)answer + list->quantifier_offset);
+}
+
+static enum exit_code get(struct session *session, const struct question *question, ProtobufCMessage *request,
+                          ProtobufCMessage **answer)
+{
+    qvt_error error;
+    bool has_pages = protobuf_c_message_descriptor_get_field_by_name(question->request, "page_token") != NULL;
+    qvt_status status =
+        has_pages ? ask_pages(session, question, request, answer, &error)
+                  : session_call(session, question->method, request, question->answer->descriptor, answer, &error);
+    return status == QVT_OK ? EXIT_DONE : report_error(&error);
+}
+
+/* NULL: the answer has none. */
+static const Quark__Version__V1__Position *position_of(const ProtobufCMessage *answer)
+{
+    const ProtobufCFieldDescriptor *field =
+        protobuf_c_message_descriptor_get_field_by_name(answer->descriptor, "position");
+    return field != NULL ? *(const void *const *)((const char *)answer + field->offset) : NULL;
+}
+
+static enum exit_code show(const struct session *session, const struct question *question,
+                           const ProtobufCMessage *answer)
+{
+    const Quark__Version__V1__Position *position = position_of(answer);
+    enum exit_code code = session->settings->json ? json_output(question->answer, answer) : question->show(answer);
+    if (session->settings->cluster[0] != '\0' && position != NULL && position->revision == 0) {
+        report_hint("this cluster does not exist yet; `qvtctl cluster list` shows those that do");
+    }
+    return code;
+}
+
+enum exit_code ask_on(struct session *session, const struct question *question, ProtobufCMessage *request)
+{
+    ProtobufCMessage *answer;
+    enum exit_code code = get(session, question, request, &answer);
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    code = show(session, question, answer);
+    bool is_missed = session->settings->fail_empty && question->list != NULL && count_items(question, answer) == 0;
+    return code == EXIT_DONE && is_missed ? EXIT_NOT_FOUND : code;
+}
+
+/* Whether the list is another one than in the view before. Ages, which change all the time, are in neither. */
+static bool has_changed(const struct question *question, const ProtobufCMessage *answer, struct output_view *view)
+{
+    const Quark__Version__V1__Position *position = position_of(answer);
+    struct table_view before = table_set_view((struct table_view){.is_wide = false});
+    output_view_begin(view);
+    (void)question->show(answer);
+    fprintf(output(), "%" PRIu64, position != NULL ? position->revision : 0);
+    (void)table_set_view(before);
+    return output_view_end(view);
+}
+
+/* On a terminal, each view of the list takes the place of the one before. Elsewhere, a list is printed again when it has
+ * changed. */
+static enum exit_code show_change(const struct session *session, const struct question *question,
+                                  const ProtobufCMessage *answer, struct output_view *view)
+{
+    bool is_for_people = !session->settings->json;
+    bool is_first = view->last == NULL;
+    if (is_for_people && output_is_terminal()) {
+        output_clear();
+    } else if (!has_changed(question, answer, view)) {
+        return EXIT_DONE;
+    } else if (is_for_people && !is_first) {
+        fputc('\n', stdout);
+    }
+    return show(session, question, answer);
+}
+
+static enum exit_code watch(struct session *session, const struct question *question, ProtobufCMessage *request)
+{
+    const struct timespec pause = {.tv_sec = 1};
+    struct output_view view = {0};
+    ProtobufCMessage *answer;
+    enum exit_code code = EXIT_DONE;
+    while (code == EXIT_DONE && !output_is_unread()) {
+        code = get(session, question, request, &answer);
+        code = code == EXIT_DONE ? show_change(session, question, answer, &view) : code;
+        code = fflush(stdout) == 0 ? code : EXIT_REFUSED;
+        arena_reset(&session->memory);
+        session->is_patient = true;
+        (void)nanosleep(&pause, NULL);
+    }
+    output_view_free(&view);
+    return code;
+}
+
+enum exit_code ask(const struct settings *settings, const struct question *question, ProtobufCMessage *request)
+{
+    struct session session;
+    enum exit_code code = session_open(&session, settings);
+    if (code == EXIT_DONE) {
+        code = (settings->watch ? watch : ask_on)(&session, question, request);
+        session_close(&session);
+    }
+    return code;
+}

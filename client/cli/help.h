@@ -1,0 +1,20 @@
+/* The help texts of qvtctl. */
+#ifndef QVT_CLIENT_CLI_HELP_H
+#define QVT_CLIENT_CLI_HELP_H
+
+#include "client/cli/command.h"
+
+#define PROGRAM "qvtctl"
+
+/* Print on stdout. */
+void help_all(void);
+void help_one(const struct command *command);
+
+/* Whether the command has this first word, and another one behind it. */
+bool help_is_in_group(const struct command *command, const char *word);
+
+/* The commands that begin with this word, such as "silo". False, and nothing is printed: no command needs another word behind
+ * this one. */
+bool help_group(const char *word);
+
+#endif

@@ -1,0 +1,156 @@
+#include "client/cli/session.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/check.h"
+#include "base/secrets.h"
+#include "base/trace.h"
+#include "base/trim.h"
+#include "client/cli/report.h"
+#include "qvt/blob.h"
+#include "qvt/rpc/blocking.h"
+#include "qvt/rpc/message.h"
+
+enum { ENDPOINTS_MAX = 16, PATIENCE_S = 60 };
+#define MESSAGE_BYTES_MAX (64u << 20) /* as much as --max-message-bytes lets a tracker send */
+/* A list of many silos is an honest answer; the bytes on the wire are bounded already. */
+#define ANSWER_BUDGET_BYTES ((size_t)256 << 20)
+
+/* *out is NULL: cleartext. */
+static qvt_status read_tls(qvt_rpc_tls **out, const struct settings *settings, qvt_error *error)
+{
+    qvt_rpc_tls_client_options options = QVT_RPC_TLS_CLIENT_OPTIONS_INIT;
+    *out = NULL;
+    if (!settings->tls && settings->tls_ca == NULL && settings->tls_cert == NULL && settings->tls_key == NULL &&
+        settings->tls_server_name == NULL) {
+        return QVT_OK;
+    }
+    options.authority_file = settings->tls_ca;
+    options.certificate_file = settings->tls_cert;
+    options.key_file = settings->tls_key;
+    options.server_name = settings->tls_server_name;
+    return qvt_rpc_tls_new_client(out, &options, error);
+}
+
+static qvt_status open_channel(struct session *session, qvt_error *error)
+{
+    const char *endpoints[ENDPOINTS_MAX];
+    qvt_rpc_channel_options options = QVT_RPC_CHANNEL_OPTIONS_INIT;
+    char header[AUTHORIZATION_MAX];
+    const struct trace trace = trace_read(qvt_slice_text(getenv("TRACEPARENT")));
+    qvt_rpc_metadata_entry entries[2];
+    QVT_TRY(read_tls(&options.tls, session->settings, error));
+    qvt_status status = environment_authorize(header, session->settings->environment, NULL,
+                                              session->settings->token_file, options.tls != NULL, error);
+    if (status != QVT_OK) {
+        qvt_rpc_tls_unref(options.tls);
+        return status;
+    }
+    options.user_agent = "qvtctl";
+    options.max_message_bytes = MESSAGE_BYTES_MAX;
+    options.metadata.entries = entries;
+    if (header[0] != '\0') {
+        entries[options.metadata.count++] =
+            (qvt_rpc_metadata_entry){qvt_slice_text("authorization"), qvt_slice_text(header)};
+    }
+    if (trace.parent[0] != '\0') {
+        entries[options.metadata.count++] =
+            (qvt_rpc_metadata_entry){qvt_slice_text(TRACE_HEADER), qvt_slice_text(trace.parent)};
+    }
+    /* In place: a command opens one session. */
+    size_t count = trim_list(session->settings->endpoints, endpoints, ENDPOINTS_MAX);
+    status = count == 0 ? qvt_error_field(error, "endpoint", "no endpoint given")
+                        : qvt_rpc_channel_new(&session->channel, session->runtime, endpoints, count, &options, error);
+    secrets_wipe(header, sizeof header);
+    qvt_rpc_tls_unref(options.tls);
+    return status;
+}
+
+enum exit_code session_open(struct session *session, const struct settings *settings)
+{
+    qvt_error error;
+    *session = (struct session){.settings = settings};
+    arena_init(&session->memory, SIZE_MAX);
+    qvt_status status = qvt_rpc_runtime_new(&session->runtime, NULL);
+    if (status != QVT_OK) {
+        qvt_error_set(&error, status, NULL, "no event loop: %s", qvt_status_text(status));
+        return report_error(&error);
+    }
+    status = open_channel(session, &error);
+    if (status != QVT_OK) {
+        enum exit_code code = report_error(&error);
+        qvt_rpc_runtime_free(session->runtime);
+        /* Wrong endpoints are wrong usage. */
+        return status == QVT_INVALID_ARGUMENT ? EXIT_USAGE : code;
+    }
+    return EXIT_DONE;
+}
+
+void session_close(struct session *session)
+{
+    qvt_rpc_channel_close_blocking(session->runtime, session->channel);
+    qvt_rpc_runtime_free(session->runtime);
+    arena_deinit(&session->memory);
+}
+
+qvt_slice session_encode(struct session *session, const ProtobufCMessage *message)
+{
+    uint8_t *bytes = command_alloc(&session->memory, protobuf_c_message_get_packed_size(message));
+    return qvt_slice_make(bytes, protobuf_c_message_pack(message, bytes));
+}
+
+static void *allocate(void *data, size_t size)
+{
+    return arena_alloc(data, size);
+}
+
+qvt_status session_decode(struct session *session, const ProtobufCMessageDescriptor *type, qvt_slice wire,
+                          ProtobufCMessage **out, qvt_error *error)
+{
+    const qvt_rpc_message_memory memory = {allocate, &session->memory, ANSWER_BUDGET_BYTES};
+    return qvt_rpc_message_decode(out, type, wire, &memory, error);
+}
+
+static qvt_status call_once(struct session *session, const qvt_rpc_method *method, const ProtobufCMessage *request,
+                            const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer, qvt_error *error)
+{
+    const Google__Protobuf__Duration *timeout = session->settings->timeout;
+    qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
+    qvt_blob *response;
+    options.timeout_ms = (uint32_t)(timeout->seconds * 1000 + timeout->nanos / 1000000);
+    QVT_TRY(qvt_rpc_call_blocking(session->runtime, session->channel, method, session_encode(session, request),
+                                  &options, &response, error));
+    qvt_status status = session_decode(session, type, qvt_blob_slice(response), answer, error);
+    qvt_blob_unref(response);
+    return status;
+}
+
+static time_t now_s(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec;
+}
+
+static bool is_away(qvt_status status)
+{
+    return status == QVT_UNAVAILABLE || status == QVT_DEADLINE_EXCEEDED;
+}
+
+qvt_status session_call(struct session *session, const qvt_rpc_method *method, const ProtobufCMessage *request,
+                        const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer, qvt_error *error)
+{
+    const struct timespec pause = {.tv_nsec = 250000000};
+    time_t end_s = now_s() + (session->is_patient ? PATIENCE_S : 0);
+    qvt_status status = call_once(session, method, request, type, answer, error);
+    if (session->is_patient && is_away(status)) {
+        (void)report(EXIT_DONE, "warning: the tracker does not answer; trying again for %d s", PATIENCE_S);
+    }
+    while (is_away(status) && now_s() < end_s) {
+        (void)nanosleep(&pause, NULL);
+        status = call_once(session, method, request, type, answer, error);
+    }
+    return status;
+}

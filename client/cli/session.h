@@ -1,0 +1,35 @@
+/* One connection to the tracker, and calls on it that block. */
+#ifndef QVT_CLIENT_CLI_SESSION_H
+#define QVT_CLIENT_CLI_SESSION_H
+
+#include "qvt/error.h"
+#include "qvt/rpc/client.h"
+#include "client/cli/command.h"
+
+struct session {
+    const struct settings *settings;
+    qvt_rpc_runtime *runtime;
+    qvt_rpc_channel *channel;
+    struct arena memory; /* of requests on their way and of answers */
+    bool is_patient;     /* if the tracker goes away, session_call asks again for a minute; only for calls that read */
+};
+
+/* Prepares a channel to the endpoints of the settings. EXIT_DONE; otherwise the failure was reported. */
+enum exit_code session_open(struct session *session, const struct settings *settings);
+
+/* Frees the answers too. */
+void session_close(struct session *session);
+
+/* Calls the method within the timeout of the settings. OK: *answer is of the type. Otherwise error says why; what it
+ * borrows lives until the session's next call. */
+QVT_MUST_CHECK qvt_status session_call(struct session *session, const qvt_rpc_method *method,
+                                       const ProtobufCMessage *request, const ProtobufCMessageDescriptor *type,
+                                       ProtobufCMessage **answer, qvt_error *error);
+
+/* Decodes a message of a stream. INTERNAL, NO_MEMORY. */
+QVT_MUST_CHECK qvt_status session_decode(struct session *session, const ProtobufCMessageDescriptor *type,
+                                         qvt_slice wire, ProtobufCMessage **out, qvt_error *error);
+
+qvt_slice session_encode(struct session *session, const ProtobufCMessage *message);
+
+#endif

@@ -1,0 +1,9 @@
+qvt_require(gnutls)
+
+qvt_library(qvt_credentials
+    SOURCES
+        credentials.c
+        credentials_parse.c
+        pattern.c
+        token.c
+    LINK qvt_rules qvt_base dep::gnutls)

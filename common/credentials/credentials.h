@@ -1,0 +1,83 @@
+/* Who may do what: the credentials of a file, and how callers are found among them. Immutable once parsed. Pure. */
+#ifndef QVT_CREDENTIALS_CREDENTIALS_H
+#define QVT_CREDENTIALS_CREDENTIALS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "qvt/error.h"
+#include "qvt/slice.h"
+#include "credentials/token.h"
+
+enum { CREDENTIAL_NAME_MAX = 64, CREDENTIALS_FILE_MAX = 4 << 20 };
+
+/* Each may do what the one before may. */
+enum role { ROLE_NONE, ROLE_READER, ROLE_SILO, ROLE_ADMIN };
+
+/* A role in some clusters; lists are texts with commas. */
+struct grant {
+    enum role role;
+    bool all_clusters;
+    const char *clusters;
+    const char *silos; /* patterns; NULL for roles other than ROLE_SILO */
+    const char *types; /* patterns of actor types; "*": any, also when the line does not say */
+};
+
+struct credential {
+    const char *name; /* [A-Za-z0-9._@-]{1,64} */
+    const struct grant *grants;
+    size_t grant_count;
+    unsigned line;  /* the first */
+    bool is_proven; /* true once the file is read: a credential without a proof is refused */
+};
+
+/* What a caller shows to be a credential: a token, or the name in a certificate that was verified. */
+struct proof {
+    const struct credential *credential;
+    const char *certificate; /* NULL: it is a token */
+    struct token_record token;
+    unsigned line;
+    uint64_t number; /* what the guard calls callers with this proof; 0 at first */
+};
+
+/* Invariants: proofs are sorted by credentials_compare, without duplicates; every credential has one. */
+struct credentials {
+    char *text; /* owns all texts */
+    struct credential *list;
+    size_t count;
+    struct grant *grants;
+    size_t grant_count;
+    struct proof *proofs;
+    size_t proof_count;
+};
+
+/* Reads the lines of the file called `name`; takes the text, which it changes and, when it fails, frees.
+ *   INVALID_ARGUMENT  the error is "FILE:LINE: rule"
+ *   NO_MEMORY */
+QVT_MUST_CHECK qvt_status credentials_parse(struct credentials **out, const char *name, char *text, qvt_error *error);
+void credentials_free(struct credentials *credentials);
+
+/* The proof with this token id, or NULL; its secret is not looked at. */
+struct proof *credentials_token(const struct credentials *credentials, uint64_t id);
+
+/* The proof with this certificate name, or NULL. */
+struct proof *credentials_certificate(const struct credentials *credentials, const char *name);
+
+/* The order of two struct proof: tokens by id, then certificates by name. 0: they are the same; URIs are compared
+ * exactly, other names in any case. */
+int credentials_compare(const void *a, const void *b);
+
+/* Cuts the first word off a list with commas, which is NULL after the last one. False: the list is NULL. */
+bool credentials_next_word(const char **list, qvt_slice *out);
+
+/* Whether a grant covers the cluster, which has a name; whether one of its patterns fits the silo id, or the actor
+ * type. */
+bool grant_covers(const struct grant *grant, const char *cluster);
+bool grant_fits(const struct grant *grant, const char *silo_id);
+bool grant_fits_type(const struct grant *grant, const char *actor_type);
+
+/* "reader", "silo", "admin"; ROLE_NONE for another text. */
+enum role role_parse(qvt_slice text);
+const char *role_name(enum role role);
+
+#endif

@@ -1,0 +1,12 @@
+/* Patterns of silo ids and actor types: `*` stands for any run of bytes, everything else for itself. Pure. */
+#ifndef QVT_CREDENTIALS_PATTERN_H
+#define QVT_CREDENTIALS_PATTERN_H
+
+#include <stdbool.h>
+
+#include "qvt/slice.h"
+
+/* Whether the pattern fits the whole text. In time O(pattern × text), no recursion. */
+bool pattern_fits(qvt_slice pattern, qvt_slice text);
+
+#endif

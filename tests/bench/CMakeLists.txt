@@ -1,0 +1,26 @@
+# The load generators of tests/bench/run. They are no product: bench/bin of the build folder holds them, nothing installs them.
+qvt_library(qvt_bench_load
+    SOURCES load/load.c load/fleet.c load/marks.c load/plain.c
+    LINK qvt_base qvt_rpc dep::uv)
+
+function(qvt_load name)
+    qvt_program(bench_${name} SOURCES load/${name}.c LINK qvt_bench_load ${ARGN})
+    set_target_properties(bench_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/bench/bin")
+endfunction()
+
+qvt_load(calls)
+qvt_load(pace)
+qvt_load(pages)
+qvt_load(plain_calls)
+qvt_load(plain_watch)
+qvt_load(streams)
+qvt_load(watch)
+if(TARGET dep::hiredis)
+    qvt_load(redis_list dep::hiredis)
+endif()
+
+foreach(name IN ITEMS homes reach silo)
+    qvt_program(bench_${name} SOURCES load/${name}.c LINK qvt_shared)
+    target_include_directories(bench_${name} PRIVATE "${CMAKE_SOURCE_DIR}/client/include")
+    set_target_properties(bench_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/bench/bin")
+endforeach()

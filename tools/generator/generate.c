@@ -1,0 +1,143 @@
+#include "tools/generator/generate.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/generator/emit.h"
+#include "tools/generator/text.h"
+
+enum { ARENA_CAP = 1 << 30 };
+
+static void emit_json_code(struct emit *emit, const struct model_file *file)
+{
+    emit_bindings(emit, file);
+    emit_json(emit, file);
+    emit_routes(emit, file);
+}
+
+/* What may be written for a file; a bit of `kinds` for each, in this order. */
+static const struct {
+    const char *name;
+    void (*emit)(struct emit *emit, const struct model_file *file);
+} emitters[] = {
+    {"methods", emit_methods},       {"server", emit_server},     {"client", emit_client},
+    {"descriptor", emit_descriptor}, {"contract", emit_contract}, {"json", emit_json_code},
+};
+
+enum { EMITTER_COUNT = sizeof(emitters) / sizeof(emitters[0]), JSON = 1 << (EMITTER_COUNT - 1) };
+
+/* "server+client" → kinds; both stand on the methods. */
+static bool read_kinds(struct emit *emit, char *text)
+{
+    char *rest = NULL;
+    emit->kinds = 0;
+    for (char *word = strtok_r(text, "+", &rest); word != NULL; word = strtok_r(NULL, "+", &rest)) {
+        unsigned found = 0;
+        for (unsigned i = 0; i < EMITTER_COUNT; i++) {
+            found |= strcmp(word, emitters[i].name) == 0 ? 1u << i : 0;
+        }
+        if (found == 0) {
+            fprintf(
+                stderr,
+                "protoc-gen-qvt: nothing called \"%s\" to emit; known: methods, server, client, descriptor, contract, "
+                "json\n",
+                word);
+            return false;
+        }
+        emit->kinds |= found;
+    }
+    return true;
+}
+
+/* "a=b,c=d" → the emitters' options; false for a word it does not know. */
+static bool read_parameters(struct emit *emit, const char *text)
+{
+    char *words = text_format(emit->arena, "%s", text);
+    char *rest = NULL;
+    for (char *word = strtok_r(words, ",", &rest); word != NULL; word = strtok_r(NULL, ",", &rest)) {
+        if (strncmp(word, "emit=", 5) == 0) {
+            if (!read_kinds(emit, word + 5)) {
+                return false;
+            }
+        } else if (strncmp(word, "openapi=", 8) == 0) {
+            emit->openapi = word + 8;
+        } else if (strncmp(word, "reference=", 10) == 0) {
+            emit->reference = word + 10;
+        } else {
+            fprintf(stderr,
+                    "protoc-gen-qvt: unknown option \"%s\"; known: emit=KIND+KIND, openapi=FILE, "
+                    "reference=FILE\n",
+                    word);
+            return false;
+        }
+    }
+    return true;
+}
+
+static void run_emitters(struct emit *emit)
+{
+    for (size_t i = 0; i < emit->model->file_count; i++) {
+        const struct model_file *file = &emit->model->files[i];
+        for (unsigned j = 0; file->generate && j < EMITTER_COUNT; j++) {
+            if ((emit->kinds & 1u << j) != 0) {
+                emitters[j].emit(emit, file);
+            }
+        }
+    }
+    emit_openapi(emit);
+    emit_reference(emit);
+}
+
+static void write_response(struct emit *emit, struct buf *out)
+{
+    typedef Google__Protobuf__Compiler__CodeGeneratorResponse__File response_file;
+    Google__Protobuf__Compiler__CodeGeneratorResponse response =
+        GOOGLE__PROTOBUF__COMPILER__CODE_GENERATOR_RESPONSE__INIT;
+    response_file *files = text_alloc(emit->arena, emit->file_count * sizeof(*files));
+    response.has_supported_features = true;
+    response.supported_features = GOOGLE__PROTOBUF__COMPILER__CODE_GENERATOR_RESPONSE__FEATURE__FEATURE_PROTO3_OPTIONAL;
+    response.file = text_alloc(emit->arena, emit->file_count * sizeof(*response.file));
+    for (size_t i = 0; i < emit->file_count; i++) {
+        google__protobuf__compiler__code_generator_response__file__init(&files[i]);
+        files[i].name = text_format(emit->arena, "%s", emit->files[i].name);
+        text_add(&emit->files[i].text, "%c", '\0');
+        files[i].content = (char *)emit->files[i].text.data;
+        response.file[response.n_file++] = &files[i];
+    }
+    size_t size = google__protobuf__compiler__code_generator_response__get_packed_size(&response);
+    text_reserve(out, size);
+    out->len += google__protobuf__compiler__code_generator_response__pack(&response, out->data + out->len);
+}
+
+static bool run(struct emit *emit, struct model *model, const Google__Protobuf__Compiler__CodeGeneratorRequest *request)
+{
+    if (!read_parameters(emit, request->parameter == NULL ? "" : request->parameter)) {
+        return false;
+    }
+    model->with_json = (emit->kinds & JSON) != 0 || emit->openapi != NULL || emit->reference != NULL;
+    model_build(model, emit->arena, request);
+    if (model->error_count > 0) {
+        return false;
+    }
+    run_emitters(emit);
+    return true;
+}
+
+bool generate(struct buf *response, const Google__Protobuf__Compiler__CodeGeneratorRequest *request)
+{
+    struct arena arena;
+    struct model model = {.with_json = false};
+    /* By default all but JSON, whose library is not installed. */
+    struct emit emit = {.arena = &arena, .model = &model, .kinds = JSON - 1};
+    arena_init(&arena, ARENA_CAP);
+    emit.files = text_alloc(&arena, EMIT_FILES_MAX * sizeof(*emit.files));
+    bool done = run(&emit, &model, request);
+    if (done) {
+        write_response(&emit, response);
+    }
+    for (size_t i = 0; i < emit.file_count; i++) {
+        buf_deinit(&emit.files[i].text);
+    }
+    arena_deinit(&arena);
+    return done;
+}

@@ -1,0 +1,20 @@
+/* Pointers in the order in which they were added, each once. */
+#ifndef QVT_TOOLS_GENERATOR_SET_H
+#define QVT_TOOLS_GENERATOR_SET_H
+
+#include <stdbool.h>
+
+#include "base/arena.h"
+
+/* Starts zeroed. */
+struct set {
+    const void **items;
+    size_t count;
+};
+
+/* False: it was there. */
+bool set_add(struct arena *arena, struct set *set, const void *item);
+
+void set_sort(struct set *set, int (*compare)(const void *a, const void *b));
+
+#endif

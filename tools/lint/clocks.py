@@ -1,0 +1,119 @@
+#!/usr/bin/python3
+"""Checks which clock the products' sources read. The wall clock may step, so no duration may be measured with it.
+
+usage: clocks.py [ROOT]
+
+ALLOWED lists every function that reads the wall clock, and why it has to. A new one fails until somebody has thought
+about a clock that steps by a day, in both directions, and added it here.
+"""
+
+import re
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+FOLDERS = ("common", "server", "client", "tools/generator")
+WALL = re.compile(r"\b(\w*wall_us|time|gettimeofday|timespec_get|mktime|uv_gettimeofday)\s*\(|\b(CLOCK_REALTIME)\b")
+# These wait until a moment of the wall clock, unless the condition was made for another clock.
+TIMED_WAIT = re.compile(r"\b(pthread_cond_timedwait|pthread_mutex_timedlock|sem_timedwait|mtx_timedlock|cnd_timedwait)\s*\(")
+FUNCTION = re.compile(r"^[a-z_].*?\b(\w+)\(")
+COMMENT = re.compile(r"/\*.*?\*/|//[^\n]*", re.DOTALL)
+
+CLOCK = "it is a clock itself"
+SHOWN = "people read this time"
+KEPT = "a record or a change keeps this time"
+AGE = "only the wall clock knows how old a record from before this start is; a clock that was set back makes it 0"
+WINDOWS = "trackers number their windows by it; if it is set, counting begins anew"
+TOLD = "trackers tell each other this time; after a step of the clock, a drain waits longer or shorter for callers once"
+CERTIFICATE = "certificates are valid between two wall times"
+
+ALLOWED = {
+    ("common/base/clock.c", "wall_us"): CLOCK,
+    ("common/base/clock.h", "clock_wall_us"): CLOCK,
+    ("server/store/store.c", "store_wall_us"): CLOCK,
+    ("server/store/redis/leases.c", "redis_now_us"): CLOCK,
+    ("server/store/redis/call.c", "redis_call_init"): CLOCK,
+    ("server/app/standstill.c", "wall_us"): CLOCK,
+    ("common/base/log.c", "put_time"): SHOWN,
+    ("server/gateway/process_stats.c", "start_time_us"): SHOWN,
+    ("server/replica/volatile.c", "last_heard_wall_us"): SHOWN,
+    ("server/replica/volatile.c", "append_fields"): SHOWN,
+    ("server/replica/liveness.c", "replica_note_silo"): SHOWN,
+    ("server/replica/liveness.c", "replica_hear"): SHOWN,
+    ("common/rpc/net/tls_verify.c", "judge"): CERTIFICATE,
+    ("server/app/certificates.c", "certificates_warn"): CERTIFICATE,
+    ("server/replica/commit.c", "propose"): KEPT,
+    ("server/replica/restore.c", "make_change"): KEPT,
+    ("server/service/write.c", "creates_cluster"): KEPT,
+    ("server/service/handle_snapshot.c", "encode_head"): KEPT,
+    ("server/service/handle_clusters.c", "encode_cluster"): SHOWN,
+    ("client/src/local/cluster.c", "local_cluster_put"): KEPT,
+    ("client/src/local/write.c", "decide"): KEPT,
+    ("client/cli/store_reset.c", "make_first"): KEPT,
+    ("client/cli/table.c", "table_add_age"): SHOWN,
+    ("client/cli/snapshot_before.c", "snapshot_before"): KEPT,
+    ("server/replica/preserve.c", "replica_resume_pause"): AGE,
+    ("server/replica/tick.c", "replica_arm_purge"): AGE,
+    ("server/replica/liveness.c", "begun_us"): AGE,
+    ("server/replica/view.c", "replica_keep_view"): AGE,
+    ("server/replica/put_back.c", "time_awaited_drains"): AGE,
+    ("server/replica/restore.c", "replica_note_beginning"): AGE,
+    ("server/replica/tick.c", "check_purge"): AGE,
+    ("server/upgrade/demand.c", "demand_now_us"): WINDOWS,
+    ("server/upgrade/baseline.c", "tell"): TOLD,
+    ("server/upgrade/baseline.c", "baseline_forget"): TOLD,
+    ("server/upgrade/measure.c", "join_late"): AGE,
+    ("server/upgrade/reports.c", "guess_span_us"): AGE,
+    ("server/upgrade/types.c", "orphaned_left_us"): AGE,
+    ("server/upgrade/open_drains.c", "announced_us"): AGE,
+    ("server/upgrade/acks.c", "put_time"): TOLD,
+    ("server/upgrade/acks.c", "read_time"): TOLD,
+}
+
+
+def without_comments(text: str) -> str:
+    return COMMENT.sub(lambda comment: "\n" * comment.group().count("\n"), text)
+
+
+def sets_its_clock(folder: Path) -> bool:
+    return any("pthread_condattr_setclock" in file.read_text(encoding="utf-8") for file in folder.glob("*.c"))
+
+
+def readings(file: Path) -> Iterator[tuple[str, int, str]]:
+    """The enclosing function, the line and the clock of each reading."""
+    function = ""
+    for number, line in enumerate(without_comments(file.read_text(encoding="utf-8")).splitlines(), 1):
+        begins = FUNCTION.match(line)
+        if begins:
+            function = begins.group(1)
+            # A declaration, or the definition of a function that is itself a clock.
+            line = line[begins.end() :]
+        for match in WALL.finditer(line):
+            yield function, number, match.group(1) or match.group(2)
+        if TIMED_WAIT.search(line) and not sets_its_clock(file.parent):
+            yield function, number, "a timed wait by the wall clock"
+
+
+def check(root: Path, allowed: dict[tuple[str, str], str] | None = None) -> list[str]:
+    allowed = ALLOWED if allowed is None else allowed
+    faults = []
+    seen = set()
+    for folder in FOLDERS:
+        for file in sorted((root / folder).rglob("*.[ch]")):
+            path = file.relative_to(root).as_posix()
+            for function, number, clock in readings(file):
+                seen.add((path, function))
+                if (path, function) not in allowed:
+                    faults.append(f"{path}:{number}: {function} reads the wall clock ({clock}), which may step")
+    faults += [f"clocks.py: {path}: {function} no longer reads the wall clock" for path, function in allowed.keys() - seen]
+    return faults
+
+
+def main() -> int:
+    faults = check(Path(sys.argv[1] if len(sys.argv) > 1 else Path(__file__).parents[2]))
+    print("\n".join(faults) or f"clocks: the wall clock is read in {len(ALLOWED)} functions")
+    return 1 if faults else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

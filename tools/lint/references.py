@@ -1,0 +1,99 @@
+#!/usr/bin/python3
+"""Checks that every document and section that a page or a comment names is in the repository.
+
+usage: references.py [ROOT]
+"""
+
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+
+LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
+HEADING = re.compile(r"^#{1,6}\s+(.*?)\s*$", re.MULTILINE)
+CODE_BLOCK = re.compile(r"^```.*?^```", re.MULTILINE | re.DOTALL)
+# `docs/redis.md#leases`, or a page in capitals such as CONTRIBUTING.md, in a comment or a message.
+NAMED_PAGE = re.compile(r"(?<![\w/.-])(docs/[\w/-]+\.md|[A-Z]+\.md)(#[\w-]+)?")
+# "NAME §2", 'DESIGN "The core"': a section of a document that has only a name. Standards are found by their names.
+NAMED_SECTION = re.compile(r"(?<![\w.-])(?!RFC\b|HTML\b)(?:([A-Z]{3,}) §|(SPEC|DESIGN)\b)")
+PAGES = (".md",)
+SOURCES = (".c", ".h", ".cc", ".py", ".js", ".cs", ".lua", ".proto", ".sh", ".cmake", ".txt", ".in", ".yml", ".yaml")
+NOT_OURS = ("proto/google/", "generated/", "tests/conformance/generated/")
+
+
+@cache
+def anchors(page: Path) -> frozenset[str]:
+    """The anchors that Markdown viewers give the headings of a page."""
+    text = CODE_BLOCK.sub("", page.read_text(encoding="utf-8"))
+    found: set[str] = set()
+    for heading in HEADING.findall(text):
+        plain = re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", heading).replace("`", "").lower()
+        slug = re.sub(r"[^\w\- ]", "", plain).replace(" ", "-")
+        number, unique = 0, slug
+        while unique in found:
+            number += 1
+            unique = f"{slug}-{number}"
+        found.add(unique)
+    return frozenset(found)
+
+
+def missing(target: Path, anchor: str) -> str | None:
+    if not target.exists():
+        return "is not there"
+    if anchor and target.suffix == ".md" and anchor not in anchors(target):
+        return f"has no section #{anchor}"
+    return None
+
+
+def check_links(root: Path, path: str, text: str) -> Iterator[str]:
+    for match in LINK.finditer(CODE_BLOCK.sub(lambda block: "\n" * block.group().count("\n"), text)):
+        target, _, anchor = match.group(1).partition("#")
+        if re.match(r"[a-z]+:", target):
+            continue
+        page = (root / path).parent / target if target else root / path
+        fault = missing(page, anchor)
+        if fault:
+            line = text.count("\n", 0, match.start()) + 1
+            yield f"{path}:{line}: {match.group(1)} {fault}"
+
+
+def check_names(root: Path, path: str, line: str, number: int) -> Iterator[str]:
+    for match in NAMED_PAGE.finditer(line):
+        name, anchor = match.group(1), (match.group(2) or "#")[1:]
+        places = [root / name, root / "docs" / name, (root / path).parent / name]
+        page = next((place for place in places if place.exists()), places[0])
+        fault = missing(page, anchor)
+        if fault:
+            yield f"{path}:{number}: {match.group()} {fault}"
+    for match in NAMED_SECTION.finditer(line):
+        name = match.group(1) or match.group(2)
+        yield f"{path}:{number}: {name} is no document of the repository: state the rule, or name a page"
+
+
+def check(root: Path) -> list[str]:
+    listing = subprocess.run(
+        ["git", "-C", str(root), "ls-files", "-z", "-co", "--exclude-standard"], check=True, capture_output=True, text=True
+    )
+    faults: list[str] = []
+    for path in sorted(listing.stdout.split("\0")):
+        if path.startswith(NOT_OURS) or not path.endswith(PAGES + SOURCES) or not (root / path).is_file():
+            continue
+        text = (root / path).read_text(encoding="utf-8", errors="replace")
+        if path.endswith(PAGES):
+            faults.extend(check_links(root, path, text))
+        elif not path.startswith("tools/lint/"):
+            for number, line in enumerate(text.splitlines(), 1):
+                faults.extend(check_names(root, path, line, number))
+    return faults
+
+
+def main() -> int:
+    faults = check(Path(sys.argv[1] if len(sys.argv) > 1 else Path(__file__).parents[2]))
+    print("\n".join(faults) or "references: every page and section that is named is there")
+    return 1 if faults else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,202 @@
+#!/usr/bin/python3
+"""Plants violations in a scratch repository and expects the checks to find exactly those."""
+
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+import clocks
+import layers
+import reasons
+import references
+import sources
+
+HEADERS = [
+    "common/base/buf.h",
+    "common/base/clock.h",
+    "common/base/log.h",
+    "common/base/include/qvt/status.h",
+    "common/rules/semver.h",
+    "common/rpc/include/qvt/rpc/server.h",
+    "common/rpc/wire/frame.h",
+    "common/rpc/http2/session.h",
+    "common/rpc/net/conn.h",
+    "common/rpc/call/call.h",
+    "server/registry/state.h",
+    "server/store/store.h",
+    "server/service/find.h",
+    "server/app/app.h",
+    "client/include/qvt/client.h",
+    "generated/silo.pb-c.h",
+    "generated/silo_server.h",
+]
+
+
+class Scratch(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.root = Path(folder.name)
+        subprocess.run(["git", "init", "-q", folder.name], check=True)
+        for header in HEADERS:
+            self.write(header, "")
+
+    def write(self, path, text):
+        file = self.root / path
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+
+
+class Layers(Scratch):
+    def expect_fault(self, path, include, words):
+        self.write(path, f"\n#include {include}\n")
+        faults = layers.check(self.root)
+        self.assertEqual(len(faults), 1, faults)
+        self.assertTrue(faults[0].startswith(f"{path}:2: "), faults[0])
+        self.assertIn(words, faults[0])
+
+    def expect_clean(self, path, *includes):
+        self.write(path, "".join(f"#include {include}\n" for include in includes))
+        self.assertEqual(layers.check(self.root), [])
+
+    def test_base_includes_libc_only(self):
+        self.expect_fault("common/base/a.c", "<uv.h>", "layer common/base must not include uv.h")
+
+    def test_base_does_not_include_version(self):
+        self.expect_fault("common/base/a.c", '"rules/semver.h"', "layer common/base must not include common/rules")
+
+    def test_version_does_not_include_rpc(self):
+        self.expect_fault("common/rules/a.c", '"rpc/wire/frame.h"', "layer common/rules must not include common/rpc/wire")
+
+    def test_wire_does_not_include_http2(self):
+        self.expect_fault("common/rpc/wire/a.c", '"rpc/http2/session.h"', "layer common/rpc/wire must not include common/rpc/http2")
+
+    def test_http2_does_not_include_the_loop(self):
+        self.expect_fault("common/rpc/http2/a.c", "<uv.h>", "layer common/rpc/http2 must not include uv.h")
+
+    def test_net_does_not_include_call(self):
+        self.expect_fault("common/rpc/net/a.c", '"rpc/call/call.h"', "layer common/rpc/net must not include common/rpc/call")
+
+    def test_rpc_does_not_include_the_server(self):
+        self.expect_fault("common/rpc/call/a.c", '"server/app/app.h"', "layer common/rpc/call must not include server/app")
+
+    def test_registry_has_no_time(self):
+        self.expect_fault("server/registry/a.c", "<time.h>", "server/registry must not include time.h")
+
+    def test_registry_has_no_clock(self):
+        self.expect_fault("server/registry/a.c", '"base/clock.h"', "server/registry must not include common/base/clock.h")
+
+    def test_registry_has_no_log(self):
+        self.expect_fault("server/registry/a.c", '"base/log.h"', "server/registry must not include common/base/log.h")
+
+    def test_rules_have_no_thread(self):
+        self.expect_fault("common/rules/a.c", "<pthread.h>", "layer common/rules must not include pthread.h")
+
+    def test_angle_brackets_do_not_hide_a_layer(self):
+        self.expect_fault("client/src/a.c", "<server/registry/state.h>", "must not include server/registry")
+
+    def test_registry_sees_messages_only(self):
+        self.expect_fault("server/registry/a.c", '"generated/silo_server.h"', "only messages")
+
+    def test_registry_does_not_include_the_store(self):
+        self.expect_fault("server/registry/a.c", '"server/store/store.h"', "must not include server/store")
+
+    def test_store_does_not_include_the_service(self):
+        self.expect_fault("server/store/a.c", '"server/service/find.h"', "must not include server/service")
+
+    def test_client_does_not_include_the_server(self):
+        self.expect_fault("client/src/a.c", '"server/registry/state.h"', "must not include server/registry")
+
+    def test_cli_does_not_include_the_server(self):
+        self.expect_fault("client/cli/a.c", '"server/store/store.h"', "must not include server/store")
+
+    def test_generator_does_not_include_rpc(self):
+        self.expect_fault("tools/generator/a.c", '"rpc/call/call.h"', "must not include common/rpc/call")
+
+    def test_paths_are_rooted(self):
+        self.expect_fault("common/rpc/wire/a.c", '"frame.h"', "is no path from the source root")
+
+    def test_every_folder_has_a_layer(self):
+        self.write("server/extra/a.c", "")
+        self.assertEqual(layers.check(self.root), ["server/extra/a.c:1: in no layer"])
+
+    def test_arrows_downward_are_clean(self):
+        self.expect_clean("server/app/a.c", '"server/service/find.h"', '"rpc/call/call.h"', "<uv.h>", "<time.h>")
+        self.expect_clean("server/registry/a.c", '"base/buf.h"', '"qvt/status.h"', '"generated/silo.pb-c.h"')
+        self.expect_clean("client/src/a.c", '"qvt/client.h"', '"qvt/rpc/server.h"', '"rules/semver.h"')
+
+
+class Sources(Scratch):
+    def test_long_file_is_found(self):
+        self.write("common/base/a.c", "int x;\n" * 501)
+        self.assertEqual(sources.check(self.root), ["common/base/a.c:501: longer than 500 lines"])
+
+    def test_long_test_is_allowed(self):
+        self.write("tests/unit/a.c", "int x;\n" * 501)
+        self.assertEqual(sources.check(self.root), [])
+
+    def test_marker_is_found(self):
+        word = "FIX" + "ME"
+        self.write("common/base/a.c", f"int x; /* {word} later */\n")
+        self.assertEqual(sources.check(self.root), [f"common/base/a.c:1: unfinished: {word}"])
+
+    def test_fork_of_python_is_found(self):
+        self.write("tests/a.py", "subprocess.Popen(command, preexec" + "_fn=limit)\n")
+        self.assertEqual(len(sources.check(self.root)), 1)
+
+    def test_template_of_mktemp_is_no_marker(self):
+        self.write("tests/a.sh", "mktemp /tmp/a." + "X" * 6 + "\n")
+        self.assertEqual(sources.check(self.root), [])
+
+
+class Reasons(Scratch):
+    def test_both_sides_are_compared(self):
+        self.write("docs/errors.md", "| NOT_FOUND | 404 | `GONE` | told |\n| | | `NEVER` | told |\n")
+        self.write("docs/security.md", "| UNAUTHENTICATED | 401 | `WHO` | told |\n")
+        given = 'return qvt_error_set(error, QVT_NOT_FOUND,\n    "{}", "words");\n'
+        self.write("server/service/a.c", "".join(given.format(reason) for reason in ("GONE", "WHO", "SECRET")))
+        self.assertEqual(
+            reasons.check(self.root),
+            ["server/service/a.c: reason SECRET is in no document", "docs/errors.md: nobody gives the reason NEVER"],
+        )
+
+
+class Clocks(Scratch):
+    def test_duration_by_the_wall_clock_is_found(self):
+        self.write("common/base/a.c", "static long late(void)\n{\n    return clock_wall_us(clock) - began_us;\n}\n")
+        self.assertEqual(
+            clocks.check(self.root, {}), ["common/base/a.c:3: late reads the wall clock (clock_wall_us), which may step"]
+        )
+        self.assertEqual(clocks.check(self.root, {("common/base/a.c", "late"): "why"}), [])
+
+    def test_comment_and_monotonic_clock_are_clean(self):
+        self.write("common/base/a.c", "/* not time(NULL) */\nlong now(void)\n{\n    return clock_monotonic_us(clock);\n}\n")
+        self.assertEqual(clocks.check(self.root, {}), [])
+
+    def test_entry_without_a_reading_is_found(self):
+        self.assertEqual(len(clocks.check(self.root, {("common/base/a.c", "gone"): "why"})), 1)
+
+    def test_timed_wait_needs_a_monotonic_condition(self):
+        self.write("client/a.c", "int sleepy(void)\n{\n    return pthread_cond_timedwait(&c, &m, &t);\n}\n")
+        self.assertEqual(len(clocks.check(self.root, {})), 1)
+        self.write("client/b.c", "void make(void)\n{\n    pthread_condattr_setclock(&a, CLOCK_MONOTONIC);\n}\n")
+        self.assertEqual(clocks.check(self.root, {}), [])
+
+
+class References(Scratch):
+    def test_missing_page_and_section_are_found(self):
+        self.write("docs/a.md", "# A page\n\n[there](a.md#a-page) [gone](b.md) [lost](a.md#nowhere)\n")
+        self.assertEqual(
+            references.check(self.root),
+            ["docs/a.md:3: b.md is not there", "docs/a.md:3: a.md#nowhere has no section #nowhere"],
+        )
+
+    def test_document_by_name_is_found_in_comments(self):
+        self.write("common/base/a.c", "/* SP" + "EC 7.4 */\n/* RFC 9113 \u00a75.1, docs/a.md */\n")
+        faults = references.check(self.root)
+        self.assertEqual(["common/base/a.c:1", "common/base/a.c:2"], [fault.split(": ")[0] for fault in faults])
+
+
+if __name__ == "__main__":
+    unittest.main()
