@@ -7,4 +7,4 @@ qvt_library(qvt_identity
         guard_note.c
         limiter.c
         rules.c
-    LINK qvt_credentials qvt_registry qvt_tables qvt_standard_services qvt_rpc qvt_messages qvt_base dep::gnutls dep::xxhash)
+    LINK qvt_credentials qvt_propose qvt_tables qvt_standard_services qvt_rpc qvt_messages qvt_base dep::gnutls dep::xxhash)

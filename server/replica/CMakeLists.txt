@@ -26,4 +26,4 @@ qvt_library(qvt_replica
         tick.c
         view.c
         volatile.c
-    LINK qvt_store qvt_registry qvt_base)
+    LINK qvt_store qvt_propose qvt_base)

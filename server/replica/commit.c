@@ -1,8 +1,8 @@
 #include <stdlib.h>
 
-#include "server/registry/key_list.h"
-#include "server/registry/silo_view.h"
-#include "server/registry/table.h"
+#include "server/mirror/key_list.h"
+#include "server/record/silo_view.h"
+#include "server/record/table.h"
 #include "server/replica/replica_state.h"
 
 bool replica_follow(struct replica *replica, struct change *change)

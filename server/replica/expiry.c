@@ -3,7 +3,7 @@
  * over still. */
 #include <stdlib.h>
 
-#include "server/registry/version_facts.h"
+#include "server/mirror/version_facts.h"
 #include "server/replica/own_command.h"
 
 #define STRAYS_PAUSE_US INT64_C(10000)

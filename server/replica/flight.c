@@ -1,6 +1,6 @@
 #include <stdlib.h>
 
-#include "server/registry/silo_view.h"
+#include "server/record/silo_view.h"
 #include "server/replica/replica_state.h"
 
 const qvt_error replica_no_memory = {.status = QVT_NO_MEMORY, .message = "out of memory"};

@@ -6,7 +6,7 @@
 #ifndef QVT_SERVER_REPLICA_LAST_LEASES_H
 #define QVT_SERVER_REPLICA_LAST_LEASES_H
 
-#include "server/registry/registry.h"
+#include "server/mirror/registry.h"
 
 struct replica;
 

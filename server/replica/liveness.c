@@ -1,5 +1,5 @@
 /* Keeps a pulse for every living silo: changes make and end them, signs of life renew them. */
-#include "server/registry/silo_view.h"
+#include "server/record/silo_view.h"
 #include "server/replica/replica_state.h"
 
 const struct registry_silo *replica_find_silo(const struct replica *replica, const struct pulse *pulse)

@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_REPLICA_MOVE_TIMES_H
 #define QVT_SERVER_REPLICA_MOVE_TIMES_H
 
-#include "server/registry/homes.h"
+#include "server/mirror/homes.h"
 
 /* Start from {0}. */
 struct move_times {

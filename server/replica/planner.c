@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/registry/silo_versions.h"
+#include "server/record/silo_versions.h"
 #include "server/replica/move_times.h"
 #include "server/replica/replica_state.h"
 

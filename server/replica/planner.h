@@ -3,8 +3,8 @@
 #ifndef QVT_SERVER_REPLICA_PLANNER_H
 #define QVT_SERVER_REPLICA_PLANNER_H
 
-#include "server/registry/homes.h"
-#include "server/registry/table.h"
+#include "server/mirror/homes.h"
+#include "server/record/table.h"
 
 struct replica;
 

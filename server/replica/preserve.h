@@ -12,7 +12,7 @@
 #include <stdbool.h>
 
 #include "base/list.h"
-#include "server/registry/table.h"
+#include "server/record/table.h"
 #include "rules/limits.h"
 
 enum preserve_verdict {

@@ -1,7 +1,7 @@
-/* When a replica keeps the decisions that its store lost, and when it puts them back. server/registry/decisions.h says which
+/* When a replica keeps the decisions that its store lost, and when it puts them back. server/mirror/decisions.h says which
  * these are. Nothing comes back into a cluster that an operator has reset or deleted since. */
 #include "base/check.h"
-#include "server/registry/drain_view.h"
+#include "server/mirror/drain_view.h"
 #include "server/replica/replica_state.h"
 
 /* ---- whether the store was emptied on purpose ---- */

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/registry/many.h"
+#include "server/mirror/many.h"
 #include "server/replica/replica_state.h"
 
 enum { SILOS_A_TURN = 1000 };

@@ -4,7 +4,7 @@
 #define QVT_SERVER_REPLICA_REPLICA_H
 
 #include "base/entropy.h"
-#include "server/registry/propose.h"
+#include "server/propose/propose.h"
 #include "server/store/store.h"
 
 struct replica;

@@ -13,8 +13,8 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/registry/drain_view.h"
-#include "server/registry/rollout_record.h"
+#include "server/mirror/drain_view.h"
+#include "server/mirror/rollout_record.h"
 #include "server/replica/replica_state.h"
 
 /* ---- what the store lost and this replica still knows ---- */

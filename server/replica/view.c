@@ -3,8 +3,8 @@
  * An emptied store has no silos until they have registered again, so the view lasts for one lease. Meanwhile it takes the
  * decisions of the new history. After any loss, it lasts until the lost decisions are back. */
 #include "base/check.h"
-#include "server/registry/homes.h"
-#include "server/registry/silo_view.h"
+#include "server/mirror/homes.h"
+#include "server/record/silo_view.h"
 #include "server/replica/replica_state.h"
 
 void replica_keep_view(struct replica *replica, const struct store_snapshot *snapshot)

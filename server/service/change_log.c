@@ -6,7 +6,7 @@
 
 #include "base/array.h"
 #include "base/utf8.h"
-#include "server/registry/silo_versions.h"
+#include "server/record/silo_versions.h"
 
 enum { TYPES_MAX = 256, FIELDS_MAX = 16 };
 

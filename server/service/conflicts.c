@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "rules/address.h"
-#include "server/registry/propose.h"
+#include "server/propose/propose.h"
 #include "server/service/service_impl.h"
 
 static void warn(const struct cluster *cluster, const struct registry_conflict *conflict)

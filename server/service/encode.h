@@ -4,7 +4,7 @@
 #define QVT_SERVER_SERVICE_ENCODE_H
 
 #include "base/buf.h"
-#include "server/registry/image.h"
+#include "server/record/image.h"
 
 /* The value of an image that is sent as it lies in memory, borrowed. */
 struct encode_share {

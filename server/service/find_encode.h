@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_SERVICE_FIND_ENCODE_H
 #define QVT_SERVER_SERVICE_FIND_ENCODE_H
 
-#include "server/registry/registry.h"
+#include "server/mirror/registry.h"
 #include "server/service/encode.h"
 
 /* Fields of FindCompatibleSilosResponse. */

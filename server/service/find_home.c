@@ -1,7 +1,7 @@
 #include "server/service/find_home.h"
 
 #include "base/check.h"
-#include "server/registry/many.h"
+#include "server/mirror/many.h"
 #include "server/service/find_encode.h"
 
 /* Fields of Home and MoveActorResponse. */

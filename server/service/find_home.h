@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_SERVICE_FIND_HOME_H
 #define QVT_SERVER_SERVICE_FIND_HOME_H
 
-#include "server/registry/homes.h"
+#include "server/mirror/homes.h"
 #include "server/service/read.h"
 
 /* Answers a find with the holder of the actor's slot. NOT_FOUND, and nothing is encoded: the request names no actor, or the

@@ -4,7 +4,7 @@
 
 #include "base/arena.h"
 #include "base/check.h"
-#include "server/registry/many.h"
+#include "server/mirror/many.h"
 #include "server/service/find_encode.h"
 #include "server/service/silo_merge.h"
 

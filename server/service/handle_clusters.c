@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "server/identity/guard.h"
-#include "server/registry/cluster_info.h"
+#include "server/mirror/cluster_info.h"
 #include "server/service/page.h"
 
 enum { LIST_OF_CLUSTERS = 9 }; /* page_fingerprint */

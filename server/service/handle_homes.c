@@ -2,7 +2,7 @@
 #include "server/service/handlers.h"
 
 #include "base/check.h"
-#include "server/registry/many.h"
+#include "server/mirror/many.h"
 #include "server/service/find_home.h"
 
 /* Fields of GetHomesResponse, SiloSlots and SlotMove. */

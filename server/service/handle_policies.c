@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "server/registry/change_fields.h"
+#include "server/record/change_fields.h"
 #include "server/service/page.h"
 
 /* Of Policy and Ramp (proto/quark/version/v1/policy.proto). */

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "rules/range.h"
-#include "server/registry/many.h"
+#include "server/mirror/many.h"
 #include "server/service/page.h"
 
 enum { SILO_SHARES_ADDRESS_WITH = 34 }; /* of SiloInfo */

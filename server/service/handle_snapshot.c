@@ -4,10 +4,10 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "server/registry/change_fields.h"
-#include "server/registry/homes.h"
-#include "server/registry/many.h"
-#include "server/registry/silo_view.h"
+#include "server/record/change_fields.h"
+#include "server/mirror/homes.h"
+#include "server/mirror/many.h"
+#include "server/record/silo_view.h"
 #include "server/service/read.h"
 #include "server/service/silo_reasons.h"
 

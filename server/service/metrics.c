@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "server/registry/drain_view.h"
-#include "server/registry/rollout_record.h"
+#include "server/mirror/drain_view.h"
+#include "server/mirror/rollout_record.h"
 #include "server/service/service_impl.h"
 
 const char *call_metrics_method(unsigned row)

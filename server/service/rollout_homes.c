@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/registry/homes.h"
+#include "server/mirror/homes.h"
 #include "server/service/finds.h"
 #include "server/service/rollout_words.h"
 

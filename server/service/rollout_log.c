@@ -1,6 +1,6 @@
 /* Lines for suspicions, crashes and overflows. A change has only the new records. To see what is new in them, the cluster keeps
  * the last record of each open rollout and of each overflow. */
-#include "server/registry/rollout_edit.h"
+#include "server/propose/rollout_edit.h"
 #include "server/service/service_impl.h"
 
 static const char *verdict_name(const comparison_message *suspicion)

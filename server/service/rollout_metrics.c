@@ -4,8 +4,8 @@
 
 #include "base/array.h"
 #include "base/check.h"
-#include "server/registry/rollout_edit.h"
-#include "server/registry/type_shares.h"
+#include "server/propose/rollout_edit.h"
+#include "server/mirror/type_shares.h"
 #include "server/service/service_impl.h"
 
 /* ---- rollouts ---- */

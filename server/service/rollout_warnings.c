@@ -3,8 +3,8 @@
 
 #include "base/utf8.h"
 #include "rules/range.h"
-#include "server/registry/type_shares.h"
-#include "server/registry/version_facts.h"
+#include "server/mirror/type_shares.h"
+#include "server/mirror/version_facts.h"
 #include "server/service/rollout_words.h"
 #include "server/upgrade/questions.h"
 

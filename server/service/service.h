@@ -15,7 +15,7 @@
 #include "rules/drain.h"
 #include "rules/limits.h"
 #include "rules/rollout_plan.h"
-#include "server/registry/homes.h"
+#include "server/mirror/homes.h"
 #include "server/replica/replica.h"
 #include "server/service/call_metrics.h"
 #include "server/store/store.h"

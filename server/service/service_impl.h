@@ -4,8 +4,8 @@
 
 #include "base/buf.h"
 #include "base/list.h"
-#include "server/registry/table.h"
-#include "server/registry/validate.h"
+#include "server/record/table.h"
+#include "server/propose/validate.h"
 #include "server/replica/replica.h"
 #include "server/service/answer_cache.h"
 #include "server/service/change_log.h"

@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_SERVICE_SILO_MERGE_H
 #define QVT_SERVER_SERVICE_SILO_MERGE_H
 
-#include "server/registry/registry.h"
+#include "server/mirror/registry.h"
 
 /* A list of silos in order of ids, and what its owner knows it by. */
 struct silo_list {

@@ -2,8 +2,8 @@
 #ifndef QVT_SERVER_SERVICE_SILO_REASONS_H
 #define QVT_SERVER_SERVICE_SILO_REASONS_H
 
-#include "server/registry/registry.h"
-#include "server/registry/table.h"
+#include "server/mirror/registry.h"
+#include "server/record/table.h"
 
 /* Start from {0}. */
 struct silo_reasons {

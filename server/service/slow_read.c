@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/registry/many.h"
+#include "server/mirror/many.h"
 
 /* Each holds its answer as far as it is encoded. Others wait. */
 enum { UNDER_WAY_MAX = 16 };

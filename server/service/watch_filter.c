@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "rules/home.h"
-#include "server/registry/silo_versions.h"
+#include "server/record/silo_versions.h"
 
 static uint32_t read_kinds(const struct watch_query *query)
 {

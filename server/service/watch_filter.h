@@ -7,7 +7,7 @@
 #include "qvt/blob.h"
 #include "qvt/error.h"
 #include "rules/watch_names.h"
-#include "server/registry/change.h"
+#include "server/record/change.h"
 #include "server/service/watch.h"
 
 enum { WATCH_FILTER_FORMATS = 3 };

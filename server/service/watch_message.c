@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/registry/change_fields.h"
+#include "server/record/change_fields.h"
 #include "server/service/answer.h"
 
 /* Field numbers of WatchResponse, WatchReset and WatchProgress (proto/quark/version/v1/version_tracker.proto). */

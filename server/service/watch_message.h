@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_SERVICE_WATCH_MESSAGE_H
 #define QVT_SERVER_SERVICE_WATCH_MESSAGE_H
 
-#include "server/registry/registry.h"
+#include "server/mirror/registry.h"
 #include "server/service/encode.h"
 #include "server/service/watch_filter.h"
 

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "server/registry/propose.h"
+#include "server/propose/propose.h"
 #include "server/service/answer.h"
 #include "server/service/find_home.h"
 #include "server/service/finds.h"

@@ -46,4 +46,4 @@ qvt_library(qvt_store
         sqlite_read.c
         store.c
         "${embedded}"
-    LINK qvt_registry qvt_rpc qvt_base dep::uv dep::sqlite3 dep::hiredis)
+    LINK qvt_propose qvt_rpc qvt_base dep::uv dep::sqlite3 dep::hiredis)

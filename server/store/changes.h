@@ -2,8 +2,8 @@
 #ifndef QVT_SERVER_STORE_CHANGES_H
 #define QVT_SERVER_STORE_CHANGES_H
 
-#include "server/registry/history.h"
-#include "server/registry/images.h"
+#include "server/record/history.h"
+#include "server/record/images.h"
 
 /* Start from {0}. */
 struct changes {

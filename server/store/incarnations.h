@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_STORE_INCARNATIONS_H
 #define QVT_SERVER_STORE_INCARNATIONS_H
 
-#include "server/registry/table.h"
+#include "server/record/table.h"
 
 static inline bool incarnation_matches(const void *item, const void *incarnation)
 {

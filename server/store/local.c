@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/registry/silo_view.h"
+#include "server/record/silo_view.h"
 
 /* ---- clusters and their logs ---- */
 

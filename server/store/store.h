@@ -8,7 +8,7 @@
 
 #include "base/histogram.h"
 #include "qvt/error.h"
-#include "server/registry/change.h"
+#include "server/record/change.h"
 #include "rules/position.h"
 
 struct store;

@@ -18,4 +18,4 @@ qvt_library(qvt_upgrade
         types.c
         upgrade.c
         versions.c
-    LINK qvt_replica qvt_store qvt_registry qvt_rules qvt_messages qvt_base)
+    LINK qvt_replica qvt_store qvt_propose qvt_rules qvt_messages qvt_base)

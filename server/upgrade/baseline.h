@@ -3,8 +3,8 @@
 #ifndef QVT_SERVER_UPGRADE_BASELINE_H
 #define QVT_SERVER_UPGRADE_BASELINE_H
 
-#include "server/registry/rollout_record.h"
-#include "server/registry/table.h"
+#include "server/mirror/rollout_record.h"
+#include "server/record/table.h"
 #include "server/upgrade/exchange.h"
 
 /* The calls of so many pairs of type and version are kept, in 2.5 KiB each. Further ones have no baseline. */

@@ -5,7 +5,7 @@
 #define QVT_SERVER_UPGRADE_DEMAND_H
 
 #include "rules/placement_request.h"
-#include "server/registry/table.h"
+#include "server/record/table.h"
 #include "server/upgrade/exchange.h"
 
 #define DEMAND_WINDOWS 60

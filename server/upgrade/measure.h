@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_UPGRADE_MEASURE_H
 #define QVT_SERVER_UPGRADE_MEASURE_H
 
-#include "server/registry/rollout_view.h"
+#include "server/mirror/rollout_view.h"
 #include "server/upgrade/calls.h"
 
 /* measure_view must be called at least this often. Much longer gaps count as an outage of the tracker. */

@@ -2,8 +2,8 @@
 #ifndef QVT_SERVER_UPGRADE_OPEN_DRAINS_H
 #define QVT_SERVER_UPGRADE_OPEN_DRAINS_H
 
-#include "server/registry/drain_view.h"
-#include "server/registry/table.h"
+#include "server/mirror/drain_view.h"
+#include "server/record/table.h"
 #include "server/replica/replica.h"
 
 enum { OPEN_DRAIN_WHY_MAX = 512 };

@@ -2,8 +2,8 @@
 #ifndef QVT_SERVER_UPGRADE_REPORTS_H
 #define QVT_SERVER_UPGRADE_REPORTS_H
 
-#include "server/registry/registry.h"
-#include "server/registry/table.h"
+#include "server/mirror/registry.h"
+#include "server/record/table.h"
 #include "server/store/store.h"
 
 /* Start from {.store = …}. Times: store_monotonic_us. */

@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_UPGRADE_STOP_CHECK_H
 #define QVT_SERVER_UPGRADE_STOP_CHECK_H
 
-#include "server/registry/registry.h"
+#include "server/mirror/registry.h"
 #include "server/upgrade/questions.h"
 
 /* The values equal those of StopResult in the contract. */

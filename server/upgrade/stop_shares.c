@@ -1,8 +1,8 @@
 #include "server/upgrade/stop_shares.h"
 
 #include "rules/rollout.h"
-#include "server/registry/rollout_record.h"
-#include "server/registry/type_shares.h"
+#include "server/mirror/rollout_record.h"
+#include "server/mirror/type_shares.h"
 
 /* ---- counting silos ---- */
 

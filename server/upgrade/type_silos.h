@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_UPGRADE_TYPE_SILOS_H
 #define QVT_SERVER_UPGRADE_TYPE_SILOS_H
 
-#include "server/registry/many.h"
+#include "server/mirror/many.h"
 #include "server/upgrade/stop_check.h"
 
 /* Silos with the same version, status and scheduling. A question gets all of them or none. */

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/array.h"
-#include "server/registry/type_shares.h"
-#include "server/registry/version_facts.h"
+#include "server/mirror/type_shares.h"
+#include "server/mirror/version_facts.h"
 
 #define LOOK_EVERY_US INT64_C(50000)
 #define RETRY_US INT64_C(1000000)

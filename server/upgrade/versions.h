@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_UPGRADE_VERSIONS_H
 #define QVT_SERVER_UPGRADE_VERSIONS_H
 
-#include "server/registry/registry.h"
+#include "server/mirror/registry.h"
 #include "server/upgrade/questions.h"
 
 /* The values equal those of VersionState in the contract. */

@@ -7,7 +7,7 @@ qvt_library(simulation_world
     SOURCES admin.c call.c caller.c chunks.c decision_judge.c deployment.c faults.c follower.c homed_silo.c
         homes_judge.c judge.c link.c operator.c release.c release_judge.c releaser.c server.c silo.c timeline.c tracker.c
         upgrade_ask.c upgrade_judge.c world.c
-    LINK qvt_service qvt_store qvt_registry simulation_host qvt_base)
+    LINK qvt_service qvt_store qvt_propose simulation_host qvt_base)
 
 # Some stories under the sanitizers; their mass is run without (./dev test --all).
 qvt_test(simulation SOURCES main.c LINK simulation_world ARGS --count 100)
@@ -43,7 +43,7 @@ qvt_mutant(resume_off_by_one server/service/watch_step.c 200
 qvt_mutant(stale_refusal server/replica/commit.c 400
     "if (!store_is_shared(replica->store)) {"
     "if (store_is_shared(replica->store)) {")
-qvt_mutant(retry_applied_twice server/registry/batch.c 400
+qvt_mutant(retry_applied_twice server/propose/batch.c 400
     "return requests_find(&batch->registry->requests, request_id)"
     "return request_id.len == 0 ? requests_find(&batch->registry->requests, request_id) : NULL")
 qvt_mutant(actor_goes_back common/rules/rollout.c 400
@@ -63,13 +63,13 @@ qvt_mutant(lease_not_awaited server/replica/last_leases.c 1000
 qvt_mutant(stay_under_old_term common/rules/home_scene.c 1000
     ".term = HOME_TERM_NEW"
     ".term = slot->term" --homes)
-qvt_mutant(release_of_any_move server/registry/propose_homes.c 1000
+qvt_mutant(release_of_any_move server/propose/homes.c 1000
     " || slot->target_term != end->target_term"
     "" --homes --from 135)
 qvt_mutant(no_hold server/replica/last_leases.c 1000
     "(int64_t)longest_ms * 1000"
     "(int64_t)longest_ms" --homes --from 57)
-qvt_mutant(claims_ignored server/registry/draft_homes.c 1000
+qvt_mutant(claims_ignored server/propose/draft_homes.c 1000
     "registration->n_homes > 0"
     "registration->n_homes > 1" --homes --from 143)
 qvt_mutant(lapsed_silo_keeps_actors client/src/homes/host.c 1000
@@ -89,7 +89,7 @@ qvt_mutant(time_of_step_before server/upgrade/measure.c 1000
 qvt_mutant(silence_passes common/rules/rollout_plan.c 1000
     "find_marked(question, ROLLOUT_SILENT, plan)"
     "find_marked(question, 0, plan)" --releases --from 31)
-qvt_mutant(crashes_unseen server/registry/draft_crashes.c 1000
+qvt_mutant(crashes_unseen server/propose/draft_crashes.c 1000
     "!has_crashed(draft, before, now)"
     "!has_crashed(draft, NULL, now)" --releases --from 10)
 qvt_mutant(one_crash_stops common/rules/crashes.c 1000
@@ -98,19 +98,19 @@ qvt_mutant(one_crash_stops common/rules/crashes.c 1000
 qvt_mutant(share_without_silos common/rules/rollout_plan.c 1000
     "carried < share ? carried : share"
     "carried > share ? carried : share" --releases)
-qvt_mutant(crash_shrinks_share server/registry/draft_crashes.c 1000
+qvt_mutant(crash_shrinks_share server/propose/draft_crashes.c 1000
     "rollout->step_state->passed = false"
     "rollout->step_state = NULL" --releases --from 20)
-qvt_mutant(always_ready server/registry/propose_ready.c 1000
+qvt_mutant(always_ready server/propose/ready.c 1000
     "type->target.living <"
     "0 <" --releases)
-qvt_mutant(too_few_ready server/registry/propose_ready.c 1000
+qvt_mutant(too_few_ready server/propose/ready.c 1000
     "type->target.living <"
     "type->target.living + 1 <" --releases)
-qvt_mutant(stop_stays_lost server/registry/propose_decisions.c 1000
+qvt_mutant(stop_stays_lost server/propose/decisions.c 1000
     "return stored == ROLLOUT_ROLLED_BACK ||"
     "return !went_on ||" --releases --from 95)
-qvt_mutant(cordon_stays_lost server/registry/propose_decisions.c 1000
+qvt_mutant(cordon_stays_lost server/propose/decisions.c 1000
     "lost->has_mark ? put_dead_silo(draft, edit.known)"
     "lost->has_drain ? put_dead_silo(draft, edit.known)" --releases --from 73)
 

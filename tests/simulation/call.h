@@ -6,7 +6,7 @@
 #include "base/buf.h"
 #include "quark/version/v1/version_tracker.pb-c.h"
 #include "qvt/rpc/unary.h"
-#include "server/registry/image.h"
+#include "server/record/image.h"
 #include "rules/position.h"
 #include "tests/simulation/timeline.h"
 

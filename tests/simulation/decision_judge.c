@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "server/registry/drain_view.h"
-#include "server/registry/silo_view.h"
+#include "server/mirror/drain_view.h"
+#include "server/record/silo_view.h"
 #include "tests/simulation/world.h"
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)

@@ -3,7 +3,7 @@
 #ifndef QVT_TESTS_SIMULATION_DECISION_JUDGE_H
 #define QVT_TESTS_SIMULATION_DECISION_JUDGE_H
 
-#include "server/registry/change.h"
+#include "server/record/change.h"
 
 struct world;
 

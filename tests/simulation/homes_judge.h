@@ -3,7 +3,7 @@
 #ifndef QVT_TESTS_SIMULATION_HOMES_JUDGE_H
 #define QVT_TESTS_SIMULATION_HOMES_JUDGE_H
 
-#include "server/registry/change.h"
+#include "server/record/change.h"
 #include "tests/simulation/homed_silo.h"
 
 #define HOMES_ACTORS 32u

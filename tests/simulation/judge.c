@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "server/registry/silo_view.h"
+#include "server/record/silo_view.h"
 #include "tests/simulation/world.h"
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)

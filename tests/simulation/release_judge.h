@@ -3,7 +3,7 @@
 #ifndef QVT_TESTS_SIMULATION_RELEASE_JUDGE_H
 #define QVT_TESTS_SIMULATION_RELEASE_JUDGE_H
 
-#include "server/registry/change.h"
+#include "server/record/change.h"
 #include "tests/simulation/deployment.h"
 
 struct release_judge {

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/registry/silo_view.h"
+#include "server/record/silo_view.h"
 #include "tests/simulation/world.h"
 
 #define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name

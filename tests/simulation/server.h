@@ -4,7 +4,7 @@
 #define QVT_TESTS_SIMULATION_SERVER_H
 
 #include "base/list.h"
-#include "server/registry/history.h"
+#include "server/record/history.h"
 #include "server/store/soft.h"
 
 #define SERVER_RECORDS 1024u

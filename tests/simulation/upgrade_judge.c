@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "server/registry/drain_view.h"
-#include "server/registry/rollout_record.h"
-#include "server/registry/silo_view.h"
+#include "server/mirror/drain_view.h"
+#include "server/mirror/rollout_record.h"
+#include "server/record/silo_view.h"
 #include "tests/simulation/world.h"
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)

@@ -2,7 +2,7 @@
 #ifndef QVT_TESTS_SIMULATION_UPGRADE_JUDGE_H
 #define QVT_TESTS_SIMULATION_UPGRADE_JUDGE_H
 
-#include "server/registry/change.h"
+#include "server/record/change.h"
 #include "tests/simulation/caller.h"
 
 struct world;

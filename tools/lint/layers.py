@@ -12,6 +12,7 @@ from pathlib import Path
 # Folder → the folders it may include besides itself. The longest matching folder wins.
 CORE = ["common/base", "common/rules"]
 RPC = ["common/rpc/include", "common/rpc/wire", "common/rpc/http2", "common/rpc/net", "common/rpc/call", "common/rpc/codec"]
+REGISTRY = ["server/record", "server/mirror", "server/propose"]
 MESSAGES = CORE + ["common/rpc/include", "generated"]
 MAY_INCLUDE = {
     "common/base": [],
@@ -27,18 +28,20 @@ MAY_INCLUDE = {
     "common/credentials": CORE,
     "generated": ["common/base", "common/rpc/include", "common/rpc/codec", "common/json"],
     "tools/generator": ["common/base", "generated"],
-    "server/registry": CORE + ["generated"],
+    "server/record": CORE + ["generated"] + REGISTRY,
+    "server/mirror": CORE + ["generated"] + REGISTRY,
+    "server/propose": CORE + ["generated"] + REGISTRY,
     # The store speaks TLS to Redis, with the sessions and credentials of the gRPC runtime.
-    "server/store": CORE + ["generated", "server/registry", "common/rpc/include", "common/rpc/net"],
-    "server/identity": CORE + RPC + ["common/credentials", "generated", "server/registry"],
-    "server/replica": MESSAGES + ["server/registry", "server/store"],
-    "server/upgrade": MESSAGES + ["server/registry", "server/store", "server/replica"],
+    "server/store": CORE + ["generated", *REGISTRY, "common/rpc/include", "common/rpc/net"],
+    "server/identity": CORE + RPC + ["common/credentials", "generated", *REGISTRY],
+    "server/replica": MESSAGES + [*REGISTRY, "server/store"],
+    "server/upgrade": MESSAGES + [*REGISTRY, "server/store", "server/replica"],
     "server/service": CORE
     + RPC
-    + ["generated", "server/registry", "common/credentials", "server/identity", "server/store", "server/replica", "server/upgrade"],
+    + ["generated", *REGISTRY, "common/credentials", "server/identity", "server/store", "server/replica", "server/upgrade"],
     "server/gateway": CORE
     + RPC
-    + ["common/json", "generated", "server/registry", "common/credentials", "server/identity", "server/store", "server/replica", "server/service"],
+    + ["common/json", "generated", *REGISTRY, "common/credentials", "server/identity", "server/store", "server/replica", "server/service"],
     "server/app": CORE + RPC + ["common/json", "common/credentials", "generated", "server"],
     "client": CORE + RPC + ["generated"],
     "client/cli": CORE + RPC + ["common/json", "common/credentials", "generated"],
@@ -55,10 +58,10 @@ PURE_HEADERS = {
     "common/rpc/include": ["protobuf-c/protobuf-c.h"],
     "common/rpc/wire": ["zlib.h"],
     "common/rpc/http2": ["nghttp2/nghttp2.h", "zlib.h"],
-    "server/registry": ["uthash.h", "utlist.h", "xxhash.h", "protobuf-c/protobuf-c.h"],
+    **{layer: ["xxhash.h", "protobuf-c/protobuf-c.h"] for layer in REGISTRY},
 }
 # These layers have no clock, no log, no thread and no I/O, so they must not include the headers below.
-WITHOUT_EFFECTS = {"common/rules", "server/registry"}
+WITHOUT_EFFECTS = {"common/rules", *REGISTRY}
 EFFECT_HEADERS = {"time.h", "sys/time.h", "sys/timerfd.h", "uv.h", "pthread.h", "threads.h", "unistd.h", "fcntl.h"}
 EFFECT_HEADERS |= {"common/base/clock.h", "common/base/log.h", "common/base/environment.h", "common/base/secret_file.h"}
 
@@ -112,7 +115,7 @@ def check_quoted(root, path, layer, name):
         return f'"{name}" is no path from the source root' if layer not in ("generated", "examples") else None
     if layer in WITHOUT_EFFECTS and target in EFFECT_HEADERS:
         return f"layer {layer} must not include {target}"
-    if layer == "server/registry" and inside(target, "generated") and not target.endswith(".pb-c.h"):
+    if layer in REGISTRY and inside(target, "generated") and not target.endswith(".pb-c.h"):
         return f"layer {layer} must not include {target}: only messages"
     if inside(target, layer):
         return None

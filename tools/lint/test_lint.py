@@ -23,7 +23,7 @@ HEADERS = [
     "common/rpc/http2/session.h",
     "common/rpc/net/conn.h",
     "common/rpc/call/call.h",
-    "server/registry/state.h",
+    "server/mirror/state.h",
     "server/store/store.h",
     "server/service/find.h",
     "server/app/app.h",
@@ -82,31 +82,31 @@ class Layers(Scratch):
         self.expect_fault("common/rpc/call/a.c", '"server/app/app.h"', "layer common/rpc/call must not include server/app")
 
     def test_registry_has_no_time(self):
-        self.expect_fault("server/registry/a.c", "<time.h>", "server/registry must not include time.h")
+        self.expect_fault("server/mirror/a.c", "<time.h>", "server/mirror must not include time.h")
 
     def test_registry_has_no_clock(self):
-        self.expect_fault("server/registry/a.c", '"base/clock.h"', "server/registry must not include common/base/clock.h")
+        self.expect_fault("server/mirror/a.c", '"base/clock.h"', "server/mirror must not include common/base/clock.h")
 
     def test_registry_has_no_log(self):
-        self.expect_fault("server/registry/a.c", '"base/log.h"', "server/registry must not include common/base/log.h")
+        self.expect_fault("server/mirror/a.c", '"base/log.h"', "server/mirror must not include common/base/log.h")
 
     def test_rules_have_no_thread(self):
         self.expect_fault("common/rules/a.c", "<pthread.h>", "layer common/rules must not include pthread.h")
 
     def test_angle_brackets_do_not_hide_a_layer(self):
-        self.expect_fault("client/src/a.c", "<server/registry/state.h>", "must not include server/registry")
+        self.expect_fault("client/src/a.c", "<server/mirror/state.h>", "must not include server/mirror")
 
     def test_registry_sees_messages_only(self):
-        self.expect_fault("server/registry/a.c", '"generated/silo_server.h"', "only messages")
+        self.expect_fault("server/mirror/a.c", '"generated/silo_server.h"', "only messages")
 
     def test_registry_does_not_include_the_store(self):
-        self.expect_fault("server/registry/a.c", '"server/store/store.h"', "must not include server/store")
+        self.expect_fault("server/mirror/a.c", '"server/store/store.h"', "must not include server/store")
 
     def test_store_does_not_include_the_service(self):
         self.expect_fault("server/store/a.c", '"server/service/find.h"', "must not include server/service")
 
     def test_client_does_not_include_the_server(self):
-        self.expect_fault("client/src/a.c", '"server/registry/state.h"', "must not include server/registry")
+        self.expect_fault("client/src/a.c", '"server/mirror/state.h"', "must not include server/mirror")
 
     def test_cli_does_not_include_the_server(self):
         self.expect_fault("client/cli/a.c", '"server/store/store.h"', "must not include server/store")
@@ -123,7 +123,7 @@ class Layers(Scratch):
 
     def test_arrows_downward_are_clean(self):
         self.expect_clean("server/app/a.c", '"server/service/find.h"', '"rpc/call/call.h"', "<uv.h>", "<time.h>")
-        self.expect_clean("server/registry/a.c", '"base/buf.h"', '"qvt/status.h"', '"generated/silo.pb-c.h"')
+        self.expect_clean("server/mirror/a.c", '"base/buf.h"', '"qvt/status.h"', '"generated/silo.pb-c.h"')
         self.expect_clean("client/src/a.c", '"qvt/client.h"', '"qvt/rpc/server.h"', '"rules/semver.h"')
 
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/list.h"
-#include "server/registry/silo_view.h"
+#include "server/record/silo_view.h"
 
 struct lease_view {
     uint64_t incarnation;

@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_STORE_REDIS_LEASE_VIEWS_H
 #define QVT_SERVER_STORE_REDIS_LEASE_VIEWS_H
 
-#include "server/registry/change.h"
+#include "server/record/change.h"
 #include "base/deadlines.h"
 #include "server/store/incarnations.h"
 #include "server/store/store.h"

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "rules/validate.h"
-#include "server/registry/change_fields.h"
+#include "server/record/change_fields.h"
 #include "base/wire.h"
 #include "server/store/redis/base.h"
 

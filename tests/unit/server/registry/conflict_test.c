@@ -1,7 +1,7 @@
 /* Two silos at one address, and two processes with one silo id. */
 #include <CUnit/CUnit.h>
 
-#include "server/registry/silo_view.h"
+#include "server/record/silo_view.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/scene.h"
 

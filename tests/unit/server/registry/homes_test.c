@@ -1,5 +1,5 @@
 /* The rules of homes that need a batch, or a clock that is set back. tests/integration has the others. */
-#include "server/registry/homes.h"
+#include "server/mirror/homes.h"
 
 #include <CUnit/CUnit.h>
 

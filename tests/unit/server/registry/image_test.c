@@ -1,12 +1,12 @@
 /* An image keeps its value parsed: once for a record from the store, and without parsing for one that was just encoded. */
-#include "server/registry/image.h"
+#include "server/record/image.h"
 
 #include <CUnit/CUnit.h>
 
 #include "base/wire.h"
-#include "server/registry/drain_view.h"
-#include "server/registry/rollout_record.h"
-#include "server/registry/state.h"
+#include "server/mirror/drain_view.h"
+#include "server/mirror/rollout_record.h"
+#include "server/mirror/state.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/rollout_scene.h"
 

@@ -5,7 +5,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/registry/many.h"
+#include "server/mirror/many.h"
 #include "tests/support/alloc.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/scene.h"

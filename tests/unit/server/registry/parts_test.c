@@ -5,8 +5,8 @@
 #include <CUnit/CUnit.h>
 
 #include "base/entropy.h"
-#include "server/registry/table.h"
-#include "server/registry/validate.h"
+#include "server/record/table.h"
+#include "server/propose/validate.h"
 #include "tests/support/suite.h"
 
 static bool is_item(const void *item, const void *key)

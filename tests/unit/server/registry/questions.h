@@ -2,7 +2,7 @@
 #ifndef QVT_TESTS_UNIT_SERVER_REGISTRY_QUESTIONS_H
 #define QVT_TESTS_UNIT_SERVER_REGISTRY_QUESTIONS_H
 
-#include "server/registry/registry.h"
+#include "server/mirror/registry.h"
 
 /* The ids that a find with this type and version ("": none) answers, best first, as `a b c`. */
 void ask_find(const struct registry *registry, const char *actor_type, const char *version, char *out, size_t cap);

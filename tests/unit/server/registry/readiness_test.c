@@ -3,8 +3,8 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/registry/rollout_view.h"
-#include "server/registry/version_facts.h"
+#include "server/mirror/rollout_view.h"
+#include "server/mirror/version_facts.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/rollout_scene.h"
 

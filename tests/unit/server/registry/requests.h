@@ -3,7 +3,7 @@
 #define QVT_TESTS_UNIT_SERVER_REGISTRY_REQUESTS_H
 
 #include "quark/version/v1/version_tracker.pb-c.h"
-#include "server/registry/command.h"
+#include "server/propose/command.h"
 
 #define REQUEST_ENTRIES 64u
 

@@ -3,7 +3,7 @@
 #define QVT_TESTS_UNIT_SERVER_REGISTRY_SCENE_H
 
 #include "base/entropy.h"
-#include "server/registry/propose.h"
+#include "server/propose/propose.h"
 #include "tests/unit/server/registry/requests.h"
 
 struct scene {

@@ -3,8 +3,8 @@
 #define QVT_TESTS_UNIT_SERVER_REGISTRY_SEED_RULES_H
 
 #include "qvt/error.h"
-#include "server/registry/command.h"
-#include "server/registry/registry.h"
+#include "server/propose/command.h"
+#include "server/mirror/registry.h"
 
 /* One cluster, new for each rule. */
 struct seed_world {

@@ -5,8 +5,8 @@
 #include <CUnit/CUnit.h>
 
 #include "base/wire.h"
-#include "server/registry/silo_image.h"
-#include "server/registry/silo_view.h"
+#include "server/record/silo_image.h"
+#include "server/record/silo_view.h"
 #include "tests/support/suite.h"
 
 typedef Quark__Version__V1__SiloInfo silo_info;

@@ -6,7 +6,7 @@
 #include <CUnit/CUnit.h>
 
 #include "base/entropy.h"
-#include "server/registry/silo_image.h"
+#include "server/record/silo_image.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/scene.h"
 #include "tests/unit/server/registry/views.h"

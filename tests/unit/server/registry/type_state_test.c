@@ -5,7 +5,7 @@
 
 #include "base/buf.h"
 #include "quark/version/v1/upgrade.pb-c.h"
-#include "server/registry/change_fields.h"
+#include "server/record/change_fields.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/scene.h"
 

@@ -3,8 +3,8 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/registry/batch_state.h"
-#include "server/registry/change_fields.h"
+#include "server/propose/batch_state.h"
+#include "server/record/change_fields.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/scene.h"
 

@@ -2,7 +2,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/registry/silo_versions.h"
+#include "server/record/silo_versions.h"
 
 static void expect_slice(qvt_slice slice, qvt_slice parsed)
 {

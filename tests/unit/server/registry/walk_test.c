@@ -5,7 +5,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/registry/silo_view.h"
+#include "server/record/silo_view.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/scene.h"
 

@@ -4,7 +4,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/registry/many.h"
+#include "server/mirror/many.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/replica/world.h"
 

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "server/registry/silo_view.h"
+#include "server/record/silo_view.h"
 #include "server/store/memory.h"
 #include "server/store/redis/redis.h"
 #include "server/store/sqlite.h"

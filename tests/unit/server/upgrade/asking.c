@@ -6,7 +6,7 @@
 #include <CUnit/CUnit.h>
 
 #include "quark/version/v1/upgrade.pb-c.h"
-#include "server/registry/change_fields.h"
+#include "server/record/change_fields.h"
 #include "server/store/memory.h"
 
 enum { TEXT_MAX = 256 };

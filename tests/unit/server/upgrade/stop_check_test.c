@@ -5,8 +5,8 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/registry/change_fields.h"
-#include "server/registry/rollout_record.h"
+#include "server/record/change_fields.h"
+#include "server/mirror/rollout_record.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/rollout_scene.h"
 #include "tests/unit/server/upgrade/asking.h"

@@ -1,0 +1,30 @@
+qvt_library(qvt_mirror
+    SOURCES
+        apply.c
+        audit_view.c
+        cluster_info.c
+        decisions.c
+        decisions_compare.c
+        drain_view.c
+        groups.c
+        homes.c
+        key_list.c
+        pins.c
+        places.c
+        policy_view.c
+        read.c
+        records.c
+        registry.c
+        requests.c
+        rollout_record.c
+        rollout_view.c
+        silo_groups.c
+        silo_index.c
+        silo_order.c
+        takeover.c
+        type_shares.c
+        type_state.c
+        version_facts.c
+        version_set.c
+        walk.c
+    LINK qvt_record qvt_guard_rules qvt_propose)

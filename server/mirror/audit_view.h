@@ -1,0 +1,59 @@
+/* Reads entries of the audit log, and says what they mean for rollouts, marks and drains. */
+#ifndef QVT_SERVER_MIRROR_AUDIT_VIEW_H
+#define QVT_SERVER_MIRROR_AUDIT_VIEW_H
+
+#include "server/mirror/registry.h"
+#include "server/record/table.h"
+
+/* Field numbers of AuditEntry (proto/quark/version/v1/change.proto). */
+enum {
+    AUDIT_NUMBER = 1,
+    AUDIT_TIME = 2,
+    AUDIT_WHO = 3,
+    AUDIT_WHY = 4,
+    AUDIT_EVENT = 5,
+    AUDIT_KIND = 6,
+    AUDIT_KEY = 7,
+    AUDIT_BEFORE = 8,
+    AUDIT_AFTER = 9,
+    AUDIT_FORCED = 10,
+    AUDIT_REVISION = 11
+};
+
+/* Slices borrow from the entry. */
+struct audit_view {
+    uint64_t number;
+    uint64_t identity; /* stays the same when the entry is put back under another number */
+    int64_t time_us;
+    uint32_t event;
+    uint32_t kind;
+    qvt_slice key;
+    qvt_slice before; /* the encoded value of the record; empty: there was none */
+    qvt_slice after;
+};
+
+struct audit_view audit_view(const struct image *entry);
+
+/* Fills an empty table with the registry's entries, which it borrows. Call table_deinit also after NO_MEMORY. */
+QVT_MUST_CHECK qvt_status audit_index_new(struct table *index, const struct registry *registry);
+
+/* The entry with the same identity, or NULL. */
+const struct image *audit_index_find(const struct table *index, const struct audit_view *entry);
+
+enum audit_effect {
+    AUDIT_LEAVES,  /* the entry is about something else, or about a step */
+    AUDIT_DECIDES, /* a start, pause, freeze, rollback, cordon, stage or drain */
+    AUDIT_LIFTS    /* a rollout that stood still goes on, a mark is taken away, or a drain is cancelled */
+};
+
+enum audit_effect audit_effect_on_rollout(const struct audit_view *entry);
+enum audit_effect audit_effect_on_mark(const struct audit_view *entry);
+enum audit_effect audit_effect_on_drain(const struct audit_view *entry);
+
+/* Tells an encoded Rollout from others. Its number does not, because a store that lost the start gives the number again. */
+uint64_t audit_rollout_identity(qvt_slice rollout);
+
+/* Reads the next actor type of an encoded Rollout; false: no more. */
+bool audit_next_rollout_type(qvt_slice *rest, qvt_slice *actor_type);
+
+#endif

@@ -1,0 +1,76 @@
+/* Decisions that a store has lost and that a tracker still knows: what became of rollouts, the marks CORDONED and STAGED, and
+ * drains. decisions_compare.c finds them, and propose_decisions.c puts them back.
+ *
+ * The tracker keeps the records as it last saw them, and the audit entries that the store lacks. The entries say which decision
+ * is the later one, so the result is the same whichever tracker comes first. Steps and notes of trackers overrule nothing.
+ *
+ * A resume, an uncordon or a cancel comes back only if the store also lost the decision that it ended. */
+#ifndef QVT_SERVER_MIRROR_DECISIONS_H
+#define QVT_SERVER_MIRROR_DECISIONS_H
+
+#include "server/record/images.h"
+#include "server/mirror/registry.h"
+
+/* What the tracker's audit log says about one rollout, mark or drain. */
+struct decision_trail {
+    int64_t last_us;   /* the time of the last entry; 0: there is none */
+    bool lacks_entry;  /* the store lacks one of the entries */
+    bool lacks_origin; /* the store had lost the last start, pause, freeze, rollback, mark or drain */
+};
+
+struct lost_rollout {
+    struct image *image;
+    uint64_t identity;    /* as audit_rollout_identity */
+    struct images states; /* of the actor types whose last rollout it was */
+    struct decision_trail trail;
+    bool is_followed; /* the store has a later rollout for one of its types */
+    bool keeps_floor; /* an operator has set a state floor since then */
+};
+
+struct lost_silo {
+    struct image *silo;  /* NULL: only its drain is known */
+    struct image *drain; /* NULL: none */
+    struct decision_trail mark_trail;
+    struct decision_trail drain_trail;
+    bool has_mark;  /* the mark is to be as in `silo` */
+    bool has_drain; /* the drain is to be as in `drain` */
+    bool has_ready; /* the silo has registered again, and was ready before */
+    bool was_emptied;
+};
+
+/* Start from {0}. It holds a reference to each image. */
+struct decisions {
+    struct lost_rollout *rollouts; /* oldest first */
+    size_t rollout_count;
+    struct table silos;     /* struct lost_silo by silo id */
+    struct image **entries; /* of the audit log, oldest first */
+    size_t entry_count;
+    struct images awaited; /* until their silos register again: silos that were ready, and drains that were put back */
+};
+
+void decisions_deinit(struct decisions *decisions);
+
+/* Whether there is something to put back now. */
+bool decisions_are_waiting(const struct decisions *decisions);
+
+/* They were put back. What waits for a registration is kept. */
+void decisions_settle(struct decisions *decisions);
+
+/* The registry `after` takes the place of `before`. Keeps the decisions that `after` lacks, and forgets those that it overrules.
+ * was_emptied: `after` began in an empty store. NO_MEMORY: call it again with the next registry. */
+QVT_MUST_CHECK qvt_status decisions_compare(struct decisions *decisions, const struct registry *before,
+                                            const struct registry *after, bool was_emptied);
+
+/* Forgets the decisions that a new change overrules. */
+void decisions_follow(struct decisions *decisions, const struct change *change);
+
+/* Forgets the marks that an earlier change has set again. Not every mark has an audit entry. */
+void decisions_recall(struct decisions *decisions, const struct change *change);
+
+/* For COMMAND_PUT_BACK. */
+struct put_back {
+    const struct decisions *decisions; /* may change until the command is proposed */
+    bool *is_whole;                    /* set when it is proposed: one change had room for all of them */
+};
+
+#endif

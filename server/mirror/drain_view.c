@@ -1,0 +1,67 @@
+#include "server/mirror/drain_view.h"
+
+#include "quark/version/v1/upgrade.pb-c.h"
+#include "rules/address.h"
+#include "server/record/message_time.h"
+#include "server/mirror/state.h"
+
+struct registry_drain drain_view(struct image *image)
+{
+    const Quark__Version__V1__Drain *drain = image == NULL ? NULL : image_message(image);
+    if (drain == NULL) {
+        return (struct registry_drain){.image = NULL};
+    }
+    return (struct registry_drain){
+        .image = image,
+        .silo_id = image_key(image),
+        .incarnation = drain->incarnation,
+        .phase = (enum drain_phase)drain->phase,
+        .forced = drain->forced != 0,
+        .needed = drain->needed != 0,
+        .started_at_us = timestamp_us(drain->started_at),
+        .changed_at_us = timestamp_us(drain->changed_at),
+        .announced_at_us = timestamp_us(drain->announced_at),
+        .timeout_us = duration_us(drain->timeout),
+        .announced_revision = drain->announced_revision,
+        .was_put_back = drain->put_back != 0,
+        .instance_id = qvt_slice_make(drain->instance_id.data, drain->instance_id.len),
+        .awaited_until_us = timestamp_us(drain->awaited_until),
+        .mod_revision = drain->mod_revision,
+        .etag = qvt_slice_text(drain->etag),
+    };
+}
+
+struct registry_drain registry_drain(const struct registry *registry, qvt_slice silo_id)
+{
+    const struct record *record = records_find(registry, RECORD_DRAIN, silo_id);
+    return drain_view(record == NULL ? NULL : record->image);
+}
+
+bool registry_silo_drains(const struct registry_silo *silo)
+{
+    return silo != NULL && silo->status != PLACEMENT_DEAD && silo->scheduling == PLACEMENT_DRAINING &&
+           !address_is_displaced(silo->scheduling, silo->displaced_by);
+}
+
+bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id)
+{
+    const struct registry_drain drain = registry_drain(registry, silo_id);
+    return drain_is_open(drain.phase) ||
+           (drain.image != NULL && registry_silo_drains(registry_silo(registry, silo_id)));
+}
+
+int64_t registry_awaited_until_us(const struct registry *registry)
+{
+    int64_t first_us = 0;
+    const struct record *record = records_after(registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
+    for (; record != NULL && image_kind(record->image) == RECORD_DRAIN; record = record->next[0]) {
+        int64_t until_us = drain_view(record->image).awaited_until_us;
+        first_us = until_us != 0 && (first_us == 0 || until_us < first_us) ? until_us : first_us;
+    }
+    return first_us;
+}
+
+bool drain_is_of_another(const struct registry_drain *drain, const struct registry_silo *silo)
+{
+    return silo->instance_id.len > 0 && !qvt_slice_equal(silo->instance_id, drain->instance_id);
+}

@@ -1,0 +1,231 @@
+#include "server/mirror/homes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "server/propose/home_edit.h"
+
+enum homed registry_silo_homed(const struct registry_silo *silo)
+{
+    enum homed homed = HOMED_NOT;
+    if (silo == NULL || silo->peer_port == 0) {
+        return homed;
+    }
+    struct silo_versions versions = silo_versions_of(silo);
+    struct silo_view_version version;
+    while (homed != HOMED_STOP && silo_versions_next(&versions, &version)) {
+        homed = version.homed == HOMED_NOT ? homed : (enum homed)version.homed;
+    }
+    return homed;
+}
+
+static bool has_incarnation(const void *item, const void *incarnation)
+{
+    return ((const struct record *)item)->silo->view.incarnation == *(const uint64_t *)incarnation;
+}
+
+const struct registry_silo *registry_silo_with(const struct registry *registry, uint64_t incarnation)
+{
+    const struct record *record =
+        table_find(&registry->incarnations, table_hash_number(incarnation), has_incarnation, &incarnation);
+    return record == NULL ? NULL : &record->silo->view;
+}
+
+static bool lives(const struct registry *registry, uint64_t incarnation)
+{
+    const struct registry_silo *silo = registry_silo_with(registry, incarnation);
+    return silo != NULL && silo->status != PLACEMENT_DEAD;
+}
+
+bool registry_has_homes(const struct registry *registry)
+{
+    return registry->home_blocks > 0;
+}
+
+/* ---- the hold ---- */
+
+bool homes_are_on_hold(const struct image *setting, const struct position *head)
+{
+    const Quark__Version__V1__Setting *ended = setting == NULL ? NULL : image_message(setting);
+    return ended == NULL || ended->text[0] == '\0' || strcmp(ended->text, head->store_id) != 0;
+}
+
+bool registry_homes_are_on_hold(const struct registry *registry)
+{
+    const struct record *record = records_find(registry, RECORD_SETTING, qvt_slice_text(SETTING_HOMES));
+    return homes_are_on_hold(record == NULL ? NULL : record->image, &registry->head);
+}
+
+bool registry_is_end_of_hold(const struct image *record)
+{
+    return image_kind(record) == RECORD_SETTING && qvt_slice_equal(image_key(record), qvt_slice_text(SETTING_HOMES));
+}
+
+/* ---- slots ---- */
+
+/* The first blocks of all types come first, because keys begin with the block. */
+bool registry_next_homed_type(const struct registry *registry, const struct image **cursor, qvt_slice *actor_type)
+{
+    uint32_t block;
+    *cursor =
+        registry_record_after(registry, RECORD_HOMES, *cursor == NULL ? qvt_slice_make(NULL, 0) : image_key(*cursor));
+    return *cursor != NULL && image_kind(*cursor) == RECORD_HOMES &&
+           home_key_read(image_key(*cursor), actor_type, &block) && block == 0;
+}
+
+static qvt_status read_block(const struct registry *registry, qvt_slice actor_type, uint32_t block,
+                             struct home_slot slots[HOME_BLOCK_SLOTS])
+{
+    struct buf key = BUF_INIT;
+    qvt_status status = registry_has_homes(registry) ? home_key_write(&key, actor_type, block) : QVT_NOT_FOUND;
+    const struct record *record = status == QVT_OK ? records_find(registry, RECORD_HOMES, buf_slice(&key)) : NULL;
+    buf_deinit(&key);
+    if (record == NULL) {
+        return status == QVT_OK ? QVT_NOT_FOUND : status;
+    }
+    image_homes(record->image, slots);
+    return QVT_OK;
+}
+
+qvt_status registry_home(const struct registry *registry, qvt_slice actor_type, uint32_t slot, struct home_slot *out)
+{
+    struct home_slot slots[HOME_BLOCK_SLOTS];
+    QVT_TRY(read_block(registry, actor_type, slot / HOME_BLOCK_SLOTS, slots));
+    *out = slots[slot % HOME_BLOCK_SLOTS];
+    return QVT_OK;
+}
+
+bool registry_type_has_homes(const struct registry *registry, qvt_slice actor_type)
+{
+    struct home_slot slot;
+    return registry_home(registry, actor_type, 0, &slot) != QVT_NOT_FOUND;
+}
+
+/* ---- the scene ---- */
+
+static int compare_silos(const void *a, const void *b)
+{
+    uint64_t left = ((const struct home_silo *)a)->incarnation, right = ((const struct home_silo *)b)->incarnation;
+    return (left > right) - (left < right);
+}
+
+static void add_members(struct home_scene *scene, const struct type_set *in, const struct placement_state *state)
+{
+    for (uint32_t i = 0; in->version->homed != HOMED_NOT && i < in->set->member_count; i++) {
+        const struct registry_silo *silo = &in->set->members[i]->view;
+        const struct placement_candidate candidate = silo_candidate(silo, in->version);
+        scene->silos[scene->silo_count++] = home_silo_make(silo->incarnation, &candidate, state);
+    }
+}
+
+/* A slot may name an incarnation that has no record, or whose record does not ask for homes. */
+static void add_named(struct home_scene *scene, const struct registry *registry, uint64_t incarnation)
+{
+    if (incarnation == 0 || home_scene_find(scene, incarnation) != NULL) {
+        return;
+    }
+    uint32_t at = scene->silo_count++;
+    for (; at > 0 && scene->silos[at - 1].incarnation > incarnation; at--) {
+        scene->silos[at] = scene->silos[at - 1];
+    }
+    scene->silos[at] = (struct home_silo){.incarnation = incarnation,
+                                          .role = lives(registry, incarnation) ? HOME_LEAVES : HOME_ENDED,
+                                          .rank = HOME_OTHER};
+}
+
+static qvt_status read_homes(struct registry_homes *homes, const struct registry *registry, qvt_slice actor_type)
+{
+    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct registry_type_state *state = registry_type_state(registry, actor_type);
+    struct home_scene *scene = &homes->scene;
+    for (uint32_t first = 0; first < HOME_SLOTS; first += HOME_BLOCK_SLOTS) {
+        QVT_TRY(read_block(registry, actor_type, first / HOME_BLOCK_SLOTS, &homes->slots[first]));
+    }
+    scene->silos = malloc((registry_candidate_count(registry, actor_type) + 2 * HOME_SLOTS) * sizeof *scene->silos);
+    if (scene->silos == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+        add_members(scene, &type->sets[i], state == NULL ? NULL : &state->placement);
+    }
+    qsort(scene->silos, scene->silo_count, sizeof *scene->silos, compare_silos);
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        add_named(scene, registry, homes->slots[i].holder);
+        add_named(scene, registry, homes->slots[i].target);
+    }
+    if (state != NULL && state->placement.target != NULL) {
+        scene->rollout = state->placement.rollout;
+        scene->basis_points = state->placement.basis_points;
+    }
+    const struct record *setting = records_find(registry, RECORD_SETTING, qvt_slice_text(SETTING_HOMES));
+    scene->doubtful_term = setting == NULL ? 0 : setting_number(setting->image);
+    scene->moves_from = registry->limits.moves_from;
+    scene->moves_to = registry->limits.moves_to;
+    return QVT_OK;
+}
+
+qvt_status registry_homes_new(struct registry_homes **out, const struct registry *registry, qvt_slice actor_type)
+{
+    struct registry_homes *homes = calloc(1, sizeof *homes);
+    qvt_status status = homes == NULL ? QVT_NO_MEMORY : read_homes(homes, registry, actor_type);
+    if (status != QVT_OK) {
+        registry_homes_free(homes);
+        return status;
+    }
+    *out = homes;
+    return QVT_OK;
+}
+
+void registry_homes_free(struct registry_homes *homes)
+{
+    if (homes != NULL) {
+        free(homes->scene.silos);
+        free(homes);
+    }
+}
+
+qvt_status registry_homes_error(qvt_status status, const char *actor_type, qvt_error *error)
+{
+    if (status == QVT_NOT_FOUND) {
+        return qvt_error_set(error, status, "NO_HOMES", "actor type \"%s\" has no homes: no silo has asked for them",
+                             UTF8_SHORT_TEXT(actor_type));
+    }
+    return qvt_error_set(error, status, NULL, "the homes of \"%s\" cannot be read: %s", UTF8_SHORT_TEXT(actor_type),
+                         qvt_status_text(status));
+}
+
+/* ---- counts ---- */
+
+static void count_slots(const struct registry_homes *homes, struct registry_home_counts *counts)
+{
+    bool is_in_use = false;
+    for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
+        is_in_use |= homes->scene.silos[i].role < HOME_ENDED;
+    }
+    for (uint32_t i = 0; is_in_use && i < HOME_SLOTS; i++) {
+        const struct home_slot *slot = &homes->slots[i];
+        const struct home_silo *holder = home_scene_find(&homes->scene, slot->holder);
+        bool is_held = holder != NULL && holder->role < HOME_ENDED;
+        counts->held += is_held && slot->target == 0;
+        counts->moving += is_held && slot->target != 0;
+        counts->unheld += !is_held;
+        counts->overdue += slot->is_overdue;
+    }
+}
+
+struct registry_home_counts registry_count_homes(const struct registry *registry)
+{
+    struct registry_home_counts counts = {.held = 0};
+    const struct image *cursor = NULL;
+    qvt_slice actor_type;
+    while (registry_next_homed_type(registry, &cursor, &actor_type)) {
+        struct registry_homes *homes;
+        if (registry_homes_new(&homes, registry, actor_type) == QVT_OK) {
+            count_slots(homes, &counts);
+            registry_homes_free(homes);
+        }
+    }
+    return counts;
+}

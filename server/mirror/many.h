@@ -1,0 +1,62 @@
+/* Reads of many silos, which take several turns of the loop: what they need to see one state of the cluster, and to look
+ * only at the silos that they answer with. */
+#ifndef QVT_SERVER_MIRROR_MANY_H
+#define QVT_SERVER_MIRROR_MANY_H
+
+#include "server/mirror/registry.h"
+
+/* ---- pins ---- */
+
+/* While a pin is held, the silos of that moment stay in memory as they were, whatever changes. The registry itself stays
+ * too, also if registry_free is called. */
+struct registry_pin;
+
+/* NO_MEMORY. */
+QVT_MUST_CHECK qvt_status registry_pin_new(struct registry_pin **out, struct registry *registry);
+void registry_pin_free(struct registry_pin *pin); /* NULL is fine */
+
+/* Whether a pin is held. */
+bool registry_is_pinned(const struct registry *registry);
+
+/* Whether the silo's record has not changed since. If it has, ask only for what its registry_silo says, and for what stands in
+ * its image. */
+bool registry_silo_is_current(const struct registry_silo *silo);
+
+/* Reads the version of a type on the silo, current or not; false: it does not have the type. Borrows from the silo. */
+bool registry_silo_read_version(const struct registry *registry, const struct registry_silo *silo, qvt_slice actor_type,
+                                struct semver *out);
+
+/* Copies all silos whose id is greater than `after`, in order of ids, into memory that the caller frees. They are valid until
+ * the next apply, or as long as a pin. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status registry_all_silos(const struct registry *registry, qvt_slice after,
+                                             const struct registry_silo ***out, size_t *count);
+
+/* ---- groups ---- */
+
+struct silo;
+struct silo_group;
+
+/* Silos that have an actor type and that a find can tell apart only by their ids. Borrowed until the next apply. */
+struct registry_group {
+    const struct registry_version *version;
+    uint32_t count;                   /* of silos, at least 1 */
+    const struct silo *only;          /* private: the silo, if it is alone */
+    const struct silo_group *ordered; /* private: else they are here */
+};
+
+/* How many groups have the type. Silos of small deployments are each alone. */
+uint32_t registry_group_count(const struct registry *registry, qvt_slice actor_type);
+
+/* Fills both arrays, each with room for registry_group_count entries: candidates[i] describes the first silo of groups[i]. In
+ * no particular order. */
+void registry_groups(const struct registry *registry, qvt_slice actor_type, struct placement_candidate *candidates,
+                     struct registry_group *groups);
+
+/* Copies the first `count` silos of the group in order of ids, or all if there are fewer. Returns how many. */
+uint32_t registry_group_silos(const struct registry_group *group, uint32_t count, const struct registry_silo **out);
+
+/* The silo as a candidate for the type; NULL: it does not have the type. */
+const struct registry_version *registry_candidate(const struct registry *registry, const struct registry_silo *silo,
+                                                  qvt_slice actor_type, struct placement_candidate *out);
+
+#endif

@@ -1,0 +1,48 @@
+#include <stdlib.h>
+
+#include "quark/version/v1/change.pb-c.h"
+#include "server/mirror/state.h"
+
+struct registry_policy policy_view(struct image *image)
+{
+    if (image == NULL) {
+        return (struct registry_policy){.image = NULL};
+    }
+    const Quark__Version__V1__Policy *policy = image_message(image);
+    const bool has_min_ready = policy->_min_ready_case != QUARK__VERSION__V1__POLICY___MIN_READY__NOT_SET;
+    const bool has_no_older = policy->_no_older_case != QUARK__VERSION__V1__POLICY___NO_OLDER__NOT_SET;
+    const struct placement_rules rules = {
+        .mode = (enum placement_mode)policy->mode,
+        .selector = (enum placement_selector)policy->selector,
+        .range = qvt_slice_text(policy->range),
+        .ramp_target = qvt_slice_text(policy->ramp == NULL ? NULL : policy->ramp->target_version),
+        .ramp_basis_points = policy->ramp == NULL ? 0 : policy->ramp->basis_points,
+        .has_min_ready = has_min_ready,
+        .min_ready = has_min_ready ? policy->min_ready : 0,
+        .has_no_older = has_no_older,
+        .no_older = has_no_older && policy->no_older,
+    };
+    return (struct registry_policy){
+        .image = image,
+        .actor_type = image_key(image),
+        .etag = qvt_slice_text(policy->etag),
+        .mod_revision = policy->mod_revision,
+        .rules = rules,
+        .other_contents = (int)policy->other_contents,
+    };
+}
+
+qvt_status policy_new(struct policy **out, struct image *image)
+{
+    *out = malloc(sizeof **out);
+    if (*out == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    **out = (struct policy){.view = policy_view(image)};
+    return QVT_OK;
+}
+
+uint64_t setting_number(const struct image *image)
+{
+    return ((const Quark__Version__V1__Setting *)image_message(image))->number;
+}

@@ -1,0 +1,332 @@
+/* One cluster as its log says it is: a deterministic mirror of records with the indexes that reads need. No I/O, no
+ * clock, no threads. Rules live in propose.h; apply only stores what a change says. */
+#ifndef QVT_SERVER_MIRROR_REGISTRY_H
+#define QVT_SERVER_MIRROR_REGISTRY_H
+
+#include <stdbool.h>
+
+#include "base/buf.h"
+#include "server/record/change.h"
+#include "server/record/image.h"
+#include "rules/limits.h"
+#include "rules/incarnation.h"
+#include "rules/placement_rules.h"
+#include "rules/position.h"
+
+struct registry;
+struct registry_silo;
+struct silo_view_version;
+struct version_set;
+
+/* ---- life and log ---- */
+
+/* An empty cluster at revision 0. The limits are copied. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status registry_new(struct registry **out, const struct registry_limits *limits);
+void registry_free(struct registry *registry); /* NULL is fine; no walk may be open */
+
+/* Takes one record of a stored snapshot and its own reference to it. Only before registry_load_end, each (kind, key)
+ * once, in any order. NO_MEMORY; DATA_LOSS: its value cannot be read. */
+QVT_MUST_CHECK qvt_status registry_load_record(struct registry *registry, struct image *image);
+
+/* Takes one change of the stored history and its own reference to it; oldest first. NO_MEMORY; DATA_LOSS: a gap. */
+QVT_MUST_CHECK qvt_status registry_load_change(struct registry *registry, struct change *change);
+
+/* Remembers the request of a change whose history was closed; oldest first, before the kept history. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status registry_load_request(struct registry *registry, struct change *change);
+
+/* Ends loading at this position: records are put in order of mod_revision. NO_MEMORY; DATA_LOSS: head and history
+ * differ. */
+QVT_MUST_CHECK qvt_status registry_load_end(struct registry *registry, const struct position *head);
+
+/* Remembers the requests of the mirror before, as far as the loaded log has what was made for them. anew: the store was
+ * emptied, and what the mirror had comes back, but for silos. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status registry_inherit_requests(struct registry *registry, const struct registry *before,
+                                                    bool anew);
+
+/* Stores the change's images and deletes, keeps it in the history (its own reference) and trims the history by now_us,
+ * monotonic. NO_MEMORY: the registry is as before. DATA_LOSS: a value cannot be read, or the change does not follow
+ * the head (revision + 1, previous token, same store). */
+QVT_MUST_CHECK qvt_status registry_apply(struct registry *registry, struct change *change, int64_t now_us);
+
+/* These two change a record outside the log, for a registry that follows no log any more. No walk may be open, and who listens
+ * is not told. NO_MEMORY; DATA_LOSS: the value cannot be read. */
+QVT_MUST_CHECK qvt_status registry_put_record(struct registry *registry, struct image *image);
+void registry_drop_record(struct registry *registry, uint32_t kind, qvt_slice key);
+
+/* Whether the change deletes all records of the registry, and registry_succeed can apply it: no walk is open. */
+bool registry_is_emptied_by(const struct registry *registry, const struct change *change);
+
+/* As registry_apply, for such a change, however many records there are: *out is the registry after it. The one before keeps its
+ * records until registry_free_some has freed them. Who listens is not told of the silos. */
+QVT_MUST_CHECK qvt_status registry_succeed(struct registry **out, struct registry *registry, struct change *change,
+                                           int64_t now_us);
+
+/* Frees up to so many records, and the registry with the last one. Returns whether it did that. No walk may be open, and no
+ * pin held (many.h). */
+bool registry_free_some(struct registry *registry, size_t count);
+
+/* Who listens hears of each silo whose record an applied change replaces, puts or deletes, just before the registry does.
+ * Then `before` or `now` is NULL where there is no record. The listener must not read the registry. */
+typedef void (*registry_on_silo)(void *data, const struct change *change, const struct registry_silo *before,
+                                 const struct registry_silo *now);
+void registry_listen(struct registry *registry, registry_on_silo on_silo, void *data);
+
+/* Borrowed, valid as long as the registry. */
+const struct position *registry_head(const struct registry *registry);
+const struct registry_limits *registry_limits(const struct registry *registry);
+
+/* The revision of the last change after which callers may be offered other silos than before. */
+uint64_t registry_offers_revision(const struct registry *registry);
+
+/* ---- silos ---- */
+
+/* What a silo's record says, without its maps. Slices borrow from `image`; valid until the next apply. */
+struct registry_silo {
+    struct image *image; /* value: SiloInfo, ready to be copied into an answer */
+    qvt_slice id;
+    qvt_slice instance_id;
+    qvt_slice address;
+    qvt_slice zone_id;
+    qvt_slice etag;
+    qvt_slice displaced_by; /* another silo, by the rules of rules/address.h; empty: none */
+    qvt_slice versions; /* encoded, from the first to the last entry; empty: none. Equal bytes mean equal versions */
+    const struct silo_view_version *given; /* private to silo_versions.h, as `set` is: type_count versions, or NULL */
+    struct version_set *set;               /* what the registry's index has of them, or NULL */
+    uint64_t incarnation;
+    uint64_t mod_revision;
+    uint64_t place; /* a hash of address and port, however they were written; 0: none */
+    int64_t registered_at_us;
+    int64_t dead_since_us; /* wall clock, while DEAD */
+    uint32_t port;
+    uint32_t peer_port; /* 0: none, so the silo has no homed types */
+    uint32_t lease_ttl_ms;
+    enum placement_status status;
+    enum placement_scheduling scheduling;
+    enum placement_scheduling mark; /* what operators set for the id, also while it drains: STAGED, CORDONED, or 0 */
+    bool suspect;
+    bool unhealthy;
+    bool was_ready;      /* a readiness check succeeded for this id with these versions */
+    bool is_lease_over;  /* it is DEAD, and other silos may get its slots at once */
+    uint32_t type_count; /* actor types */
+};
+
+/* Whether only a rollback can fail the silo's readiness check. */
+static inline bool registry_silo_was_ready(const struct registry_silo *silo)
+{
+    return silo->was_ready && (silo->status == PLACEMENT_ACTIVE || silo->status == PLACEMENT_SHUTTING_DOWN);
+}
+
+/* The silo with this id, or NULL. */
+const struct registry_silo *registry_silo(const struct registry *registry, qvt_slice silo_id);
+
+/* For the rules of rules/incarnation.h, borrowed as the silo is. NULL: there is no record. */
+struct incarnation registry_incarnation(const struct registry_silo *silo);
+
+/* The first silo whose id is greater than `after` in byte order ("": the first of all), or NULL. For pages. */
+const struct registry_silo *registry_silo_after(const struct registry *registry, qvt_slice after);
+
+/* The next silo in order of ids, or NULL. */
+const struct registry_silo *registry_silo_next(const struct registry_silo *silo);
+
+/* As registry_silo_after and registry_silo_next, but of the ACTIVE silos that have versions. */
+const struct registry_silo *registry_capable_after(const struct registry *registry, qvt_slice after);
+const struct registry_silo *registry_capable_next(const struct registry_silo *silo);
+
+/* The highest incarnation that was ever given, as far as the records tell, and those of a history before this one. */
+uint64_t registry_last_incarnation(const struct registry *registry);
+
+/* `before` is what a tracker knew of the cluster until now. Silos hold the incarnations that it knew, also if the store
+ * has lost them. */
+void registry_inherit_incarnations(struct registry *registry, const struct registry *before);
+
+/* Whether there are more DEAD silos, or older ones, than the limits allow: COMMAND_PURGE is due. now_us: wall clock. */
+bool registry_must_purge(const struct registry *registry, int64_t now_us);
+
+/* Whether the silo has the label, `key` or `key=value`. */
+bool registry_silo_has_label(const struct registry_silo *silo, qvt_slice label);
+
+/* The encoded AssemblyVersionInfo of a type on the silo, borrowed; false: it does not have the type. */
+bool registry_silo_version(const struct registry_silo *silo, qvt_slice actor_type, qvt_slice *info);
+
+/* The parsed version of a type on the silo, borrowed until the next apply; NULL: it does not have the type. */
+const struct semver *registry_silo_semver(const struct registry *registry, const struct registry_silo *silo,
+                                          qvt_slice actor_type);
+
+/* Appends the silo's encoded actor_type_versions as field `field` of another message (SiloCapabilities: 3).
+ * NO_MEMORY. */
+QVT_MUST_CHECK qvt_status registry_silo_append_versions(const struct registry_silo *silo, uint32_t field,
+                                                        struct buf *out);
+
+/* ---- conflicts ---- */
+
+enum registry_conflict_kind {
+    REGISTRY_CONFLICT_ID,     /* two processes register one silo id by turns, and end each other */
+    REGISTRY_CONFLICT_ADDRESS /* two silos with one address send heartbeats */
+};
+
+struct registry_conflict {
+    enum registry_conflict_kind kind;
+    const struct registry_silo *silo;
+    struct registry_silo other; /* the other silo, or the silo as the other process had registered it */
+    bool is_news;               /* the log should say so; else it did a short time ago */
+};
+
+/* Whether the last change of the silo's record shows a conflict. Borrowed until the next apply. */
+bool registry_conflict(const struct registry_silo *silo, struct registry_conflict *out);
+
+/* Another silo offers the same version of an actor type with another contract fingerprint. Borrowed until the next apply. */
+struct registry_other_contents {
+    qvt_slice actor_type;
+    qvt_slice version;
+    qvt_slice silo_id; /* of the other one */
+};
+
+/* Whether the silo is the first one with its versions, and such another silo is there: then it is worth a line in the log. */
+bool registry_other_contents(const struct registry_silo *silo, struct registry_other_contents *out);
+
+/* The id of another silo that lives at the silo's address and port; empty: none. Of displaced silos, none counts. */
+qvt_slice registry_shares_address(const struct registry_silo *silo);
+
+/* ---- finding ---- */
+
+/* A version as answers show it. */
+struct registry_version {
+    qvt_slice text;  /* as the silo wrote it */
+    qvt_slice plain; /* without 'v' and leading zeros, for programs of before; the same memory if that is the text */
+};
+
+/* A silo that has the type, beside its placement_candidate. Borrowed. */
+struct registry_host {
+    const struct registry_silo *silo;
+    const struct registry_version *version;
+};
+
+/* How many silos have the actor type, DEAD ones too; 0: unknown type. */
+uint32_t registry_candidate_count(const struct registry *registry, qvt_slice actor_type);
+
+/* The next actor type that silos have, DEAD ones too, in no useful order; false: no more. Start with 0. The name is borrowed
+ * until the next apply. */
+bool registry_next_type(const struct registry *registry, size_t *cursor, qvt_slice *actor_type);
+
+/* Fills both arrays, each with room for registry_candidate_count entries: candidates[i] describes hosts[i]. In no
+ * particular order. Borrowed, valid until the next apply. */
+void registry_candidates(const struct registry *registry, qvt_slice actor_type, struct placement_candidate *candidates,
+                         struct registry_host *hosts);
+
+/* ---- policies ---- */
+
+/* As registry_silo. */
+struct registry_policy {
+    struct image *image; /* value: Policy */
+    qvt_slice actor_type;
+    qvt_slice etag;
+    uint64_t mod_revision;
+    struct placement_rules rules; /* as it was set */
+    int other_contents;           /* OtherContents of the contract */
+};
+
+/* The policy set for exactly this type ("": the cluster's default), or NULL. */
+const struct registry_policy *registry_policy(const struct registry *registry, qvt_slice actor_type);
+
+/* The type's own policy, else the cluster's default, else NULL. *rules are those in force: what that policy leaves open is
+ * filled in. */
+const struct registry_policy *registry_policy_for(const struct registry *registry, qvt_slice actor_type,
+                                                  struct placement_rules *rules);
+
+/* In order of actor types; the cluster's default ("") is not among them, ask registry_policy for it. */
+const struct registry_policy *registry_policy_after(const struct registry *registry, qvt_slice after);
+const struct registry_policy *registry_policy_next(const struct registry_policy *policy);
+
+/* ---- states of actor types ---- */
+
+/* As registry_silo. The versions are as written; empty: none. */
+struct registry_type_state {
+    struct image *image; /* value: ActorTypeState */
+    qvt_slice actor_type;
+    qvt_slice current_version;
+    qvt_slice target_version;
+    qvt_slice etag;
+    uint64_t mod_revision;
+    uint32_t size;                    /* as it was last written; see registry_type_size */
+    struct placement_state placement; /* the same, parsed, with all that a find needs */
+};
+
+/* What the tracker remembers of the type since its first rollout; NULL: nothing. */
+const struct registry_type_state *registry_type_state(const struct registry *registry, qvt_slice actor_type);
+
+/* Whether the version was rolled back. state: NULL is fine. */
+bool registry_type_was_rolled_back(const struct registry_type_state *state, const struct semver *version);
+
+/* FAILED_PRECONDITION, reason NOT_READY: the silo has a version that was rolled back. */
+QVT_MUST_CHECK qvt_status registry_check_rolled_back(const struct registry *registry, const struct registry_silo *silo,
+                                                     qvt_error *error);
+
+/* ---- records of any kind ---- */
+
+/* The record that follows (kind, key) in the order of kinds and keys, or NULL; start with 0 and "". Borrowed until the next
+ * apply. */
+struct image *registry_record_after(const struct registry *registry, uint32_t kind, qvt_slice key);
+
+/* Whether the last change deleted the cluster, and nobody has created it anew. */
+bool registry_is_deleted(const struct registry *registry);
+
+/* ---- counts ---- */
+
+struct registry_counts {
+    uint32_t silos_by_status[PLACEMENT_DEAD + 1];
+    uint32_t silos;       /* DEAD ones too */
+    uint32_t suspect;     /* not DEAD */
+    uint32_t unhealthy;   /* not DEAD */
+    uint32_t dead_marked; /* DEAD, and operators had cordoned or staged them */
+    uint32_t actor_types;
+    uint32_t policies;
+    bool expiry_paused;
+    int64_t expiry_paused_since_us; /* wall clock; 0 when not paused */
+};
+
+const struct registry_counts *registry_counts(const struct registry *registry);
+
+/* Whether the record says that expiry is paused. A pause is about silos, so it does not come back without them. */
+bool registry_is_pause(const struct image *record);
+
+/* ---- history ---- */
+
+/* The change with this revision, or NULL: trimmed, or not yet made. Borrowed until the next apply. */
+struct change *registry_change(const struct registry *registry, uint64_t revision);
+
+/* The revision of the oldest change kept; head + 1 when none is. */
+uint64_t registry_history_first(const struct registry *registry);
+
+/* Drops what is too old by now_us (monotonic): changes do so themselves, a cluster that rests has to be asked. */
+void registry_trim(struct registry *registry, int64_t now_us);
+
+/* What the kept changes weigh, as --history-bytes counts. */
+uint64_t registry_history_bytes(const struct registry *registry);
+
+/* Where a watcher or reader that has seen everything up to this position goes on. */
+enum resume registry_resume(const struct registry *registry, const struct position *seen);
+
+/* ---- watching: a walk over all records in order of mod_revision ---- */
+
+struct registry_walk;
+
+struct registry_step {
+    struct image *image;   /* a record as it is now, borrowed until the next apply; NULL: … */
+    uint32_t removed_kind; /* … this key was deleted after the walk began */
+    qvt_slice removed_key; /* borrowed until the next step or apply */
+};
+
+/* A walk that begins at the head of now. Records that change later are visited (again) at the end. Audit entries are not
+ * visited: registry_record_after finds them. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status registry_walk_begin(struct registry *registry, struct registry_walk **out);
+
+/* The head when the walk began. */
+const struct position *registry_walk_position(const struct registry_walk *walk);
+
+/* The next record or deletion; false: nothing is left, the walker stands at registry_head and goes on live. */
+bool registry_walk_next(struct registry_walk *walk, struct registry_step *step);
+
+/* Ends the walk at any point and frees it. NULL is fine. */
+void registry_walk_end(struct registry_walk *walk);
+
+#endif

@@ -1,0 +1,54 @@
+/* Which requests were carried out, so that a repeated one changes nothing. They are kept apart from the history: that is there
+ * for watchers, may be short, and ends when the store has lost changes. */
+#ifndef QVT_SERVER_MIRROR_REQUESTS_H
+#define QVT_SERVER_MIRROR_REQUESTS_H
+
+#include "base/list.h"
+#include "server/record/change.h"
+#include "server/record/table.h"
+#include "rules/limits.h"
+
+/* How long a request is remembered, and how many bytes its change and the later ones may take. If the limits of the history
+ * are higher, they count: a request is known as long as its change is kept. */
+#define REQUESTS_AGE_US INT64_C(3600000000)
+#define REQUESTS_BYTES (64u << 20)
+
+/* Nobody knows when the change was heard of: it counts from the next requests_trim on. */
+#define REQUESTS_UNDATED INT64_MIN
+
+struct request;
+
+/* Start from requests_init. */
+struct requests {
+    struct table table;      /* of struct request, by id */
+    struct list order;       /* oldest first */
+    struct request *reserve; /* for the next one */
+    uint64_t bytes;
+    bool undated; /* some are */
+};
+
+void requests_init(struct requests *requests);
+void requests_deinit(struct requests *requests);
+
+/* `from` is empty then. `to` was empty before. */
+void requests_move(struct requests *to, struct requests *from);
+
+/* Makes room for one more. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status requests_reserve(struct requests *requests);
+
+/* Remembers the change by its request id, with a reference of its own; there is room. Nothing if it has none, or if the id
+ * is known. heard_us: monotonic, or REQUESTS_UNDATED. */
+void requests_add(struct requests *requests, struct change *change, int64_t heard_us);
+
+/* Forgets what is too old at the monotonic time now_us, or too much. */
+void requests_trim(struct requests *requests, const struct registry_limits *limits, int64_t now_us);
+
+/* The change that was made for the request id (not empty), or NULL. Borrowed. */
+struct change *requests_find(const struct requests *requests, qvt_slice request_id);
+
+/* Takes over the requests of `before` up to the revision; without_silos: none that touched a silo. They
+ * count as older than those that are here. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status requests_inherit(struct requests *requests, const struct requests *before, uint64_t revision,
+                                           bool without_silos);
+
+#endif

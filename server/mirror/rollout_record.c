@@ -1,0 +1,199 @@
+#include "server/mirror/rollout_record.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/utf8.h"
+#include "server/mirror/state.h"
+
+qvt_slice rollout_key(char out[ROLLOUT_KEY_MAX], uint64_t number)
+{
+    snprintf(out, ROLLOUT_KEY_MAX, "%020" PRIu64, number);
+    return qvt_slice_text(out);
+}
+
+const rollout_type_message *rollout_find_type(const rollout_message *rollout, qvt_slice actor_type)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        if (qvt_slice_equal(qvt_slice_text(rollout->actor_types[i]->actor_type), actor_type)) {
+            return rollout->actor_types[i];
+        }
+    }
+    return NULL;
+}
+
+bool rollout_has_type(const struct image *image, qvt_slice actor_type)
+{
+    return rollout_find_type(image_message(image), actor_type) != NULL;
+}
+
+enum rollout_state rollout_state_of(const struct image *image)
+{
+    const Quark__Version__V1__Rollout *rollout = image_message(image);
+    return rollout->state == 0 ? ROLLOUT_COMPLETED : (enum rollout_state)rollout->state;
+}
+
+uint64_t rollout_last_number(const struct image *image)
+{
+    const Quark__Version__V1__Rollout *rollout = image_message(image);
+    return rollout->rolled_back_as > rollout->number ? rollout->rolled_back_as : rollout->number;
+}
+
+struct image *registry_last_rollout(const struct registry *registry, qvt_slice actor_type)
+{
+    struct image *last = NULL;
+    struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
+    while (image != NULL && image_kind(image) == RECORD_ROLLOUT) {
+        last = rollout_has_type(image, actor_type) ? image : last;
+        image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image));
+    }
+    return last;
+}
+
+struct image *registry_rollout(const struct registry *registry, uint64_t number)
+{
+    char key[ROLLOUT_KEY_MAX];
+    const struct record *record = records_find(registry, RECORD_ROLLOUT, rollout_key(key, number));
+    return record == NULL ? NULL : record->image;
+}
+
+qvt_status rollout_refuse_unknown(const char *actor_type, qvt_error *error)
+{
+    return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND", "actor type \"%s\" has no rollout",
+                         UTF8_SHORT_TEXT(actor_type));
+}
+
+/* ---- the step that runs ---- */
+
+/* A tracker that does not know the message leaves it as it is when it takes a step. */
+const step_state_message *rollout_step_state(const rollout_message *rollout)
+{
+    return rollout->step_state != NULL && rollout->step_state->step == rollout->step ? rollout->step_state : NULL;
+}
+
+int64_t rollout_step_us(const rollout_message *rollout)
+{
+    return duration_us(rollout->steps[rollout->step]->time);
+}
+
+int64_t rollout_noted_us(const rollout_message *rollout)
+{
+    const step_state_message *step = rollout_step_state(rollout);
+    return duration_us(step != NULL ? step->time : rollout->step_spent);
+}
+
+uint32_t rollout_basis_points(const rollout_message *rollout)
+{
+    const step_state_message *step = rollout_step_state(rollout);
+    uint32_t planned = rollout->steps[rollout->step]->basis_points;
+    return step != NULL && step->basis_points > planned ? step->basis_points : planned;
+}
+
+uint32_t rollout_next_basis_points(const rollout_message *rollout)
+{
+    return rollout->step + 1 < rollout->n_steps ? rollout->steps[rollout->step + 1]->basis_points : 0;
+}
+
+static bool is_finding(const comparison_message *finding, const char *actor_type, enum comparison_verdict verdict)
+{
+    return finding != NULL && (int)finding->verdict == (int)verdict &&
+           (actor_type == NULL || strcmp(finding->actor_type, actor_type) == 0);
+}
+
+bool rollout_has_accepted(const rollout_message *rollout, const char *actor_type, enum comparison_verdict verdict)
+{
+    const step_state_message *step = rollout_step_state(rollout);
+    for (size_t i = 0; step != NULL && i < step->n_accepted; i++) {
+        if (is_finding(step->accepted[i], actor_type, verdict)) {
+            return true;
+        }
+    }
+    return is_finding(rollout->decision, actor_type, verdict);
+}
+
+/* ---- calls and crashes ---- */
+
+static struct comparison_calls read_sum(const call_sum_message *sum)
+{
+    struct comparison_calls calls = {.ok = 0};
+    if (sum != NULL) {
+        calls = (struct comparison_calls){.ok = sum->ok, .failed = sum->failed};
+        for (size_t i = 0; i < sum->n_latency_buckets && i < COMPARISON_BUCKETS; i++) {
+            calls.buckets[i] = sum->latency_buckets[i];
+        }
+    }
+    return calls;
+}
+
+struct comparison_sides rollout_read_step(const Quark__Version__V1__StepCalls *step)
+{
+    return (struct comparison_sides){read_sum(step->target), read_sum(step->current)};
+}
+
+struct rollout_past rollout_read_past(const rollout_type_message *type, uint32_t step)
+{
+    struct rollout_past out = {.past.baseline = read_sum(type->baseline == NULL ? NULL : type->baseline->calls)};
+    for (size_t i = 0; i < type->n_steps; i++) {
+        const struct comparison_sides calls = rollout_read_step(type->steps[i]);
+        if (type->steps[i]->step < step) {
+            verdict_add_step(&out.past, &out.carried, &calls);
+        } else {
+            out.step = calls;
+        }
+    }
+    return out;
+}
+
+bool rollout_lacks_control(const rollout_message *rollout, const rollout_type_message *type)
+{
+    const struct comparison_calls baseline = rollout_read_past(type, 0).past.baseline;
+    return rollout->n_steps == 1 && comparison_count(&baseline) < COMPARISON_CALLS_MIN;
+}
+
+struct crashes rollout_read_crashes(const Quark__Version__V1__Crashes *crashes)
+{
+    if (crashes == NULL) {
+        return (struct crashes){.count = 0};
+    }
+    return (struct crashes){crashes->count, crashes->processes, crashes->silos, crashes->accepted,
+                            timestamp_us(crashes->same_until)};
+}
+
+struct comparison rollout_read_comparison(const comparison_message *comparison)
+{
+    if (comparison == NULL || comparison->target == NULL || comparison->current == NULL) {
+        return (struct comparison){.verdict = COMPARISON_TOO_FEW};
+    }
+    return (struct comparison){
+        .verdict = (enum comparison_verdict)comparison->verdict,
+        .target_calls = comparison->target->calls,
+        .target_failed = comparison->target->failed,
+        .target_slow = comparison->target->slow,
+        .current_calls = comparison->current->calls,
+        .current_failed = comparison->current->failed,
+        .current_slow = comparison->current->slow,
+        .slow_above_ms = comparison->slow_above_ms,
+    };
+}
+
+static void fill_calls(Quark__Version__V1__ComparedCalls *out, uint64_t calls, uint64_t failed, uint64_t slow)
+{
+    quark__version__v1__compared_calls__init(out);
+    out->calls = calls;
+    out->failed = failed;
+    out->slow = slow;
+}
+
+comparison_message *rollout_comparison_make(struct rollout_comparison *room, const rollout_type_message *type,
+                                            const struct comparison *comparison)
+{
+    quark__version__v1__comparison__init(&room->message);
+    fill_calls(&room->target, comparison->target_calls, comparison->target_failed, comparison->target_slow);
+    fill_calls(&room->current, comparison->current_calls, comparison->current_failed, comparison->current_slow);
+    room->message.actor_type = type->actor_type;
+    room->message.verdict = (Quark__Version__V1__Verdict)comparison->verdict;
+    room->message.target = &room->target;
+    room->message.current = &room->current;
+    room->message.slow_above_ms = comparison->slow_above_ms;
+    return &room->message;
+}

@@ -1,0 +1,211 @@
+#include "server/mirror/silo_order.h"
+
+#include <stdlib.h>
+
+#include "base/array.h"
+#include "base/check.h"
+#include "server/mirror/state.h"
+
+#define RUN_MAX 128u
+
+struct silo_run {
+    uint32_t count;
+    struct silo *silos[RUN_MAX];
+};
+
+void silo_order_deinit(struct silo_order *order)
+{
+    for (uint32_t i = 0; i < order->run_count; i++) {
+        free(order->runs[i]);
+    }
+    free(order->runs);
+    *order = (struct silo_order){.kind = order->kind};
+}
+
+/* ---- look-up ---- */
+
+static bool is_after(const struct silo *silo, qvt_slice id)
+{
+    return qvt_slice_compare(silo->view.id, id) > 0;
+}
+
+/* The last run that does not begin behind the id, or the first one. Silos are often added in order, so the search begins at
+ * the end. There is a run. */
+static uint32_t find_run(const struct silo_order *order, qvt_slice id)
+{
+    uint32_t low = 0;
+    uint32_t high = order->run_count;
+    uint32_t middle = high - 1;
+    while (low < high) {
+        if (is_after(order->runs[middle]->silos[0], id)) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+        middle = low + (high - low) / 2;
+    }
+    return low == 0 ? 0 : low - 1;
+}
+
+/* How many silos of the run do not come after the id. */
+static uint32_t find_end(const struct silo_run *run, qvt_slice id)
+{
+    uint32_t low = 0;
+    uint32_t high = run->count;
+    uint32_t middle = high - 1;
+    while (low < high) {
+        if (is_after(run->silos[middle], id)) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+        middle = low + (high - low) / 2;
+    }
+    return low;
+}
+
+/* The silo is where it was, unless others came or left. Then reading the run's pointers costs less than comparing ids. */
+static uint32_t find_silo(const struct silo_order *order, const struct silo_run *run, const struct silo *silo)
+{
+    uint32_t place = silo->places[order->kind];
+    if (place < run->count && run->silos[place] == silo) {
+        return place;
+    }
+    place = 0;
+    while (run->silos[place] != silo) {
+        place++;
+        QVT_ASSERT(place < run->count);
+    }
+    return place;
+}
+
+/* ---- changes ---- */
+
+static qvt_status insert_run(struct silo_order *order, uint32_t at, struct silo_run **out)
+{
+    struct silo_run **runs = array_grow(order->runs, order->run_count, sizeof(*runs));
+    if (runs == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    order->runs = runs;
+    *out = malloc(sizeof(**out));
+    if (*out == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    memmove(&runs[at + 1], &runs[at], (order->run_count - at) * sizeof(*runs));
+    runs[at] = *out;
+    order->run_count++;
+    (*out)->count = 0;
+    return QVT_OK;
+}
+
+/* Makes room in a full run for a silo at *place. Nothing moves for one that comes last of all. */
+static qvt_status split_run(struct silo_order *order, struct silo_run **out, uint32_t *place)
+{
+    struct silo_run *next = NULL;
+    struct silo_run *run = *out;
+    uint32_t at = find_run(order, run->silos[0]->view.id);
+    bool is_last = *place == RUN_MAX && at + 1 == order->run_count;
+    uint32_t kept = is_last ? RUN_MAX : RUN_MAX / 2;
+    QVT_TRY(insert_run(order, at + 1, &next));
+    next->count = RUN_MAX - kept;
+    memcpy(next->silos, &run->silos[kept], next->count * sizeof(run->silos[0]));
+    run->count = kept;
+    for (uint32_t i = 0; i < next->count; i++) {
+        next->silos[i]->runs[order->kind] = next;
+    }
+    if (*place > kept || is_last) {
+        *out = next;
+        *place -= kept;
+    }
+    return QVT_OK;
+}
+
+qvt_status silo_order_add(struct silo_order *order, struct silo *silo, const struct silo *next)
+{
+    struct silo_run *run = NULL;
+    uint32_t place = 0;
+    if (order->run_count == 0) {
+        QVT_TRY(insert_run(order, 0, &run));
+    } else if (next != NULL) {
+        run = next->runs[order->kind];
+        place = find_silo(order, run, next);
+    } else {
+        run = order->runs[find_run(order, silo->view.id)];
+        place = find_end(run, silo->view.id);
+    }
+    if (run->count == RUN_MAX) {
+        QVT_TRY(split_run(order, &run, &place));
+    }
+    memmove(&run->silos[place + 1], &run->silos[place], (run->count - place) * sizeof(run->silos[0]));
+    run->silos[place] = silo;
+    silo->runs[order->kind] = run;
+    silo->places[order->kind] = place;
+    run->count++;
+    order->count++;
+    return QVT_OK;
+}
+
+static void drop_run(struct silo_order *order, uint32_t at)
+{
+    free(order->runs[at]);
+    order->run_count--;
+    memmove(&order->runs[at], &order->runs[at + 1], (order->run_count - at) * sizeof(order->runs[0]));
+}
+
+/* Moves the silos of the run behind `at` into it, if both have become small. */
+static void join_runs(struct silo_order *order, uint32_t at)
+{
+    if (at + 1 >= order->run_count) {
+        return;
+    }
+    struct silo_run *run = order->runs[at];
+    const struct silo_run *next = order->runs[at + 1];
+    if (run->count + next->count > RUN_MAX / 2) {
+        return;
+    }
+    for (uint32_t i = 0; i < next->count; i++) {
+        run->silos[run->count++] = next->silos[i];
+        next->silos[i]->runs[order->kind] = run;
+    }
+    drop_run(order, at + 1);
+}
+
+void silo_order_remove(struct silo_order *order, const struct silo *silo)
+{
+    struct silo_run *run = silo->runs[order->kind];
+    uint32_t place = find_silo(order, run, silo);
+    uint32_t at = run->count <= RUN_MAX / 4 ? find_run(order, run->silos[0]->view.id) : 0;
+    run->count--;
+    order->count--;
+    memmove(&run->silos[place], &run->silos[place + 1], (run->count - place) * sizeof(run->silos[0]));
+    if (run->count == 0) {
+        drop_run(order, at);
+    } else if (run->count < RUN_MAX / 4) {
+        join_runs(order, at);
+    }
+}
+
+void silo_order_replace(struct silo_order *order, const struct silo *old, struct silo *silo)
+{
+    struct silo_run *run = old->runs[order->kind];
+    uint32_t place = find_silo(order, run, old);
+    run->silos[place] = silo;
+    silo->runs[order->kind] = run;
+    silo->places[order->kind] = place;
+}
+
+uint32_t silo_order_copy(const struct silo_order *order, uint32_t count, const struct registry_silo **out)
+{
+    uint32_t copied = 0;
+    for (uint32_t i = 0; i < order->run_count; i++) {
+        const struct silo_run *run = order->runs[i];
+        for (uint32_t k = 0; k < run->count && copied < count; k++) {
+            out[copied++] = &run->silos[k]->view;
+        }
+        if (copied == count) {
+            break;
+        }
+    }
+    return copied;
+}

@@ -1,0 +1,37 @@
+/* Silos in the order of their ids. They lie in runs, so that adding one silo does not move all others. Private to this
+ * folder. */
+#ifndef QVT_SERVER_MIRROR_SILO_ORDER_H
+#define QVT_SERVER_MIRROR_SILO_ORDER_H
+
+#include <stdint.h>
+
+#include "qvt/status.h"
+
+struct registry_silo;
+struct silo;
+struct silo_run;
+
+/* Which orders a silo may be in, one of each kind: silo.runs tells where. */
+enum silo_order_kind { SILO_ORDER_ALL, SILO_ORDER_GROUP, SILO_ORDER_KINDS };
+
+/* Start from {.kind = …}. Invariants: no run is empty; silo->runs[kind] has the silo. */
+struct silo_order {
+    struct silo_run **runs;
+    uint32_t run_count;
+    uint32_t count; /* of silos */
+    enum silo_order_kind kind;
+};
+
+void silo_order_deinit(struct silo_order *order);
+
+/* Adds a silo whose id is not there. next: the one that comes after it, which saves the search; NULL: not known. NO_MEMORY: the
+ * order is as before. */
+QVT_MUST_CHECK qvt_status silo_order_add(struct silo_order *order, struct silo *silo, const struct silo *next);
+
+void silo_order_remove(struct silo_order *order, const struct silo *silo);
+void silo_order_replace(struct silo_order *order, const struct silo *old, struct silo *silo);
+
+/* Copies the first `count` silos, or all if there are fewer. Returns how many. */
+uint32_t silo_order_copy(const struct silo_order *order, uint32_t count, const struct registry_silo **out);
+
+#endif

@@ -1,0 +1,211 @@
+/* The inside of a registry: records, their order, and the silos behind the index of versions. Private to this folder.
+ *
+ * Invariants:
+ * 1. a record is in `table`, in the ordered chain, and unless it is an audit entry in `order`, or in none of them;
+ * 2. each place with open silos (rules/address.h) has one of them in `places`, and the others hang at it by place_link;
+ * 3. view.set->members[position] of a silo is the silo; view.set is NULL if it has no versions. */
+#ifndef QVT_SERVER_MIRROR_STATE_H
+#define QVT_SERVER_MIRROR_STATE_H
+
+#include "base/list.h"
+#include "server/record/history.h"
+#include "server/mirror/key_list.h"
+#include "server/mirror/registry.h"
+#include "server/mirror/requests.h"
+#include "server/record/table.h"
+#include "server/mirror/takeover.h"
+#include "server/mirror/version_set.h"
+
+#define SETTING_INCARNATION_FLOOR "incarnation_floor" /* the highest incarnation of a deleted silo or above */
+#define SETTING_EXPIRY_PAUSED "expiry_paused"         /* number: since when, wall clock in microseconds */
+/* text: the id of the store whose hold is over (homes.h); number: the highest term at the end of the hold, or of deleted records of homes */
+#define SETTING_HOMES "homes"
+
+/* What hangs in the list of records by mod_revision: records, positions of walks, deletions that a walk must tell. */
+enum order_kind { ORDER_RECORD, ORDER_WALK, ORDER_TOMBSTONE };
+
+struct order_node {
+    struct list link;
+    enum order_kind kind;
+};
+
+struct record;
+
+struct silo {
+    struct registry_silo view;
+    struct record *record;
+    struct list place_link; /* to the other open silos at its place */
+    struct takeover takeover;
+    bool returns;          /* it was displaced until this change */
+    struct image *rival;   /* the record that the takeover ended, if that is news; else NULL */
+    struct list dead_link; /* in registry->dead or dead_marked while DEAD; in registry->retired once it has left */
+    uint64_t retired_at;   /* the first revision that does not have it any more; 0: it is there */
+    uint32_t position;     /* in view.set->members */
+    struct silo_run *runs[SILO_ORDER_KINDS]; /* where it is in registry->everyone, and in its group of the set */
+    uint32_t places[SILO_ORDER_KINDS];       /* in those runs, when it was put there */
+    bool keeps_set;                          /* prepared: stays in the set of the silo before */
+};
+
+struct policy {
+    struct registry_policy view;
+    struct record *record;
+};
+
+struct type_state {
+    struct registry_type_state view;
+    struct semver versions[]; /* what view.placement points to */
+};
+
+#define CHAIN_LEVELS 10u
+
+/* One (kind, key); stays the same memory while its image changes. */
+struct record {
+    struct order_node order;
+    uint64_t hash;
+    struct image *image;
+    struct silo *silo;             /* RECORD_SILO */
+    struct policy *policy;         /* RECORD_POLICY */
+    struct type_state *type_state; /* RECORD_ACTOR_TYPE */
+    bool pending;                  /* an apply in progress puts it */
+    uint8_t levels;
+    struct record *next[]; /* the ordered chain, a skip list */
+};
+
+struct registry {
+    struct registry_limits limits;
+    registry_on_silo on_silo; /* NULL: nobody listens */
+    void *on_silo_data;
+    struct position head;
+    struct history history;
+    struct requests requests;
+    struct table table;        /* (kind, key) → record */
+    struct table incarnations; /* incarnation → record */
+    struct table places;       /* registry_silo.place → one of the silos that are open there */
+    struct record *chain[CHAIN_LEVELS];
+    struct list order;
+    struct list walks;      /* registry_walk.link */
+    struct list tombstones; /* tombstone.in_registry: those in `order`, oldest first */
+    struct version_index index;
+    struct list dead;           /* DEAD silos without a mark, longest DEAD first */
+    struct list dead_marked;    /* those with one, likewise */
+    struct silo_order everyone; /* all silos, if there are many; see pins.c */
+    struct list pins;           /* registry_pin.link, oldest first */
+    struct list retired;        /* silo.dead_link: those that a pin may need, in the order in which they left */
+    bool is_over;               /* registry_free was called, and a pin is left */
+    struct registry_counts counts;
+    uint32_t strict_policies;  /* that cordon or refuse silos with other contents */
+    uint64_t last_incarnation; /* the highest ever given */
+    uint64_t offers_revision;  /* as registry_offers_revision */
+    struct key_list *key_list; /* NULL: no deletion of the cluster was prepared */
+    bool has_drains;           /* a record of a drain was put */
+    uint32_t type_states;      /* records of this kind; 0: finds need not look for one */
+    uint32_t home_blocks;      /* the same for records of homes */
+};
+
+/* ---- records.c: look-up and order ---- */
+
+struct record *records_find(const struct registry *registry, uint32_t kind, qvt_slice key);
+
+/* A record that is in the table but neither in the chain nor in `order`. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status records_new(struct registry *registry, uint32_t kind, qvt_slice key, struct image *image,
+                                      struct record **out);
+
+/* Takes back records_new. */
+void records_discard(struct registry *registry, struct record *record);
+
+void records_link(struct registry *registry, struct record *record);
+
+/* Moves the record to the end of `order`, because it changed. Audit entries are never there: walks would have to pass them. */
+void records_renew(struct registry *registry, struct record *record);
+
+/* Out of table, chain and order; frees the record and drops its image. */
+void records_delete(struct registry *registry, struct record *record);
+
+/* The first record with (kind, key) greater than these, or NULL. */
+struct record *records_after(const struct registry *registry, uint32_t kind, qvt_slice key);
+
+/* The last record with (kind, key) less than these, or NULL. */
+struct record *records_before(const struct registry *registry, uint32_t kind, qvt_slice key);
+
+/* ---- places.c ---- */
+
+/* There is room in registry->places. Both do nothing if the silo is not open. */
+void places_join(struct registry *registry, struct silo *silo);
+void places_leave(struct registry *registry, struct silo *silo);
+
+/* The silo's new record takes the place of the old one: `old` leaves, and `silo` joins. */
+void places_renew(struct registry *registry, struct silo *old, struct silo *silo);
+
+/* ---- silo_index.c ---- */
+
+/* A silo for the image, with everything reserved that the commit needs; `old` is the record's present one or NULL. NO_MEMORY;
+ * DATA_LOSS. */
+QVT_MUST_CHECK qvt_status silo_prepare(struct registry *registry, struct image *image, const struct silo *old,
+                                       struct silo **out);
+
+/* Puts a DEAD silo into its place among the DEAD ones. */
+void silo_link_dead(struct registry *registry, struct silo *silo);
+
+/* Takes back silo_prepare. */
+void silo_abandon(struct registry *registry, struct silo *silo);
+
+/* The record of a new silo is in the chain now: the silo joins the orders. */
+void silo_linked(struct registry *registry, struct silo *silo);
+
+/* Puts the prepared silo in the place of record->silo; frees that. There is room in registry->incarnations and
+ * registry->places. */
+void silo_commit(struct registry *registry, struct record *record, struct silo *silo);
+
+/* Whether the record of another silo than this one has the incarnation. */
+bool silo_another_has(const struct registry *registry, uint64_t incarnation, qvt_slice silo_id);
+
+/* The version of the type on the silo, or NULL. The silo has its present record. */
+const struct version_entry *silo_version(const struct registry *registry, const struct registry_silo *silo,
+                                         qvt_slice actor_type);
+
+/* Takes the silo out of all indexes and frees it. */
+void silo_remove(struct registry *registry, struct silo *silo);
+
+/* ---- groups.c ---- */
+
+struct placement_candidate silo_candidate(const struct registry_silo *silo, const struct version_entry *version);
+
+/* ---- pins.c ---- */
+
+/* Keep the order of all silos. A silo joins once its record is in the chain. */
+void everyone_join(struct registry *registry, struct silo *silo);
+void everyone_leave(struct registry *registry, const struct silo *silo);
+void everyone_renew(struct registry *registry, const struct silo *old, struct silo *silo);
+
+/* Frees the silo, which has left all indexes, as soon as no pin needs it. */
+void pins_retire(struct registry *registry, struct silo *silo);
+
+/* ---- policy_view.c ---- */
+
+/* The view borrows from the image. If that is NULL, the view is empty. */
+struct registry_policy policy_view(struct image *image);
+
+QVT_MUST_CHECK qvt_status policy_new(struct policy **out, struct image *image);
+
+/* ---- type_state.c ---- */
+
+/* NO_MEMORY; DATA_LOSS: one of the record's versions is invalid. */
+QVT_MUST_CHECK qvt_status type_state_new(struct type_state **out, struct image *image);
+
+/* The number in the record of a setting. */
+uint64_t setting_number(const struct image *image);
+
+/* ---- walk.c ---- */
+
+struct tombstone {
+    struct order_node order;
+    struct list in_registry;
+    uint64_t revision;
+    uint32_t kind;
+    size_t key_len;
+    uint8_t key[];
+};
+
+QVT_MUST_CHECK qvt_status tombstone_new(struct tombstone **out, uint32_t kind, qvt_slice key, uint64_t revision);
+
+#endif

@@ -1,0 +1,329 @@
+#include "server/mirror/version_set.h"
+
+#include <stdlib.h>
+
+#include "base/array.h"
+#include "base/check.h"
+
+static bool same_schema(const struct version_entry *entry, const struct silo_view_version *version)
+{
+    return entry->has_schema == version->has_schema && entry->schema.reads_min == version->schema.reads_min &&
+           entry->schema.reads_max == version->schema.reads_max && entry->schema.writes == version->schema.writes;
+}
+
+static bool is_version(const struct version_entry *entry, const struct silo_view_version *version)
+{
+    return entry->has_fingerprint == version->has_fingerprint && entry->fingerprint == version->fingerprint &&
+           entry->homed == version->homed && same_schema(entry, version) &&
+           qvt_slice_equal(qvt_slice_make(entry->text, entry->text_len), version->text);
+}
+
+static bool matches_version(const void *item, const void *key)
+{
+    return is_version(item, key);
+}
+
+static qvt_slice copy(char *out, qvt_slice text)
+{
+    if (text.len > 0) {
+        memcpy(out, text.data, text.len);
+    }
+    return qvt_slice_make(out, text.len);
+}
+
+static qvt_status new_version(struct version_index *index, const struct silo_view_version *version, uint64_t hash,
+                              struct version_entry **out)
+{
+    QVT_TRY(table_reserve(&index->versions, 1));
+    bool is_plain = qvt_slice_equal(version->text, version->plain);
+    struct version_entry *entry = malloc(sizeof *entry + version->text.len + (is_plain ? 0 : version->plain.len));
+    if (entry == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    entry->text_len = version->text.len;
+    entry->shown.text = copy(entry->text, version->text);
+    entry->shown.plain = is_plain ? entry->shown.text : copy(entry->text + entry->text_len, version->plain);
+    const char *why;
+    if (semver_parse(&entry->semver, qvt_slice_make(entry->text, entry->text_len), &why) != QVT_OK) {
+        free(entry);
+        return QVT_DATA_LOSS;
+    }
+    entry->refs = 0;
+    entry->hash = hash;
+    entry->fingerprint = version->fingerprint;
+    entry->has_fingerprint = version->has_fingerprint;
+    entry->schema = version->schema;
+    entry->has_schema = version->has_schema;
+    entry->homed = version->homed;
+    table_add(&index->versions, hash, entry);
+    *out = entry;
+    return QVT_OK;
+}
+
+/* Gives the one entry of this version, with one more reference. */
+static qvt_status take_version(struct version_index *index, const struct silo_view_version *version,
+                               struct version_entry **out)
+{
+    uint64_t hash = table_hash(version->text, version->fingerprint);
+    *out = table_find(&index->versions, hash, matches_version, version);
+    if (*out == NULL) {
+        QVT_TRY(new_version(index, version, hash, out));
+    }
+    (*out)->refs++;
+    return QVT_OK;
+}
+
+static void release_version(struct version_index *index, struct version_entry *entry)
+{
+    entry->refs--;
+    if (entry->refs == 0) {
+        table_remove(&index->versions, entry->hash, entry);
+        free(entry);
+    }
+}
+
+static bool has_name(const void *item, const void *key)
+{
+    const struct actor_type *type = item;
+    const qvt_slice *name = key;
+    return qvt_slice_equal(qvt_slice_make(type->name, type->name_len), *name);
+}
+
+struct actor_type *version_index_type(const struct version_index *index, qvt_slice name)
+{
+    return table_find(&index->types, table_hash(name, 0), has_name, &name);
+}
+
+static qvt_status new_type(struct version_index *index, qvt_slice name, struct actor_type **out)
+{
+    QVT_TRY(table_reserve(&index->types, 1));
+    struct actor_type *type = calloc(1, sizeof *type + name.len);
+    if (type == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    if (name.len > 0) {
+        memcpy(type->name, name.data, name.len);
+    }
+    type->name_len = name.len;
+    type->hash = table_hash(name, 0);
+    table_add(&index->types, type->hash, type);
+    *out = type;
+    return QVT_OK;
+}
+
+static void free_type_if_unused(struct version_index *index, struct actor_type *type)
+{
+    if (type->set_count == 0) {
+        table_remove(&index->types, type->hash, type);
+        free(type->sets);
+        free(type);
+    }
+}
+
+/* Equal types, versions and fingerprints in the same order. same_set also compares the state schemas; build ids and the like
+ * do not matter to the index. */
+static uint64_t hash_versions(const struct registry_silo *silo)
+{
+    struct silo_versions versions = silo_versions_of(silo);
+    struct silo_view_version version;
+    uint64_t hash = 0;
+    while (silo_versions_next(&versions, &version)) {
+        hash = table_hash(version.text, table_hash(version.actor_type, hash ^ version.fingerprint));
+    }
+    return hash;
+}
+
+static bool same_set(const void *item, const void *key)
+{
+    const struct version_set *set = item;
+    const struct registry_silo *silo = key;
+    struct silo_versions versions = silo_versions_of(silo);
+    struct silo_view_version version;
+    if (set->type_count != silo->type_count) {
+        return false;
+    }
+    for (uint32_t i = 0; i < set->type_count; i++) {
+        const struct set_type *own = &set->types[i];
+        if (!silo_versions_next(&versions, &version) || !has_name(own->type, &version.actor_type) ||
+            !is_version(own->version, &version)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static qvt_status add_type(struct version_index *index, struct version_set *set,
+                           const struct silo_view_version *version)
+{
+    struct set_type *own = &set->types[set->type_count];
+    QVT_TRY(take_version(index, version, &own->version));
+    qvt_status status = QVT_OK;
+    own->type = version_index_type(index, version->actor_type);
+    if (own->type == NULL) {
+        status = new_type(index, version->actor_type, &own->type);
+    }
+    if (status == QVT_OK) {
+        struct type_set *sets = array_grow(own->type->sets, own->type->set_count, sizeof *sets);
+        if (sets == NULL) {
+            free_type_if_unused(index, own->type);
+            status = QVT_NO_MEMORY;
+        } else {
+            own->type->sets = sets;
+        }
+    }
+    if (status != QVT_OK) {
+        release_version(index, own->version);
+        return status;
+    }
+    own->position = own->type->set_count++;
+    own->type->sets[own->position] = (struct type_set){set, own->version};
+    set->type_count++;
+    return QVT_OK;
+}
+
+/* Moves the last set of the type into the free place, and tells that set its new position. */
+static void remove_type(struct version_index *index, const struct set_type *own)
+{
+    struct actor_type *type = own->type;
+    uint32_t last = --type->set_count;
+    if (own->position != last) {
+        struct version_set *moved = type->sets[last].set;
+        type->sets[own->position] = type->sets[last];
+        uint32_t i = 0;
+        while (moved->types[i].type != type || moved->types[i].position != last) {
+            i++;
+            QVT_ASSERT(i < moved->type_count);
+        }
+        moved->types[i].position = own->position;
+    }
+    release_version(index, own->version);
+    free_type_if_unused(index, type);
+}
+
+static void free_set(struct version_index *index, struct version_set *set)
+{
+    for (uint32_t i = 0; i < set->type_count; i++) {
+        remove_type(index, &set->types[i]);
+    }
+    silo_groups_deinit(&set->groups);
+    free(set->members);
+    free(set);
+}
+
+static qvt_status new_set(struct version_index *index, const struct registry_silo *silo, uint64_t hash,
+                          struct version_set **out)
+{
+    QVT_TRY(table_reserve(&index->sets, 1));
+    struct version_set *set = calloc(1, sizeof *set + silo->type_count * sizeof set->types[0]);
+    if (set == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    struct silo_versions versions = silo_versions_of(silo);
+    struct silo_view_version version;
+    while (silo_versions_next(&versions, &version)) {
+        qvt_status status = add_type(index, set, &version);
+        if (status != QVT_OK) {
+            free_set(index, set);
+            return status;
+        }
+    }
+    set->hash = hash;
+    table_add(&index->sets, hash, set);
+    *out = set;
+    return QVT_OK;
+}
+
+static void free_set_if_unused(struct version_index *index, struct version_set *set)
+{
+    if (set->member_count + set->reserved == 0) {
+        table_remove(&index->sets, set->hash, set);
+        free_set(index, set);
+    }
+}
+
+static qvt_status reserve_member(struct version_set *set)
+{
+    uint32_t needed = set->member_count + set->reserved + 1;
+    if (needed > set->member_capacity) {
+        uint32_t capacity = needed + needed / 4;
+        struct silo **members = realloc(set->members, capacity * sizeof(struct silo *));
+        if (members == NULL) {
+            return QVT_NO_MEMORY;
+        }
+        set->members = members;
+        set->member_capacity = capacity;
+    }
+    set->reserved++;
+    return QVT_OK;
+}
+
+qvt_status version_set_reserve(struct version_index *index, const struct registry_silo *silo, struct version_set **out)
+{
+    *out = NULL;
+    if (silo->type_count == 0) {
+        return QVT_OK;
+    }
+    uint64_t hash = hash_versions(silo);
+    struct version_set *set = table_find(&index->sets, hash, same_set, silo);
+    if (set == NULL) {
+        QVT_TRY(new_set(index, silo, hash, &set));
+    }
+    qvt_status status = reserve_member(set);
+    if (status != QVT_OK) {
+        free_set_if_unused(index, set);
+        return status;
+    }
+    *out = set;
+    return QVT_OK;
+}
+
+void version_set_release(struct version_index *index, struct version_set *set)
+{
+    if (set != NULL) {
+        set->reserved--;
+        free_set_if_unused(index, set);
+    }
+}
+
+uint32_t version_set_join(struct version_set *set, struct silo *silo)
+{
+    QVT_ASSERT(set->reserved > 0);
+    set->reserved--;
+    set->members[set->member_count++] = silo;
+    return set->member_count - 1;
+}
+
+void version_set_renew(struct version_set *set, uint32_t position, struct silo *silo)
+{
+    silo_groups_renew(&set->groups, set->members[position], silo);
+    set->members[position] = silo;
+}
+
+struct silo *version_set_leave(struct version_index *index, struct version_set *set, uint32_t position)
+{
+    silo_groups_leave(&set->groups, set->members[position]);
+    struct silo *last = set->members[--set->member_count];
+    bool moves = position != set->member_count;
+    if (moves) {
+        set->members[position] = last;
+    }
+    free_set_if_unused(index, set);
+    return moves ? last : NULL;
+}
+
+uint32_t actor_type_members(const struct actor_type *type)
+{
+    uint32_t members = 0;
+    for (uint32_t i = 0; i < type->set_count; i++) {
+        members += type->sets[i].set->member_count;
+    }
+    return members;
+}
+
+void version_index_deinit(struct version_index *index)
+{
+    QVT_ASSERT(index->sets.count == 0 && index->types.count == 0 && index->versions.count == 0);
+    table_deinit(&index->sets);
+    table_deinit(&index->types);
+    table_deinit(&index->versions);
+}

@@ -1,0 +1,98 @@
+/* Which silos have which actor types. Silos of one deployment have the same versions, so the index goes from a type to
+ * the sets of versions that contain it, and from a set to its silos; a silo costs one entry, however many types it has.
+ * Private to this folder. */
+#ifndef QVT_SERVER_MIRROR_VERSION_SET_H
+#define QVT_SERVER_MIRROR_VERSION_SET_H
+
+#include "rules/semver.h"
+#include "server/mirror/silo_groups.h"
+#include "server/record/silo_versions.h"
+#include "server/record/table.h"
+
+struct silo;
+struct version_set;
+
+/* One (text, fingerprint, state schema) of the cluster: parsed and kept once, freed with the last type that has it. */
+struct version_entry {
+    uint64_t hash;
+    uint64_t fingerprint;
+    struct state_schema schema;
+    bool has_fingerprint;
+    bool has_schema;
+    uint8_t homed; /* enum homed (homes.h) */
+    uint32_t refs;
+    struct semver semver; /* borrows from text */
+    struct registry_version shown;
+    size_t text_len;
+    char text[]; /* as the silos wrote it, then shown.plain if that is another text */
+};
+
+/* A set that contains the type, and at which version. */
+struct type_set {
+    struct version_set *set;
+    const struct version_entry *version;
+};
+
+struct actor_type {
+    uint64_t hash;
+    struct type_set *sets;
+    uint32_t set_count;
+    size_t name_len;
+    char name[];
+};
+
+struct set_type {
+    struct actor_type *type;
+    struct version_entry *version;
+    uint32_t position; /* in type->sets */
+};
+
+/* Invariants: lives while it has members or reservations; sets[types[i].position] of types[i].type is this set. */
+struct version_set {
+    uint64_t hash;
+    struct silo **members; /* in no order */
+    uint32_t member_count;
+    uint32_t member_capacity;
+    uint32_t reserved;         /* members that an apply in progress may add */
+    uint32_t living;           /* members that are JOINING or ACTIVE, and SCHEDULABLE */
+    uint32_t offered;          /* those of them that are ACTIVE */
+    uint32_t eligible;         /* those of them that are not suspect */
+    uint32_t healthy;          /* those of them that are not unhealthy */
+    struct silo_groups groups; /* of the members */
+    uint32_t type_count;
+    struct set_type types[];
+};
+
+/* Start from {0}. */
+struct version_index {
+    struct table sets;
+    struct table types;
+    struct table versions;
+};
+
+/* No set is left. */
+void version_index_deinit(struct version_index *index);
+
+/* The set of the silos with the same versions as this one, with room reserved for one more member; NULL if it has no versions.
+ * NO_MEMORY; DATA_LOSS: a version cannot be read. */
+QVT_MUST_CHECK qvt_status version_set_reserve(struct version_index *index, const struct registry_silo *silo,
+                                              struct version_set **out);
+
+/* Takes back version_set_reserve; NULL is fine. */
+void version_set_release(struct version_index *index, struct version_set *set);
+
+/* Makes the silo a member in the reserved place; returns its position. It joins set->groups once its record is in the chain. */
+uint32_t version_set_join(struct version_set *set, struct silo *silo);
+
+/* The record of the member at `position` has changed. */
+void version_set_renew(struct version_set *set, uint32_t position, struct silo *silo);
+
+/* Takes the member at `position` out; returns the silo that moves there instead, or NULL. */
+struct silo *version_set_leave(struct version_index *index, struct version_set *set, uint32_t position);
+
+struct actor_type *version_index_type(const struct version_index *index, qvt_slice name);
+
+/* How many silos have the type. */
+uint32_t actor_type_members(const struct actor_type *type);
+
+#endif

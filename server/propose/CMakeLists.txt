@@ -1,0 +1,36 @@
+qvt_library(qvt_propose
+    SOURCES
+        address.c
+        audit.c
+        batch.c
+        cluster.c
+        contents.c
+        current.c
+        decisions.c
+        draft.c
+        draft_crashes.c
+        draft_drains.c
+        draft_homes.c
+        draft_names.c
+        drain.c
+        home_claims.c
+        home_edit.c
+        homes.c
+        marks.c
+        policy.c
+        ready.c
+        register.c
+        request_hash.c
+        restore.c
+        restore_type.c
+        rollout.c
+        rollout_check.c
+        rollout_edit.c
+        rollout_note.c
+        rollout_start.c
+        snapshot.c
+        state_floor.c
+        update.c
+        validate.c
+        versions.c
+    LINK qvt_mirror)

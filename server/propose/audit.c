@@ -1,0 +1,141 @@
+#include "server/propose/audit.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/wire.h"
+#include "server/mirror/audit_view.h"
+#include "server/record/change_fields.h"
+
+#define KEY_DIGITS 20
+#define FORGET_MAX 4u /* old entries that go with each new one */
+
+uint64_t audit_number(const struct image *entry)
+{
+    return strtoull((const char *)image_key(entry).data, NULL, 10);
+}
+
+static uint64_t next_number(const struct draft *draft)
+{
+    const struct change *change = &draft->change;
+    uint64_t last = draft->batch->last_audit;
+    if (change->put_count > 0 && image_kind(change->puts[change->put_count - 1]) == RECORD_AUDIT) {
+        last = audit_number(change->puts[change->put_count - 1]);
+    }
+    const struct record *record = records_before(draft->batch->registry, RECORD_AUDIT + 1, qvt_slice_make(NULL, 0));
+    uint64_t stored = record != NULL && image_kind(record->image) == RECORD_AUDIT ? audit_number(record->image) : 0;
+    return (stored > last ? stored : last) + 1;
+}
+
+/* Of a silo, an entry keeps what operators decide: the rest changes all the time, and is large. */
+static qvt_status put_silo(struct buf *out, struct image *image)
+{
+    struct registry_silo room;
+    const struct registry_silo *silo = silo_view_of(image, &room);
+    if (silo == NULL) {
+        return QVT_DATA_LOSS;
+    }
+    QVT_TRY(wire_put_uint(out, SILO_STATUS, (uint64_t)silo->status));
+    return wire_put_uint(out, SILO_SCHEDULING, (uint64_t)silo->scheduling);
+}
+
+/* An AuditedRecord: its fields have the numbers of those of Record. */
+static qvt_status put_record(struct buf *out, uint32_t field, struct image *image)
+{
+    size_t record = 0, value = 0;
+    if (image == NULL) {
+        return QVT_OK;
+    }
+    QVT_TRY(wire_open(out, field, &record));
+    QVT_TRY(wire_open(out, image_field(image), &value));
+    QVT_TRY(image_kind(image) == RECORD_SILO ? put_silo(out, image) : buf_append_slice(out, image_value(image)));
+    QVT_TRY(wire_close(out, value));
+    return wire_close(out, record);
+}
+
+/* Puts the entry that is in draft_value. */
+static qvt_status put_value(struct draft *draft, uint64_t number)
+{
+    char key[KEY_DIGITS + 1];
+    (void)snprintf(key, sizeof key, "%0*" PRIu64, KEY_DIGITS, number);
+    return draft_put(draft, RECORD_AUDIT, RECORD_FIELD_AUDIT, qvt_slice_text(key), NULL);
+}
+
+/* after: NULL: the draft deletes the record. */
+static qvt_status put_entry(struct draft *draft, uint32_t event, struct change_key name, struct image *after)
+{
+    const struct change *change = &draft->change;
+    uint64_t number = next_number(draft);
+    struct buf *out = draft_value(draft);
+    QVT_TRY(wire_put_uint(out, AUDIT_NUMBER, number));
+    QVT_TRY(wire_put_time_us(out, AUDIT_TIME, change->time_us));
+    QVT_TRY(wire_put_text(out, AUDIT_WHO, change->who));
+    QVT_TRY(wire_put_text(out, AUDIT_WHY, change->why));
+    QVT_TRY(wire_put_uint(out, AUDIT_EVENT, event));
+    QVT_TRY(wire_put_uint(out, AUDIT_KIND, name.kind));
+    QVT_TRY(wire_put_text(out, AUDIT_KEY, name.key));
+    QVT_TRY(put_record(out, AUDIT_BEFORE, batch_image(draft->batch, name.kind, name.key)));
+    QVT_TRY(put_record(out, AUDIT_AFTER, after));
+    QVT_TRY(wire_put_uint(out, AUDIT_FORCED, draft->forced ? 1 : 0));
+    QVT_TRY(wire_put_uint(out, AUDIT_REVISION, change->position.revision));
+    return put_value(draft, number);
+}
+
+qvt_status audit_put_again(struct draft *draft, const struct image *entry)
+{
+    uint64_t number = next_number(draft);
+    struct buf *out = draft_value(draft);
+    qvt_slice rest = image_value(entry);
+    struct wire_field field;
+    QVT_TRY(wire_put_uint(out, AUDIT_NUMBER, number));
+    while (wire_next(&rest, &field)) {
+        QVT_TRY(field.number == AUDIT_NUMBER ? QVT_OK : buf_append_slice(out, field.raw));
+    }
+    return put_value(draft, number);
+}
+
+/* Deletes at most so many entries that the limits do not allow beside the draft's. */
+static qvt_status forget_old(struct draft *draft, size_t most)
+{
+    const struct registry_limits *limits = &draft->batch->registry->limits;
+    const struct record *record = records_after(draft->batch->registry, RECORD_AUDIT, qvt_slice_make(NULL, 0));
+    uint64_t newest = next_number(draft) - 1;
+    for (; record != NULL && most > 0 && image_kind(record->image) == RECORD_AUDIT; record = record->next[0]) {
+        bool is_one_too_many = audit_number(record->image) + limits->audit_entries <= newest;
+        if (!is_one_too_many && image_origin(record->image).time_us > draft->now_us - limits->audit_us) {
+            break;
+        }
+        if (!batch_has_overlay(draft->batch, RECORD_AUDIT, image_key(record->image))) {
+            QVT_TRY(draft_delete(draft, RECORD_AUDIT, image_key(record->image)));
+            most--;
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status audit_put(struct draft *draft, uint32_t event)
+{
+    size_t puts = draft->change.put_count, deletes = draft->change.delete_count;
+    if (draft->audit == AUDIT_NOTHING || !draft_may_put_upgrades(draft)) {
+        return QVT_OK;
+    }
+    if (draft->audit == AUDIT_FIRST) {
+        puts = puts > 0 ? 1 : 0;
+        deletes = puts == 0 ? 1 : 0;
+    }
+    for (size_t i = 0; i < puts; i++) {
+        struct image *image = draft->change.puts[i];
+        QVT_TRY(put_entry(draft, event, (struct change_key){image_kind(image), image_key(image)}, image));
+    }
+    for (size_t i = 0; i < deletes; i++) {
+        QVT_TRY(put_entry(draft, event, draft->change.deletes[i], NULL));
+    }
+    return forget_old(draft, FORGET_MAX * (puts + deletes));
+}
+
+bool audit_is_by_silo(const struct write_meta *meta, uint64_t incarnation)
+{
+    return incarnation != 0 && meta->if_match[0] == '\0' && meta->why[0] == '\0';
+}

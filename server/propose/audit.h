@@ -1,0 +1,28 @@
+/* The audit log of a cluster: who made which administrative change. An entry is a record, put by the change that it is about. */
+#ifndef QVT_SERVER_PROPOSE_AUDIT_H
+#define QVT_SERVER_PROPOSE_AUDIT_H
+
+#include "server/propose/batch_state.h"
+
+/* Which records of a draft get an audit entry. */
+enum audit_scope {
+    AUDIT_NOTHING,
+    AUDIT_FIRST, /* the first that it puts, or deletes if it puts none: what the command was about */
+    AUDIT_ALL
+};
+
+/* Puts the entries that draft->audit asks for, after all other records, and deletes some that are too old or too many.
+ * draft_commit calls it. Does nothing if the store may not have such records yet. event: enum change_event. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status audit_put(struct draft *draft, uint32_t event);
+
+/* Puts an entry that the store lost, under the next number. Call it after all other puts. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status audit_put_again(struct draft *draft, const struct image *entry);
+
+/* The number of an entry, from its record's key. */
+uint64_t audit_number(const struct image *entry);
+
+/* Whether the silo itself asks to leave or to be drained, and not an operator. libqvt names the incarnation and nothing
+ * else. */
+bool audit_is_by_silo(const struct write_meta *meta, uint64_t incarnation);
+
+#endif

@@ -1,0 +1,269 @@
+#include <stdlib.h>
+
+#include "base/array.h"
+#include "base/check.h"
+#include "server/propose/audit.h"
+
+static bool has_name(const void *item, const void *key)
+{
+    const struct change_key *own = &((const struct overlay *)item)->name;
+    const struct change_key *name = key;
+    return own->kind == name->kind && qvt_slice_equal(own->key, name->key);
+}
+
+static struct overlay *find(const struct batch *batch, uint32_t kind, qvt_slice key)
+{
+    struct change_key name = {kind, key};
+    return batch->overlays.count == 0 ? NULL : table_find(&batch->overlays, table_hash(key, kind), has_name, &name);
+}
+
+qvt_status batch_new(struct batch **out, const struct registry *registry)
+{
+    struct batch *batch = calloc(1, sizeof *batch);
+    if (batch == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    arena_init(&batch->memory, SIZE_MAX);
+    batch->registry = registry;
+    batch->head = registry->head;
+    batch->offers_revision = registry->offers_revision;
+    batch->last_incarnation = registry->last_incarnation;
+    batch->has_drains = registry->has_drains;
+    batch->has_homes = registry->home_blocks > 0;
+    batch->living_silos = registry->counts.silos - registry->counts.silos_by_status[PLACEMENT_DEAD];
+    *out = batch;
+    return QVT_OK;
+}
+
+void batch_leave_out_upgrades(struct batch *batch)
+{
+    batch->lacks_upgrades = true;
+}
+
+void overlays_free(struct overlay *overlays)
+{
+    while (overlays != NULL) {
+        struct overlay *overlay = overlays;
+        overlays = overlay->next;
+        if (overlay->image != NULL) {
+            image_take_back_silo(overlay->image, &overlay->silo);
+        }
+        free(overlay);
+    }
+}
+
+void batch_free(struct batch *batch)
+{
+    if (batch == NULL) {
+        return;
+    }
+    overlays_free(batch->all);
+    table_deinit(&batch->overlays);
+    for (size_t i = 0; i < batch->change_count; i++) {
+        change_unref(batch->changes[i]);
+    }
+    free(batch->changes);
+    buf_deinit(&batch->scratch);
+    buf_deinit(&batch->home_key);
+    arena_deinit(&batch->memory);
+    free(batch);
+}
+
+struct image *batch_image(const struct batch *batch, uint32_t kind, qvt_slice key)
+{
+    const struct overlay *overlay = find(batch, kind, key);
+    if (overlay != NULL) {
+        return overlay->image;
+    }
+    const struct record *record = records_find(batch->registry, kind, key);
+    return record == NULL ? NULL : record->image;
+}
+
+static const struct registry_silo *silo_of(const struct overlay *overlay)
+{
+    return overlay->image == NULL ? NULL : &overlay->silo;
+}
+
+const struct registry_silo *batch_silo(const struct batch *batch, qvt_slice silo_id)
+{
+    const struct overlay *overlay = find(batch, RECORD_SILO, silo_id);
+    return overlay == NULL ? registry_silo(batch->registry, silo_id) : silo_of(overlay);
+}
+
+bool batch_has_overlay(const struct batch *batch, uint32_t kind, qvt_slice key)
+{
+    return find(batch, kind, key) != NULL;
+}
+
+bool batch_another_has(const struct batch *batch, uint64_t incarnation, qvt_slice silo_id)
+{
+    size_t cursor = 0;
+    const struct overlay *overlay;
+    while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
+        if (overlay->name.kind == RECORD_SILO && overlay->image != NULL && overlay->silo.incarnation == incarnation &&
+            !qvt_slice_equal(overlay->name.key, silo_id)) {
+            return true;
+        }
+    }
+    return silo_another_has(batch->registry, incarnation, silo_id);
+}
+
+static bool lives(const struct registry_silo *silo)
+{
+    return silo != NULL && silo->status != PLACEMENT_DEAD;
+}
+
+/* before: the silo's overlay until now; NULL: it has none. */
+static void note_silo(struct batch *batch, const struct overlay *overlay, const struct overlay *before)
+{
+    bool exists = overlay->image != NULL;
+    const struct registry_silo *old =
+        before == NULL ? registry_silo(batch->registry, overlay->name.key) : silo_of(before);
+    batch->living_silos -= lives(old) ? 1u : 0u;
+    batch->living_silos += exists && lives(&overlay->silo) ? 1u : 0u;
+    if (exists) {
+        uint64_t place = overlay->silo.place;
+        batch->places[place >> 6 & 63] |= UINT64_C(1) << (place & 63);
+    }
+    if (exists && overlay->silo.incarnation > batch->last_incarnation) {
+        batch->last_incarnation = overlay->silo.incarnation;
+    }
+}
+
+/* There is room in the table. */
+static void lay_over(struct batch *batch, struct overlay *overlay)
+{
+    overlay->hash = table_hash(overlay->name.key, overlay->name.kind);
+    struct overlay *before = table_find(&batch->overlays, overlay->hash, has_name, &overlay->name);
+    if (overlay->name.kind == RECORD_SILO) {
+        note_silo(batch, overlay, before);
+    } else if (overlay->name.kind == RECORD_POLICY) {
+        batch->sets_policy = true;
+    } else if (overlay->name.kind == RECORD_DRAIN) {
+        batch->has_drains = true;
+    } else if (overlay->name.kind == RECORD_HOMES) {
+        batch->has_homes = true;
+    } else if (overlay->name.kind == RECORD_AUDIT && overlay->image != NULL) {
+        uint64_t number = audit_number(overlay->image);
+        batch->last_audit = number > batch->last_audit ? number : batch->last_audit;
+    }
+    if (before != NULL) {
+        table_remove(&batch->overlays, before->hash, before);
+    }
+    table_add(&batch->overlays, overlay->hash, overlay);
+}
+
+qvt_status batch_add(struct batch *batch, struct change *change, struct overlay **overlays)
+{
+    size_t deletes = change->delete_count;
+    struct change **changes = array_grow(batch->changes, batch->change_count, sizeof(struct change *));
+    if (changes == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    batch->changes = changes;
+    QVT_TRY(table_reserve(&batch->overlays, change->put_count + deletes));
+    while (*overlays != NULL) {
+        struct overlay *overlay = *overlays;
+        *overlays = overlay->next;
+        if (overlay->image == NULL) {
+            overlay->name = change->deletes[--deletes];
+        }
+        lay_over(batch, overlay);
+        overlay->next = batch->all;
+        batch->all = overlay;
+    }
+    batch->changes[batch->change_count++] = change_ref(change);
+    batch->head = change->position;
+    batch->offers_revision = change_moves_offers(change) ? change->position.revision : batch->offers_revision;
+    batch->bytes += change_size_bytes(change);
+    return QVT_OK;
+}
+
+struct change *batch_request(const struct batch *batch, qvt_slice request_id)
+{
+    for (size_t i = batch->change_count; i-- > 0;) {
+        if (qvt_slice_equal(batch->changes[i]->request_id, request_id)) {
+            return batch->changes[i];
+        }
+    }
+    return requests_find(&batch->registry->requests, request_id);
+}
+
+struct change *const *batch_changes(const struct batch *batch, size_t *count)
+{
+    *count = batch->change_count;
+    return batch->changes;
+}
+
+size_t batch_size_bytes(const struct batch *batch)
+{
+    return batch->bytes;
+}
+
+static qvt_status dispatch(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    switch (command->kind) {
+    case COMMAND_REGISTER_SILO: return propose_register(draft, command->register_silo, out);
+    case COMMAND_REGISTER_VERSIONS: return propose_versions(draft, command->register_versions, out);
+    case COMMAND_UPDATE_SILO: return propose_update(draft, command->update_silo, out);
+    case COMMAND_UNREGISTER_SILO: return propose_unregister(draft, command->unregister_silo, out);
+    case COMMAND_SET_POLICY: return propose_set_policy(draft, command->set_policy, out);
+    case COMMAND_DELETE_POLICY: return propose_delete_policy(draft, command->delete_policy, out);
+    case COMMAND_EXPIRE: return propose_marks(draft, &command->marks, SILO_PATCH_STATUS, CHANGE_SILO_EXPIRED, out);
+    case COMMAND_MARK_SUSPECT:
+        return propose_marks(draft, &command->marks, SILO_PATCH_SUSPECT, CHANGE_SILO_SUSPECT, out);
+    case COMMAND_MARK_HEALTH:
+        return propose_marks(draft, &command->marks, SILO_PATCH_UNHEALTHY, CHANGE_SILO_HEALTH, out);
+    case COMMAND_OFFER_AGAIN: return propose_offer_again(draft, &command->marks, out);
+    case COMMAND_PURGE: return propose_purge(draft, out);
+    case COMMAND_PAUSE_EXPIRY: return propose_pause(draft, &command->marks, out);
+    case COMMAND_RESUME_EXPIRY: return propose_resume(draft, NULL, out);
+    case COMMAND_RESUME_ON_REQUEST: return propose_resume(draft, command->resume_expiry, out);
+    case COMMAND_RESTORE: return propose_restore(draft, command->lost, out);
+    case COMMAND_PUT_BACK: return propose_put_back(draft, &command->put_back, out);
+    case COMMAND_END_AWAITED_DRAINS: return propose_end_awaited_drains(draft, out);
+    case COMMAND_RESTORE_SNAPSHOT: return propose_snapshot(draft, command->restore_snapshot, out);
+    case COMMAND_DELETE_CLUSTER: return propose_delete_cluster(draft, command->delete_cluster, out);
+    case COMMAND_START_ROLLOUT: return propose_start_rollout(draft, command->start_rollout, out);
+    case COMMAND_CONTROL_ROLLOUT:
+        return propose_control_rollout(draft, command->control_rollout, command->ends_freeze, out);
+    case COMMAND_MOVE_ROLLOUT: return propose_move_rollout(draft, &command->move_rollout, out);
+    case COMMAND_CHANGE_CURRENT: return propose_change_current(draft, &command->change_current, out);
+    case COMMAND_CHANGE_SHARES: return propose_shares(draft, command->may_overflow, out);
+    case COMMAND_NOTE_READY: return propose_note_ready(draft, command->note_ready, out);
+    case COMMAND_DRAIN_SILO: return propose_drain(draft, &command->drain_silo, out);
+    case COMMAND_CANCEL_DRAIN: return propose_cancel_drain(draft, command->cancel_drain, out);
+    case COMMAND_DRAIN_STEPS: return propose_drain_steps(draft, &command->drain_steps, out);
+    case COMMAND_SET_STATE_FLOOR: return propose_state_floor(draft, command->set_state_floor, out);
+    case COMMAND_PLAN_HOMES: return propose_plan(draft, &command->planned_homes, out);
+    case COMMAND_END_HOLD: return propose_end_hold(draft, command->is_outdated, out);
+    case COMMAND_END_MOVES: return propose_end_moves(draft, command->end_moves, out);
+    case COMMAND_MOVE_ACTOR: return propose_move_actor(draft, command->move_actor, out);
+    }
+    QVT_ASSERT(false && "a command of unknown kind");
+    return QVT_INTERNAL;
+}
+
+qvt_status batch_propose(struct batch *batch, const struct command *command, int64_t now_us,
+                         const struct entropy *entropy, struct proposal *out, qvt_error *error)
+{
+    struct draft draft;
+    *out = (struct proposal){.change = NULL};
+    qvt_error_clear(error);
+    draft_init(&draft, batch, now_us, entropy, error);
+    draft.change.traceparent = qvt_slice_text(command->traceparent);
+    draft.witness = command->witness;
+    qvt_status status = dispatch(&draft, command, out);
+    draft_deinit(&draft);
+    if (status == QVT_NO_MEMORY) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
+    }
+    return status;
+}
+
+void proposal_deinit(struct proposal *proposal)
+{
+    change_unref(proposal->change);
+    image_unref(proposal->image);
+    *proposal = (struct proposal){.change = NULL};
+}

@@ -1,0 +1,310 @@
+/* The inside of a batch: what its changes would make of the registry, and a change under construction. Private. */
+#ifndef QVT_SERVER_PROPOSE_BATCH_STATE_H
+#define QVT_SERVER_PROPOSE_BATCH_STATE_H
+
+#include "server/mirror/drain_view.h"
+#include "server/propose/propose.h"
+#include "server/record/silo_image.h"
+#include "server/record/silo_versions.h"
+#include "server/mirror/state.h"
+#include "server/record/table.h"
+#include "server/propose/validate.h"
+
+/* A record as the batch leaves it; lies over the registry's. Name and image belong to a change of the batch, or before that to
+ * the draft. It lends the image what the silo's record says. */
+struct overlay {
+    struct overlay *next;
+    uint64_t hash;
+    struct change_key name;
+    struct image *image; /* NULL: deleted */
+    struct registry_silo silo;
+};
+
+struct batch {
+    const struct registry *registry;
+    struct table overlays;
+    struct overlay *all; /* of its changes, also those that others lie over */
+    struct change **changes;
+    size_t change_count;
+    struct position head;
+    uint64_t last_incarnation;
+    uint64_t offers_revision; /* as registry_offers_revision */
+    uint32_t living_silos;    /* not DEAD */
+    bool has_drains;          /* the registry or the batch has put a record of a drain */
+    bool has_homes;           /* the same for records of homes */
+    uint64_t places[64];      /* a Bloom filter of the places that its silos have */
+    size_t bytes;
+    uint64_t last_audit; /* the highest number of an audit entry that it puts; 0: it puts none */
+    bool sets_policy;
+    bool lacks_upgrades;         /* as batch_leave_out_upgrades */
+    struct buf scratch;          /* a record's value while it is put together */
+    struct arena memory;         /* for the versions that its silos were given */
+    struct buf home_key;         /* as batch_home_key */
+    struct home_edit *home_edit; /* in memory; NULL until it is needed */
+};
+
+/* ---- batch.c: the registry with the batch laid over it ---- */
+
+/* The record's image, or NULL. Borrowed. */
+struct image *batch_image(const struct batch *batch, uint32_t kind, qvt_slice key);
+bool batch_has_overlay(const struct batch *batch, uint32_t kind, qvt_slice key);
+
+/* Whether another silo than this one has the incarnation, in the registry or by a change of the batch. Looks through
+ * the whole batch. */
+bool batch_another_has(const struct batch *batch, uint64_t incarnation, qvt_slice silo_id);
+
+/* Whether a silo of the batch may have the place. */
+static inline bool batch_may_have_place(const struct batch *batch, uint64_t place)
+{
+    return (batch->places[place >> 6 & 63] >> (place & 63) & 1) != 0;
+}
+
+/* The silos that are open at a silo's place (rules/address.h) without itself, as the batch leaves them. */
+struct neighbours {
+    const struct batch *batch;
+    const struct registry_silo *of;
+    const struct silo *first;
+    const struct silo *next;
+    size_t cursor; /* among the overlays; SIZE_MAX: none of them can be there */
+};
+
+/* `of` needs its id, address, port and place. */
+struct neighbours neighbours_of(const struct registry *registry, const struct batch *batch,
+                                const struct registry_silo *of);
+const struct registry_silo *neighbours_next(struct neighbours *neighbours); /* NULL: no more */
+
+/* Appends the change, which takes the batch's head further, with its own reference. Takes the overlays, one for each put and
+ * each deletion, those of the last ones first. NO_MEMORY: as before. */
+QVT_MUST_CHECK qvt_status batch_add(struct batch *batch, struct change *change, struct overlay **overlays);
+
+/* Frees the list. The images are still there. */
+void overlays_free(struct overlay *overlays);
+
+/* The change with this request id among the batch and the kept history, or NULL. */
+struct change *batch_request(const struct batch *batch, qvt_slice request_id);
+
+/* ---- draft.c: the change that a command leads to ---- */
+
+/* What every write may carry. */
+struct write_meta {
+    const ProtobufCMessage *request;
+    const char *request_id;
+    const char *if_match;
+    const char *who;
+    const char *why;
+};
+
+struct draft {
+    struct batch *batch;
+    int64_t now_us;
+    qvt_error *error;
+    struct change change; /* its arrays are owned by the draft, its images too */
+    struct overlay *overlays;
+    size_t bytes;                          /* of the images so far */
+    uint64_t deleted_term;                 /* the highest term in the records of homes that it deletes */
+    const struct rollout_witness *witness; /* of the command */
+    const char *if_match;
+    bool repeats; /* this very write was made before */
+    int audit;    /* enum audit_scope (audit.h): set it if the change is administrative */
+    bool forced;  /* the caller overrode a warning: the audit entry says so */
+    char etag[POSITION_TEXT_MAX];
+};
+
+/* Draws the token, so that records can name it. */
+void draft_init(struct draft *draft, struct batch *batch, int64_t now_us, const struct entropy *entropy,
+                qvt_error *error);
+void draft_deinit(struct draft *draft);
+
+/* Begins a write of this record: who, why and the request id go into the change. If this very write was made before, by
+ * its request id, draft->repeats is set, and *out is the answer. INVALID_ARGUMENT: a text is too long, or the id was used
+ * for another write. */
+QVT_MUST_CHECK qvt_status draft_begin(struct draft *draft, const struct write_meta *meta, uint32_t kind, qvt_slice key,
+                                      struct proposal *out);
+
+/* OK if the draft may put records of upgrades (record_is_for_upgrades). Else FAILED_PRECONDITION, reason STORE_FORMAT. Every
+ * put asks this itself. Ask before, if the command is to be refused although it would change nothing. */
+QVT_MUST_CHECK qvt_status draft_need_upgrades(const struct draft *draft);
+
+/* The same for records that are left out if they may not be put, such as the Drain of a plain drain. */
+static inline bool draft_may_put_upgrades(const struct draft *draft)
+{
+    return !draft->batch->lacks_upgrades;
+}
+
+/* The buffer for the value of the next put, empty. */
+struct buf *draft_value(struct draft *draft);
+
+/* Puts a record with the value in that buffer; `source` as for image_new_encoded. For a silo, `view` is what the encoder knows
+ * of it (silo_view_settle), and image_silo has it from now on. */
+QVT_MUST_CHECK qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
+                                    const void *source);
+QVT_MUST_CHECK qvt_status draft_put_silo(struct draft *draft, qvt_slice silo_id, const struct registry_silo *view);
+
+/* A copy of the text with a NUL, for a field of a message. It lives as long as the batch. NULL: out of memory. */
+char *draft_text(struct draft *draft, qvt_slice text);
+
+/* Takes back the put with this index. */
+void draft_take_back(struct draft *draft, size_t index);
+
+/* Puts a record whose value is the message. Sets its mod_revision and etag first. The record keeps a copy of the
+ * message. */
+QVT_MUST_CHECK qvt_status draft_put_message(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
+                                            ProtobufCMessage *message);
+
+/* The same, but the message keeps its etag, so the change does not get in the way of a write with if_match. */
+QVT_MUST_CHECK qvt_status draft_put_note(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
+                                         ProtobufCMessage *message);
+QVT_MUST_CHECK qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t number, const char *text);
+
+/* Puts the same record again. It must not be that of a silo or of homes. */
+QVT_MUST_CHECK qvt_status draft_put_again(struct draft *draft, const struct image *image);
+
+/* Puts the silo's record with the patch's fields replaced; also notes when the silo died, and ends its drain. */
+QVT_MUST_CHECK qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *silo,
+                                           const struct silo_patch *patch);
+QVT_MUST_CHECK qvt_status draft_delete(struct draft *draft, uint32_t kind, qvt_slice key);
+
+/* Names the actor types that the silo has now among the change's previous ones. */
+QVT_MUST_CHECK qvt_status draft_note_types(struct draft *draft, const struct registry_silo *silo);
+
+/* Whether the draft's last put says what the record says already: all but mod_revision and etag are equal. */
+bool draft_says_nothing(const struct draft *draft, const struct image *record);
+
+/* Makes the change, adds it to the batch and answers with its first put, if any. Without puts and deletes it answers that
+ * nothing changes. */
+QVT_MUST_CHECK qvt_status draft_commit(struct draft *draft, uint32_t event, struct proposal *out);
+
+/* Answers that nothing changes, with this record (NULL: none) at the batch's head. */
+void draft_keep(const struct draft *draft, struct image *image, struct proposal *out);
+
+/* ABORTED ETAG_MISMATCH unless the record's etag ("" without record) meets the write's if_match (rules/etag.h). */
+QVT_MUST_CHECK qvt_status draft_match(struct draft *draft, qvt_slice etag);
+
+/* ---- propose_update.c ---- */
+
+/* Patches the silo and commits the draft, unless nothing changes. arrival: the silo at its new address; NULL: it stays. */
+QVT_MUST_CHECK qvt_status draft_commit_patch(struct draft *draft, const struct registry_silo *silo,
+                                             const struct silo_patch *patch, const struct registry_silo *arrival,
+                                             uint32_t event, struct proposal *out);
+
+/* ---- propose_address.c ---- */
+
+/* The silo comes to its address with this change: displaces another one by the rules of rules/address.h. `arrival` needs
+ * its id, address, port and place. */
+QVT_MUST_CHECK qvt_status draft_displace(struct draft *draft, const struct registry_silo *arrival);
+
+/* Adds to the patch that the silo is no longer displaced. This is so if it moves, or if somebody says anew which callers get
+ * it. */
+void silo_end_displacement(const struct registry_silo *silo, struct silo_patch *patch, bool is_moved);
+
+/* ---- draft_names.c ---- */
+
+/* Whether the silo may register with its id, region and zone. silo: its record; NULL: it has none. */
+QVT_MUST_CHECK qvt_status draft_check_names(const struct draft *draft, const Quark__Version__V1__SiloInfo *asked,
+                                            const struct registry_silo *silo);
+
+/* As validate_new_type, if no silo and no policy has the actor type. */
+QVT_MUST_CHECK qvt_status draft_check_type(const struct draft *draft, qvt_slice actor_type, const char *field);
+QVT_MUST_CHECK qvt_status draft_check_types(const struct draft *draft, const struct map *versions, const char *field);
+
+/* ---- draft_crashes.c ---- */
+
+/* Counts the silos that the draft, which is about to be committed, shows to have crashed. */
+QVT_MUST_CHECK qvt_status draft_follow_crashes(struct draft *draft, uint32_t event);
+
+/* ---- draft_drains.c ---- */
+
+/* Begins and ends drains where the draft, which is about to be committed, changes which silos are DRAINING or live. */
+QVT_MUST_CHECK qvt_status draft_follow_drains(struct draft *draft, uint32_t event);
+
+/* Puts the record of the silo's drain. */
+QVT_MUST_CHECK qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *drain);
+
+/* The drain is in this phase from the draft's change on. ANNOUNCED: this change makes the silo DRAINING. */
+void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum drain_phase phase);
+
+/* ---- one rule book a file ---- */
+
+QVT_MUST_CHECK qvt_status propose_register(struct draft *draft, const Quark__Version__V1__RegisterSiloRequest *request,
+                                           struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_versions(struct draft *draft,
+                                           const Quark__Version__V1__RegisterSiloVersionsRequest *request,
+                                           struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_update(struct draft *draft, const Quark__Version__V1__UpdateSiloRequest *request,
+                                         struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_unregister(struct draft *draft,
+                                             const Quark__Version__V1__UnregisterSiloRequest *request,
+                                             struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_set_policy(struct draft *draft, const Quark__Version__V1__SetPolicyRequest *request,
+                                             struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_delete_policy(struct draft *draft,
+                                                const Quark__Version__V1__DeletePolicyRequest *request,
+                                                struct proposal *out);
+/* field: SILO_PATCH_STATUS (the silos become DEAD), SILO_PATCH_SUSPECT or SILO_PATCH_UNHEALTHY. */
+QVT_MUST_CHECK qvt_status propose_marks(struct draft *draft, const struct silo_marks *marks, unsigned field,
+                                        enum change_event event, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_offer_again(struct draft *draft, const struct silo_marks *marks,
+                                              struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_purge(struct draft *draft, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_pause(struct draft *draft, const struct silo_marks *marks, struct proposal *out);
+
+/* request NULL: the tracker ends the pause by itself. */
+QVT_MUST_CHECK qvt_status propose_resume(struct draft *draft, const Quark__Version__V1__ResumeExpiryRequest *request,
+                                         struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_drain(struct draft *draft, const struct drain_command *command, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_cancel_drain(struct draft *draft,
+                                               const Quark__Version__V1__CancelDrainRequest *request,
+                                               struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_drain_steps(struct draft *draft, const struct drain_steps *steps,
+                                              struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_end_awaited_drains(struct draft *draft, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_put_back(struct draft *draft, const struct put_back *command, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_restore(struct draft *draft, const struct images *lost, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_snapshot(struct draft *draft,
+                                           const Quark__Version__V1__RestoreSnapshotRequest *request,
+                                           struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_delete_cluster(struct draft *draft,
+                                                 const Quark__Version__V1__DeleteClusterRequest *request,
+                                                 struct proposal *out);
+
+QVT_MUST_CHECK qvt_status propose_start_rollout(struct draft *draft,
+                                                const Quark__Version__V1__StartRolloutRequest *request,
+                                                struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_control_rollout(struct draft *draft,
+                                                  const Quark__Version__V1__ControlRolloutRequest *request,
+                                                  bool *ends_freeze, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_move_rollout(struct draft *draft, const struct rollout_move *move,
+                                               struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_change_current(struct draft *draft, const struct current_change *change,
+                                                 struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_shares(struct draft *draft, bool may_overflow, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_note_ready(struct draft *draft,
+                                             const Quark__Version__V1__CheckSiloReadyRequest *request,
+                                             struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_state_floor(struct draft *draft,
+                                              const Quark__Version__V1__SetStateFloorRequest *request,
+                                              struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_plan(struct draft *draft, const struct planned_homes *planned, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_end_hold(struct draft *draft, const bool *is_outdated, struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_end_moves(struct draft *draft, const Quark__Version__V1__EndMovesRequest *request,
+                                            struct proposal *out);
+QVT_MUST_CHECK qvt_status propose_move_actor(struct draft *draft, const Quark__Version__V1__MoveActorRequest *request,
+                                             struct proposal *out);
+
+/* ---- shared by the rule books of policies and snapshots: propose_policy.c ---- */
+
+/* Whether all policies of `set` may be set at once: none of them, and no other policy, may have the mode RANGE without a
+ * range then. INVALID_ARGUMENT; FAILED_PRECONDITION RANGE_INHERITED; NO_MEMORY, DATA_LOSS. */
+QVT_MUST_CHECK qvt_status policy_check_set(const struct batch *batch, const struct images *set, qvt_error *error);
+
+/* Puts the policy as the draft's record of this actor type. */
+QVT_MUST_CHECK qvt_status policy_put(struct draft *draft, const Quark__Version__V1__Policy *policy, char *actor_type);
+
+/* So many versions of an actor type that were rolled back are remembered. */
+#define ROLLED_BACK_MAX 100u
+
+/* Puts what a snapshot says of the actor type. An open rollout of the type goes on. INVALID_ARGUMENT, NO_MEMORY. */
+QVT_MUST_CHECK qvt_status type_state_put(struct draft *draft, const Quark__Version__V1__ActorTypeState *asked,
+                                         char *actor_type);
+
+#endif

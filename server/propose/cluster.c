@@ -1,0 +1,85 @@
+/* Deletes a cluster: one change that deletes every record. The log goes on, so every tracker and watcher learns of it like of
+ * any other change, also one that was away. */
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "server/propose/batch_state.h"
+#include "server/mirror/cluster_info.h"
+
+typedef Quark__Version__V1__DeleteClusterRequest delete_request;
+
+static qvt_status refuse_in_use(const struct draft *draft, const char *name)
+{
+    uint32_t living = draft->batch->living_silos;
+    (void)qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "CLUSTER_IN_USE",
+                        "cluster \"%s\" has %u silos that are not DEAD; with force it is deleted all the same", name,
+                        (unsigned)living);
+    qvt_error_fact(draft->error, "silos", "%u", (unsigned)living);
+    return QVT_FAILED_PRECONDITION;
+}
+
+/* All types of the cluster's silos. */
+static qvt_status name_types(struct draft *draft)
+{
+    const struct registry *registry = draft->batch->registry;
+    struct change *change = &draft->change;
+    size_t cursor = 0;
+    qvt_slice type;
+    change->previous_types = malloc((registry->index.types.count + 1) * sizeof *change->previous_types);
+    if (change->previous_types == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    while (registry_next_type(registry, &cursor, &type)) {
+        change->previous_types[change->previous_type_count++] = type;
+    }
+    return QVT_OK;
+}
+
+/* There may be 100,000 records, so there is no overlay for each: nobody asks the batch after this. */
+static qvt_status delete_all(struct draft *draft)
+{
+    const struct registry *registry = draft->batch->registry;
+    struct change *change = &draft->change;
+    QVT_ASSERT(draft->batch->change_count == 0);
+    change->deletes = registry_take_keys(registry);
+    if (change->deletes == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    change->delete_count = registry->table.count;
+    return name_types(draft);
+}
+
+/* What the answer says of the cluster, in the place of a record. */
+static qvt_status describe(struct draft *draft, const char *name, struct image **out)
+{
+    const struct cluster_info info = {.name = name, .now_us = draft->now_us};
+    struct buf *value = draft_value(draft);
+    QVT_TRY(cluster_info_encode(draft->batch->registry, &info, value));
+    return image_new(out, 0, 0, qvt_slice_text(name), buf_slice(value), (struct image_origin){0, 0});
+}
+
+qvt_status propose_delete_cluster(struct draft *draft, const delete_request *request, struct proposal *out)
+{
+    const struct write_meta meta = {&request->base, "", "", request->who, request->why};
+    struct image *info;
+    if (request->cluster[0] == '\0') {
+        return qvt_error_field(draft->error, "cluster", "missing: name the cluster, also if it is \"default\"");
+    }
+    QVT_TRY(draft_begin(draft, &meta, 0, qvt_slice_make(NULL, 0), out));
+    if (draft->batch->living_silos > 0 && !request->force) {
+        return refuse_in_use(draft, request->cluster);
+    }
+    QVT_TRY(delete_all(draft));
+    if (draft->change.delete_count == 0) {
+        draft_keep(draft, NULL, out);
+        return QVT_OK;
+    }
+    QVT_TRY(describe(draft, request->cluster, &info));
+    qvt_status status = draft_commit(draft, CHANGE_CLUSTER_DELETED, out);
+    if (status != QVT_OK) {
+        image_unref(info);
+        return status;
+    }
+    out->image = info;
+    return QVT_OK;
+}

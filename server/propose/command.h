@@ -1,0 +1,153 @@
+/* What may be asked of a cluster's registry: the writes of the contract, and the tracker's own. */
+#ifndef QVT_SERVER_PROPOSE_COMMAND_H
+#define QVT_SERVER_PROPOSE_COMMAND_H
+
+#include <stdbool.h>
+
+#include "qvt/slice.h"
+#include "quark/version/v1/version_tracker.pb-c.h"
+#include "rules/drain.h"
+#include "rules/home.h"
+#include "server/mirror/decisions.h"
+
+enum command_kind {
+    COMMAND_REGISTER_SILO,
+    COMMAND_REGISTER_VERSIONS,
+    COMMAND_UPDATE_SILO,
+    COMMAND_UNREGISTER_SILO,
+    COMMAND_SET_POLICY,
+    COMMAND_DELETE_POLICY,
+    COMMAND_EXPIRE, /* silos whose lease is over become DEAD; silo_mark.value: the store cannot have lost a renewal */
+    COMMAND_MARK_SUSPECT, /* or clears it: silo_mark.value */
+    COMMAND_MARK_HEALTH,  /* sets or clears unhealthy: silo_mark.value */
+    COMMAND_OFFER_AGAIN,  /* displaced silos that sent a heartbeat: rules/address.h */
+    COMMAND_PURGE,        /* deletes DEAD records that are too old or too many */
+    COMMAND_PAUSE_EXPIRY, /* and marks the lapsed silos suspect, in the same change */
+    COMMAND_RESUME_EXPIRY,
+    COMMAND_RESUME_ON_REQUEST,
+    COMMAND_RESTORE,            /* puts back the policies and settings that an emptied store lost */
+    COMMAND_PUT_BACK,           /* the same for decisions, after any loss; the only command of its batch */
+    COMMAND_END_AWAITED_DRAINS, /* drains that were put back, and whose silos have not registered in time */
+    COMMAND_RESTORE_SNAPSHOT,
+    COMMAND_DELETE_CLUSTER, /* the only command of its batch */
+    COMMAND_START_ROLLOUT,
+    COMMAND_CONTROL_ROLLOUT,
+    COMMAND_MOVE_ROLLOUT,   /* what a tracker does when it has evidence for or against the target version */
+    COMMAND_CHANGE_CURRENT, /* no silo offers the current version of a type any more */
+    COMMAND_CHANGE_SHARES,  /* the sizes and overflows of all types follow their silos */
+    COMMAND_NOTE_READY,     /* a readiness check of a silo: refused, or the silo was ready from now on */
+    COMMAND_DRAIN_SILO,
+    COMMAND_CANCEL_DRAIN,
+    COMMAND_DRAIN_STEPS, /* the next phases of drains */
+    COMMAND_SET_STATE_FLOOR,
+    COMMAND_PLAN_HOMES, /* only plans of other actor types come before it in its batch */
+    COMMAND_END_HOLD,   /* as registry_homes_are_on_hold; the first command of its batch */
+    COMMAND_END_MOVES,
+    COMMAND_MOVE_ACTOR /* the first command of its batch */
+};
+
+/* One silo of a bulk command; skipped when the incarnation is no longer that silo's, or nothing would change. */
+struct silo_mark {
+    qvt_slice silo_id;
+    uint64_t incarnation;
+    bool value;
+};
+
+struct silo_marks {
+    const struct silo_mark *silos;
+    size_t count; /* each silo once; what exceeds one change is left out */
+};
+
+/* A rollout as a tracker saw it. The command is skipped if the rollout has changed since, so each step is taken once. */
+struct rollout_move {
+    uint64_t number;
+    uint64_t mod_revision;
+};
+
+/* The state of an actor type as a tracker saw it; skipped likewise. */
+struct current_change {
+    qvt_slice actor_type;
+    uint64_t mod_revision;
+};
+
+/* The stop check was asked before. If callers may be offered other silos since then, a careful drain waits in the queue until it
+ * is asked again. */
+struct drain_command {
+    const Quark__Version__V1__DrainSiloRequest *request;
+    bool forced;              /* it said BLOCKED, and the request overrides that */
+    qvt_slice checked;        /* what it said, as fields of the answer */
+    uint64_t offers_revision; /* registry_offers_revision when it was asked */
+};
+
+/* Takes a silo's drain from one phase to the next. If it is no longer in the phase `from`, nothing changes. A step from
+ * QUEUED to QUEUED notes that callers need the silo. */
+struct drain_step {
+    qvt_slice silo_id;
+    uint64_t incarnation;
+    enum drain_phase from;
+    enum drain_phase to;
+    uint64_t offers_revision; /* to ANNOUNCED: as in drain_command; if it is outdated, the drain stays in the queue */
+    uint64_t announced_revision; /* of the drain that the step is for; a later drain of the silo has another one */
+};
+
+struct drain_steps {
+    const struct drain_step *steps;
+    size_t count; /* each silo once */
+};
+
+/* What rules/home_plan.h made of the slots of an actor type. */
+struct planned_homes {
+    qvt_slice actor_type;
+    const struct home_slot *slots; /* all of them; NULL: no silo on record asks for homes, so the records are deleted */
+    const bool *is_outdated;       /* the registry has changed since, so the command is skipped */
+    bool reports_overdue;
+};
+
+/* The slot that the request names, by its number or by an actor. */
+static inline uint32_t command_moved_slot(const Quark__Version__V1__MoveActorRequest *request)
+{
+    return request->actor_id[0] == '\0'
+               ? request->slot
+               : rollout_slot(qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id));
+}
+
+/* Requests are borrowed and never changed; strings in them are valid UTF-8 without NUL (checked before decoding). */
+struct command {
+    enum command_kind kind;
+    const char *traceparent; /* of the call, for the change; NULL or "": none */
+    const struct rollout_witness
+        *witness; /* for the commands of rollouts (rollout_view.h); NULL: nothing was measured */
+    union {
+        const Quark__Version__V1__RegisterSiloRequest *register_silo;
+        const Quark__Version__V1__RegisterSiloVersionsRequest *register_versions;
+        const Quark__Version__V1__UpdateSiloRequest *update_silo;
+        const Quark__Version__V1__UnregisterSiloRequest *unregister_silo;
+        const Quark__Version__V1__SetPolicyRequest *set_policy;
+        const Quark__Version__V1__DeletePolicyRequest *delete_policy;
+        const Quark__Version__V1__ResumeExpiryRequest *resume_expiry;
+        struct silo_marks marks;   /* EXPIRE, MARK_SUSPECT, MARK_HEALTH, OFFER_AGAIN, PAUSE_EXPIRY */
+        const struct images *lost; /* RESTORE; may change until it is proposed */
+        struct put_back put_back;
+        const Quark__Version__V1__RestoreSnapshotRequest *restore_snapshot;
+        const Quark__Version__V1__DeleteClusterRequest *delete_cluster;
+        const Quark__Version__V1__StartRolloutRequest *start_rollout;
+        struct {
+            const Quark__Version__V1__ControlRolloutRequest *control_rollout;
+            bool *ends_freeze; /* is set when the command is proposed; may be NULL */
+        };
+        struct rollout_move move_rollout;
+        struct current_change change_current;
+        bool may_overflow; /* CHANGE_SHARES: as for type_shares_make */
+        const Quark__Version__V1__CheckSiloReadyRequest *note_ready;
+        struct drain_command drain_silo;
+        const Quark__Version__V1__CancelDrainRequest *cancel_drain;
+        struct drain_steps drain_steps;
+        const Quark__Version__V1__SetStateFloorRequest *set_state_floor;
+        struct planned_homes planned_homes;
+        const bool *is_outdated; /* END_HOLD: another hold has begun, so the command is skipped */
+        const Quark__Version__V1__EndMovesRequest *end_moves;
+        const Quark__Version__V1__MoveActorRequest *move_actor;
+    };
+};
+
+#endif

@@ -1,0 +1,352 @@
+/* Puts back the decisions that the store lost (decisions.h). Rollouts and audit entries are in one change, so another tracker
+ * that sees an entry also sees what it is about. The command is alone in its batch. */
+#include "base/check.h"
+#include "base/message.h"
+#include "rules/address.h"
+#include "server/propose/audit.h"
+#include "server/mirror/audit_view.h"
+#include "server/record/change_fields.h"
+#include "server/mirror/rollout_record.h"
+
+typedef Quark__Version__V1__Rollout rollout_message;
+typedef Quark__Version__V1__ActorTypeState state_message;
+
+/* ---- silos ---- */
+
+/* A silo while it is put back. */
+struct silo_edit {
+    struct draft *draft;
+    const struct lost_silo *lost;
+    const struct registry_silo
+        *known; /* as the tracker last saw it; NULL: it has not registered since the loss before */
+    const struct registry_silo *stored; /* NULL: the store has no record */
+    bool drains;                        /* after this change */
+};
+
+static bool lives(const struct registry_silo *silo)
+{
+    return silo != NULL && silo->status != PLACEMENT_DEAD;
+}
+
+static qvt_status cancel_drain(struct silo_edit *edit, const struct registry_drain *known, struct registry_drain stored)
+{
+    if (stored.image == NULL || stored.started_at_us > known->started_at_us ||
+        (!drain_is_open(stored.phase) && !edit->drains)) {
+        return QVT_OK;
+    }
+    edit->drains = false;
+    draft_enter_phase(edit->draft, &stored, DRAIN_CANCELLED);
+    return draft_put_drain(edit->draft, &stored);
+}
+
+/* The instance that was to drain. */
+static qvt_slice instance_of(const struct silo_edit *edit, const struct registry_drain *drain)
+{
+    bool is_known = edit->known != NULL && edit->known->incarnation == drain->incarnation;
+    return is_known ? edit->known->instance_id : drain->instance_id;
+}
+
+/* Whether the silo has registered since the drain's incarnation began. Without an instance id, a silo goes on with whichever
+ * incarnation the store has. */
+static bool has_registered(const struct silo_edit *edit, const struct registry_drain *drain)
+{
+    return lives(edit->stored) &&
+           (edit->stored->incarnation >= drain->incarnation || instance_of(edit, drain).len == 0);
+}
+
+/* Whether the store's record of a drain says as much as the tracker knows, or more. */
+static bool is_drain_settled(const struct silo_edit *edit, const struct registry_drain *known,
+                             const struct registry_drain *stored)
+{
+    if (edit->drains || stored->image == NULL || stored->started_at_us != known->started_at_us) {
+        return edit->drains || stored->started_at_us > known->started_at_us;
+    }
+    if (drain_is_open(stored->phase)) {
+        bool has_silo = lives(edit->stored) && edit->stored->incarnation == stored->incarnation;
+        bool is_behind =
+            stored->phase == DRAIN_QUEUED && (known->phase != DRAIN_QUEUED || known->forced > stored->forced);
+        return (stored->awaited_until_us != 0 ? !has_registered(edit, stored) : has_silo) && !is_behind;
+    }
+    /* An older tracker copies drains into an emptied store, and ends them there because their silos are missing. */
+    bool is_copy = edit->lost->was_emptied && !stored->was_put_back;
+    return !is_copy || (stored->phase != DRAIN_LOST && stored->phase != known->phase);
+}
+
+/* Callers may have been sent to the silo since the loss, so a drain that had begun is announced again. */
+static qvt_status renew_drain(struct silo_edit *edit, struct registry_drain drain)
+{
+    struct draft *draft = edit->draft;
+    const struct registry_silo *known = edit->known;
+    const struct registry_silo *stored = edit->stored;
+    bool is_of_known = known != NULL && known->incarnation == drain.incarnation;
+    bool is_there = has_registered(edit, &drain);
+    if (!is_there && is_of_known && !lives(known)) {
+        return QVT_OK;
+    }
+    drain.instance_id = instance_of(edit, &drain);
+    drain.was_put_back = true;
+    if (is_there && drain_is_of_another(&drain, stored)) {
+        draft_enter_phase(draft, &drain, DRAIN_LOST);
+        return draft_put_drain(draft, &drain);
+    }
+    draft_enter_phase(draft, &drain, drain.phase == DRAIN_QUEUED ? DRAIN_QUEUED : DRAIN_ANNOUNCED);
+    if (is_there) {
+        drain.incarnation = stored->incarnation;
+        edit->drains = drain.phase != DRAIN_QUEUED;
+    } else {
+        uint32_t lease_ms = is_of_known ? known->lease_ttl_ms : draft->batch->registry->limits.lease_default_ms;
+        drain.awaited_until_us = draft->now_us + (int64_t)lease_ms * 1000;
+    }
+    return draft_put_drain(draft, &drain);
+}
+
+static qvt_status put_drain(struct silo_edit *edit)
+{
+    const struct registry_drain known = drain_view(edit->lost->drain);
+    const struct registry_drain stored = drain_view(batch_image(edit->draft->batch, RECORD_DRAIN, known.silo_id));
+    if (known.phase == DRAIN_CANCELLED) {
+        return cancel_drain(edit, &known, stored);
+    }
+    /* A drain that ended with its silo matters only while the store takes that process for alive. */
+    bool has_ended = !drain_is_open(known.phase) && !registry_silo_drains(edit->known);
+    if (has_ended && !(lives(edit->stored) && edit->stored->incarnation == known.incarnation)) {
+        return QVT_OK;
+    }
+    return is_drain_settled(edit, &known, &stored) ? QVT_OK : renew_drain(edit, known);
+}
+
+/* The mark of a DEAD record holds when the silo registers again. */
+static qvt_status put_dead_silo(struct draft *draft, const struct registry_silo *known)
+{
+    const struct silo_patch patch = {.fields = SILO_PATCH_STATUS, .status = PLACEMENT_DEAD};
+    struct registry_silo dead = *known;
+    dead.set = NULL; /* in the index of the lost history, which may be freed before the change is applied */
+    return known->mark == PLACEMENT_SCHEDULING_UNSPECIFIED ? QVT_OK : draft_patch_silo(draft, &dead, &patch);
+}
+
+static qvt_status patch_silo(const struct silo_edit *edit)
+{
+    const struct lost_silo *lost = edit->lost;
+    struct registry_silo silo = *edit->stored;
+    struct silo_patch patch = {.fields = 0, .was_ready = true};
+    silo.mark = lost->has_mark ? edit->known->mark : silo.mark;
+    if (edit->drains != registry_silo_drains(&silo)) {
+        patch.fields = SILO_PATCH_SCHEDULING;
+        patch.scheduling = edit->drains ? PLACEMENT_DRAINING : address_scheduling_after(silo.mark);
+        silo_end_displacement(&silo, &patch, false);
+    } else if (silo.mark != edit->stored->mark) {
+        patch.fields = SILO_PATCH_SCHEDULING;
+        patch.scheduling =
+            silo.scheduling == PLACEMENT_DRAINING ? PLACEMENT_DRAINING : address_scheduling_after(silo.mark);
+    }
+    if (lost->has_ready && !silo.was_ready && qvt_slice_equal(silo.versions, edit->known->versions)) {
+        patch.fields |= SILO_PATCH_WAS_READY;
+    }
+    return patch.fields == 0 ? QVT_OK : draft_patch_silo(edit->draft, &silo, &patch);
+}
+
+static qvt_status put_silo(struct draft *draft, const struct lost_silo *lost)
+{
+    struct registry_silo room;
+    struct silo_edit edit = {
+        .draft = draft,
+        .lost = lost,
+        .known = lost->silo == NULL ? NULL : silo_view_of(lost->silo, &room),
+        .stored = batch_silo(draft->batch, image_key(lost->silo != NULL ? lost->silo : lost->drain)),
+    };
+    if (edit.known == NULL && (lost->has_mark || lost->has_ready)) {
+        return QVT_DATA_LOSS;
+    }
+    edit.drains = registry_silo_drains(edit.stored);
+    QVT_TRY(lost->has_drain && draft_may_put_upgrades(draft) ? put_drain(&edit) : QVT_OK);
+    if (edit.stored == NULL) {
+        return lost->has_mark ? put_dead_silo(draft, edit.known) : QVT_OK;
+    }
+    return patch_silo(&edit);
+}
+
+/* ---- rollouts ---- */
+
+/* The index of the draft's own put of the record; put_count: it has none. */
+static size_t find_put(const struct draft *draft, uint32_t kind, qvt_slice key)
+{
+    size_t i = 0;
+    while (i < draft->change.put_count &&
+           (image_kind(draft->change.puts[i]) != kind || !qvt_slice_equal(image_key(draft->change.puts[i]), key))) {
+        i++;
+    }
+    return i;
+}
+
+/* The state of the type as the draft leaves it; NULL: it has none. */
+static const state_message *find_state(const struct draft *draft, qvt_slice actor_type)
+{
+    size_t index = find_put(draft, RECORD_ACTOR_TYPE, actor_type);
+    const struct image *image = index < draft->change.put_count
+                                    ? draft->change.puts[index]
+                                    : batch_image(draft->batch, RECORD_ACTOR_TYPE, actor_type);
+    return image == NULL ? NULL : image_message(image);
+}
+
+static bool is_in_another(const state_message *state, uint64_t number)
+{
+    return state != NULL && state->rollout != 0 && state->rollout != PLACEMENT_OVERFLOW && state->rollout != number;
+}
+
+/* The rollout has the number under which it comes back. If it was not the type's last one, it only leaves the type. */
+static qvt_status put_state(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
+                            const Quark__Version__V1__RolloutType *type)
+{
+    qvt_slice actor_type = qvt_slice_text(type->actor_type);
+    const state_message *stored = find_state(draft, actor_type);
+    const struct image *known = images_find(&lost->states, RECORD_ACTOR_TYPE, actor_type);
+    enum rollout_state phase = rollout_state_of(lost->image);
+    if (is_in_another(stored, rollout->number) ||
+        (known == NULL && (stored == NULL || stored->rollout != rollout->number || rollout_is_open(phase)))) {
+        return QVT_OK;
+    }
+    state_message *state = message_clone(&draft->batch->memory, known != NULL ? image_message(known) : &stored->base);
+    char *nothing = draft_text(draft, qvt_slice_make(NULL, 0));
+    if (state == NULL || nothing == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    if (rollout_is_open(phase)) {
+        state->rollout = rollout->number;
+    } else if (known == NULL) {
+        state->current_version = phase == ROLLOUT_COMPLETED ? rollout->target_version : type->from_version;
+        state->target_version = nothing;
+        state->rollout = state->basis_points = 0;
+    }
+    if (lost->keeps_floor) {
+        state->state_floor = stored == NULL ? 0 : stored->state_floor;
+    }
+    size_t index = find_put(draft, RECORD_ACTOR_TYPE, actor_type);
+    if (index < draft->change.put_count) {
+        draft_take_back(draft, index);
+    }
+    return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, actor_type, &state->base);
+}
+
+/* The numbers that rollouts and rollbacks have taken. */
+struct numbers {
+    uint64_t last_rollout;
+    uint64_t last;
+};
+
+/* The store's record of the same rollout, or NULL. Raises the numbers to those of the store. */
+static const struct image *find_stored(const struct registry *registry, uint64_t identity, struct numbers *numbers)
+{
+    const struct image *found = NULL;
+    const struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
+    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
+         image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image))) {
+        uint64_t number = ((const rollout_message *)image_message(image))->number;
+        found = audit_rollout_identity(image_value(image)) == identity ? image : found;
+        numbers->last_rollout = number > numbers->last_rollout ? number : numbers->last_rollout;
+        numbers->last = rollout_last_number(image) > numbers->last ? rollout_last_number(image) : numbers->last;
+    }
+    return found;
+}
+
+/* A rollback is final. A rollout that nobody stopped keeps the steps that it has taken since. */
+static bool is_rollout_settled(enum rollout_state known, enum rollout_state stored)
+{
+    bool went_on = known == ROLLOUT_RUNNING || known == ROLLOUT_COMPLETED;
+    return stored == ROLLOUT_ROLLED_BACK || (went_on && (stored == known || stored == ROLLOUT_COMPLETED));
+}
+
+/* A rollout keeps its numbers, unless the store has given them again. */
+static void number_rollout(rollout_message *rollout, const struct image *stored, struct numbers *numbers)
+{
+    if (stored != NULL) {
+        rollout->number = ((const rollout_message *)image_message(stored))->number;
+    } else {
+        rollout->number = rollout->number > numbers->last_rollout ? rollout->number : numbers->last + 1;
+        numbers->last_rollout = rollout->number;
+    }
+    numbers->last = rollout->number > numbers->last ? rollout->number : numbers->last;
+    if (rollout->rolled_back_as != 0) {
+        numbers->last = rollout->rolled_back_as > numbers->last ? rollout->rolled_back_as : numbers->last + 1;
+        rollout->rolled_back_as = numbers->last;
+    }
+}
+
+static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lost, struct numbers *numbers)
+{
+    char key[ROLLOUT_KEY_MAX];
+    enum rollout_state phase = rollout_state_of(lost->image);
+    const struct image *stored = find_stored(draft->batch->registry, lost->identity, numbers);
+    if (stored != NULL && is_rollout_settled(phase, rollout_state_of(stored))) {
+        return QVT_OK;
+    }
+    rollout_message *rollout = message_clone(&draft->batch->memory, image_message(lost->image));
+    if (rollout == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    number_rollout(rollout, stored, numbers);
+    bool is_followed = lost->is_followed;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const state_message *state = find_state(draft, qvt_slice_text(rollout->actor_types[i]->actor_type));
+        is_followed = is_followed || is_in_another(state, rollout->number);
+    }
+    if (is_followed && rollout_is_open(phase)) {
+        return QVT_OK;
+    }
+    /* Under a new number, it would hide the rollout that follows it. */
+    if (stored != NULL || !is_followed) {
+        QVT_TRY(draft_put_message(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
+                                  &rollout->base));
+    }
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        QVT_TRY(put_state(draft, lost, rollout, rollout->actor_types[i]));
+    }
+    return QVT_OK;
+}
+
+/* ---- the change ---- */
+
+static qvt_status put_entry(struct draft *draft, struct image *image, struct table *index)
+{
+    const struct audit_view entry = audit_view(image);
+    if (audit_index_find(index, &entry) != NULL) {
+        return QVT_OK;
+    }
+    QVT_TRY(table_reserve(index, 1));
+    table_add(index, entry.identity, image);
+    return audit_put_again(draft, image);
+}
+
+static qvt_status put_entries(struct draft *draft, const struct decisions *decisions)
+{
+    struct table index = {NULL, 0, 0};
+    qvt_status status = decisions->entry_count == 0 ? QVT_OK : audit_index_new(&index, draft->batch->registry);
+    for (size_t i = 0; status == QVT_OK && i < decisions->entry_count; i++) {
+        status = put_entry(draft, decisions->entries[i], &index);
+    }
+    table_deinit(&index);
+    return status;
+}
+
+qvt_status propose_put_back(struct draft *draft, const struct put_back *command, struct proposal *out)
+{
+    const struct decisions *decisions = command->decisions;
+    const struct lost_silo *silo;
+    struct numbers numbers = {0, 0};
+    size_t cursor = 0;
+    bool has_decision = decisions->rollout_count > 0 || decisions->entry_count > 0;
+    while ((silo = table_next(&decisions->silos, &cursor)) != NULL &&
+           draft->bytes < draft->batch->registry->limits.bulk_bytes) {
+        has_decision = has_decision || silo->has_mark || silo->has_drain;
+        QVT_TRY(put_silo(draft, silo));
+    }
+    *command->is_whole = silo == NULL;
+    if (*command->is_whole && draft_may_put_upgrades(draft)) {
+        for (size_t i = 0; i < decisions->rollout_count; i++) {
+            QVT_TRY(put_rollout(draft, &decisions->rollouts[i], &numbers));
+        }
+        QVT_TRY(put_entries(draft, decisions));
+    }
+    draft->change.who = qvt_slice_text("qvtd");
+    draft->change.why = qvt_slice_text("the store lost writes that a tracker still knew");
+    return draft_commit(draft, has_decision ? CHANGE_DECISIONS_PUT_BACK : CHANGE_SILO_READY, out);
+}

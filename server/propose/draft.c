@@ -1,0 +1,361 @@
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/array.h"
+#include "base/check.h"
+#include "base/message.h"
+#include "base/wire.h"
+#include "base/utf8.h"
+#include "rules/etag.h"
+#include "rules/watch_names.h"
+#include "server/propose/audit.h"
+#include "server/record/change_fields.h"
+#include "server/propose/request_hash.h"
+
+#define WHO_MAX 1024u
+#define REQUEST_ID_MAX 128u
+
+void draft_init(struct draft *draft, struct batch *batch, int64_t now_us, const struct entropy *entropy,
+                qvt_error *error)
+{
+    *draft = (struct draft){.batch = batch, .now_us = now_us, .error = error};
+    draft->change.position = batch->head;
+    if (batch->head.revision == 0) {
+        position_make_store_id(draft->change.position.store_id, entropy);
+    }
+    draft->change.position.revision = batch->head.revision + 1;
+    draft->change.position.token = entropy_u64(entropy);
+    draft->change.previous_token = batch->head.token;
+    draft->change.time_us = now_us;
+    position_format(draft->etag, draft->change.position.revision, draft->change.position.token);
+}
+
+void draft_deinit(struct draft *draft)
+{
+    overlays_free(draft->overlays);
+    for (size_t i = 0; i < draft->change.put_count; i++) {
+        image_unref(draft->change.puts[i]);
+    }
+    free(draft->change.puts);
+    free(draft->change.deletes);
+    free(draft->change.previous_types);
+}
+
+static qvt_status describe(struct draft *draft, const struct write_meta *meta)
+{
+    struct change *change = &draft->change;
+    QVT_TRY(validate_text(meta->who, WHO_MAX, "who", draft->error));
+    QVT_TRY(validate_text(meta->why, WHO_MAX, "why", draft->error));
+    QVT_TRY(validate_text(meta->request_id, REQUEST_ID_MAX, "request_id", draft->error));
+    change->who = qvt_slice_text(meta->who);
+    change->why = qvt_slice_text(meta->why);
+    change->request_id = qvt_slice_text(meta->request_id);
+    draft->if_match = meta->if_match;
+    return change->request_id.len == 0 ? QVT_OK
+                                       : request_hash(meta->request, &draft->batch->scratch, &change->request_hash);
+}
+
+static bool touches(const struct change *change, uint32_t kind, qvt_slice key, struct image **image)
+{
+    for (size_t i = 0; i < change->put_count; i++) {
+        if (image_kind(change->puts[i]) == kind && qvt_slice_equal(image_key(change->puts[i]), key)) {
+            *image = change->puts[i];
+            return true;
+        }
+    }
+    for (size_t i = 0; i < change->delete_count; i++) {
+        if (change->deletes[i].kind == kind && qvt_slice_equal(change->deletes[i].key, key)) {
+            *image = NULL;
+            return true;
+        }
+    }
+    return false;
+}
+
+qvt_status draft_begin(struct draft *draft, const struct write_meta *meta, uint32_t kind, qvt_slice key,
+                       struct proposal *out)
+{
+    QVT_TRY(describe(draft, meta));
+    qvt_slice request_id = draft->change.request_id;
+    const struct change *before = request_id.len == 0 ? NULL : batch_request(draft->batch, request_id);
+    struct image *image = NULL;
+    if (before == NULL) {
+        return QVT_OK;
+    }
+    bool asks_the_same = before->request_hash == 0 || before->request_hash == draft->change.request_hash;
+    if (!touches(before, kind, key, &image) || !asks_the_same) {
+        return qvt_error_field(draft->error, "request_id",
+                               "\"%s\" was used for another write, at revision %" PRIu64 ": each write needs its own",
+                               meta->request_id, before->position.revision);
+    }
+    draft->repeats = true;
+    draft_keep(draft, image, out);
+    if (strcmp(before->position.store_id, draft->batch->head.store_id) == 0) {
+        out->position = before->position;
+    }
+    return QVT_OK;
+}
+
+qvt_status draft_match(struct draft *draft, qvt_slice etag)
+{
+    if (etag_meets(draft->if_match, etag)) {
+        return QVT_OK;
+    }
+    qvt_error_set(draft->error, QVT_ABORTED, "ETAG_MISMATCH", "if_match is \"%s\", the record's etag is \"%.*s\"",
+                  UTF8_SHORT_TEXT(draft->if_match), (int)etag.len, (const char *)etag.data);
+    qvt_error_fact(draft->error, "etag", "%.*s", (int)etag.len, (const char *)etag.data);
+    return QVT_ABORTED;
+}
+
+qvt_status draft_need_upgrades(const struct draft *draft)
+{
+    if (draft_may_put_upgrades(draft)) {
+        return QVT_OK;
+    }
+    return qvt_error_set(
+        draft->error, QVT_FAILED_PRECONDITION, "STORE_FORMAT",
+        "the records in Redis have a format that older trackers can read, and this needs a newer one: if every "
+        "qvtd of the cluster is new enough, run `qvtctl store upgrade --yes`");
+}
+
+struct buf *draft_value(struct draft *draft)
+{
+    buf_clear(&draft->batch->scratch);
+    return &draft->batch->scratch;
+}
+
+/* image NULL: a deletion. */
+static qvt_status add_overlay(struct draft *draft, struct image *image)
+{
+    struct overlay *overlay = malloc(sizeof *overlay);
+    if (overlay == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    overlay->next = draft->overlays;
+    overlay->image = image;
+    if (image != NULL) {
+        overlay->name = (struct change_key){image_kind(image), image_key(image)};
+    }
+    draft->overlays = overlay;
+    return QVT_OK;
+}
+
+qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key, const void *source)
+{
+    struct change *change = &draft->change;
+    if (record_is_for_upgrades(kind)) {
+        QVT_TRY(draft_need_upgrades(draft));
+    }
+    struct image **puts = array_grow(change->puts, change->put_count, sizeof(struct image *));
+    if (puts == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    change->puts = puts;
+    struct image **image = &puts[change->put_count];
+    struct image_origin origin = {change->position.revision, change->time_us};
+    QVT_TRY(image_new_encoded(image, kind, field, key, buf_slice(&draft->batch->scratch), source, origin));
+    draft->bytes += image_size_bytes(*image);
+    change->put_count++;
+    return add_overlay(draft, *image);
+}
+
+qvt_status draft_put_silo(struct draft *draft, qvt_slice silo_id, const struct registry_silo *view)
+{
+    QVT_TRY(draft_put(draft, RECORD_SILO, RECORD_FIELD_SILO, silo_id, NULL));
+    struct overlay *overlay = draft->overlays;
+    overlay->silo = *view;
+    silo_view_settle(&overlay->silo, overlay->image, draft->batch->scratch.data);
+    image_lend_silo(overlay->image, &overlay->silo);
+    return QVT_OK;
+}
+
+void draft_take_back(struct draft *draft, size_t index)
+{
+    struct change *change = &draft->change;
+    struct image *image = change->puts[index];
+    change->put_count--;
+    memmove(&change->puts[index], &change->puts[index + 1], (change->put_count - index) * sizeof(struct image *));
+    draft->bytes -= image_size_bytes(image);
+    struct overlay **link = &draft->overlays;
+    while ((*link)->image != image) {
+        link = &(*link)->next;
+    }
+    struct overlay *overlay = *link;
+    *link = overlay->next;
+    overlay->next = NULL;
+    overlays_free(overlay);
+    image_unref(image);
+}
+
+/* The field with this number in the struct of a message. */
+static void *member(ProtobufCMessage *message, unsigned number)
+{
+    return (uint8_t *)message + protobuf_c_message_descriptor_get_field(message->descriptor, number)->offset;
+}
+
+qvt_status draft_put_message(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
+                             ProtobufCMessage *message)
+{
+    *(char **)member(message, RECORD_ETAG) = draft->etag;
+    return draft_put_note(draft, kind, field, key, message);
+}
+
+qvt_status draft_put_note(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key, ProtobufCMessage *message)
+{
+    struct buf *value = draft_value(draft);
+    *(uint64_t *)member(message, RECORD_MOD_REVISION) = draft->change.position.revision;
+    QVT_TRY(buf_reserve(value, protobuf_c_message_get_packed_size(message)));
+    value->len = protobuf_c_message_pack(message, value->data);
+    return draft_put(draft, kind, field, key, message);
+}
+
+char *draft_text(struct draft *draft, qvt_slice text)
+{
+    char *copy = arena_alloc(&draft->batch->memory, text.len + 1);
+    if (copy != NULL) {
+        copy[text.len] = '\0';
+    }
+    return copy == NULL || text.len == 0 ? copy : memcpy(copy, text.data, text.len);
+}
+
+qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t number, const char *text)
+{
+    Quark__Version__V1__Setting setting;
+    quark__version__v1__setting__init(&setting);
+    setting.name = draft_text(draft, qvt_slice_text(name));
+    setting.number = number;
+    setting.text = draft_text(draft, qvt_slice_text(text));
+    if (setting.name == NULL || setting.text == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    return draft_put_message(draft, RECORD_SETTING, RECORD_FIELD_SETTING, qvt_slice_text(name), &setting.base);
+}
+
+qvt_status draft_put_again(struct draft *draft, const struct image *image)
+{
+    const struct silo_patch nothing = {.fields = 0};
+    if (image_message(image) != NULL) {
+        ProtobufCMessage *message = message_clone(&draft->batch->memory, image_message(image));
+        return message == NULL
+                   ? QVT_NO_MEMORY
+                   : draft_put_message(draft, image_kind(image), image_field(image), image_key(image), message);
+    }
+    QVT_TRY(silo_image_patch(image, &nothing, draft->change.position.revision, draft->etag, draft_value(draft), NULL));
+    return draft_put(draft, image_kind(image), image_field(image), image_key(image), NULL);
+}
+
+qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *silo, const struct silo_patch *patch)
+{
+    struct silo_patch full = *patch;
+    full.mark = silo->mark;
+    if ((patch->fields & SILO_PATCH_SCHEDULING) == 0) {
+        full.scheduling = silo->scheduling;
+    }
+    if ((patch->fields & SILO_PATCH_STATUS) != 0 && patch->status == PLACEMENT_DEAD) {
+        full.dead_since_us = draft->now_us;
+        if (full.scheduling == PLACEMENT_DRAINING && silo->mark != PLACEMENT_SCHEDULING_UNSPECIFIED) {
+            /* The drain ends with the incarnation, and what operators had set holds again. */
+            full.fields |= SILO_PATCH_SCHEDULING;
+            full.scheduling = silo->mark;
+        }
+    }
+    struct registry_silo view = {.image = NULL};
+    uint64_t revision = draft->change.position.revision;
+    QVT_TRY(silo_image_patch(silo->image, &full, revision, draft->etag, draft_value(draft), &view));
+    if ((patch->fields & SILO_PATCH_VERSIONS) == 0) {
+        silo_versions_keep(&view, silo);
+    } else {
+        QVT_TRY(silo_versions_copy(&view, &patch->versions, &draft->batch->memory));
+    }
+    return draft_put_silo(draft, silo->id, &view);
+}
+
+static bool next_said(qvt_slice *rest, struct wire_field *field)
+{
+    while (wire_next(rest, field)) {
+        if (field->number != RECORD_MOD_REVISION && field->number != RECORD_ETAG) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool draft_says_nothing(const struct draft *draft, const struct image *record)
+{
+    QVT_ASSERT(draft->change.put_count > 0);
+    qvt_slice left = image_value(draft->change.puts[draft->change.put_count - 1]);
+    qvt_slice right = image_value(record);
+    struct wire_field a;
+    struct wire_field b;
+    bool more = true;
+    while (more) {
+        more = next_said(&left, &a);
+        if (more != next_said(&right, &b) || (more && !qvt_slice_equal(a.raw, b.raw))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+qvt_status draft_delete(struct draft *draft, uint32_t kind, qvt_slice key)
+{
+    struct change *change = &draft->change;
+    struct change_key *deletes = array_grow(change->deletes, change->delete_count, sizeof *deletes);
+    if (deletes == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    change->deletes = deletes;
+    deletes[change->delete_count++] = (struct change_key){kind, key};
+    return add_overlay(draft, NULL);
+}
+
+qvt_status draft_note_types(struct draft *draft, const struct registry_silo *silo)
+{
+    struct change *change = &draft->change;
+    struct silo_versions versions = silo_versions_of(silo);
+    struct silo_view_version version;
+    while (silo_versions_next(&versions, &version)) {
+        qvt_slice *types = array_grow(change->previous_types, change->previous_type_count, sizeof *types);
+        if (types == NULL) {
+            return QVT_NO_MEMORY;
+        }
+        change->previous_types = types;
+        types[change->previous_type_count++] = version.actor_type;
+        draft->bytes += version.actor_type.len;
+    }
+    return QVT_OK;
+}
+
+qvt_status draft_commit(struct draft *draft, uint32_t event, struct proposal *out)
+{
+    struct change *change;
+    struct watch_names types = {draft->change.previous_types, draft->change.previous_type_count};
+    if (draft->change.put_count + draft->change.delete_count == 0) {
+        draft_keep(draft, NULL, out);
+        return QVT_OK;
+    }
+    bool has_answer = draft->change.put_count > 0;
+    QVT_TRY(audit_put(draft, event));
+    QVT_TRY(draft_follow_crashes(draft, event));
+    QVT_TRY(draft_follow_drains(draft, event));
+    watch_names_sort(&types);
+    draft->change.previous_type_count = types.count;
+    draft->change.event = event;
+    QVT_TRY(change_new(&change, &draft->change));
+    qvt_status status = batch_add(draft->batch, change, &draft->overlays);
+    if (status != QVT_OK) {
+        change_unref(change);
+        return status;
+    }
+    out->change = change;
+    out->image = has_answer ? image_ref(change->puts[0]) : NULL;
+    out->position = change->position;
+    return QVT_OK;
+}
+
+void draft_keep(const struct draft *draft, struct image *image, struct proposal *out)
+{
+    out->image = image == NULL ? NULL : image_ref(image);
+    out->position = draft->batch->head;
+}

@@ -1,0 +1,123 @@
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/check.h"
+#include "server/propose/audit.h"
+#include "server/mirror/homes.h"
+
+/* How much longer a patch may make a record: flags, the etag, the time when the silo died. */
+#define PATCH_GROWTH 64u
+
+/* Whether the bulk change has room for one more silo that adds so many bytes; at least one always fits. */
+static bool has_room(const struct draft *draft, size_t bytes)
+{
+    const struct registry_limits *limits = &draft->batch->registry->limits;
+    size_t count = draft->change.put_count + draft->change.delete_count;
+    return count < limits->bulk_silos && (count == 0 || draft->bytes + bytes <= limits->bulk_bytes);
+}
+
+/* Whether the mark says something new. It means nothing if its incarnation was superseded or is DEAD. */
+static bool is_news(const struct registry_silo *silo, const struct silo_mark *mark, unsigned field)
+{
+    if (silo == NULL || silo->incarnation != mark->incarnation || silo->status == PLACEMENT_DEAD) {
+        return false;
+    }
+    return field == SILO_PATCH_STATUS || mark->value != (field == SILO_PATCH_SUSPECT ? silo->suspect : silo->unhealthy);
+}
+
+static qvt_status mark_silos(struct draft *draft, const struct silo_marks *marks, unsigned field)
+{
+    for (size_t i = 0; i < marks->count; i++) {
+        const struct silo_mark *mark = &marks->silos[i];
+        const struct registry_silo *silo = batch_silo(draft->batch, mark->silo_id);
+        bool ends_homes = field == SILO_PATCH_STATUS && mark->value && registry_silo_homed(silo) != HOMED_NOT;
+        const struct silo_patch patch = {
+            .fields = field | (ends_homes ? SILO_PATCH_LEASE_OVER : 0u),
+            .status = PLACEMENT_DEAD,
+            .suspect = mark->value,
+            .unhealthy = mark->value,
+        };
+        if (!is_news(silo, mark, field)) {
+            continue;
+        }
+        if (!has_room(draft, image_size_bytes(silo->image) + PATCH_GROWTH)) {
+            break;
+        }
+        QVT_TRY(draft_patch_silo(draft, silo, &patch));
+    }
+    return QVT_OK;
+}
+
+qvt_status propose_marks(struct draft *draft, const struct silo_marks *marks, unsigned field, enum change_event event,
+                         struct proposal *out)
+{
+    QVT_TRY(mark_silos(draft, marks, field));
+    return draft_commit(draft, event, out);
+}
+
+/* Deletes those of these `count` silos that are forgotten. Silos that the batch has touched are left for the next purge: the
+ * registry's list does not know their new state. */
+static qvt_status purge(struct draft *draft, const struct list *dead, bool is_marked, uint32_t count)
+{
+    for (struct list *node = dead->next; node != dead && has_room(draft, 0); node = node->next) {
+        const struct silo *silo = LIST_ENTRY(node, struct silo, dead_link);
+        if (!limits_forget_dead(&draft->batch->registry->limits, is_marked, count, silo->view.dead_since_us,
+                                draft->now_us)) {
+            break;
+        }
+        if (!batch_has_overlay(draft->batch, RECORD_SILO, silo->view.id)) {
+            QVT_TRY(draft_delete(draft, RECORD_SILO, silo->view.id));
+            QVT_TRY(draft_note_types(draft, &silo->view));
+            count--;
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status propose_purge(struct draft *draft, struct proposal *out)
+{
+    const struct registry *registry = draft->batch->registry;
+    uint32_t marked = registry->counts.dead_marked;
+    uint32_t dead = registry->counts.silos_by_status[PLACEMENT_DEAD] - marked;
+    QVT_TRY(purge(draft, &registry->dead, false, dead));
+    QVT_TRY(purge(draft, &registry->dead_marked, true, marked));
+    if (draft->change.delete_count > 0) {
+        QVT_TRY(draft_put_setting(draft, SETTING_INCARNATION_FLOOR, draft->batch->last_incarnation, ""));
+    }
+    return draft_commit(draft, CHANGE_SILO_PURGED, out);
+}
+
+qvt_status propose_pause(struct draft *draft, const struct silo_marks *marks, struct proposal *out)
+{
+    if (batch_image(draft->batch, RECORD_SETTING, qvt_slice_text(SETTING_EXPIRY_PAUSED)) != NULL) {
+        draft_keep(draft, NULL, out);
+        return QVT_OK;
+    }
+    char why[160];
+    (void)snprintf(why, sizeof why, "%zu silos fell silent at once; until enough are back, for at most %" PRId64 " s",
+                   marks->count, draft->batch->registry->limits.preserve_max_us / 1000000);
+    draft->change.why = qvt_slice_text(why);
+    QVT_TRY(draft_put_setting(draft, SETTING_EXPIRY_PAUSED, (uint64_t)draft->now_us, ""));
+    QVT_TRY(mark_silos(draft, marks, SILO_PATCH_SUSPECT));
+    return draft_commit(draft, CHANGE_EXPIRY_PAUSED, out);
+}
+
+qvt_status propose_resume(struct draft *draft, const Quark__Version__V1__ResumeExpiryRequest *request,
+                          struct proposal *out)
+{
+    qvt_slice name = qvt_slice_text(SETTING_EXPIRY_PAUSED);
+    if (request == NULL) {
+        draft->change.why = qvt_slice_text("enough silos are back, or the pause has lasted as long as it may");
+    } else {
+        struct write_meta meta = {&request->base, request->request_id, "", request->who, request->why};
+        QVT_TRY(draft_begin(draft, &meta, RECORD_SETTING, name, out));
+        if (draft->repeats) {
+            return QVT_OK;
+        }
+        draft->audit = AUDIT_FIRST;
+    }
+    if (batch_image(draft->batch, RECORD_SETTING, name) != NULL) {
+        QVT_TRY(draft_delete(draft, RECORD_SETTING, name));
+    }
+    return draft_commit(draft, CHANGE_EXPIRY_RESUMED, out);
+}

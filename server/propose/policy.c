@@ -1,0 +1,256 @@
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "server/propose/audit.h"
+#include "server/record/change_fields.h"
+#include "rules/range.h"
+
+#define OTHER_CONTENTS(name) QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_##name
+#define BASIS_POINTS_MAX 10000u
+
+typedef Quark__Version__V1__Policy policy_message;
+typedef Quark__Version__V1__SetPolicyRequest set_request;
+typedef Quark__Version__V1__DeletePolicyRequest delete_request;
+
+static qvt_status validate_range(const char *text, qvt_error *error)
+{
+    struct range range;
+    const char *why;
+    qvt_slice slice = qvt_slice_text(text);
+    if (slice.len == 0 || range_parse(&range, slice, &why) == QVT_OK) {
+        return QVT_OK;
+    }
+    return qvt_error_field(error, "policy.range", "\"%s\" is no range: %s", UTF8_SHORT_TEXT(text), why);
+}
+
+static qvt_status validate_ramp(const Quark__Version__V1__Ramp *ramp, qvt_error *error)
+{
+    struct semver target;
+    const char *why;
+    if (ramp == NULL) {
+        return QVT_OK;
+    }
+    if (ramp->basis_points > BASIS_POINTS_MAX) {
+        return qvt_error_field(error, "policy.ramp.basis_points", "%" PRIu32 ": 0 to %u", ramp->basis_points,
+                               BASIS_POINTS_MAX);
+    }
+    if (semver_parse(&target, qvt_slice_text(ramp->target_version), &why) != QVT_OK) {
+        return qvt_error_field(error, "policy.ramp.target_version", "\"%s\" is no version: %s",
+                               UTF8_SHORT_TEXT(ramp->target_version), why);
+    }
+    return QVT_OK;
+}
+
+qvt_status policy_check(const policy_message *policy, qvt_error *error)
+{
+    int mode = (int)policy->mode;
+    int selector = (int)policy->selector;
+    if (mode < PLACEMENT_MODE_UNSPECIFIED || mode > PLACEMENT_MODE_LAST) {
+        return qvt_error_field(error, "policy.mode", "%d: " PLACEMENT_MODE_NAMES, mode);
+    }
+    if (selector < PLACEMENT_SELECTOR_UNSPECIFIED || selector > PLACEMENT_SELECTOR_LAST) {
+        return qvt_error_field(error, "policy.selector", "%d: " PLACEMENT_SELECTOR_NAMES, selector);
+    }
+    if (selector == PLACEMENT_RAMP) {
+        return qvt_error_field(error, "policy.selector",
+                               "RAMP: leave it out, finds follow rollouts with every selector");
+    }
+    int other_contents = (int)policy->other_contents;
+    if (other_contents < OTHER_CONTENTS(UNSPECIFIED) || other_contents > OTHER_CONTENTS(REFUSE)) {
+        return qvt_error_field(error, "policy.other_contents", "%d: WARN, CORDON or REFUSE", other_contents);
+    }
+    QVT_TRY(validate_range(policy->range, error));
+    return validate_ramp(policy->ramp, error);
+}
+
+static qvt_status pick_type(const set_request *request, qvt_slice *actor_type, qvt_error *error)
+{
+    if (request->policy == NULL) {
+        return qvt_error_field(error, "policy", "missing");
+    }
+    qvt_slice outer = qvt_slice_text(request->actor_type);
+    qvt_slice inner = qvt_slice_text(request->policy->actor_type);
+    *actor_type = outer.len > 0 ? outer : inner;
+    if (outer.len > 0 && inner.len > 0 && !qvt_slice_equal(outer, inner)) {
+        return qvt_error_field(error, "policy.actor_type", "\"%s\": differs from actor_type \"%s\"",
+                               UTF8_SHORT_TEXT(request->policy->actor_type), UTF8_SHORT_TEXT(request->actor_type));
+    }
+    return actor_type->len == 0 ? QVT_OK : validate_actor_type(*actor_type, "actor_type", error);
+}
+
+/* A ramp as records have it. */
+struct ramp_record {
+    Quark__Version__V1__Ramp ramp;
+    char target[SEMVER_TEXT_MAX + 1];
+    char typed[SEMVER_TEXT_MAX + 1];
+};
+
+static Quark__Version__V1__Ramp *make_ramp(struct ramp_record *out, const Quark__Version__V1__Ramp *asked)
+{
+    struct semver_texts texts;
+    if (asked == NULL) {
+        return NULL;
+    }
+    semver_texts(&texts, qvt_slice_text(asked->target_version), qvt_slice_text(asked->typed_target_version));
+    snprintf(out->target, sizeof out->target, "%.*s", (int)texts.plain.len, (const char *)texts.plain.data);
+    snprintf(out->typed, sizeof out->typed, "%.*s", (int)texts.typed.len, (const char *)texts.typed.data);
+    out->ramp = *asked;
+    out->ramp.target_version = out->target;
+    out->ramp.typed_target_version = out->typed;
+    return &out->ramp;
+}
+
+qvt_status policy_put(struct draft *draft, const policy_message *asked, char *actor_type)
+{
+    struct ramp_record ramp;
+    policy_message policy = *asked;
+    policy.ramp = make_ramp(&ramp, asked->ramp);
+    policy.base.n_unknown_fields = 0;
+    policy.base.unknown_fields = NULL;
+    policy.actor_type = actor_type;
+    return draft_put_message(draft, RECORD_POLICY, RECORD_FIELD_POLICY, qvt_slice_text(actor_type), &policy.base);
+}
+
+/* The cluster's default before and after the change. */
+struct inheritance {
+    struct registry_policy before;
+    struct registry_policy after;
+};
+
+static bool lacks_range(const struct registry_policy *own, const struct registry_policy *general)
+{
+    struct placement_rules rules = placement_rules_in_force(&own->rules, &general->rules);
+    return rules.mode == PLACEMENT_RANGE && rules.range.len == 0;
+}
+
+/* A policy that had no range before either is not this change's fault. */
+static qvt_status check_heir(const struct inheritance *step, const struct registry_policy *heir, qvt_error *error)
+{
+    if (!lacks_range(heir, &step->after) || lacks_range(heir, &step->before)) {
+        return QVT_OK;
+    }
+    qvt_slice actor_type = heir->actor_type;
+    qvt_error_set(error, QVT_FAILED_PRECONDITION, "RANGE_INHERITED",
+                  "the policy of actor type \"%s\" has the mode RANGE and takes its range from the cluster's default: "
+                  "give it a range of its own first",
+                  UTF8_SHORT(actor_type));
+    qvt_error_fact(error, "actor_type", "%s", UTF8_SHORT(actor_type));
+    return QVT_FAILED_PRECONDITION;
+}
+
+static bool is_in(const struct images *set, qvt_slice actor_type)
+{
+    return set != NULL && images_find(set, RECORD_POLICY, actor_type) != NULL;
+}
+
+/* Those in `set` get another policy with this change. */
+static qvt_status check_heirs(const struct batch *batch, const struct inheritance *step, const struct images *set,
+                              qvt_error *error)
+{
+    const struct registry_policy *policy = registry_policy_after(batch->registry, qvt_slice_make(NULL, 0));
+    for (; policy != NULL; policy = registry_policy_next(policy)) {
+        if (!batch_has_overlay(batch, RECORD_POLICY, policy->actor_type) && !is_in(set, policy->actor_type)) {
+            QVT_TRY(check_heir(step, policy, error));
+        }
+    }
+    size_t cursor = 0;
+    const struct overlay *overlay;
+    while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
+        if (overlay->name.kind == RECORD_POLICY && overlay->name.key.len > 0 && overlay->image != NULL &&
+            !is_in(set, overlay->name.key)) {
+            struct registry_policy heir = policy_view(overlay->image);
+            QVT_TRY(check_heir(step, &heir, error));
+        }
+    }
+    return QVT_OK;
+}
+
+/* What a find for an actor type follows comes from two policies: the type's own, and the cluster's default for what that
+ * leaves open. So a change of either can leave the mode RANGE without a range, and then every such find fails. `next` is
+ * the policy that the actor type ("": the cluster's default) would get, NULL: none. */
+static qvt_status check_inheritance(const struct batch *batch, qvt_slice actor_type, struct image *next,
+                                    qvt_error *error)
+{
+    static const struct registry_policy nothing;
+    struct inheritance step;
+    struct registry_policy own = policy_view(next);
+    step.before = policy_view(batch_image(batch, RECORD_POLICY, qvt_slice_make(NULL, 0)));
+    step.after = actor_type.len == 0 ? own : step.before;
+    if (next != NULL && lacks_range(actor_type.len == 0 ? &nothing : &own, &step.after)) {
+        return qvt_error_field(error, "policy.range", "missing: the mode RANGE needs a range");
+    }
+    return actor_type.len == 0 ? check_heirs(batch, &step, NULL, error) : QVT_OK;
+}
+
+qvt_status policy_check_set(const struct batch *batch, const struct images *set, qvt_error *error)
+{
+    static const struct registry_policy nothing;
+    struct inheritance step;
+    struct image *image = images_find(set, RECORD_POLICY, qvt_slice_make(NULL, 0));
+    size_t cursor = 0;
+    step.before = policy_view(batch_image(batch, RECORD_POLICY, qvt_slice_make(NULL, 0)));
+    step.after = step.before;
+    if (image != NULL) {
+        step.after = policy_view(image);
+        QVT_TRY(check_heirs(batch, &step, set, error));
+    }
+    while ((image = table_next(&set->table, &cursor)) != NULL) {
+        if (image_kind(image) != RECORD_POLICY) {
+            continue;
+        }
+        struct registry_policy own = policy_view(image);
+        if (lacks_range(own.actor_type.len == 0 ? &nothing : &own, &step.after)) {
+            return qvt_error_field(error, "snapshot", "the policy of actor type \"%s\" has the mode RANGE and no range",
+                                   UTF8_SHORT(own.actor_type));
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status propose_set_policy(struct draft *draft, const set_request *request, struct proposal *out)
+{
+    struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
+    qvt_slice key = {NULL, 0};
+    QVT_TRY(pick_type(request, &key, draft->error));
+    QVT_TRY(draft_check_type(draft, key, "actor_type"));
+    QVT_TRY(policy_check(request->policy, draft->error));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_POLICY, key, out));
+    if (draft->repeats) {
+        return QVT_OK;
+    }
+    struct image *image = batch_image(draft->batch, RECORD_POLICY, key);
+    QVT_TRY(draft_match(draft, policy_view(image).etag));
+    QVT_TRY(policy_put(draft, request->policy,
+                       request->actor_type[0] != 0 ? request->actor_type : request->policy->actor_type));
+    QVT_TRY(check_inheritance(draft->batch, key, draft->change.puts[0], draft->error));
+    if (image != NULL && draft_says_nothing(draft, image)) {
+        draft_keep(draft, image, out);
+        return QVT_OK;
+    }
+    draft->audit = AUDIT_FIRST;
+    return draft_commit(draft, CHANGE_POLICY_SET, out);
+}
+
+qvt_status propose_delete_policy(struct draft *draft, const delete_request *request, struct proposal *out)
+{
+    struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
+    qvt_slice key = qvt_slice_text(request->actor_type);
+    if (key.len > 0) {
+        QVT_TRY(validate_actor_type(key, "actor_type", draft->error));
+    }
+    QVT_TRY(draft_begin(draft, &meta, RECORD_POLICY, key, out));
+    if (draft->repeats) {
+        return QVT_OK;
+    }
+    struct image *image = batch_image(draft->batch, RECORD_POLICY, key);
+    if (image == NULL) {
+        return draft_commit(draft, CHANGE_POLICY_DELETED, out);
+    }
+    QVT_TRY(draft_match(draft, policy_view(image).etag));
+    QVT_TRY(check_inheritance(draft->batch, key, NULL, draft->error));
+    QVT_TRY(draft_delete(draft, RECORD_POLICY, key));
+    draft->audit = AUDIT_FIRST;
+    return draft_commit(draft, CHANGE_POLICY_DELETED, out);
+}

@@ -1,0 +1,171 @@
+/* Readiness checks of silos, so that a deployment that replaces silos by itself does not outrun a rollout. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "server/propose/rollout_edit.h"
+#include "server/mirror/version_facts.h"
+
+typedef Quark__Version__V1__CheckSiloReadyRequest ready_request;
+
+/* One version of the silo, for a type that has a state. */
+struct offer {
+    struct silo_view_version shown;
+    struct semver version;
+    const struct registry_type_state *state;
+};
+
+static bool next_offer(const struct registry *registry, struct silo_versions *versions, struct offer *out)
+{
+    const char *why;
+    while (registry->type_states > 0 && silo_versions_next(versions, &out->shown)) {
+        out->state = registry_type_state(registry, out->shown.actor_type);
+        if (out->state != NULL && semver_parse(&out->version, out->shown.text, &why) == QVT_OK) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static qvt_status refuse(qvt_error *error, const struct offer *offer, const char *why)
+{
+    return qvt_error_set(error, QVT_FAILED_PRECONDITION, "NOT_READY", "actor type \"%s\" at version %s %s",
+                         UTF8_SHORT(offer->shown.actor_type), UTF8_SHORT(offer->shown.text), why);
+}
+
+qvt_status registry_check_rolled_back(const struct registry *registry, const struct registry_silo *silo,
+                                      qvt_error *error)
+{
+    struct silo_versions versions = silo_versions_of(silo);
+    struct offer offer;
+    while (next_offer(registry, &versions, &offer)) {
+        if (registry_type_was_rolled_back(offer.state, &offer.version) &&
+            !placement_is(offer.state->placement.current, &offer.version)) {
+            qvt_status status = refuse(error, &offer, "was rolled back");
+            qvt_error_fact(error, "rolled_back", "%s", UTF8_SHORT(offer.shown.text));
+            return status;
+        }
+    }
+    return QVT_OK;
+}
+
+/* Whether a type of the silo has fewer living silos of the target than it needs, or has no other silos that could be kept. */
+static bool is_needed(const struct registry *registry, const struct registry_silo *silo, const rollout_message *rollout,
+                      const struct rollout_view *view, const struct semver *target)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct rollout_plan_type *type = &view->types[i];
+        qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
+        if (placement_is(registry_silo_semver(registry, silo, actor_type), target) &&
+            (type->target.living < rollout_silos_needed(type, rollout_share_ahead(&view->question)) ||
+             registry_version_facts(registry, actor_type, target).others.living == 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Why the rollout lets no new silo in; NULL: it does. */
+static const char *find_hold(const rollout_message *rollout)
+{
+    if (rollout->state != QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_RUNNING) {
+        return rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_PAUSED ? "is paused" : "is frozen";
+    }
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        if (rollout->actor_types[i]->suspicion != NULL) {
+            return "waits for fresh calls to confirm or clear a suspicion";
+        }
+    }
+    return NULL;
+}
+
+/* The same for what only the tracker knows. Each silo that is let in replaces one of the current version, so between two steps the
+ * share must be free to follow. */
+static const char *find_wait(const struct rollout_view *view)
+{
+    enum rollout_wait wait = view->plan.waits_for;
+    if (view->evidence == NULL) {
+        return NULL;
+    }
+    if (view->evidence->may_lack_silos) {
+        return "waits for silos to register again, because the store lost them";
+    }
+    bool is_share_held = wait == ROLLOUT_WAITS_FOR_REPORTS || wait == ROLLOUT_WAITS_FOR_ANSWERS;
+    return view->question.has_passed && is_share_held ? "waits for calls of the target before its share may grow"
+                                                      : NULL;
+}
+
+static qvt_status check_target(struct draft *draft, const struct registry_silo *silo, const struct offer *offer,
+                               const rollout_message *rollout)
+{
+    const struct registry *registry = draft->batch->registry;
+    const struct rollout_witness *witness = draft->witness;
+    const char *hold = find_hold(rollout);
+    struct rollout_view view;
+    char why[160];
+    qvt_status status =
+        rollout_view_init(&view, registry, rollout, witness == NULL ? NULL : witness->evidence(witness->data, rollout));
+    hold = status == QVT_OK && hold == NULL ? find_wait(&view) : hold;
+    if (status == QVT_OK && hold == NULL && !is_needed(registry, silo, rollout, &view, &offer->version)) {
+        hold = "has enough silos for now: wait until it needs more";
+    }
+    rollout_view_deinit(&view);
+    if (status != QVT_OK || hold == NULL) {
+        return status;
+    }
+    snprintf(why, sizeof why, "is the target of rollout %" PRIu64 ", which %s", rollout->number, hold);
+    return refuse(draft->error, offer, why);
+}
+
+static qvt_status check_rollouts(struct draft *draft, const struct registry_silo *silo)
+{
+    struct silo_versions versions = silo_versions_of(silo);
+    struct offer offer;
+    uint64_t checked = 0;
+    char key[ROLLOUT_KEY_MAX], why[160];
+    while (next_offer(draft->batch->registry, &versions, &offer)) {
+        const struct placement_state *state = &offer.state->placement;
+        if (!placement_has_rollout(state) || placement_is(state->current, &offer.version)) {
+            continue;
+        }
+        if (!placement_is(state->target, &offer.version)) {
+            snprintf(why, sizeof why,
+                     "is neither the current version nor the target of rollout %" PRIu64 ", which is open",
+                     state->rollout);
+            return refuse(draft->error, &offer, why);
+        }
+        const struct image *image = batch_image(draft->batch, RECORD_ROLLOUT, rollout_key(key, state->rollout));
+        if (image != NULL && state->rollout != checked) {
+            checked = state->rollout;
+            QVT_TRY(check_target(draft, silo, &offer, image_message(image)));
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status propose_note_ready(struct draft *draft, const ready_request *request, struct proposal *out)
+{
+    qvt_slice silo_id = qvt_slice_text(request->silo_id);
+    const struct silo_patch ready = {.fields = SILO_PATCH_WAS_READY, .was_ready = true};
+    QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
+    const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
+    if (silo == NULL) {
+        return incarnation_refuse_unknown(silo_id, draft->error);
+    }
+    QVT_TRY(registry_check_rolled_back(draft->batch->registry, silo, draft->error));
+    if (silo->status != PLACEMENT_ACTIVE && !registry_silo_was_ready(silo)) {
+        return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "NOT_READY", "silo \"%s\" is %s", request->silo_id,
+                             silo->status == PLACEMENT_JOINING ? "JOINING"
+                             : silo->status == PLACEMENT_DEAD  ? "DEAD"
+                                                               : "SHUTTING_DOWN");
+    }
+    if (!silo->was_ready) {
+        QVT_TRY(check_rollouts(draft, silo));
+        QVT_TRY(draft_patch_silo(draft, silo, &ready));
+    }
+    QVT_TRY(draft_commit(draft, CHANGE_SILO_READY, out));
+    image_unref(out->image); /* the answer has none */
+    out->image = NULL;
+    return QVT_OK;
+}

@@ -1,0 +1,234 @@
+#include <inttypes.h>
+
+#include "base/check.h"
+#include "rules/address.h"
+#include "server/propose/batch_state.h"
+#include "server/propose/contents.h"
+#include "server/record/change_fields.h"
+#include "server/propose/home_edit.h"
+
+#define INSTANCE_ID_LEN 16u
+
+typedef Quark__Version__V1__RegisterSiloRequest request_message;
+
+struct registration {
+    const request_message *request;
+    qvt_slice silo_id;
+    qvt_slice instance_id;
+    struct silo_image image;
+    bool is_homed; /* it asks for homes for a type */
+    bool has_news; /* as home_claims_check */
+};
+
+static qvt_status validate_instance(const struct registration *registration, qvt_error *error)
+{
+    size_t len = registration->instance_id.len;
+    if (len == 0 || len == INSTANCE_ID_LEN) {
+        return QVT_OK;
+    }
+    return qvt_error_field(error, "instance_id", "%zu bytes: an instance id is %u random bytes (in JSON as base64)",
+                           len, INSTANCE_ID_LEN);
+}
+
+/* It registers again, maybe with names that an earlier version took. The store may have lost its record. */
+static bool was_registered(const struct registration *registration)
+{
+    const Quark__Version__V1__HeldIncarnation *held = registration->request->held;
+    return held != NULL && held->incarnation != 0;
+}
+
+static qvt_status validate_homes(struct registration *registration, struct draft *draft)
+{
+    const struct map *versions = &registration->image.versions;
+    QVT_TRY(validate_homed(versions, &draft->batch->registry->limits, "silo.actor_type_versions",
+                           &registration->is_homed, draft->error));
+    QVT_TRY(validate_peer(registration->image.asked, registration->is_homed, draft->error));
+    if (registration->is_homed && registration->instance_id.len == 0) {
+        return qvt_error_field(
+            draft->error, "instance_id",
+            "missing: a silo with homed types needs one, so that its next process does not inherit its slots");
+    }
+    return home_claims_check(draft, registration->request, versions, &registration->has_news);
+}
+
+static qvt_status validate_asked(struct registration *registration, struct draft *draft)
+{
+    const Quark__Version__V1__SiloInfo *asked = registration->image.asked;
+    const struct registry_limits *limits = &draft->batch->registry->limits;
+    qvt_error *error = draft->error;
+    QVT_TRY(validate_silo_id(registration->silo_id, "silo.silo_id", error));
+    QVT_TRY(validate_instance(registration, error));
+    QVT_TRY(validate_address(qvt_slice_text(asked->address), "silo.address", error));
+    QVT_TRY(validate_port(asked->port, "silo.port", error));
+    QVT_TRY(validate_status((int)asked->status, true, "silo.status", error));
+    if (asked->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD) {
+        return qvt_error_field(error, "silo.status", "DEAD: a silo that is DEAD does not register, it unregisters");
+    }
+    QVT_TRY(validate_scheduling((int)asked->scheduling, true, "silo.scheduling", error));
+    QVT_TRY(validate_lease(asked->lease_ttl, limits, "silo.lease_ttl", &registration->image.lease_ttl_ms, error));
+    QVT_TRY(validate_labels(&registration->image.labels, limits, "silo.labels", error));
+    QVT_TRY(validate_versions(&registration->image.versions, limits, "silo.actor_type_versions", error));
+    QVT_TRY(validate_homes(registration, draft));
+    return was_registered(registration)
+               ? QVT_OK
+               : draft_check_types(draft, &registration->image.versions, "silo.actor_type_versions");
+}
+
+static qvt_status read_request(struct registration *registration, const request_message *request, qvt_error *error)
+{
+    *registration = (struct registration){.request = request, .image = {.asked = request->silo}};
+    if (request->silo == NULL) {
+        return qvt_error_field(error, "silo", "missing");
+    }
+    ProtobufCBinaryData instance = request->instance_id.len > 0 ? request->instance_id : request->silo->instance_id;
+    registration->silo_id = qvt_slice_text(request->silo->silo_id);
+    registration->instance_id = qvt_slice_make(instance.data, instance.len);
+    QVT_TRY(map_collect_labels(&registration->image.labels, request->silo));
+    return map_collect_versions(&registration->image.versions, request->silo);
+}
+
+/* What the registration makes of the silo, by the rules of rules/incarnation.h. */
+static qvt_status decide(const struct registration *registration, const struct draft *draft,
+                         const struct registry_silo *silo, struct incarnation *out)
+{
+    const struct batch *batch = draft->batch;
+    const Quark__Version__V1__HeldIncarnation *held = registration->request->held;
+    /* Most silos hold the number of their own record, and no other silo has it. */
+    bool is_foreign =
+        held != NULL && held->incarnation != 0 && (silo == NULL || silo->incarnation != held->incarnation);
+    /* After the hold, the tracker may have given away slots that only this silo knew to be its own. */
+    bool is_too_late =
+        registration->is_homed && (is_foreign || registration->has_news) && !batch_homes_are_on_hold(batch);
+    const struct incarnation_claim claim = {
+        .silo_id = registration->silo_id,
+        .instance_id = registration->instance_id,
+        .status = (enum placement_status)registration->image.asked->status,
+        .scheduling = (enum placement_scheduling)registration->image.asked->scheduling,
+        .held = held == NULL ? 0 : held->incarnation,
+        .held_store_id = held == NULL ? "" : held->store_id,
+        .held_by_another = is_foreign && batch_another_has(batch, held->incarnation, registration->silo_id),
+        .ends_held = held != NULL && (held->lapsed || is_too_late),
+        .store_id = batch->head.revision == 0 ? "" : batch->head.store_id,
+        .last_number = batch->last_incarnation,
+        .now_us = draft->now_us,
+    };
+    struct incarnation before = registry_incarnation(silo);
+    if (silo != NULL && address_is_displaced(silo->scheduling, silo->displaced_by)) {
+        /* To register is a sign of life, as a heartbeat is. */
+        before.scheduling = address_scheduling_after(silo->mark);
+        before.suspect = false;
+    }
+    return incarnation_decide(out, &claim, before, draft->error);
+}
+
+static qvt_status check_room(const struct draft *draft, const struct registry_silo *silo)
+{
+    const struct registry_limits *limits = &draft->batch->registry->limits;
+    size_t bytes = image_value(draft->change.puts[0]).len;
+    QVT_TRY(validate_registration_size(bytes, limits->registration_bytes, draft->error));
+    bool lives = silo != NULL && silo->status != PLACEMENT_DEAD;
+    if (!lives && draft->batch->living_silos >= limits->silos) {
+        return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_SILOS",
+                             "the cluster has %" PRIu32 " silos that are not DEAD, which is the limit", limits->silos);
+    }
+    return QVT_OK;
+}
+
+/* Whether the silo comes to its address with this registration. */
+static bool arrives(const struct registry_silo *before, const struct registry_silo *now)
+{
+    return before == NULL || before->incarnation != now->incarnation || before->place != now->place;
+}
+
+static qvt_status commit(struct draft *draft, const struct registration *registration, const struct registry_silo *silo,
+                         struct proposal *out)
+{
+    const struct silo_image *image = &registration->image;
+    struct registry_silo view;
+    QVT_TRY(silo_image_encode(image, draft_value(draft), &view));
+    bool has_versions = silo != NULL && qvt_slice_equal(view.versions, silo->versions);
+    if (has_versions) {
+        silo_versions_keep(&view, silo);
+    } else {
+        QVT_TRY(silo_versions_copy(&view, &image->versions, &draft->batch->memory));
+    }
+    QVT_TRY(draft_put_silo(draft, registration->silo_id, &view));
+    char why[CONTENTS_WHY_MAX];
+    bool goes_on = silo != NULL && silo->incarnation == image->incarnation.number;
+    /* A silo with homed types relies on the lease that it gets here, and only a change grants one for certain. */
+    if (goes_on && !registration->is_homed && draft_says_nothing(draft, silo->image)) {
+        draft_keep(draft, silo->image, out);
+        return QVT_OK;
+    }
+    QVT_TRY(check_room(draft, silo));
+    QVT_TRY(contents_check(draft, silo, why, sizeof why));
+    const struct registry_silo *now = image_silo(draft->change.puts[0]); /* contents_check may have replaced it */
+    QVT_TRY(draft_follow_homes(draft, silo, registration->request));
+    if (silo != NULL && !has_versions) {
+        QVT_TRY(draft_note_types(draft, silo));
+    }
+    if (arrives(silo, now)) {
+        QVT_TRY(draft_displace(draft, now));
+    }
+    return draft_commit(draft, CHANGE_SILO_REGISTERED, out);
+}
+
+/* The lease of a holder never gets shorter, because the silo may miss the answer that says so. */
+static uint32_t homed_lease_ms(const struct draft *draft, const struct silo_image *image,
+                               const struct registry_silo *before)
+{
+    uint32_t longest_ms = draft->batch->registry->limits.home_lease_ms;
+    uint32_t lease_ms = image->lease_ttl_ms < longest_ms ? image->lease_ttl_ms : longest_ms;
+    bool may_hold =
+        before != NULL && before->incarnation == image->incarnation.number && registry_silo_homed(before) != HOMED_NOT;
+    return may_hold && before->lease_ttl_ms > lease_ms ? before->lease_ttl_ms : lease_ms;
+}
+
+/* A silo id that was ready stays ready while its versions stay, also if its process is another one. */
+static bool stays_ready(const struct registry_silo *silo, const struct silo_image *image)
+{
+    struct silo_versions versions = silo_versions_of(silo);
+    struct silo_view_version had;
+    bool stays = silo->was_ready && silo->type_count == image->versions.count;
+    for (size_t i = 0; stays && silo_versions_next(&versions, &had); i++) {
+        const struct map_entry *asked = &image->versions.entries[i];
+        struct semver_texts texts;
+        semver_texts(&texts, qvt_slice_text(asked->version->version), qvt_slice_text(""));
+        stays = qvt_slice_equal(asked->key, had.actor_type) && qvt_slice_equal(texts.plain, had.plain);
+    }
+    return stays;
+}
+
+static qvt_status propose(struct draft *draft, struct registration *registration, struct proposal *out)
+{
+    const request_message *request = registration->request;
+    struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
+    QVT_TRY(validate_asked(registration, draft));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_SILO, registration->silo_id, out));
+    if (draft->repeats) {
+        return QVT_OK;
+    }
+    const struct registry_silo *silo = batch_silo(draft->batch, registration->silo_id);
+    QVT_TRY(was_registered(registration) ? QVT_OK : draft_check_names(draft, request->silo, silo));
+    QVT_TRY(decide(registration, draft, silo, &registration->image.incarnation));
+    if (registration->is_homed) {
+        registration->image.lease_ttl_ms = homed_lease_ms(draft, &registration->image, silo);
+    }
+    registration->image.was_ready = silo != NULL && stays_ready(silo, &registration->image);
+    registration->image.mod_revision = draft->change.position.revision;
+    registration->image.etag = draft->etag;
+    QVT_TRY(draft_match(draft, silo == NULL ? qvt_slice_make(NULL, 0) : silo->etag));
+    return commit(draft, registration, silo, out);
+}
+
+qvt_status propose_register(struct draft *draft, const request_message *request, struct proposal *out)
+{
+    struct registration registration;
+    qvt_status status = read_request(&registration, request, draft->error);
+    if (status == QVT_OK) {
+        status = propose(draft, &registration, out);
+    }
+    map_deinit(&registration.image.labels);
+    map_deinit(&registration.image.versions);
+    return status;
+}

@@ -1,0 +1,346 @@
+/* Sets the records of a snapshot again: one change with all that differ from the cluster's, or none.
+ *
+ * A record of the cluster that was set after the snapshot was taken is newer, and stays unless the caller forces it. Within
+ * one history the revisions tell, otherwise the clocks. A silo that has not registered yet gets a DEAD record with its
+ * CORDONED or STAGED, as in propose_restore.c, which holds when the silo registers. Such a record has a low incarnation of its
+ * own, so that the silo's registration supersedes it and keeps the incarnation that the silo holds. */
+#include <inttypes.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "base/wire.h"
+#include "server/propose/audit.h"
+#include "server/record/change_fields.h"
+#include "server/record/silo_view.h"
+
+#define SECONDS_MAX INT64_C(253402300799) /* the end of the year 9999 */
+#define FLOOR_AHEAD_MAX_US UINT64_C(3600000000)
+
+/* Field numbers of RestoreReport and RestoredRecord (proto/quark/version/v1/version_tracker.proto). */
+enum { REPORT_CLUSTER = 1, REPORT_RECORDS = 2, RESTORED_OUTCOME = 3 };
+
+enum outcome { UNCHANGED = 1, CREATED, REPLACED, NEWER, NOT_REGISTERED };
+
+typedef Quark__Version__V1__RestoreSnapshotRequest restore_request;
+typedef Quark__Version__V1__Record record_message;
+
+struct restore {
+    struct draft *draft;
+    const restore_request *request;
+    int64_t taken_us;
+    uint64_t taken_revision; /* 0: the snapshot is of another history */
+    uint64_t next_incarnation;
+    struct images set; /* those that the change puts */
+    struct images seen;
+    struct buf report;
+    size_t newer;
+    const record_message *first_newer;
+};
+
+/* The value says it, too. */
+static uint32_t kind_of(const record_message *record)
+{
+    switch (record->value_case) {
+    case QUARK__VERSION__V1__RECORD__VALUE_SILO: return RECORD_SILO;
+    case QUARK__VERSION__V1__RECORD__VALUE_POLICY: return RECORD_POLICY;
+    case QUARK__VERSION__V1__RECORD__VALUE_SETTING: return RECORD_SETTING;
+    case QUARK__VERSION__V1__RECORD__VALUE_ACTOR_TYPE: return RECORD_ACTOR_TYPE;
+    default: return (uint32_t)record->kind;
+    }
+}
+
+/* ---- what the snapshot says of itself ---- */
+
+static qvt_status read_snapshot(struct restore *restore, qvt_error *error)
+{
+    const Quark__Version__V1__Snapshot *snapshot = restore->request->snapshot;
+    const struct position *head = &restore->draft->batch->head;
+    if (snapshot == NULL) {
+        return qvt_error_field(error, "snapshot", "missing");
+    }
+    if (snapshot->time == NULL || snapshot->time->seconds < 0 || snapshot->time->seconds > SECONDS_MAX) {
+        return qvt_error_field(error, "snapshot.time", "missing, or not between 1970 and 9999: when it was taken");
+    }
+    restore->taken_us = snapshot->time->seconds * 1000000 + snapshot->time->nanos / 1000;
+    bool is_ours =
+        snapshot->position != NULL && head->revision > 0 && strcmp(snapshot->position->store_id, head->store_id) == 0;
+    restore->taken_revision = is_ours ? snapshot->position->revision : 0;
+    return QVT_OK;
+}
+
+static bool is_newer(const struct restore *restore, const struct image *image)
+{
+    struct image_origin origin = image_origin(image);
+    return restore->taken_revision > 0 ? origin.revision > restore->taken_revision : origin.time_us > restore->taken_us;
+}
+
+/* ---- one record ---- */
+
+/* What becomes of the draft's last put, where the cluster has `current` (NULL: nothing). */
+static enum outcome settle_put(struct restore *restore, const struct image *current, bool newer)
+{
+    struct draft *draft = restore->draft;
+    if (current == NULL) {
+        return CREATED;
+    }
+    if (draft_says_nothing(draft, current)) {
+        draft_take_back(draft, draft->change.put_count - 1);
+        return UNCHANGED;
+    }
+    if (newer && !restore->request->force) {
+        draft_take_back(draft, draft->change.put_count - 1);
+        return NEWER;
+    }
+    draft->forced |= newer;
+    return REPLACED;
+}
+
+static qvt_status restore_policy(struct restore *restore, const record_message *record, enum outcome *out)
+{
+    struct draft *draft = restore->draft;
+    qvt_slice key = qvt_slice_text(record->key);
+    QVT_TRY(policy_check(record->policy, draft->error));
+    if (key.len > 0) {
+        QVT_TRY(validate_actor_type(key, "snapshot.records.record.key", draft->error));
+    }
+    const struct image *current = batch_image(draft->batch, RECORD_POLICY, key);
+    QVT_TRY(policy_put(draft, record->policy, record->key));
+    *out = settle_put(restore, current, current != NULL && is_newer(restore, current));
+    return QVT_OK;
+}
+
+static qvt_status restore_type(struct restore *restore, const record_message *record, enum outcome *out)
+{
+    struct draft *draft = restore->draft;
+    qvt_slice key = qvt_slice_text(record->key);
+    QVT_TRY(validate_actor_type(key, "snapshot.records.record.key", draft->error));
+    const struct image *current = batch_image(draft->batch, RECORD_ACTOR_TYPE, key);
+    QVT_TRY(type_state_put(draft, record->actor_type, record->key));
+    *out = settle_put(restore, current, current != NULL && is_newer(restore, current));
+    return QVT_OK;
+}
+
+/* The floor only rises, because no incarnation may be given twice. */
+static qvt_status restore_setting(struct restore *restore, const record_message *record, enum outcome *out)
+{
+    struct draft *draft = restore->draft;
+    uint64_t number = record->setting->number;
+    if (strcmp(record->key, SETTING_INCARNATION_FLOOR) != 0) {
+        return qvt_error_field(draft->error, "snapshot.records.record.key",
+                               "\"%s\": this tracker does not know the setting", UTF8_SHORT_TEXT(record->key));
+    }
+    if (number > (uint64_t)draft->now_us + FLOOR_AHEAD_MAX_US && number > draft->batch->last_incarnation) {
+        return qvt_error_field(draft->error, "snapshot.records.record.setting.number",
+                               "%" PRIu64 ": more than an hour ahead of the tracker's clock", number);
+    }
+    *out = UNCHANGED;
+    if (number > draft->batch->last_incarnation) {
+        *out = batch_image(draft->batch, RECORD_SETTING, qvt_slice_text(record->key)) == NULL ? CREATED : REPLACED;
+        return draft_put_setting(draft, record->key, number, "");
+    }
+    return QVT_OK;
+}
+
+static uint64_t take_incarnation(struct restore *restore, qvt_slice silo_id)
+{
+    do {
+        restore->next_incarnation++;
+    } while (batch_another_has(restore->draft->batch, restore->next_incarnation, silo_id));
+    return restore->next_incarnation;
+}
+
+static qvt_status put_absent(struct restore *restore, qvt_slice silo_id, enum placement_scheduling mark)
+{
+    struct draft *draft = restore->draft;
+    struct buf *out = draft_value(draft);
+    qvt_slice etag = qvt_slice_text(draft->etag);
+    struct registry_silo view = {
+        .incarnation = take_incarnation(restore, silo_id),
+        .mod_revision = draft->change.position.revision,
+        .dead_since_us = draft->now_us,
+        .status = PLACEMENT_DEAD,
+        .scheduling = mark,
+    };
+    QVT_TRY(wire_put_text(out, SILO_SILO_ID, silo_id));
+    QVT_TRY(wire_put_uint(out, SILO_INCARNATION, view.incarnation));
+    QVT_TRY(wire_put_uint(out, SILO_STATUS, (uint64_t)view.status));
+    QVT_TRY(wire_put_uint(out, SILO_SCHEDULING, (uint64_t)view.scheduling));
+    QVT_TRY(wire_put_uint(out, SILO_MOD_REVISION, view.mod_revision));
+    QVT_TRY(wire_put_text(out, SILO_ETAG, etag));
+    size_t etag_end = out->len;
+    QVT_TRY(wire_put_time_us(out, SILO_DEAD_SINCE, view.dead_since_us));
+    view.etag = qvt_slice_make(out->data + etag_end - etag.len, etag.len);
+    return draft_put_silo(draft, silo_id, &view);
+}
+
+/* A registration says nothing of what operators set. So in another history, only another mark is newer. */
+static qvt_status put_known(struct restore *restore, const struct registry_silo *silo, enum placement_scheduling mark,
+                            bool drains, enum outcome *out)
+{
+    struct registry_silo marked = *silo;
+    marked.mark = mark == PLACEMENT_SCHEDULING_UNSPECIFIED ? silo->mark : mark;
+    drains = drains || silo->scheduling == PLACEMENT_DRAINING;
+    const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING,
+                                     .scheduling = drains ? PLACEMENT_DRAINING : marked.mark};
+    bool has_another = silo->mark != PLACEMENT_SCHEDULING_UNSPECIFIED && silo->mark != marked.mark;
+    bool is_set = restore->taken_revision > 0 || has_another;
+    QVT_TRY(draft_patch_silo(restore->draft, &marked, &patch));
+    *out = settle_put(restore, silo->image, is_set && is_newer(restore, silo->image));
+    return QVT_OK;
+}
+
+static qvt_status restore_silo(struct restore *restore, const record_message *record, enum outcome *out)
+{
+    struct draft *draft = restore->draft;
+    const Quark__Version__V1__SiloInfo *asked = record->silo;
+    qvt_slice silo_id = qvt_slice_text(record->key);
+    QVT_TRY(validate_silo_id(silo_id, "snapshot.records.record.key", draft->error));
+    QVT_TRY(
+        validate_scheduling((int)asked->scheduling, false, "snapshot.records.record.silo.scheduling", draft->error));
+    enum placement_scheduling mark = incarnation_mark((enum placement_scheduling)asked->scheduling,
+                                                      (enum placement_scheduling)asked->scheduling_after_drain);
+    const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
+    bool drained = asked->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
+    bool drains = drained && silo != NULL && silo->status != PLACEMENT_DEAD && silo->incarnation == asked->incarnation;
+    *out = UNCHANGED;
+    if (silo == NULL && mark != PLACEMENT_SCHEDULING_UNSPECIFIED) {
+        *out = CREATED;
+        QVT_TRY(put_absent(restore, silo_id, mark));
+    } else if (silo != NULL && (drains || mark != PLACEMENT_SCHEDULING_UNSPECIFIED)) {
+        QVT_TRY(put_known(restore, silo, mark, drains, out));
+    }
+    *out = drained && !drains && *out != NEWER ? NOT_REGISTERED : *out;
+    return QVT_OK;
+}
+
+static qvt_status restore_value(struct restore *restore, const record_message *record, enum outcome *out)
+{
+    switch (record->value_case) {
+    case QUARK__VERSION__V1__RECORD__VALUE_SILO: return restore_silo(restore, record, out);
+    case QUARK__VERSION__V1__RECORD__VALUE_POLICY: return restore_policy(restore, record, out);
+    case QUARK__VERSION__V1__RECORD__VALUE_SETTING: return restore_setting(restore, record, out);
+    case QUARK__VERSION__V1__RECORD__VALUE_ACTOR_TYPE: return restore_type(restore, record, out);
+    default:
+        return qvt_error_field(restore->draft->error, "snapshot.records.record.kind",
+                               "%d: this tracker does not know such records", (int)record->kind);
+    }
+}
+
+/* ---- all of them ---- */
+
+static qvt_status report(struct restore *restore, const record_message *record, enum outcome outcome)
+{
+    struct buf *out = &restore->report;
+    size_t mark = 0;
+    QVT_TRY(wire_open(out, REPORT_RECORDS, &mark));
+    QVT_TRY(wire_put_uint(out, KEY_KIND, kind_of(record)));
+    QVT_TRY(wire_put_text(out, KEY_KEY, qvt_slice_text(record->key)));
+    QVT_TRY(wire_put_uint(out, RESTORED_OUTCOME, (uint64_t)outcome));
+    return wire_close(out, mark);
+}
+
+/* A change may put a record only once. */
+static qvt_status note_seen(struct restore *restore, const record_message *record)
+{
+    struct image *name;
+    qvt_slice key = qvt_slice_text(record->key);
+    if (images_find(&restore->seen, kind_of(record), key) != NULL) {
+        return qvt_error_field(restore->draft->error, "snapshot.records", "\"%s\" is there twice", UTF8_SHORT(key));
+    }
+    QVT_TRY(image_new(&name, kind_of(record), 0, key, qvt_slice_make(NULL, 0), (struct image_origin){0, 0}));
+    qvt_status status = images_put(&restore->seen, name);
+    image_unref(name);
+    return status;
+}
+
+static qvt_status restore_one(struct restore *restore, const Quark__Version__V1__SnapshotRecord *item)
+{
+    const struct change *change = &restore->draft->change;
+    size_t puts = change->put_count;
+    enum outcome outcome = UNCHANGED;
+    if (item->record == NULL) {
+        return qvt_error_field(restore->draft->error, "snapshot.records.record", "missing");
+    }
+    QVT_TRY(note_seen(restore, item->record));
+    QVT_TRY(restore_value(restore, item->record, &outcome));
+    if (change->put_count > puts) {
+        QVT_TRY(images_put(&restore->set, change->puts[puts]));
+    }
+    if (outcome == NEWER) {
+        restore->first_newer = restore->newer++ == 0 ? item->record : restore->first_newer;
+    }
+    return report(restore, item->record, outcome);
+}
+
+static qvt_status refuse_newer(const struct restore *restore)
+{
+    qvt_slice key = qvt_slice_text(restore->first_newer->key);
+    bool is_default = key.len == 0;
+    (void)qvt_error_set(restore->draft->error, QVT_FAILED_PRECONDITION, "SNAPSHOT_OLDER",
+                        "%zu records were set after the snapshot was taken, such as %s%s%s: only force replaces them",
+                        restore->newer, is_default ? "the default policy" : "\"", UTF8_SHORT(key),
+                        is_default ? "" : "\"");
+    qvt_error_fact(restore->draft->error, "records", "%zu", restore->newer);
+    return QVT_FAILED_PRECONDITION;
+}
+
+static qvt_status check(const struct restore *restore)
+{
+    const struct draft *draft = restore->draft;
+    uint32_t most = draft->batch->registry->limits.bulk_bytes;
+    if (draft->bytes > most) {
+        return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, "SNAPSHOT_TOO_LARGE",
+                             "the restore would be one change of %zu bytes; --bulk-bytes allows %u", draft->bytes,
+                             (unsigned)most);
+    }
+    QVT_TRY(policy_check_set(draft->batch, &restore->set, draft->error));
+    return restore->newer > 0 && !restore->request->dry_run ? refuse_newer(restore) : QVT_OK;
+}
+
+/* The answer has the report in the place of a record. */
+static qvt_status finish(struct restore *restore, struct proposal *out)
+{
+    struct draft *draft = restore->draft;
+    struct image *answer;
+    QVT_TRY(
+        image_new(&answer, 0, 0, qvt_slice_make(NULL, 0), buf_slice(&restore->report), (struct image_origin){0, 0}));
+    qvt_status status = QVT_OK;
+    if (restore->request->dry_run || draft->change.put_count == 0) {
+        draft_keep(draft, NULL, out);
+    } else {
+        draft->audit = AUDIT_ALL;
+        status = draft_commit(draft, CHANGE_SNAPSHOT_RESTORED, out);
+    }
+    if (status != QVT_OK) {
+        image_unref(answer);
+        return status;
+    }
+    image_unref(out->image);
+    out->image = answer;
+    return QVT_OK;
+}
+
+static qvt_status propose(struct restore *restore, struct proposal *out)
+{
+    const restore_request *request = restore->request;
+    const struct write_meta meta = {&request->base, "", "", request->who, request->why};
+    QVT_TRY(read_snapshot(restore, restore->draft->error));
+    QVT_TRY(draft_begin(restore->draft, &meta, 0, qvt_slice_make(NULL, 0), out));
+    const char *cluster = request->cluster[0] == '\0' ? "default" : request->cluster;
+    QVT_TRY(wire_put_text(&restore->report, REPORT_CLUSTER, qvt_slice_text(cluster)));
+    for (size_t i = 0; i < request->snapshot->n_records; i++) {
+        QVT_TRY(restore_one(restore, request->snapshot->records[i]));
+    }
+    QVT_TRY(check(restore));
+    return finish(restore, out);
+}
+
+qvt_status propose_snapshot(struct draft *draft, const restore_request *request, struct proposal *out)
+{
+    struct restore restore = {.draft = draft, .request = request};
+    qvt_status status = propose(&restore, out);
+    images_deinit(&restore.set);
+    images_deinit(&restore.seen);
+    buf_deinit(&restore.report);
+    return status;
+}

@@ -1,0 +1,15 @@
+qvt_require(xxhash)
+
+qvt_library(qvt_record
+    SOURCES
+        change.c
+        change_codec.c
+        history.c
+        image.c
+        images.c
+        maps.c
+        silo_image.c
+        silo_versions.c
+        silo_view.c
+        table.c
+    LINK qvt_rules qvt_base qvt_messages dep::xxhash qvt_mirror)

@@ -1,0 +1,121 @@
+/* One committed step of a cluster, and its encoding as the contract's Change. */
+#ifndef QVT_SERVER_RECORD_CHANGE_H
+#define QVT_SERVER_RECORD_CHANGE_H
+
+#include <stdbool.h>
+
+#include "base/buf.h"
+#include "qvt/blob.h"
+#include "server/record/image.h"
+#include "rules/position.h"
+
+/* The values of the contract's ChangeEvent. */
+enum change_event {
+    CHANGE_CLUSTER_CREATED = 1,
+    CHANGE_SILO_REGISTERED = 2,
+    CHANGE_SILO_UPDATED = 3,
+    CHANGE_SILO_VERSIONS_REGISTERED = 4,
+    CHANGE_SILO_LEFT = 5,
+    CHANGE_SILO_EXPIRED = 6,
+    CHANGE_SILO_SUSPECT = 7,
+    CHANGE_SILO_HEALTH = 8,
+    CHANGE_SILO_PURGED = 9,
+    CHANGE_EXPIRY_PAUSED = 10,
+    CHANGE_EXPIRY_RESUMED = 11,
+    CHANGE_POLICY_SET = 12,
+    CHANGE_POLICY_DELETED = 13,
+    CHANGE_SNAPSHOT_RESTORED = 14,
+    CHANGE_CLUSTER_DELETED = 15,
+    CHANGE_ROLLOUT_STARTED = 16,
+    CHANGE_ROLLOUT_STEPPED = 17,
+    CHANGE_ROLLOUT_PAUSED = 18,
+    CHANGE_ROLLOUT_RESUMED = 19,
+    CHANGE_ROLLOUT_FROZEN = 20,
+    CHANGE_ROLLOUT_COMPLETED = 21,
+    CHANGE_ROLLOUT_ROLLED_BACK = 22,
+    CHANGE_CURRENT_VERSION_CHANGED = 23,
+    CHANGE_DRAIN_CHANGED = 24,
+    CHANGE_STATE_FLOOR_SET = 25,
+    CHANGE_SILO_READY = 26,
+    CHANGE_HOMES_CHANGED = 27,
+    CHANGE_MOVE_ORDERED = 28,
+    CHANGE_MOVE_OVERDUE = 29,
+    CHANGE_HOLD_ENDED = 30,
+    CHANGE_MOVE_GIVEN_UP = 31,
+    CHANGE_ROLLOUT_NOTED = 32,
+    CHANGE_SHARES_CHANGED = 33,
+    CHANGE_DECISIONS_PUT_BACK = 34
+};
+
+struct change_key {
+    uint32_t kind;
+    qvt_slice key; /* owned by the change */
+};
+
+/* Immutable once built; shared by reference count, one thread. Slices are owned by the change. */
+struct change {
+    uint32_t refs;
+    struct position position;
+    uint64_t previous_token;
+    uint32_t event; /* enum change_event, or one that a newer version wrote */
+    int64_t time_us;
+    qvt_slice who;
+    qvt_slice why;
+    qvt_slice request_id;
+    qvt_slice traceparent;
+    uint64_t request_hash; /* request_hash.h; 0: without a request id, or from a version that did not write it */
+    struct image **puts;
+    size_t put_count;
+    struct change_key *deletes;
+    size_t delete_count;
+    qvt_slice *previous_types; /* actor types that its silos had before */
+    size_t previous_type_count;
+    bool ack_wanted;
+    size_t size_bytes; /* private: change_size_bytes */
+    qvt_blob *encoded; /* private: NULL until change_encoded */
+};
+
+/* A change with one reference: copies what the draft's slices and arrays point to and takes its own references to the
+ * images. The draft's private fields and refs are ignored. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status change_new(struct change **out, const struct change *draft);
+
+struct change *change_ref(struct change *change);
+void change_unref(struct change *change); /* NULL is fine */
+
+static inline bool change_deletes_all(const struct change *change)
+{
+    return change->event == CHANGE_CLUSTER_DELETED && change->put_count == 0;
+}
+
+/* Whether callers may be offered other silos after the change than before. */
+bool change_moves_offers(const struct change *change);
+
+/* The memory it holds in bytes, images included, whoever shares them. */
+size_t change_size_bytes(const struct change *change);
+
+/* Who reads an encoded change. Only callers get the text form of its position. */
+enum change_reader { CHANGE_FOR_STORE, CHANGE_FOR_CALLERS };
+
+/* Appends the whole change as an encoded `quark.version.v1.Change`. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status change_encode(const struct change *change, enum change_reader reader, struct buf *out);
+
+/* Appends the position as field `field` of another message. text: its text form for callers; "" for the store.
+ * NO_MEMORY. */
+QVT_MUST_CHECK qvt_status change_encode_position(const struct position *position, qvt_slice text, uint32_t field,
+                                                 struct buf *out);
+
+/* One put as an encoded `quark.version.v1.Record`, for walks and for changes cut to a filter. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status change_encode_record(const struct image *image, struct buf *out);
+
+/* Reads an encoded Record that a change of this origin put. NO_MEMORY; DATA_LOSS: not a Record. */
+QVT_MUST_CHECK qvt_status change_decode_record(struct image **out, qvt_slice bytes, struct image_origin origin);
+
+/* The encoding of the whole change, made once and shared by all watchers; borrowed from the change, take a reference to
+ * keep it: the registry drops that of changes far behind the head. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status change_encoded(struct change *change, qvt_blob **out);
+void change_drop_encoded(struct change *change);
+
+/* Reads an encoded Change. NO_MEMORY; DATA_LOSS: not a Change. */
+QVT_MUST_CHECK qvt_status change_decode(struct change **out, qvt_slice bytes);
+
+#endif

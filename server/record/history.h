@@ -1,0 +1,48 @@
+/* The kept changes of a cluster: a ring bounded by count, age and bytes. */
+#ifndef QVT_SERVER_RECORD_HISTORY_H
+#define QVT_SERVER_RECORD_HISTORY_H
+
+#include "server/record/change.h"
+#include "rules/limits.h"
+
+/* Nobody knows when the change was heard of: its age counts from the next history_trim on. */
+#define HISTORY_UNDATED INT64_MIN
+
+struct kept_change {
+    struct change *change;
+    int64_t heard_us; /* monotonic: the time in a change is a wall clock's, which may step */
+};
+
+/* Invariants: the revisions are first_revision … first_revision + count - 1 without gap. Start from {0}. */
+struct history {
+    struct kept_change *ring;
+    size_t capacity; /* 0 or a power of two */
+    size_t start;
+    size_t count;
+    uint64_t first_revision;
+    uint64_t bytes;
+    bool undated; /* some are */
+};
+
+void history_deinit(struct history *history);
+
+/* Makes room for `extra` more changes. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status history_reserve(struct history *history, size_t extra);
+
+/* Adds a change and its own reference; there is room, and it follows the last one, if any. heard_us: monotonic, or
+ * HISTORY_UNDATED. */
+void history_push(struct history *history, struct change *change, int64_t heard_us);
+
+/* Drops the oldest changes that the limits do not allow at the monotonic time now_us; the newest stays. */
+void history_trim(struct history *history, const struct registry_limits *limits, int64_t now_us);
+
+/* Drops the changes below the revision; the newest stays. */
+void history_drop_below(struct history *history, uint64_t revision);
+
+/* There is one. */
+void history_drop_oldest(struct history *history);
+
+/* The change with this revision, or NULL. Borrowed. */
+struct change *history_at(const struct history *history, uint64_t revision);
+
+#endif

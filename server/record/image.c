@@ -1,0 +1,180 @@
+#include "server/record/image.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/message.h"
+#include "quark/version/v1/change.pb-c.h"
+
+/* Lives in the blob, whose references are its own. */
+struct image {
+    qvt_blob *blob;
+    uint32_t kind;
+    uint32_t field;
+    uint32_t key_len;
+    uint32_t value_len;
+    struct image_origin origin;
+    const void *parsed; /* a silo is borrowed; a message or struct home_groups lies behind the value */
+    uint8_t bytes[];    /* key, NUL, value */
+};
+
+/* NULL: records of the kind keep no message. */
+static const ProtobufCMessageDescriptor *message_type(uint32_t kind)
+{
+    switch (kind) {
+    case RECORD_POLICY: return &quark__version__v1__policy__descriptor;
+    case RECORD_SETTING: return &quark__version__v1__setting__descriptor;
+    case RECORD_ROLLOUT: return &quark__version__v1__rollout__descriptor;
+    case RECORD_DRAIN: return &quark__version__v1__drain__descriptor;
+    case RECORD_ACTOR_TYPE: return &quark__version__v1__actor_type_state__descriptor;
+    default: return NULL;
+    }
+}
+
+qvt_status image_new_encoded(struct image **out, uint32_t kind, uint32_t field, qvt_slice key, qvt_slice value,
+                             const void *source, struct image_origin origin)
+{
+    union home_groups_room room;
+    const struct home_groups *groups = kind == RECORD_HOMES && source != NULL ? home_groups_make(&room, source) : NULL;
+    const ProtobufCMessage *message = groups == NULL ? source : NULL;
+    QVT_ASSERT(message == NULL || message->descriptor == message_type(kind));
+    QVT_ASSERT(key.len < UINT32_MAX && value.len < UINT32_MAX);
+    qvt_blob *blob = NULL;
+    uint8_t *memory = NULL;
+    const size_t parsed_at = (sizeof(struct image) + key.len + 1 + value.len + 7) & ~(size_t)7;
+    const size_t parsed_size = groups != NULL ? home_groups_size(groups) : message_copy_size(message);
+    QVT_TRY(qvt_blob_new(&blob, parsed_at + parsed_size, &memory));
+    struct image *image = (struct image *)(void *)memory;
+    image->blob = blob;
+    image->kind = kind;
+    image->field = field;
+    image->key_len = (uint32_t)key.len;
+    image->value_len = (uint32_t)value.len;
+    image->origin = origin;
+    image->parsed = groups != NULL    ? memcpy(memory + parsed_at, groups, parsed_size)
+                    : message != NULL ? (void *)message_copy(memory + parsed_at, message)
+                                      : NULL;
+    if (key.len > 0) {
+        memcpy(image->bytes, key.data, key.len);
+    }
+    image->bytes[key.len] = 0;
+    if (value.len > 0) {
+        memcpy(image->bytes + key.len + 1, value.data, value.len);
+    }
+    *out = image;
+    return QVT_OK;
+}
+
+/* protobuf-c returns NULL both for a damaged value and without memory. This allocator tells them apart. */
+static void *allocate(void *lacks_memory, size_t size)
+{
+    void *memory = malloc(size);
+    *(bool *)lacks_memory |= memory == NULL;
+    return memory;
+}
+
+static void release(void *lacks_memory, void *memory)
+{
+    (void)lacks_memory;
+    free(memory);
+}
+
+qvt_status image_new(struct image **out, uint32_t kind, uint32_t field, qvt_slice key, qvt_slice value,
+                     struct image_origin origin)
+{
+    const ProtobufCMessageDescriptor *type = message_type(kind);
+    if (type == NULL) {
+        struct home_slot slots[HOME_BLOCK_SLOTS];
+        const bool has_slots = kind == RECORD_HOMES && home_block_read(value, slots);
+        return image_new_encoded(out, kind, field, key, value, has_slots ? slots : NULL, origin);
+    }
+    bool lacks_memory = false;
+    ProtobufCAllocator allocator = {allocate, release, &lacks_memory};
+    ProtobufCMessage *message = protobuf_c_message_unpack(type, &allocator, value.len, value.data);
+    if (lacks_memory) {
+        return QVT_NO_MEMORY;
+    }
+    const qvt_status status = image_new_encoded(out, kind, field, key, value, message, origin);
+    protobuf_c_message_free_unpacked(message, &allocator);
+    return status;
+}
+
+struct image *image_ref(struct image *image)
+{
+    (void)qvt_blob_ref(image->blob);
+    return image;
+}
+
+void image_unref(struct image *image)
+{
+    if (image != NULL) {
+        qvt_blob_unref(image->blob);
+    }
+}
+
+uint32_t image_kind(const struct image *image)
+{
+    return image->kind;
+}
+
+uint32_t image_field(const struct image *image)
+{
+    return image->field;
+}
+
+struct image_origin image_origin(const struct image *image)
+{
+    return image->origin;
+}
+
+qvt_slice image_key(const struct image *image)
+{
+    return qvt_slice_make(image->bytes, image->key_len);
+}
+
+qvt_slice image_value(const struct image *image)
+{
+    return qvt_slice_make(image->bytes + image->key_len + 1, image->value_len);
+}
+
+qvt_blob *image_blob(const struct image *image)
+{
+    return image->blob;
+}
+
+const struct registry_silo *image_silo(const struct image *image)
+{
+    return image->kind == RECORD_SILO ? image->parsed : NULL;
+}
+
+void image_lend_silo(struct image *image, const struct registry_silo *silo)
+{
+    image->parsed = silo;
+}
+
+void image_take_back_silo(struct image *image, const struct registry_silo *silo)
+{
+    image->parsed = image->parsed == silo ? NULL : image->parsed;
+}
+
+size_t image_size_bytes(const struct image *image)
+{
+    return sizeof *image + image->key_len + 1 + image->value_len;
+}
+
+const void *image_message(const struct image *image)
+{
+    return message_type(image->kind) == NULL ? NULL : image->parsed;
+}
+
+void image_homes(const struct image *image, struct home_slot slots[HOME_BLOCK_SLOTS])
+{
+    QVT_ASSERT(image == NULL || image->kind == RECORD_HOMES);
+    home_groups_spread(image == NULL ? NULL : image->parsed, slots);
+}
+
+bool image_is_damaged(const struct image *image)
+{
+    return image->parsed == NULL && (image->kind == RECORD_HOMES || message_type(image->kind) != NULL);
+}

@@ -1,0 +1,85 @@
+/* One immutable state of one record: its kind, its key and its value, shared by mirror, history and watchers. */
+#ifndef QVT_SERVER_RECORD_IMAGE_H
+#define QVT_SERVER_RECORD_IMAGE_H
+
+#include <protobuf-c/protobuf-c.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "qvt/blob.h"
+#include "qvt/slice.h"
+#include "qvt/status.h"
+#include "rules/home.h"
+
+/* The values of the contract's RecordKind; kinds above are kept as they come. */
+enum record_kind {
+    RECORD_SILO = 1,       /* key: silo id; value: SiloInfo without its volatile fields */
+    RECORD_POLICY = 2,     /* key: actor type, "" for the cluster's default; value: Policy */
+    RECORD_SETTING = 3,    /* key: name; value: Setting */
+    RECORD_ROLLOUT = 4,    /* key: the rollout's number, 20 digits; value: Rollout */
+    RECORD_DRAIN = 5,      /* key: silo id; value: Drain */
+    RECORD_ACTOR_TYPE = 9, /* key: actor type; value: ActorTypeState */
+    RECORD_AUDIT = 10,     /* key: the entry's number, 20 digits; value: AuditEntry */
+    RECORD_HOMES = 11      /* key: block and actor type (rules/home.h); value: HomeBlock */
+};
+
+/* Whether trackers and libraries of commit d63d2b7 do not know the kind. */
+static inline bool record_is_for_upgrades(uint32_t kind)
+{
+    return kind > RECORD_SETTING;
+}
+
+/* Shared by reference count, one thread. The value of a silo, policy or setting holds its mod_revision and etag. */
+struct image;
+struct registry_silo;
+
+/* Which change puts an image: its revision and its time by the store's wall clock. */
+struct image_origin {
+    uint64_t revision;
+    int64_t time_us;
+};
+
+/* A copy of key and encoded value with one reference. `field` is the number of the value in the contract's Record, such as
+ * RECORD_FIELD_SILO. Parses the value, if the kind has image_message or image_homes. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status image_new(struct image **out, uint32_t kind, uint32_t field, qvt_slice key, qvt_slice value,
+                                    struct image_origin origin);
+
+/* The same for a value that the caller has just encoded, so nothing is parsed. The image keeps a copy of `source`: the message,
+ * or the HOME_BLOCK_SLOTS slots of a record of homes. For other kinds, source is NULL. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status image_new_encoded(struct image **out, uint32_t kind, uint32_t field, qvt_slice key,
+                                            qvt_slice value, const void *source, struct image_origin origin);
+
+struct image *image_ref(struct image *image);
+void image_unref(struct image *image); /* NULL is fine */
+
+uint32_t image_kind(const struct image *image);
+uint32_t image_field(const struct image *image);
+struct image_origin image_origin(const struct image *image);
+
+/* Borrowed, valid while a reference is held. The key's bytes are followed by a NUL. */
+qvt_slice image_key(const struct image *image);
+qvt_slice image_value(const struct image *image);
+
+/* The value of a policy, setting, rollout, drain or actor type as its message, valid while a reference is held. NULL: the
+ * record has another kind, or is damaged. A registry refuses damaged records, so its own always have a message. */
+const void *image_message(const struct image *image);
+
+/* Fills in the slots of a record of homes. If image is NULL, no slot ever had a holder. */
+void image_homes(const struct image *image, struct home_slot slots[HOME_BLOCK_SLOTS]);
+
+/* Whether image_new could not parse the value. */
+bool image_is_damaged(const struct image *image);
+
+/* Borrowed: what key and value are part of, and what keeps them as long as a reference of its own is held. */
+qvt_blob *image_blob(const struct image *image);
+
+/* What the record of a silo says, as long as somebody lends that: a record is read once, and one that was just encoded never.
+ * NULL: read it (silo_view_of). Who lends it takes it back before it goes; nothing happens if another one lends it now. */
+const struct registry_silo *image_silo(const struct image *image);
+void image_lend_silo(struct image *image, const struct registry_silo *silo);
+void image_take_back_silo(struct image *image, const struct registry_silo *silo);
+
+/* Its size in bytes as limits count it: without the parsed value. */
+size_t image_size_bytes(const struct image *image);
+
+#endif

@@ -1,0 +1,45 @@
+/* Converts between microseconds and the Timestamp and Duration of messages. */
+#ifndef QVT_SERVER_RECORD_MESSAGE_TIME_H
+#define QVT_SERVER_RECORD_MESSAGE_TIME_H
+
+#include "google/protobuf/duration.pb-c.h"
+#include "google/protobuf/timestamp.pb-c.h"
+
+/* 0 if the time is too large for microseconds, as with wire_read_time_us. */
+static inline int64_t message_time_us(int64_t seconds, int32_t nanos)
+{
+    const int64_t most = INT64_MAX / 1000000 - 3;
+    return seconds > most || seconds < -most ? 0 : seconds * 1000000 + nanos / 1000;
+}
+
+/* NULL: 0. */
+static inline int64_t timestamp_us(const Google__Protobuf__Timestamp *time)
+{
+    return time == NULL ? 0 : message_time_us(time->seconds, time->nanos);
+}
+
+static inline int64_t duration_us(const Google__Protobuf__Duration *duration)
+{
+    return duration == NULL ? 0 : message_time_us(duration->seconds, duration->nanos);
+}
+
+/* us is not negative. */
+static inline Google__Protobuf__Timestamp timestamp_of(int64_t us)
+{
+    Google__Protobuf__Timestamp time;
+    google__protobuf__timestamp__init(&time);
+    time.seconds = us / 1000000;
+    time.nanos = (int32_t)(us % 1000000) * 1000;
+    return time;
+}
+
+static inline Google__Protobuf__Duration duration_of(int64_t us)
+{
+    Google__Protobuf__Duration duration;
+    google__protobuf__duration__init(&duration);
+    duration.seconds = us / 1000000;
+    duration.nanos = (int32_t)(us % 1000000) * 1000;
+    return duration;
+}
+
+#endif

@@ -1,0 +1,64 @@
+/* Makes the encoded SiloInfo of a record: from a registration, or from the record before. */
+#ifndef QVT_SERVER_RECORD_SILO_IMAGE_H
+#define QVT_SERVER_RECORD_SILO_IMAGE_H
+
+#include "base/buf.h"
+#include "server/record/maps.h"
+#include "server/record/silo_view.h"
+
+/* What becomes of a registration; the rest (address, zone, build …) comes from `asked`. Everything borrowed. */
+struct silo_image {
+    const Quark__Version__V1__SiloInfo *asked;
+    struct map labels;
+    struct map versions;
+    struct incarnation incarnation;
+    uint32_t lease_ttl_ms;
+    bool was_ready;
+    uint64_t mod_revision;
+    const char *etag;
+};
+
+/* Writes the encoding into an empty buffer; equal silos give equal bytes. Fills the view as far as silo_view_settle needs it.
+ * NO_MEMORY. */
+QVT_MUST_CHECK qvt_status silo_image_encode(const struct silo_image *silo, struct buf *out, struct registry_silo *view);
+
+/* What a patch may replace in a silo's record: one bit a field, at its number. */
+enum {
+    SILO_PATCH_ADDRESS = 1 << SILO_ADDRESS,
+    SILO_PATCH_PORT = 1 << SILO_PORT,
+    SILO_PATCH_STATUS = 1 << SILO_STATUS,
+    SILO_PATCH_SCHEDULING = 1 << SILO_SCHEDULING,
+    SILO_PATCH_SUSPECT = 1 << SILO_SUSPECT,
+    SILO_PATCH_UNHEALTHY = 1 << SILO_UNHEALTHY,
+    SILO_PATCH_LABELS = 1 << SILO_LABELS,
+    SILO_PATCH_VERSIONS = 1 << SILO_VERSIONS,
+    SILO_PATCH_DISPLACED_BY = 1 << SILO_DISPLACED_BY,
+    SILO_PATCH_WAS_READY = 1 << SILO_WAS_READY,
+    SILO_PATCH_LEASE_OVER = 1 << SILO_LEASE_OVER /* sets it */
+};
+
+/* Members that `fields` does not name are ignored. */
+struct silo_patch {
+    unsigned fields; /* SILO_PATCH_… */
+    qvt_slice address;
+    uint32_t port;
+    enum placement_status status;
+    int64_t dead_since_us; /* wall clock; for the status DEAD, else 0 */
+    enum placement_scheduling scheduling;
+    enum placement_scheduling mark; /* what holds again after a drain */
+    bool suspect;
+    bool unhealthy;
+    struct map labels;
+    struct map versions;
+    qvt_slice displaced_by;
+    bool was_ready;
+};
+
+/* Appends the record's value with these fields, mod_revision and etag replaced, and keeps the rest byte for byte. A patch
+ * without fields fits every record, because all have mod_revision and etag at the same numbers. The buffer is empty. The view
+ * is as that of silo_image_encode; NULL: the record is no silo. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status silo_image_patch(const struct image *old, const struct silo_patch *patch,
+                                           uint64_t mod_revision, const char *etag, struct buf *out,
+                                           struct registry_silo *view);
+
+#endif
