@@ -67,7 +67,7 @@ bool has_copy; byte copy_newest; Entry copy_entries[SILOS]; /* an older copy of 
 
 /* ---- the silos, and what they send ---- */
 
-mtype:Phase = { ELSEWHERE, COMING, HELD, STOPPING, SENDING, RELEASING, GIVING_UP }; /* client/src/homes/state.h */
+mtype:Phase = { ELSEWHERE, COMING, HELD, STOPPING, SENDING, RELEASING, GIVING_UP }; /* client/host/homes/state.h */
 mtype:Stage = { UNREGISTERED, ASKING, ANSWERED, REGISTERED };                       /* of the registration */
 
 /* A copy of the actor's state is CURRENT if it has every acknowledged effect. The state in storage always has. */
@@ -122,7 +122,7 @@ byte look; hidden byte i; hidden Record fresh; /* scratch values within a step *
 #define set_entry(to, a, b, c, d) to.incarnation = a; to.is_dead = b; to.is_lease_over = c; to.is_draining = d
 #define copy_entry(to, from) set_entry(to, from.incarnation, from.is_dead, from.is_lease_over, from.is_draining)
 
-/* ---- a silo: client/src/homes ---- */
+/* ---- a silo: client/host/homes ---- */
 
 inline deliver() {
     deliveries = (is_excused -> 0 : deliveries + 1);

@@ -1,7 +1,8 @@
 # Only the host of libqvt, because other parts of the library have the same names as parts of the tracker.
-set(host homes/actor.c homes/host.c homes/move.c homes/packet.c homes/slot.c homes/timer.c homes/turn.c text_map.c)
-list(TRANSFORM host PREPEND "${CMAKE_SOURCE_DIR}/client/src/")
-qvt_library(simulation_host SOURCES ${host} INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base)
+set(host actor.c host.c move.c packet.c slot.c timer.c turn.c)
+list(TRANSFORM host PREPEND "${CMAKE_SOURCE_DIR}/client/host/homes/")
+qvt_library(simulation_host SOURCES ${host} "${CMAKE_SOURCE_DIR}/client/core/text_map.c"
+    INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base)
 
 qvt_library(simulation_world
     SOURCES admin.c call.c caller.c chunks.c decision_judge.c deployment.c faults.c follower.c homed_silo.c
@@ -72,13 +73,13 @@ qvt_mutant(no_hold server/replica/last_leases.c 1000
 qvt_mutant(claims_ignored server/propose/draft_homes.c 1000
     "registration->n_homes > 0"
     "registration->n_homes > 1" --homes --from 143)
-qvt_mutant(lapsed_silo_keeps_actors client/src/homes/host.c 1000
+qvt_mutant(lapsed_silo_keeps_actors client/host/homes/host.c 1000
     "each_slot(host, follow_again)"
     "(void)follow_again" --homes)
-qvt_mutant(packet_of_any_move client/src/homes/move.c 1000
+qvt_mutant(packet_of_any_move client/host/homes/move.c 1000
     " && slot->record.target_term == move->term"
     "" --homes --from 197)
-qvt_mutant(memory_after_release client/src/homes/slot.c 1000
+qvt_mutant(memory_after_release client/host/homes/slot.c 1000
     "is_held && slot->phase != SLOT_RELEASING"
     "is_held" --homes --from 22)
 

@@ -94,7 +94,7 @@ class Layers(Scratch):
         self.expect_fault("common/rules/a.c", "<pthread.h>", "layer common/rules must not include pthread.h")
 
     def test_angle_brackets_do_not_hide_a_layer(self):
-        self.expect_fault("client/src/a.c", "<server/mirror/state.h>", "must not include server/mirror")
+        self.expect_fault("client/core/a.c", "<server/mirror/state.h>", "must not include server/mirror")
 
     def test_registry_sees_messages_only(self):
         self.expect_fault("server/mirror/a.c", '"generated/silo_server.h"', "only messages")
@@ -106,7 +106,7 @@ class Layers(Scratch):
         self.expect_fault("server/store/a.c", '"server/service/find.h"', "must not include server/service")
 
     def test_client_does_not_include_the_server(self):
-        self.expect_fault("client/src/a.c", '"server/mirror/state.h"', "must not include server/mirror")
+        self.expect_fault("client/core/a.c", '"server/mirror/state.h"', "must not include server/mirror")
 
     def test_cli_does_not_include_the_server(self):
         self.expect_fault("client/cli/a.c", '"server/store/store.h"', "must not include server/store")
@@ -124,7 +124,7 @@ class Layers(Scratch):
     def test_arrows_downward_are_clean(self):
         self.expect_clean("server/app/a.c", '"server/service/find.h"', '"rpc/call/call.h"', "<uv.h>", "<time.h>")
         self.expect_clean("server/mirror/a.c", '"base/buf.h"', '"qvt/status.h"', '"generated/silo.pb-c.h"')
-        self.expect_clean("client/src/a.c", '"qvt/client.h"', '"qvt/rpc/server.h"', '"rules/semver.h"')
+        self.expect_clean("client/core/a.c", '"qvt/client.h"', '"qvt/rpc/server.h"', '"rules/semver.h"')
 
 
 class Sources(Scratch):

@@ -12,8 +12,8 @@
 #include <CUnit/CUnit.h>
 
 #include "qvt/mailbox.h"
-#include "client/src/activity.h"
-#include "client/src/fork_count.h"
+#include "client/host/activity.h"
+#include "client/core/fork_count.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/activities.h"
 

@@ -1,7 +1,7 @@
 #include "tests/unit/client/answers.h"
 
 #include "base/check.h"
-#include "client/src/encode.h"
+#include "client/codec/encode.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 
 static quark_version_v1_Position position(const char *store_id)

@@ -1,4 +1,4 @@
-#include "client/src/client.h"
+#include "client/core/client.h"
 
 #include <sched.h>
 #include <stdatomic.h>
@@ -10,7 +10,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "client/src/decode.h"
+#include "client/codec/decode.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/tracker.h"

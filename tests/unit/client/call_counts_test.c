@@ -6,9 +6,9 @@
 #include <CUnit/CUnit.h>
 
 #include "qvt/mailbox.h"
-#include "client/src/activity.h"
-#include "client/src/decode.h"
-#include "client/src/facts.h"
+#include "client/host/activity.h"
+#include "client/codec/decode.h"
+#include "client/core/facts.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "tests/support/suite.h"
 

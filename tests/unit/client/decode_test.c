@@ -1,10 +1,10 @@
-#include "client/src/decode.h"
+#include "client/codec/decode.h"
 
 #include <string.h>
 
 #include <CUnit/CUnit.h>
 
-#include "client/src/silo_messages.h"
+#include "client/codec/silo_messages.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/answers.h"

@@ -1,4 +1,4 @@
-#include "client/src/facts.h"
+#include "client/core/facts.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

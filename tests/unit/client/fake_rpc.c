@@ -9,7 +9,7 @@
 
 #include "qvt/rpc/client.h"
 #include "base/check.h"
-#include "client/src/homes/homes.h"
+#include "client/host/homes/homes.h"
 #include "base/list.h"
 
 struct qvt_rpc_runtime {

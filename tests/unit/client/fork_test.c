@@ -7,7 +7,7 @@
 
 #include "tests/support/suite.h"
 #include "tests/unit/client/tracker.h"
-#include "client/src/client.h"
+#include "client/core/client.h"
 
 /* After which a child that hangs is killed by SIGALRM. */
 #define CHILD_PATIENCE_S 20

@@ -4,7 +4,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "client/src/client.h"
+#include "client/core/client.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/tracker.h"
 #include "tests/unit/client/watch_answers.h"

@@ -6,7 +6,7 @@
 #include <CUnit/CUnit.h>
 
 #include "qvt/qvt.h"
-#include "client/src/homes/identity.h"
+#include "client/host/homes/identity.h"
 #include "tests/support/suite.h"
 
 enum { WORKERS = 4, MESSAGES = 2000 };

@@ -5,7 +5,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "client/src/homes/host.h"
+#include "client/host/homes/host.h"
 #include "tests/support/suite.h"
 
 enum { S = 1, T = 2 }; /* also their incarnations */

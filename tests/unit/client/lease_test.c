@@ -2,7 +2,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "client/src/loop.h"
+#include "client/core/loop.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/tracker.h"
 

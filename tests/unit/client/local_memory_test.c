@@ -4,11 +4,11 @@
 
 #include <CUnit/CUnit.h>
 
-#include "client/src/local/call.h"
-#include "client/src/local/watch.h"
-#include "client/src/link.h"
-#include "client/src/silo_messages.h"
-#include "client/src/watch_message.h"
+#include "client/local/call.h"
+#include "client/local/watch.h"
+#include "client/core/link.h"
+#include "client/codec/silo_messages.h"
+#include "client/codec/watch_message.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "tests/support/alloc.h"
 #include "tests/support/suite.h"

@@ -1,9 +1,9 @@
 /* What the local tracker makes of registrations. */
 #include <CUnit/CUnit.h>
 
-#include "client/src/local/call.h"
-#include "client/src/link.h"
-#include "client/src/silo_messages.h"
+#include "client/local/call.h"
+#include "client/core/link.h"
+#include "client/codec/silo_messages.h"
 #include "tests/support/suite.h"
 
 /* The incarnation that the silo gets when it says that it held this one; 0: none. */

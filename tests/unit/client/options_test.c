@@ -1,4 +1,4 @@
-#include "client/src/options.h"
+#include "client/core/options.h"
 
 #include <stdint.h>
 

@@ -1,4 +1,4 @@
-#include "client/src/readers.h"
+#include "client/cache/readers.h"
 
 #include <pthread.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "client/src/tracker_error.h"
+#include "client/core/tracker_error.h"
 
 #include <string.h>
 

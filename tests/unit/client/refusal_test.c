@@ -1,6 +1,6 @@
 #define _GNU_SOURCE /* syscall */
 /* What passes and what is final: errors of trackers, and of proxies that have no tracker behind them. */
-#include "client/src/tracker_error.h"
+#include "client/core/tracker_error.h"
 
 #include <stdatomic.h>
 #include <stdio.h>

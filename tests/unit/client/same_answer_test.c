@@ -7,9 +7,9 @@
 #include <CUnit/CUnit.h>
 
 #include "base/check.h"
-#include "client/src/found.h"
-#include "client/src/mirror.h"
-#include "client/src/record_decode.h"
+#include "client/cache/found.h"
+#include "client/cache/mirror.h"
+#include "client/codec/record_decode.h"
 #include "nanopb/quark/version/v1/change.pb.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/rollout_scene.h"

@@ -1,5 +1,5 @@
 /* Silos that did not answer come last, with real clients of the local tracker. */
-#include "client/src/silence.h"
+#include "client/cache/silence.h"
 
 #include <pthread.h>
 #include <sched.h>
@@ -9,9 +9,9 @@
 
 #include <CUnit/CUnit.h>
 
-#include "client/src/client.h"
-#include "client/src/found.h"
-#include "client/src/result.h"
+#include "client/core/client.h"
+#include "client/cache/found.h"
+#include "client/cache/result.h"
 #include "tests/support/suite.h"
 
 enum { SILOS = 3, THREADS = 4, FINDS = 5000, CHANGES = 200 };

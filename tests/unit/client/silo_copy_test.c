@@ -1,10 +1,10 @@
-#include "client/src/silo_copy.h"
+#include "client/codec/silo_copy.h"
 
 #include <string.h>
 
 #include <CUnit/CUnit.h>
 
-#include "client/src/silo_messages.h"
+#include "client/codec/silo_messages.h"
 #include "tests/support/alloc.h"
 #include "tests/support/suite.h"
 

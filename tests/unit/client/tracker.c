@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "client/src/decode.h"
+#include "client/codec/decode.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "tests/support/suite.h"
 

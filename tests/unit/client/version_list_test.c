@@ -1,4 +1,4 @@
-#include "client/src/version_list.h"
+#include "client/cache/version_list.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 #include "tests/unit/client/watch_answers.h"
 
 #include "base/check.h"
-#include "client/src/encode.h"
+#include "client/codec/encode.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "rules/placement.h"
 

@@ -1,4 +1,4 @@
-#include "client/src/watch_message.h"
+#include "client/codec/watch_message.h"
 
 #include <string.h>
 

@@ -7,8 +7,8 @@
 
 #include <CUnit/CUnit.h>
 
-#include "client/src/client.h"
-#include "client/src/decode.h"
+#include "client/core/client.h"
+#include "client/codec/decode.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/tracker.h"

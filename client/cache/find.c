@@ -1,0 +1,361 @@
+#include "qvt/find.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "client/core/call.h"
+#include "client/core/client.h"
+#include "client/codec/decode.h"
+#include "client/codec/encode.h"
+#include "client/cache/found.h"
+#include "client/core/options.h"
+#include "client/cache/prepared.h"
+#include "client/cache/pursuit.h"
+#include "client/core/query.h"
+#include "nanopb/quark/version/v1/version_tracker.pb.h"
+
+/* A question under way. */
+struct finding {
+    struct query query;
+    struct found *found; /* that the answer fills */
+    qvt_answer answer;
+    bool has_home;
+    qvt_home home;
+    const qvt_find_request *request; /* while it is being encoded */
+    uint32_t limit;                  /* of the request */
+    qvt_find_done *on_done;
+    void *data;
+};
+
+static bool read_silo(pb_istream_t *stream, const pb_field_t *field, void **arg)
+{
+    qvt_found_silo found = {.silo_id = "", .address = "", .version = ""};
+    quark_version_v1_CompatibleSilo silo = quark_version_v1_CompatibleSilo_init_zero;
+    (void)field;
+    silo.silo_id = decode_text(&found.silo_id);
+    silo.address = decode_text(&found.address);
+    silo.version = decode_text(&found.version);
+    silo.typed_version = decode_text(&found.version); /* comes after version, and only if it is another text */
+    if (!pb_decode(stream, quark_version_v1_CompatibleSilo_fields, &silo)) {
+        return false;
+    }
+    found.port = silo.port;
+    found.incarnation = silo.incarnation;
+    found.suspect = silo.suspect;
+    found.unhealthy = silo.unhealthy;
+    return decode_push(stream, *arg, &found, sizeof found);
+}
+
+static bool read_dropped(pb_istream_t *stream, const pb_field_t *field, void **arg)
+{
+    qvt_dropped_silo dropped = {.silo_id = "", .version = ""};
+    quark_version_v1_DroppedSilo silo = quark_version_v1_DroppedSilo_init_zero;
+    (void)field;
+    silo.silo_id = decode_text(&dropped.silo_id);
+    silo.version = decode_text(&dropped.version);
+    silo.typed_version = decode_text(&dropped.version);
+    if (!pb_decode(stream, quark_version_v1_DroppedSilo_fields, &silo)) {
+        return false;
+    }
+    dropped.reason = (qvt_drop_reason)decode_enum((int)silo.reason, QVT_DROP_STATE_SCHEMA);
+    return decode_push(stream, *arg, &dropped, sizeof dropped);
+}
+
+static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error)
+{
+    struct finding *finding = LIST_ENTRY(query, struct finding, query);
+    struct found *found = finding->found;
+    struct decode_list silos = {.count = 0}, dropped = {.count = 0};
+    const char *store_id = "";
+    void *array;
+    quark_version_v1_FindCompatibleSilosResponse response = quark_version_v1_FindCompatibleSilosResponse_init_zero;
+    response.position.store_id = decode_text(&store_id);
+    response.silos = decode_each(read_silo, &silos);
+    response.dropped = decode_each(read_dropped, &dropped);
+    QVT_TRY(
+        decode_message(answer, &found->arena, quark_version_v1_FindCompatibleSilosResponse_fields, &response, error));
+    QVT_TRY(decode_list_flatten(&silos, &found->arena, sizeof(qvt_found_silo), &array));
+    found->silos = array;
+    found->count = silos.count;
+    QVT_TRY(decode_list_flatten(&dropped, &found->arena, sizeof(qvt_dropped_silo), &array));
+    found->dropped = array;
+    found->dropped_count = dropped.count;
+    int reason = decode_enum((int)response.empty_reason, QVT_EMPTY_NO_HOME);
+    found->empty_reason = silos.count > 0 ? QVT_EMPTY_NOT
+                          : reason > 0    ? (qvt_empty_reason)reason
+                                          : QVT_EMPTY_NONE_ELIGIBLE;
+    found->is_other_version = response.other_version;
+    const bool is_here = silos.count > 0 && found->silos[0].incarnation == query->client->registration.held.incarnation;
+    query->is_aged = response.has_age;
+    finding->has_home = response.has_home;
+    finding->home = (qvt_home){response.home.term, response.home.slot, response.home.moving, is_here};
+    decode_answer(&response.position, store_id, &response.cache_ttl, response.has_age ? &response.age : NULL,
+                  &finding->answer);
+    return QVT_OK;
+}
+
+static qvt_status encode(struct query *query, struct buf *out)
+{
+    const qvt_find_request *find = LIST_ENTRY(query, struct finding, query)->request;
+    char silo_id[FACTS_SILO_ID_MAX + 1];
+    char version[SEMVER_TEXT_MAX + 1];
+    quark_version_v1_FindCompatibleSilosRequest request = quark_version_v1_FindCompatibleSilosRequest_init_zero;
+    facts_read_silo_id(&query->client->facts, silo_id);
+    request.cluster = encode_text(query->client->cluster);
+    request.actor_type = encode_text(find->actor_type);
+    request.version = encode_text(encode_plain_version(find->version, version));
+    request.range = encode_text(find->range);
+    request.actor_id = encode_text(find->actor_id);
+    request.has_contract_fingerprint = find->has_contract_fingerprint;
+    request.contract_fingerprint = find->contract_fingerprint;
+    request.mode = (quark_version_v1_CompatibilityMode)find->mode;
+    request.selector = (quark_version_v1_Selector)find->selector;
+    request.caller = encode_text(find_caller(find, silo_id));
+    request.explain = find->explain;
+    request.linearizable = find->linearizable;
+    request.limit = silence_limit(&query->client->silences, find);
+    request.has_no_older = find->has_no_older;
+    request.no_older = find->no_older;
+    if (find->min_position != NULL) {
+        request.has_min_position = true;
+        request.min_position = encode_position(find->min_position);
+    }
+    return encode_message(out, quark_version_v1_FindCompatibleSilosRequest_fields, &request);
+}
+
+static void free_finding(struct finding *finding)
+{
+    query_deinit(&finding->query);
+    found_unref(finding->found);
+    free(finding);
+}
+
+static void on_answered(struct query *query, const qvt_error *error)
+{
+    struct finding *finding = LIST_ENTRY(query, struct finding, query);
+    qvt_find_result *result = NULL;
+    qvt_error end = *error;
+    if (end.status == QVT_OK && result_new(&result, found_ref(finding->found), &finding->answer) != QVT_OK) {
+        qvt_error_set(&end, QVT_NO_MEMORY, NULL, "no memory for the result");
+    }
+    if (result != NULL) {
+        result->has_home = finding->has_home;
+        result->home = finding->home;
+    }
+    if (result != NULL && silence_order(&query->client->silences, finding->limit, &result) != QVT_OK) {
+        qvt_error_set(&end, QVT_NO_MEMORY, NULL, "no memory for the result");
+    }
+    finding->on_done(finding->data, result, &end);
+    free_finding(finding);
+}
+
+/* NULL out of memory. */
+static struct finding *new_finding(void)
+{
+    struct finding *finding = calloc(1, sizeof *finding);
+    struct found *found = calloc(1, sizeof *found);
+    if (finding == NULL || found == NULL) {
+        free(finding);
+        free(found);
+        return NULL;
+    }
+    atomic_init(&found->refs, 1);
+    arena_init(&found->arena, DECODE_MEMORY_MAX);
+    finding->found = found;
+    finding->query.method = METHOD(FIND_COMPATIBLE_SILOS);
+    finding->query.encode = encode;
+    finding->query.decode = decode;
+    finding->query.on_done = on_answered;
+    return finding;
+}
+
+/* Asks the tracker. */
+static qvt_status ask(struct call *call, const qvt_find_request *request, qvt_find_done *on_done, void *data)
+{
+    struct finding *finding = new_finding();
+    if (finding == NULL) {
+        return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the result");
+    }
+    finding->request = request;
+    finding->limit = request->limit;
+    finding->on_done = on_done;
+    finding->data = data;
+    qvt_status status = query_start(&finding->query, call);
+    if (status != QVT_OK) {
+        free_finding(finding);
+    }
+    return status;
+}
+
+/* Answers a find from the snapshot, as cache_find. *out is NULL if there is an error. */
+static bool find_cached(qvt_client *client, const qvt_find_request *request, qvt_find_result **out, qvt_error *error)
+{
+    qvt_find_request wider;
+    const uint32_t limit = request->limit;
+    if (silence_is_known(&client->silences)) {
+        wider = *request;
+        wider.limit = silence_limit(&client->silences, request);
+        request = &wider;
+    }
+    *out = prepared_find(&client->cache, request, find_has_text(request->actor_id));
+    if (*out == NULL && !cache_find(&client->cache, request, out, error)) {
+        return false;
+    }
+    if (request == &wider && *out != NULL && silence_order(&client->silences, limit, out) != QVT_OK) {
+        qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the result");
+    }
+    return true;
+}
+
+/* An answer of our own on its way to the loop thread, where callbacks run. */
+struct delivery {
+    struct job job;
+    qvt_find_result *result;
+    qvt_find_done *on_done;
+    void *data;
+};
+
+static void on_deliver(struct job *job)
+{
+    struct delivery *delivery = LIST_ENTRY(job, struct delivery, job);
+    qvt_error error;
+    qvt_error_clear(&error);
+    delivery->on_done(delivery->data, delivery->result, &error);
+    free(delivery);
+}
+
+static qvt_status deliver(struct call *call, qvt_find_result *result, qvt_find_done *on_done, void *data)
+{
+    struct delivery *delivery = malloc(sizeof *delivery);
+    if (delivery == NULL) {
+        qvt_find_result_free(result);
+        return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the result");
+    }
+    *delivery = (struct delivery){{.run = on_deliver}, result, on_done, data};
+    loop_post(&call->client->loop, &delivery->job);
+    return QVT_OK;
+}
+
+/* Lets on_done get the result of the snapshot, which this function takes, or the tracker's if that is NULL. */
+static qvt_status begin(struct call *call, const qvt_find_request *request, qvt_find_result *result,
+                        qvt_find_done *on_done, void *data)
+{
+    struct pursuit *pursuit = NULL;
+    if (!call->fail_fast && (result == NULL ? request->actor_id != NULL : result_is_moving(result))) {
+        data = pursuit = pursuit_new(call, request, on_done, data);
+        on_done = pursuit_on_result;
+        if (pursuit == NULL) {
+            qvt_find_result_free(result);
+            return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the request");
+        }
+    }
+    const qvt_status status = result == NULL ? ask(call, request, on_done, data) : deliver(call, result, on_done, data);
+    if (status != QVT_OK) {
+        pursuit_free(pursuit);
+    }
+    return status;
+}
+
+static void on_waited(void *data, qvt_find_result *result, const qvt_error *error)
+{
+    call_end(data, error, result);
+}
+
+/* Resolves both option structs; not OK: finished. */
+static qvt_status read_find(struct call *call, qvt_client *client, const qvt_call_options *options,
+                            qvt_find_request *request, const qvt_find_request *given)
+{
+    QVT_TRY(call_read(call, client, options));
+    if (options_read(request, sizeof *request, given, "qvt_find_request", call->error) != QVT_OK) {
+        return call_finish(call);
+    }
+    return QVT_OK;
+}
+
+__attribute__((noinline)) static qvt_status find(qvt_find_result **out, qvt_client *client,
+                                                 const qvt_find_request *given, const qvt_call_options *options)
+{
+    struct call call;
+    qvt_find_request request = QVT_FIND_REQUEST_INIT;
+    QVT_TRY(read_find(&call, client, options, &request, given));
+    if (find_cached(client, &request, out, call.error) &&
+        (*out == NULL || !result_is_moving(*out) || call.fail_fast || loop_is_current(&client->loop))) {
+        return call_finish(&call);
+    }
+    qvt_find_result *moving = *out;
+    *out = NULL;
+    QVT_TRY(call_allow(&call, true));
+    call_prepare(&call);
+    QVT_TRY(call_wait(&call, begin(&call, &request, moving, on_waited, &call)));
+    *out = call.result;
+    return QVT_OK;
+}
+
+/* The short way, for a request of today's size without call options. If no prepared answer serves, it takes the long way. */
+__attribute__((always_inline)) static inline qvt_status find_quickly(qvt_find_result **out, qvt_client *client,
+                                                                     const qvt_find_request *request, bool has_actor)
+{
+    const bool is_plain = !client_is_foreign(client) && !silence_is_known(&client->silences);
+    qvt_find_result *result = is_plain ? prepared_find(&client->cache, request, has_actor) : NULL;
+    if (result == NULL || result_is_moving(result)) {
+        qvt_find_result_free(result);
+        return find(out, client, request, NULL);
+    }
+    *out = result;
+    return QVT_OK;
+}
+
+/* Two copies, so that each has only the work of its kind of find. */
+__attribute__((noinline, flatten)) static qvt_status find_actor(qvt_find_result **out, qvt_client *client,
+                                                                const qvt_find_request *request)
+{
+    return find_quickly(out, client, request, true);
+}
+
+__attribute__((noinline, flatten)) static qvt_status find_silos(qvt_find_result **out, qvt_client *client,
+                                                                const qvt_find_request *request)
+{
+    return find_quickly(out, client, request, false);
+}
+
+static qvt_status find_without_options(qvt_find_result **out, qvt_client *client, const qvt_find_request *request)
+{
+    return find_has_text(request->actor_id) ? find_actor(out, client, request) : find_silos(out, client, request);
+}
+
+/* The size of qvt_find_request in programs that were compiled with the first headers. */
+#define FIRST_REQUEST_SIZE offsetof(qvt_find_request, caller)
+
+__attribute__((noinline)) static qvt_status find_for_first(qvt_find_result **out, qvt_client *client,
+                                                           const qvt_find_request *given)
+{
+    qvt_find_request request = QVT_FIND_REQUEST_INIT;
+    memcpy(&request, given, FIRST_REQUEST_SIZE);
+    return find_without_options(out, client, &request);
+}
+
+qvt_status qvt_client_find(qvt_find_result **out, qvt_client *client, const qvt_find_request *request,
+                           const qvt_call_options *call)
+{
+    const uint32_t size = call == NULL && request != NULL ? request->size : 0;
+    if (size == sizeof *request) {
+        return find_without_options(out, client, request);
+    }
+    return size == FIRST_REQUEST_SIZE ? find_for_first(out, client, request) : find(out, client, request, call);
+}
+
+qvt_status qvt_client_find_async(qvt_client *client, const qvt_find_request *given, const qvt_call_options *options,
+                                 qvt_find_done *on_done, void *data)
+{
+    struct call call;
+    qvt_find_result *result;
+    qvt_find_request request = QVT_FIND_REQUEST_INIT;
+    QVT_TRY(read_find(&call, client, options, &request, given));
+    QVT_TRY(call_allow(&call, false));
+    if (!find_cached(client, &request, &result, call.error) || call.error->status == QVT_OK) {
+        (void)!begin(&call, &request, result, on_done, data);
+    }
+    return call_finish(&call);
+}

@@ -1,0 +1,152 @@
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "client/cache/cache.h"
+#include "client/core/client.h"
+#include "rules/rollout.h"
+
+enum { TELLING_MAX = 256 };
+
+/* NULL: the type is not watched. */
+static struct type_table *find_type(const struct snapshot *snapshot, const char *actor_type)
+{
+    uint64_t hash = text_hash(actor_type, strlen(actor_type));
+    size_t i = hash & (snapshot->type_slots - 1);
+    for (; snapshot->types[i].table != NULL; i = (i + 1) & (snapshot->type_slots - 1)) {
+        if (snapshot->types[i].hash == hash && strcmp(snapshot->types[i].table->actor_type, actor_type) == 0) {
+            return snapshot->types[i].table;
+        }
+    }
+    return NULL;
+}
+
+/* The table of the type with one more reference, and what an answer from it speaks of. */
+static struct type_table *borrow_table(struct cache *cache, const qvt_find_request *request, qvt_answer *answer)
+{
+    struct type_table *table = NULL;
+    struct reader *reader = reader_of_thread();
+    if (reader == NULL) {
+        return NULL;
+    }
+    reader_enter(reader);
+    const struct snapshot *snapshot = atomic_load(&cache->snapshot);
+    if (snapshot != NULL && snapshot_reaches(snapshot, request->min_position)) {
+        table = find_type(snapshot, request->actor_type);
+        if (table != NULL) {
+            type_table_ref(table);
+            *answer = snapshot->answer;
+        }
+    }
+    reader_leave(reader);
+    return table;
+}
+
+static void on_noting(struct job *job)
+{
+    struct question *question = LIST_ENTRY(job, struct question, noting);
+    atomic_fetch_sub_explicit(&question->cache->telling, 1, memory_order_relaxed);
+    cache_note(question);
+}
+
+/* Tells the loop thread of a find, and whether it was answered here: the tracker counts its own. Without memory, or while the
+ * loop thread has many others to note, another find will tell. */
+static void tell_loop(struct cache *cache, const qvt_find_request *request, bool is_answered)
+{
+    bool may_tell = atomic_fetch_add_explicit(&cache->telling, 1, memory_order_relaxed) < TELLING_MAX;
+    struct question *question = may_tell ? question_new(request) : NULL;
+    if (question == NULL) {
+        atomic_fetch_sub_explicit(&cache->telling, 1, memory_order_relaxed);
+    } else {
+        question->noting.run = on_noting;
+        question->cache = cache;
+        question->extra = is_answered ? 1 : 0;
+        loop_post(&cache->client->loop, &question->noting);
+    }
+}
+
+/* The tracker refuses a caller that is not UTF-8. If the watch reported one, the tracker would end it. */
+static bool has_sound_caller(const qvt_find_request *request)
+{
+    return request->caller == NULL || utf8_is_valid(qvt_slice_text(request->caller));
+}
+
+bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_result **out, qvt_error *error)
+{
+    struct found *found;
+    qvt_answer answer;
+    if (!cache->is_on || request->linearizable || request->actor_type == NULL || request->actor_type[0] == '\0' ||
+        !has_sound_caller(request)) {
+        return false;
+    }
+    struct type_table *table = borrow_table(cache, request, &answer);
+    if (table == NULL) {
+        tell_loop(cache, request, false);
+        return false;
+    }
+    qvt_status status = found_answer(&found, table, request, error);
+    type_table_unref(table);
+    if (status == QVT_OK) {
+        tell_loop(cache, request, true);
+        status = result_new(out, found, &answer);
+    }
+    if (status == QVT_OK && found->verdicts != NULL) {
+        const uint32_t index = rollout_slot(qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id));
+        found_locate(found, index, atomic_load(&cache->incarnation), *out);
+    }
+    if (status == QVT_NO_MEMORY) {
+        qvt_error_set(error, status, NULL, "no memory for the result");
+    }
+    return true;
+}
+
+/* NULL: the silo does not have the type. */
+static struct silo_image *find_host(const struct type_table *table, const char *silo_id)
+{
+    uint32_t low = 0;
+    uint32_t high = table->count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        int order = strcmp(table->hosts[middle].image->silo_id, silo_id);
+        if (order == 0) {
+            return table->hosts[middle].image;
+        }
+        low = order < 0 ? middle + 1 : low;
+        high = order < 0 ? high : middle;
+    }
+    return NULL;
+}
+
+/* The image of a silo that has any of the watched types, or NULL. */
+static struct silo_image *find_silo(const struct snapshot *snapshot, const char *silo_id)
+{
+    for (size_t i = 0; i < snapshot->type_slots; i++) {
+        const struct type_table *table = snapshot->types[i].table;
+        struct silo_image *image = table == NULL ? NULL : find_host(table, silo_id);
+        if (image != NULL) {
+            return image;
+        }
+    }
+    return NULL;
+}
+
+struct silo_image *cache_silo(struct cache *cache, const char *silo_id, qvt_answer *answer)
+{
+    struct silo_image *image = NULL;
+    struct reader *reader = cache->is_on ? reader_of_thread() : NULL;
+    if (reader == NULL) {
+        return NULL;
+    }
+    reader_enter(reader);
+    const struct snapshot *snapshot = atomic_load(&cache->snapshot);
+    if (snapshot != NULL) {
+        image = find_silo(snapshot, silo_id);
+        if (image != NULL) {
+            silo_image_ref(image);
+            *answer = snapshot->answer;
+        }
+    }
+    reader_leave(reader);
+    return image;
+}

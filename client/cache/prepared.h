@@ -1,0 +1,106 @@
+/* Answers a find that was asked before, with the answer that the snapshot has prepared for it. Any thread; no lock, allocation
+ * or system call. The usual way is inline, because a call costs a noticeable part of such a find. */
+#ifndef QVT_CLIENT_CACHE_PREPARED_H
+#define QVT_CLIENT_CACHE_PREPARED_H
+
+#include "client/cache/cache.h"
+#include "rules/rollout.h"
+#include "rules/slot_hash.h"
+#include "rules/validate.h"
+
+/* ---- prepared.c: the less usual ways ---- */
+
+/* Finds the question by its hash, and notes its slot as the reader's guess. NULL: it was not asked before. */
+const struct snapshot_question *prepared_search(struct reader *reader, const struct snapshot *snapshot,
+                                                const qvt_find_request *request);
+
+/* The answer for this actor during a rollout of a type without homes. */
+struct found *prepared_choose(const struct snapshot_question *slot, qvt_slice actor_id);
+
+/* A result with memory of its own, for a thread that has no free hold. NULL: out of memory. */
+__attribute__((cold)) qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found *found);
+
+/* ---- the usual way ---- */
+
+/* NULL: the question was not asked before.
+ *
+ * Most programs keep the texts of a find at one address. So the thread first tries the slot that it found last for these
+ * addresses, which saves hashing the texts. The texts themselves decide whether the slot is right. */
+static inline const struct snapshot_question *prepared_question(struct reader *reader, const struct snapshot *snapshot,
+                                                                const qvt_find_request *request, bool has_actor)
+{
+    const struct reader_guess *guess = reader_guess_for(reader, request->actor_type, request->version);
+    const struct snapshot_question *guessed = &snapshot->questions[guess->slot & (snapshot->question_slots - 1)];
+    if (guess->is_steady && guessed->question != NULL && question_is(guessed->question, request, has_actor)) {
+        return guessed;
+    }
+    return prepared_search(reader, snapshot, request);
+}
+
+static inline qvt_find_result *prepared_hold(struct reader *reader, const struct snapshot *snapshot,
+                                             struct found *found)
+{
+    qvt_find_result *result = reader_free_hold(reader);
+    if (result == NULL) {
+        return prepared_own_result(snapshot, found);
+    }
+    result_hold(result, found, &snapshot->answer);
+    return result;
+}
+
+/* NULL: the actor id is invalid, or there is no memory. */
+static inline qvt_find_result *prepared_for_actor(struct cache *cache, struct reader *reader,
+                                                  const struct snapshot *snapshot, const struct snapshot_question *slot,
+                                                  const char *id)
+{
+    const qvt_slice actor_id = qvt_slice_make(id, strlen(id));
+    if (!actor_id_is_valid(actor_id)) {
+        return NULL;
+    }
+    struct found *found = slot->found;
+    if (found->verdicts == NULL) {
+        return prepared_hold(reader, snapshot, slot->targeted == NULL ? found : prepared_choose(slot, actor_id));
+    }
+    const uint32_t index = slot_hash(&slot->question->key, actor_id) % ROLLOUT_SLOTS;
+    qvt_find_result *result = prepared_hold(reader, snapshot, found);
+    if (result != NULL) {
+        found_locate(found, index, atomic_load(&cache->incarnation), result);
+    }
+    return result;
+}
+
+static inline void prepared_count(struct reader *reader, struct question *question)
+{
+    reader_count(reader, question->counter);
+    if (!atomic_load_explicit(&question->is_asked, memory_order_relaxed)) {
+        atomic_store_explicit(&question->is_asked, true, memory_order_relaxed);
+    }
+}
+
+/* NULL: the find is not prepared, see cache_find. The request has this library's size. has_actor: whether it has an actor id. */
+static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find_request *request, bool has_actor)
+{
+    if (request->explain || request->linearizable || request->actor_type == NULL || !cache->is_on) {
+        return NULL;
+    }
+    struct reader *reader = reader_of_thread();
+    if (reader == NULL) {
+        return NULL;
+    }
+    qvt_find_result *result = NULL;
+    reader_enter(reader);
+    const struct snapshot *snapshot = atomic_load(&cache->snapshot);
+    const struct snapshot_question *slot =
+        snapshot == NULL ? NULL : prepared_question(reader, snapshot, request, has_actor);
+    if (slot != NULL && slot->found != NULL && snapshot_reaches(snapshot, request->min_position)) {
+        result = has_actor ? prepared_for_actor(cache, reader, snapshot, slot, request->actor_id)
+                           : prepared_hold(reader, snapshot, slot->found);
+    }
+    if (result != NULL) {
+        prepared_count(reader, slot->question);
+    }
+    reader_leave(reader);
+    return result;
+}
+
+#endif

@@ -1,0 +1,59 @@
+#include "client/cache/question.h"
+
+#include <stdlib.h>
+
+static size_t length_of(const char *text)
+{
+    return text == NULL ? 0 : strlen(text);
+}
+
+static const char *copy(char **to, const char *text)
+{
+    char *start = *to;
+    *to = stpcpy(start, text == NULL ? "" : text) + 1;
+    return start;
+}
+
+struct question *question_new(const qvt_find_request *request)
+{
+    const size_t type_len = strlen(request->actor_type);
+    struct question *question = calloc(1, sizeof *question + type_len + length_of(request->version) +
+                                              length_of(request->range) + length_of(request->caller) + 4);
+    if (question == NULL) {
+        return NULL;
+    }
+    char *texts = (char *)(question + 1);
+    question->hash = question_hash(request);
+    question->has_more = find_has_more(request);
+    question->request = *request;
+    question->request.actor_type = copy(&texts, request->actor_type);
+    question->key = slot_key_make(qvt_slice_make(question->request.actor_type, type_len));
+    question->request.version = copy(&texts, request->version);
+    question->request.range = copy(&texts, request->range);
+    question->request.caller = copy(&texts, request->caller);
+    question->request.actor_id = find_has_text(request->actor_id) ? "any" : NULL;
+    question->request.min_position = NULL;
+    question->request.explain = false; /* an explained find counts as the same find without that */
+    atomic_init(&question->is_asked, true);
+    return question;
+}
+
+bool question_has_same_more(const struct question *question, const qvt_find_request *asked)
+{
+    const qvt_find_request *kept = &question->request;
+    return kept->has_contract_fingerprint == asked->has_contract_fingerprint &&
+           (!asked->has_contract_fingerprint || kept->contract_fingerprint == asked->contract_fingerprint) &&
+           kept->has_no_older == asked->has_no_older && (!asked->has_no_older || kept->no_older == asked->no_older) &&
+           question_text_is(kept->range, asked->range) && question_text_is(kept->caller, asked->caller);
+}
+
+static uint64_t mix_text(uint64_t hash, const char *text)
+{
+    return find_has_text(text) ? text_mix(hash, text_hash(text, strlen(text))) : hash;
+}
+
+uint64_t question_hash_more(uint64_t hash, const qvt_find_request *request)
+{
+    hash += request->has_contract_fingerprint ? request->contract_fingerprint : 0;
+    return mix_text(mix_text(hash, request->range), request->caller);
+}

@@ -1,0 +1,92 @@
+/* A find that was asked: what the answer depends on, copied, and how often it was asked. */
+#ifndef QVT_CLIENT_CACHE_QUESTION_H
+#define QVT_CLIENT_CACHE_QUESTION_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <string.h>
+
+#include "qvt/find.h"
+#include "base/list.h"
+#include "client/core/loop.h"
+#include "client/cache/readers.h"
+#include "client/core/text_map.h"
+#include "rules/slot_key.h"
+
+struct found;
+
+struct question {
+    uint64_t hash;
+    struct slot_key key; /* of the actor type */
+    bool has_more;       /* as find_has_more */
+    struct list node;    /* in cache.questions */
+    struct job noting;
+    struct cache *cache;
+    struct retired retired;
+    qvt_find_request request; /* texts never NULL, in the same block; but actor_id: NULL, or any id */
+    _Atomic(bool) is_asked;   /* since the loop thread looked last */
+    uint32_t counter;         /* of reader_counter_take, once the cache keeps the question */
+    /* Of the loop thread: */
+    uint32_t counted;       /* of the counter, when counts were reported last */
+    uint32_t extra;         /* finds since that the counter does not have */
+    uint32_t idle_ticks;    /* without being asked */
+    struct found *found;    /* the prepared answer; NULL: none yet, or the find is invalid */
+    struct found *targeted; /* for actors that belong to the target of an open rollout; NULL: as for the others */
+};
+
+/* A copy of the find in one block, which the caller frees. actor_type is not NULL. NULL: out of memory. */
+struct question *question_new(const qvt_find_request *request);
+
+static inline bool find_has_text(const char *text)
+{
+    return text != NULL && text[0] != '\0';
+}
+
+/* Who asks: whom the request names, or else the silo. */
+static inline const char *find_caller(const qvt_find_request *request, const char *silo_id)
+{
+    return find_has_text(request->caller) ? request->caller : silo_id;
+}
+
+__attribute__((always_inline)) static inline bool question_text_is(const char *kept, const char *asked)
+{
+    return asked == NULL ? kept[0] == '\0' : strcmp(kept, asked) == 0;
+}
+
+/* Whether the find sets one of the members that most finds leave out. */
+static inline bool find_has_more(const qvt_find_request *request)
+{
+    return ((uintptr_t)request->range | (uintptr_t)request->caller | (uintptr_t)request->has_contract_fingerprint |
+            (uintptr_t)request->has_no_older) != 0;
+}
+
+/* Compare and hash those members. */
+bool question_has_same_more(const struct question *question, const qvt_find_request *asked);
+uint64_t question_hash_more(uint64_t hash, const qvt_find_request *request);
+
+/* The same for all finds that are one question; actor_type is not NULL. A version is short, so a loop is faster than strlen.
+ * The flags are left out, because few questions differ only in those. */
+static inline uint64_t question_hash(const qvt_find_request *request)
+{
+    uint64_t rest = request->limit + (uint32_t)request->mode * 8 + (uint32_t)request->selector;
+    for (const char *at = request->version; at != NULL && *at != '\0'; at++) {
+        rest = rest * 33 + (unsigned char)*at;
+    }
+    const uint64_t hash = text_mix(text_hash(request->actor_type, strlen(request->actor_type)), rest);
+    return find_has_more(request) ? question_hash_more(hash, request) : hash;
+}
+
+/* Whether the question is this find, whose actor_type is not NULL. has_actor: whether the find has an actor id. Finds for
+ * different actors are one question, because an actor id only chooses among prepared answers. Inlined, because each find in
+ * the process runs it. */
+__attribute__((always_inline)) static inline bool question_is(const struct question *question,
+                                                              const qvt_find_request *asked, bool has_actor)
+{
+    const qvt_find_request *kept = &question->request;
+    return kept->mode == asked->mode && kept->selector == asked->selector && kept->limit == asked->limit &&
+           (kept->actor_id != NULL) == has_actor && strcmp(kept->actor_type, asked->actor_type) == 0 &&
+           question_text_is(kept->version, asked->version) &&
+           ((!question->has_more && !find_has_more(asked)) || question_has_same_more(question, asked));
+}
+
+#endif

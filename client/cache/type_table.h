@@ -1,0 +1,83 @@
+/* One actor type at one moment: every silo that has it, and the rules in force. Immutable and shared; what finds are
+ * answered from. */
+#ifndef QVT_CLIENT_CACHE_TYPE_TABLE_H
+#define QVT_CLIENT_CACHE_TYPE_TABLE_H
+
+#include <stdatomic.h>
+
+#include "qvt/find.h"
+#include "qvt/record.h"
+#include "client/cache/readers.h"
+#include "client/core/text_map.h"
+#include "client/codec/rollout_state.h"
+#include "client/cache/version_list.h"
+#include "rules/placement.h"
+#include "rules/placement_rules.h"
+
+/* A silo as its record said it; one memory block, shared by the tables that list it. */
+struct silo_image {
+    struct text_node node; /* in mirror.silos */
+    _Atomic(uint32_t) refs;
+    struct version_list *versions;
+    const char *silo_id;
+    const char *address;
+    uint64_t incarnation;
+    uint32_t port;
+    enum placement_status status;
+    enum placement_scheduling scheduling;
+    bool suspect;
+    bool unhealthy;
+};
+
+/* NO_MEMORY. */
+QVT_MUST_CHECK qvt_status silo_image_new(struct silo_image **out, struct version_pool *pool, const qvt_silo_info *info);
+struct silo_image *silo_image_ref(struct silo_image *image);
+void silo_image_unref(struct silo_image *image); /* any thread; NULL is fine */
+
+struct type_host {
+    struct silo_image *image;
+    const qvt_actor_version *version;
+};
+
+/* Its texts are borrowed from the host. */
+qvt_found_silo type_host_show(const struct type_host *host);
+
+struct type_slot {
+    qvt_home home; /* as a find shows it, but is_here is false */
+    uint32_t host; /* the index of the holder; type_table.count: there is no such silo */
+};
+
+/* Invariants: hosts in byte order of silo ids; candidates[i] describes hosts[i]. */
+struct type_table {
+    _Atomic(uint32_t) refs;
+    struct retired retired;
+    const char *actor_type;
+    struct placement_candidate *candidates;
+    struct type_host *hosts;
+    uint32_t count;
+    struct placement_rules rules;
+    struct rollout_state *state; /* NULL: none; with one reference */
+    struct type_slot *slots;     /* HOME_SLOTS; NULL: the type has no homes */
+};
+
+/* A silo of the type, and the place of the type in its versions. */
+struct type_member {
+    struct silo_image *image;
+    uint32_t version;
+};
+
+/* A table of these members, with one reference and without a state. Name and rules are copied, with their texts. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status type_table_new(struct type_table **out, const char *actor_type,
+                                         const struct type_member *members, uint32_t count,
+                                         const struct placement_rules *rules);
+
+/* Gives a new table its slots. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status type_table_add_homes(struct type_table *table, const struct home_slot slots[HOME_SLOTS]);
+
+/* Copies what the rules borrow to this memory, which has room for it, and lets them borrow from there. */
+void rules_copy_texts(struct placement_rules *rules, char *texts);
+
+struct type_table *type_table_ref(struct type_table *table);
+void type_table_unref(struct type_table *table); /* any thread; NULL is fine */
+
+#endif

@@ -1,0 +1,117 @@
+#include "client/core/call_report.h"
+
+#include "base/check.h"
+#include "client/host/activity.h"
+#include "client/codec/encode.h"
+#include "nanopb/quark/version/v1/version_tracker.pb.h"
+
+/* ---- gathering ---- */
+
+void call_report_take(struct call_counts *counts, struct call_counts *from, int64_t now_ms)
+{
+    for (struct call_type *type = NULL; (type = call_counts_next(from, type)) != NULL;) {
+        struct call_type *own = call_counts_own_type(counts, type->name);
+        if (own != NULL) {
+            call_type_take(type, &own->sums);
+            census_advance(&own->census, now_ms);
+            census_take(&own->census, &type->marks);
+        }
+    }
+}
+
+static void note_hanging(void *counts, const char *actor_type, uint32_t calls)
+{
+    struct call_type *own = call_counts_own_type(counts, actor_type);
+    if (own != NULL) {
+        own->hanging += calls;
+    }
+}
+
+/* A long call is seen while it hangs, or when it has ended, or both. Calls of the activity have no identity, so only the
+ * numbers tell how many are new. */
+static void count_hung_once(struct call_type *type)
+{
+    const uint64_t seen = type->hanging + type->sums.overdue;
+    const uint64_t fresh = seen > type->hung_reported ? seen - type->hung_reported : 0;
+    type->sums.failed += fresh;
+    type->hung_reported = type->hung_reported + fresh - type->sums.overdue;
+    type->hanging = type->sums.overdue = 0;
+}
+
+/* The ended calls are taken first. Otherwise a call that ends meanwhile would be seen twice in one report. */
+static void gather(const struct call_sources *sources)
+{
+    call_report_take(sources->counts, sources->counts, sources->now_ms);
+    if (sources->activity != NULL) {
+        call_report_take(sources->counts, &sources->activity->counts, sources->now_ms);
+        activity_find_hanging(sources->activity, sources->now_ms, note_hanging, sources->counts);
+    }
+    for (struct call_type *type = NULL; (type = call_counts_next(sources->counts, type)) != NULL;) {
+        count_hung_once(type);
+    }
+}
+
+/* ---- encoding ---- */
+
+static bool write_buckets(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
+{
+    const struct call_sums *sums = *arg;
+    size_t count = CALL_BUCKETS;
+    while (count > 0 && sums->buckets[count - 1] == 0) {
+        count--;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (!pb_encode_tag_for_field(stream, field) || !pb_encode_varint(stream, sums->buckets[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static qvt_status encode_type(struct call_report *report, struct call_type *type, const char *version)
+{
+    char room[SEMVER_TEXT_MAX + 1];
+    quark_version_v1_CallCount count = quark_version_v1_CallCount_init_zero;
+    count.ok = type->sums.ok;
+    count.failed = type->sums.failed;
+    count.actors = census_estimate(&type->census);
+    if (count.ok + count.failed == 0 && count.actors == 0) {
+        return QVT_OK;
+    }
+    report->has_calls |= count.ok + count.failed > 0;
+    count.actor_type = encode_text(type->name);
+    count.version = encode_text(encode_plain_version(version, room));
+    count.latency_buckets.funcs.encode = write_buckets;
+    count.latency_buckets.arg = &type->sums;
+    return encode_field(&report->calls, quark_version_v1_HeartbeatRequest_calls_tag, quark_version_v1_CallCount_fields,
+                        &count);
+}
+
+qvt_status call_report_open(struct call_report *report, const struct call_sources *sources)
+{
+    const struct version_set *versions = sources->versions;
+    QVT_ASSERT(!report->is_open);
+    gather(sources);
+    buf_clear(&report->calls);
+    report->has_calls = false;
+    for (struct call_type *type = NULL; (type = call_counts_next(sources->counts, type)) != NULL;) {
+        const qvt_actor_version *served = version_find(versions->versions, versions->count, type->name);
+        QVT_TRY(served == NULL ? QVT_OK : encode_type(report, type, served->version));
+    }
+    for (struct call_type *type = NULL; (type = call_counts_next(sources->counts, type)) != NULL;) {
+        type->sums = (struct call_sums){.ok = 0};
+    }
+    report->number++;
+    report->is_open = true;
+    return QVT_OK;
+}
+
+void call_report_answered(struct call_report *report, uint64_t number)
+{
+    report->is_open = report->is_open && number != report->number;
+}
+
+void call_report_deinit(struct call_report *report)
+{
+    buf_deinit(&report->calls);
+}

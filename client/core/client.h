@@ -1,0 +1,131 @@
+/* The client itself: the loop thread, the channel, the silo's registration, and what they share. */
+#ifndef QVT_CLIENT_CORE_CLIENT_H
+#define QVT_CLIENT_CORE_CLIENT_H
+
+#include <stdint.h>
+
+#include "qvt/activity.h"
+#include "qvt/client.h"
+#include "qvt/rpc/client.h"
+#include "client/cache/cache.h"
+#include "client/core/facts.h"
+#include "client/core/fork_count.h"
+#include "client/core/holder.h"
+#include "client/core/link.h"
+#include "client/core/loop.h"
+#include "client/core/registration.h"
+#include "client/cache/silence.h"
+#include "base/list.h"
+
+/* What was printed on stderr, because the application takes no log. Each line is printed once, until something changes. */
+enum { SAID_MAX = 16 };
+struct said {
+    char *lines[SAID_MAX];
+    size_t count;
+};
+
+/* After qvt_client_new returned: options and cluster are constant; loop and facts lock themselves; the rest belongs to the
+ * loop thread. */
+struct qvt_client {
+    struct qvt_client_options options; /* endpoints and cluster are not used from here: they were the caller's */
+    char *cluster;
+    struct loop loop;
+    struct facts facts;
+    qvt_rpc_runtime *runtime;
+    struct headers headers;
+    struct link link;
+    unsigned channel_moves; /* how often the state of the channel changed */
+    int64_t hops_until_us;  /* each move away from a cut tracker adds to this moment; see client_leave_cut_tracker */
+    struct registration registration;
+    struct holder_notice notice;
+    struct said said;
+    struct list watches;  /* qvt_watch.node */
+    struct list pursuits; /* that pause */
+    struct cache cache;
+    struct homes *homes; /* NULL: its silo has no homed types */
+    struct job beginning;
+    uint32_t forks; /* fork_count when it was made */
+    struct silences silences;
+    struct job leaving;
+    struct write farewell;
+    uint32_t farewell_ms; /* how long unregistering may take */
+    bool is_leaving;      /* nothing new is begun */
+    bool is_saying_farewell;
+};
+
+/* Whether this process was forked since the client was made. Its thread is not here then, and a lock that another thread
+ * held at the fork stays locked for ever: nothing of the client may be used. */
+static inline bool client_is_foreign(const qvt_client *client)
+{
+    return client->forks != fork_count();
+}
+
+/* As qvt_client_free, but unregisters the silo in that time or not at all. */
+void client_free_within(qvt_client *client, uint32_t farewell_ms);
+
+/* FAILED_PRECONDITION, reason FORKED. */
+qvt_status client_foreign_error(qvt_error *error);
+
+/* Keeps an error as the client's last; OK, or a client that is foreign: nothing. Any thread. */
+void client_note_error(qvt_client *client, const qvt_error *error);
+
+/* Logs an error of an attempt that the library makes by itself: a warning when it tries again after retry_ms, an error when
+ * it gives up (retry_ms is 0). The line is lost when memory is out. Any thread; on_log is called on the loop thread. */
+void log_attempt(qvt_client *client, const char *event, const qvt_error *error, uint32_t retry_ms);
+
+/* Passes a line to the application's on_log, or prints it on stderr if there is no on_log. Loop thread. */
+void log_line(qvt_client *client, qvt_log_level level, const char *text);
+
+/* Forgets which lines were printed on stderr, so that they can be printed again. Only the loop's thread calls this while it
+ * runs. */
+void log_forget(qvt_client *client);
+
+/* Logs each variable that looks like one of libqvt, but is not. Any thread. */
+void log_misspelt_variables(qvt_client *client);
+
+/* Logs that this process is alone, because nobody named a tracker. Loop thread. */
+void log_local_tracker(qvt_client *client);
+
+/* Logs what became of the silo. Loop thread. */
+void log_registered(qvt_client *client, const char *silo_id);
+void log_lease_lost(qvt_client *client, const char *silo_id);
+
+/* Logs that another process took the silo id, and what to do about it. taken_by may be "". Loop thread. */
+void log_silo_taken(qvt_client *client, const char *silo_id, const char *address, const char *taken_by);
+
+/* Logs that the silo waits until another process with its id has stopped. Any thread. */
+void log_predecessor(qvt_client *client, const char *silo_id, uint32_t wait_ms);
+
+/* Logs that the program declares no actor type, that its silo ends without a tracker, and how many actors ended without a save.
+ * Any thread. */
+void log_no_types(qvt_client *client);
+void log_end_unheard(qvt_client *client, const char *silo_id);
+void log_unsaved(qvt_client *client, uint32_t actors);
+
+/* Logs that a slot stays with this silo. Loop thread. */
+void log_move_given_up(qvt_client *client, const char *actor_type, uint32_t slot, const char *why);
+
+/* The notice of who took the silo id is written: a client that is being freed has waited for it. Loop thread. */
+void client_on_notice(qvt_client *client);
+
+/* Goes to the next endpoint, with the watches, when there is a connection or an attempt to leave. Loop thread. */
+void client_leave_endpoint(qvt_client *client);
+
+/* The tracker says that it is cut from its store. Moves watches, questions and heartbeats to another tracker, if there may
+ * be one. If all are cut, it moves only every few seconds. Loop thread. */
+void client_leave_cut_tracker(qvt_client *client);
+
+/* Tries to connect now, where a pause is kept between attempts. Loop thread. */
+void client_connect(qvt_client *client);
+
+/* A call that began when the channel had made so many moves got no answer in its time. If that was long, the endpoint may
+ * be standing still, or the connection dead: it is left. Loop thread. */
+void client_blame_endpoint(qvt_client *client, uint32_t timeout_ms, unsigned moves);
+
+/* Functions that only look take a const client; what they look at locks itself. */
+static inline struct facts *facts_of(const qvt_client *client)
+{
+    return (struct facts *)(uintptr_t)&client->facts;
+}
+
+#endif

@@ -1,0 +1,78 @@
+/* Keeps the lease of a registered silo: a heartbeat every third of it on one long stream, another endpoint
+ * when this one is silent or cannot confirm, and the moment at which it is lost. While the silo drains, a heartbeat comes every
+ * second, because the drain waits for what it says. Loop thread.
+ *
+ *   IDLE --begin--> RESTING --third of the TTL--> ASKING --answer--> RESTING
+ *                                                 ASKING --sixth of the TTL--> ASKING, elsewhere
+ *   any --retry--> RETRYING --sixth of the TTL--> the registration tries again, or ASKING
+ *
+ * Beside that, held: from a confirmed renewal until a TTL after it was sent. */
+#ifndef QVT_CLIENT_CORE_LEASE_H
+#define QVT_CLIENT_CORE_LEASE_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <uv.h>
+
+#include "qvt/client.h"
+#include "qvt/error.h"
+#include "qvt/record.h"
+#include "client/core/stream.h"
+
+struct registration;
+
+struct lease {
+    struct registration *registration;
+    struct stream stream;
+    uv_timer_t timer;  /* of the states above */
+    uv_timer_t expiry; /* runs while held */
+    bool is_asking;
+    int64_t sent_us;             /* when the heartbeat under way was sent, by the monotonic clock */
+    uint64_t report;             /* the number of its report */
+    unsigned moves;              /* of the channel when the wait began */
+    qvt_drain_phase drain_phase; /* as the last answer said */
+    bool is_held;
+    int64_t held_until_us;
+    _Atomic(int64_t) lapses_us; /* held_until_us as other threads see it; 0: there is no lease */
+};
+
+void lease_init(struct lease *lease, struct registration *registration);
+
+/* The lease was granted by an answer to what was sent then. */
+void lease_begin(struct lease *lease, int64_t sent_us);
+
+/* Something failed that may succeed later: again after a sixth. */
+void lease_retry(struct lease *lease);
+
+/* The next heartbeat is due now. */
+void lease_hurry(struct lease *lease);
+
+/* The channel has gone to another tracker. If heartbeats still go to the one before, the next one goes to the new one now. */
+void lease_follow_channel(struct lease *lease);
+
+/* A watch delivered this record, which may be NULL. If it says that the client's silo drains, the next heartbeat is due now,
+ * because its answer says more. */
+void lease_see(struct lease *lease, const qvt_silo_info *silo);
+
+/* As lease_retry, and logs the error of what failed. */
+void lease_retry_after(struct lease *lease, const char *event, const qvt_error *error);
+
+/* As lease_retry, at a random moment within a sixth, so that silos that a tracker lost together do not return at once. */
+void lease_retry_spread(struct lease *lease);
+
+/* The tracker says that the lease is over: no heartbeats until lease_begin; tells the application. */
+void lease_lose(struct lease *lease);
+
+/* Nobody wants the lease any more: nothing until lease_begin. */
+void lease_end(struct lease *lease);
+
+/* Whether the lease is over by the clock, even if the loop has not noticed: after a process was stopped, any thread may run
+ * first. Any thread. */
+bool lease_has_lapsed(const struct lease *lease);
+
+/* Closes the timers. */
+void lease_close(struct lease *lease);
+
+#endif

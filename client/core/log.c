@@ -1,0 +1,185 @@
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/environment.h"
+#include "base/log.h"
+#include "client/core/client.h"
+
+/* A line on its way to the loop thread. */
+struct log_line {
+    struct job job;
+    qvt_client *client;
+    qvt_log_level level;
+    char text[];
+};
+
+/* Whether stderr has the line already. While something fails, each attempt writes the same, but for the pause behind it. */
+static bool was_said(struct said *said, const char *text)
+{
+    const char *pause = strstr(text, " retry_ms=");
+    size_t len = pause != NULL ? (size_t)(pause - text) : strlen(text);
+    for (size_t i = 0; i < said->count; i++) {
+        if (strlen(said->lines[i]) == len && memcmp(said->lines[i], text, len) == 0) {
+            return true;
+        }
+    }
+    if (said->count == SAID_MAX) {
+        free(said->lines[0]);
+        memmove(said->lines, said->lines + 1, --said->count * sizeof said->lines[0]);
+    }
+    char *line = strndup(text, len);
+    said->lines[said->count] = line;
+    said->count += line != NULL ? 1 : 0;
+    return false;
+}
+
+void log_forget(qvt_client *client)
+{
+    struct said *said = &client->said;
+    while (said->count > 0) {
+        free(said->lines[--said->count]);
+    }
+}
+
+void log_line(qvt_client *client, qvt_log_level level, const char *text)
+{
+    if (client->options.on_log != NULL) {
+        client->options.on_log(client->options.data, level, text);
+    } else if (level >= QVT_LOG_INFO && !was_said(&client->said, text)) {
+        (void)fprintf(stderr, "libqvt: %s\n", text);
+    }
+}
+
+static void on_line(struct job *job)
+{
+    struct log_line *line = LIST_ENTRY(job, struct log_line, job);
+    log_line(line->client, line->level, line->text);
+    free(line);
+}
+
+static void post_line(void *data, enum log_level level, qvt_slice text)
+{
+    qvt_client *client = data;
+    struct log_line *line = malloc(sizeof *line + text.len + 1);
+    if (line == NULL) {
+        return;
+    }
+    *line = (struct log_line){{.run = on_line}, client, (qvt_log_level)level};
+    memcpy(line->text, text.data, text.len);
+    line->text[text.len] = '\0';
+    if (loop_is_current(&client->loop)) {
+        on_line(&line->job);
+    } else {
+        loop_post(&client->loop, &line->job);
+    }
+}
+
+static struct log log_of(qvt_client *client)
+{
+    return (struct log){.level = LOG_DEBUG, .format = LOG_TEXT, .sink = post_line, .data = client};
+}
+
+void log_misspelt_variables(qvt_client *client)
+{
+    const struct log log = log_of(client);
+    char shown[64];
+    qvt_slice name;
+    for (size_t cursor = 0; environment_next_misspelt(&cursor, &name);) {
+        snprintf(shown, sizeof shown, "%.*s", (int)name.len, (const char *)name.data);
+        log_write(&log, LOG_WARN, "unknown variable is ignored", log_text("name", shown),
+                  log_text("message", "libqvt reads QVT_ENDPOINTS, QVT_TOKEN, QVT_TOKEN_FILE and QVT_CLIENT_TLS*"));
+    }
+}
+
+void log_local_tracker(qvt_client *client)
+{
+    static atomic_flag was_told = ATOMIC_FLAG_INIT;
+    const struct log log = log_of(client);
+    if (client->options.on_log == NULL && atomic_flag_test_and_set(&was_told)) {
+        return; /* tests make many clients: one line on stderr is enough */
+    }
+    log_write(&log, LOG_INFO, "local_tracker", log_text("reason", "no_endpoints"),
+              log_text("message", "other processes cannot see this one, because QVT_ENDPOINTS names no tracker"));
+}
+
+void log_registered(qvt_client *client, const char *silo_id)
+{
+    const struct log log = log_of(client);
+    const bool is_local = client->link.local != NULL;
+    log_forget(client);
+    if (!is_local || client->options.on_log != NULL) {
+        log_write(&log, LOG_INFO, "silo registered", log_text("silo_id", silo_id),
+                  log_text("tracker", is_local ? "local" : qvt_rpc_channel_endpoint(client->link.channel)));
+    }
+}
+
+void log_lease_lost(qvt_client *client, const char *silo_id)
+{
+    const struct log log = log_of(client);
+    log_forget(client);
+    log_write(&log, LOG_WARN, "lease lost", log_text("silo_id", silo_id),
+              log_text("message", "no tracker confirms that this silo lives, so others may take it for dead"));
+}
+
+void log_silo_taken(qvt_client *client, const char *silo_id, const char *address, const char *taken_by)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_WARN, "silo id taken", log_text("silo_id", silo_id), log_text("address", address),
+              log_text("taken_by", taken_by[0] == '\0' ? "unknown" : taken_by),
+              log_text("message", "another process registered this silo id, so this silo ends; give each process an id "
+                                  "of its own, and start a successor only after its predecessor has left"));
+}
+
+void log_predecessor(qvt_client *client, const char *silo_id, uint32_t wait_ms)
+{
+    const struct log log = log_of(client);
+    log_write(
+        &log, LOG_INFO, "predecessor awaited", log_text("silo_id", silo_id), log_uint("wait_ms", wait_ms),
+        log_text("message", "another process may have this silo id; this one delivers when the other's lease is over"));
+}
+
+void log_no_types(qvt_client *client)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_WARN, "no actor types",
+              log_text("message", "nobody will find this silo: no QVT_ACTOR_TYPE is linked into the program"));
+}
+
+void log_end_unheard(qvt_client *client, const char *silo_id)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_WARN, "silo ends without a tracker", log_text("silo_id", silo_id),
+              log_text("message", "it tries to unregister for some seconds more; a second signal ends it sooner"));
+}
+
+void log_unsaved(qvt_client *client, uint32_t actors)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_ERROR, "actors not saved", log_uint("actors", actors),
+              log_text("message", "their last save failed, so they start again from what the storage has"));
+}
+
+void log_move_given_up(qvt_client *client, const char *actor_type, uint32_t slot, const char *why)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_WARN, "move given up", log_text("actor_type", actor_type), log_uint("slot", slot),
+              log_text("message", why));
+}
+
+void log_attempt(qvt_client *client, const char *event, const qvt_error *error, uint32_t retry_ms)
+{
+    const struct log log = log_of(client);
+    struct log_field fields[4];
+    unsigned count = 0;
+    fields[count++] = log_text("status", qvt_status_name(error->status));
+    if (error->reason != NULL) {
+        fields[count++] = log_text("reason", error->reason);
+    }
+    fields[count++] = log_text("message", error->message);
+    if (retry_ms > 0) {
+        fields[count++] = log_uint("retry_ms", retry_ms);
+    }
+    log_event(&log, retry_ms > 0 ? LOG_WARN : LOG_ERROR, event, fields, count);
+}

@@ -1,0 +1,350 @@
+#include "client/core/registration.h"
+
+#include "base/check.h"
+#include "base/entropy.h"
+#include "client/core/client.h"
+#include "client/host/homes/homes.h"
+#include "client/core/tracker_error.h"
+
+static void pump(struct registration *registration);
+static void send_current(struct registration *registration);
+
+void registration_publish(struct registration *registration)
+{
+    facts_publish(&registration->client->facts, &registration->shown, registration->silo);
+}
+
+static void enter(struct registration *registration, qvt_silo_state state, const qvt_error *why)
+{
+    const qvt_client_options *options = &registration->client->options;
+    bool is_new = registration->shown.state != state;
+    registration->shown.state = state;
+    registration_publish(registration);
+    if (is_new && state == QVT_SILO_REGISTERED) {
+        log_registered(registration->client, registration->silo->options.silo_id);
+    }
+    if (is_new && options->on_silo_state != NULL) {
+        options->on_silo_state(options->data, state, why);
+    }
+}
+
+static void recover(struct registration *registration)
+{
+    if (!registration->is_recovering && !registration->is_stopped) {
+        registration->is_recovering = true;
+        registration_write(registration, &registration->recovery);
+    }
+}
+
+void registration_retry(struct registration *registration)
+{
+    if (registration->shown.state == QVT_SILO_LOST) {
+        recover(registration);
+    }
+}
+
+void registration_refused(struct registration *registration, const qvt_error *error)
+{
+    if (registration->shown.state == QVT_SILO_UNREGISTERED) {
+        return;
+    }
+    if (error->status == QVT_ABORTED) {
+        lease_lose(&registration->lease);
+        if (registration->shown.state != QVT_SILO_SUPERSEDED) {
+            holder_notice_write(&registration->client->notice, registration->client, &registration->silo->options);
+        }
+        enter(registration, QVT_SILO_SUPERSEDED, error);
+    } else if (error->status == QVT_NOT_FOUND) {
+        bool was_held = registration->lease.is_held;
+        lease_lose(&registration->lease);
+        enter(registration, QVT_SILO_LOST, error);
+        if (was_held) {
+            recover(registration);
+        } else {
+            /* The tracker was gone for longer than the lease, so other silos lost theirs too. */
+            lease_retry_spread(&registration->lease);
+        }
+    }
+}
+
+static void adopt_silo(struct registration *registration, struct silo_copy *silo)
+{
+    struct silo_copy *before = registration->silo;
+    registration->silo = silo;
+    registration_publish(registration);
+    silo_copy_free(before);
+}
+
+static void on_registered(struct registration *registration, struct write *write)
+{
+    registration->held = registration->granted;
+    registration->shown.incarnation = registration->held.incarnation;
+    atomic_store(&registration->client->cache.incarnation, registration->held.incarnation);
+    registration->shown.lease_ttl_ms = registration->held.lease_ttl_ms;
+    registration->shown.lease_remaining_ms = registration->held.lease_ttl_ms;
+    registration->shown.registrations++;
+    if (write->silo != NULL) {
+        facts_set_hang_time(&registration->client->facts, write->silo->options.hang_ms);
+        adopt_silo(registration, write->silo);
+        write->silo = NULL;
+    }
+    enter(registration, QVT_SILO_REGISTERED, NULL);
+    if (registration->is_stopped) {
+        return;
+    }
+    lease_begin(&registration->lease, registration->write_sent_us);
+}
+
+static void on_versions_set(struct registration *registration, struct write *write)
+{
+    struct version_set *before = registration->silo->versions;
+    registration->silo->versions = write->versions;
+    write->versions = NULL;
+    registration_publish(registration);
+    version_set_free(before);
+}
+
+static void on_unregistered(struct registration *registration)
+{
+    lease_end(&registration->lease);
+    adopt_silo(registration, NULL);
+    enter(registration, QVT_SILO_UNREGISTERED, NULL);
+}
+
+static void apply(struct registration *registration, struct write *write)
+{
+    switch (write->kind) {
+    case WRITE_REGISTER: on_registered(registration, write); break;
+    case WRITE_VERSIONS: on_versions_set(registration, write); break;
+    case WRITE_PHASE: registration->silo->options.phase = write->phase; break;
+    case WRITE_UNREGISTER: on_unregistered(registration); break;
+    }
+}
+
+/* A registered silo leaves bad endpoints when heartbeats fail. Others leave them here. */
+static bool may_register_elsewhere(const struct registration *registration, const struct write *write,
+                                   const qvt_error *error)
+{
+    const qvt_client *client = registration->client;
+    return write->kind == WRITE_REGISTER && client->link.has_many_trackers &&
+           registration->write_moves == client->channel_moves && refusal_of(error) == REFUSAL_OF_ENDPOINT;
+}
+
+/* The next write begins after on_done, so that writes end in the order in which they were called. */
+static void finish(struct registration *registration, const qvt_error *error)
+{
+    struct write *write = registration->current;
+    uv_timer_stop(&registration->patience);
+    if (error->status == QVT_OK) {
+        apply(registration, write);
+    } else {
+        if (error->status == QVT_DEADLINE_EXCEEDED) {
+            client_blame_endpoint(registration->client, registration->write_timeout_ms, registration->write_moves);
+        } else if (may_register_elsewhere(registration, write, error)) {
+            client_leave_endpoint(registration->client);
+        }
+        registration_refused(registration, error);
+    }
+    write->on_done(write, error);
+    registration->current = NULL;
+    pump(registration);
+}
+
+static void on_recovered(struct write *write, const qvt_error *error)
+{
+    struct registration *registration = LIST_ENTRY(write, struct registration, recovery);
+    registration->is_recovering = false;
+    if (error->status != QVT_OK && registration->shown.state == QVT_SILO_LOST) {
+        lease_retry_after(&registration->lease, "silo not registered", error);
+    }
+}
+
+static qvt_status on_write_answer(struct unary *unary, qvt_slice answer, qvt_error *error)
+{
+    struct registration *registration = LIST_ENTRY(unary, struct registration, write_call);
+    struct homes *homes = registration->client->homes;
+    if (registration->current->kind != WRITE_REGISTER) {
+        return QVT_OK;
+    }
+    QVT_TRY(silo_decode_register(answer, &registration->granted, error));
+    if (homes == NULL) {
+        return QVT_OK;
+    }
+    /* The host acts on this incarnation from now on, even if the call still fails. */
+    registration->held = registration->granted;
+    return homes_registered(homes, &registration->granted, registration->write_sent_us, error);
+}
+
+/* A silo that fails to unregister counts as crashed. So it goes once round the trackers, while it has time. */
+static bool may_unregister_elsewhere(const struct registration *registration, const qvt_error *error)
+{
+    const struct write *write = registration->current;
+    const qvt_client *client = registration->client;
+    return write->kind == WRITE_UNREGISTER && !write->fail_fast && refusal_of(error) == REFUSAL_OF_ENDPOINT &&
+           client->link.has_many_trackers && registration->write_detours < client->options.endpoint_count;
+}
+
+static void on_write_done(struct unary *unary, const qvt_error *error)
+{
+    struct registration *registration = LIST_ENTRY(unary, struct registration, write_call);
+    if (!may_unregister_elsewhere(registration, error)) {
+        finish(registration, error);
+        return;
+    }
+    registration->write_detours++;
+    if (registration->write_moves == registration->client->channel_moves) {
+        client_leave_endpoint(registration->client);
+    }
+    send_current(registration);
+}
+
+static void send_write(struct registration *registration, const struct write *write, uint32_t timeout_ms)
+{
+    struct buf request = BUF_INIT;
+    const qvt_rpc_method *method;
+    if (registration_encode(registration, write, &request, &method) != QVT_OK) {
+        qvt_error error;
+        qvt_error_set(&error, QVT_NO_MEMORY, NULL, "no memory for the request");
+        finish(registration, &error);
+    } else {
+        registration->write_timeout_ms = timeout_ms;
+        registration->write_moves = registration->client->channel_moves;
+        registration->write_sent_us = monotonic_us();
+        registration->write_call.trace = write->trace;
+        unary_start(&registration->write_call, &registration->client->link, method, buf_slice(&request), timeout_ms,
+                    write->fail_fast);
+    }
+    buf_deinit(&request);
+}
+
+static void send_current(struct registration *registration)
+{
+    qvt_error error;
+    const uint32_t timeout_ms = write_time_left(registration->current, &error);
+    if (timeout_ms == 0) {
+        finish(registration, &error);
+    } else {
+        send_write(registration, registration->current, timeout_ms);
+    }
+}
+
+static void on_last_reports(struct registration *registration, const qvt_error *error)
+{
+    if (error->status == QVT_CANCELLED) {
+        finish(registration, error);
+    } else {
+        send_current(registration);
+    }
+}
+
+static void begin(struct registration *registration, struct write *write)
+{
+    qvt_error error;
+    qvt_error_clear(&error);
+    registration->current = write;
+    registration->write_timeout_ms = 0;
+    registration->write_detours = 0;
+    if (!registration_is_due(registration, write, &error)) {
+        finish(registration, &error);
+    } else if (write->kind == WRITE_UNREGISTER) {
+        last_reports_send(registration, write_begin_time(write), on_last_reports);
+    } else {
+        send_current(registration);
+    }
+}
+
+/* If a write ends at once, finish calls this function while its loop runs; then the loop goes on. */
+static void pump(struct registration *registration)
+{
+    struct write *next;
+    if (registration->is_pumping) {
+        return;
+    }
+    registration->is_pumping = true;
+    while (registration->current == NULL && (next = write_queue_pop(&registration->queue)) != NULL) {
+        begin(registration, next);
+    }
+    registration->is_pumping = false;
+}
+
+static void explain_failure(const struct registration *registration, qvt_error *error)
+{
+    qvt_error_set(error, QVT_UNAVAILABLE, NULL, "%s", qvt_rpc_channel_failure(registration->client->link.channel));
+}
+
+void registration_write(struct registration *registration, struct write *write)
+{
+    if (registration->current != NULL && write->fail_fast && link_is_failing(&registration->client->link)) {
+        qvt_error error;
+        explain_failure(registration, &error);
+        write->on_done(write, &error);
+        return;
+    }
+    write_queue_push(&registration->queue, write);
+    pump(registration);
+}
+
+void registration_not_connected(struct registration *registration)
+{
+    qvt_error error;
+    explain_failure(registration, &error);
+    write_queue_end(&registration->queue, true, &error);
+}
+
+void registration_init(struct registration *registration, qvt_client *client)
+{
+    registration->client = client;
+    registration->shown = (qvt_registration)QVT_REGISTRATION_INIT;
+    registration->write_call.decode = on_write_answer;
+    registration->write_call.on_done = on_write_done;
+    registration->recovery.kind = WRITE_REGISTER;
+    registration->recovery.timeout_ms = client->options.default_timeout_ms;
+    registration->recovery.on_done = on_recovered;
+    write_queue_init(&registration->queue, &client->loop.uv);
+    uv_timer_init(&client->loop.uv, &registration->patience);
+    registration->patience.data = registration;
+    entropy_fill(entropy_system(), registration->instance_id, sizeof registration->instance_id);
+    lease_init(&registration->lease, registration);
+}
+
+static void on_out_of_patience(uv_timer_t *timer)
+{
+    qvt_rpc_client_call_cancel(((struct registration *)timer->data)->write_call.call);
+}
+
+static void end_current(struct registration *registration)
+{
+    if (registration->current->kind == WRITE_REGISTER && link_is_connected(&registration->client->link)) {
+        uv_timer_start(&registration->patience, on_out_of_patience, registration->client->options.default_timeout_ms,
+                       0);
+    } else if (registration->last_reports.is_asking) {
+        qvt_rpc_client_call_cancel(registration->last_reports.call.call);
+    } else {
+        qvt_rpc_client_call_cancel(registration->write_call.call);
+    }
+}
+
+void registration_stop(struct registration *registration)
+{
+    qvt_error error;
+    qvt_error_set(&error, QVT_CANCELLED, NULL, "the client is being freed");
+    registration->is_stopped = true;
+    lease_end(&registration->lease);
+    write_queue_end(&registration->queue, false, &error);
+    if (registration->current != NULL) {
+        end_current(registration);
+    }
+}
+
+void registration_close(struct registration *registration)
+{
+    lease_close(&registration->lease);
+    write_queue_close(&registration->queue);
+    uv_close((uv_handle_t *)&registration->patience, NULL);
+}
+
+void registration_deinit(struct registration *registration)
+{
+    silo_copy_free(registration->silo);
+    call_report_deinit(&registration->report);
+}

@@ -1,0 +1,89 @@
+/* Keeps the client's silo registered: one write at a time, a heartbeat every third of the lease, and a new registration
+ * when the tracker lost the silo. Loop thread.
+ *
+ *   UNREGISTERED --register ok--> REGISTERED --heartbeat: NOT_FOUND--> LOST --register ok--> REGISTERED
+ *   REGISTERED, LOST --unregister ok--> UNREGISTERED
+ *   REGISTERED, LOST --any write or heartbeat: ABORTED--> SUPERSEDED --unregister--> UNREGISTERED
+ *
+ * Other errors change nothing: the next heartbeat or attempt comes after a sixth of the lease. */
+#ifndef QVT_CLIENT_CORE_REGISTRATION_H
+#define QVT_CLIENT_CORE_REGISTRATION_H
+
+#include <stdbool.h>
+
+#include <uv.h>
+
+#include "qvt/silo.h"
+#include "base/buf.h"
+#include "client/core/call_report.h"
+#include "client/core/last_reports.h"
+#include "client/core/lease.h"
+#include "client/codec/silo_copy.h"
+#include "client/codec/silo_messages.h"
+#include "client/core/unary.h"
+#include "client/core/write_queue.h"
+
+/* Invariants: silo is NULL exactly in UNREGISTERED; at most one write is under way. */
+struct registration {
+    qvt_client *client;
+    uint8_t instance_id[INSTANCE_ID_BYTES]; /* picked at start, makes retries harmless */
+    struct silo_copy *silo;
+    struct silo_grant held;
+    qvt_registration shown;
+    struct lease lease;
+    struct call_report report;
+    struct last_reports last_reports;
+
+    struct write_queue queue;
+    struct write *current; /* the write under way, until its on_done returned; NULL: none */
+    bool is_pumping;       /* the loop that takes writes from the queue runs */
+    struct unary write_call;
+    int64_t write_sent_us;     /* by the monotonic clock */
+    uint32_t write_timeout_ms; /* that it was sent with; 0: it was not sent */
+    unsigned write_moves;      /* of the channel when it was sent */
+    size_t write_detours;      /* how often it was sent again, to another endpoint */
+    struct silo_grant granted; /* by the answer to the write under way */
+
+    struct write recovery; /* the library's own */
+    bool is_recovering;    /* recovery waits or is under way */
+    bool is_stopped;
+    uv_timer_t patience; /* stopped, and a registration is under way */
+};
+
+/* The client's loop must be ready. */
+void registration_init(struct registration *registration, qvt_client *client);
+
+/* Queues a write, which is the caller's again when on_done is called, possibly before this returns. */
+void registration_write(struct registration *registration, struct write *write);
+
+/* Whether the write has to be sent; if not, *error is how it ends. */
+bool registration_is_due(const struct registration *registration, const struct write *write, qvt_error *error);
+
+/* Appends the request of a write that is about to be sent. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status registration_encode(struct registration *registration, const struct write *write,
+                                              struct buf *out, const qvt_rpc_method **method);
+
+/* An attempt to connect failed: ends the queued writes that do not wait for a connection. */
+void registration_not_connected(struct registration *registration);
+
+/* For the lease: tells application threads what changed. */
+void registration_publish(struct registration *registration);
+
+/* For the lease: an attempt to register a lost silo is due. */
+void registration_retry(struct registration *registration);
+
+/* For the lease: a heartbeat or write was refused with this error, which may mean LOST or SUPERSEDED. */
+void registration_refused(struct registration *registration, const qvt_error *error);
+
+/* No more heartbeats and attempts of its own; the write under way and those that wait end CANCELLED, soon. A registration
+ * under way that the tracker may have got is waited for, at most default_timeout_ms: a write queued afterwards is still sent,
+ * and can only undo what is known. */
+void registration_stop(struct registration *registration);
+
+/* Closes the timers, after the channel has closed. */
+void registration_close(struct registration *registration);
+
+/* Frees the memory, after the loop ended. */
+void registration_deinit(struct registration *registration);
+
+#endif

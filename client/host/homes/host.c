@@ -1,0 +1,330 @@
+/* The host as a whole: its incarnation, its lease, its time and its end. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/wire.h"
+#include "client/host/homes/state.h"
+
+enum { CLAIM_ACTOR_TYPE = 1, CLAIM_BLOCKS }; /* of HomeClaim */
+
+static qvt_status add_type(struct host *host, struct host_type *type, const qvt_homed_type *functions)
+{
+    type->host = host;
+    type->functions = functions;
+    for (struct slot *slot = type->slots; slot < type->slots + HOME_SLOTS; slot++) {
+        slot->type = type;
+        slot->due.index = DEADLINE_NONE;
+        list_init(&slot->actors);
+    }
+    host->options.type_count++;
+    return text_map_add(&host->by_name, &type->node, functions->actor_type);
+}
+
+qvt_status host_new(struct host **out, const qvt_homes_options *options, const struct host_driver *driver)
+{
+    struct host *host = calloc(1, sizeof *host + options->type_count * sizeof host->types[0]);
+    if (host == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    host->options = *options;
+    host->options.type_count = 0;
+    host->driver = *driver;
+    host->advance_us = INT64_MAX;
+    pthread_mutex_init(&host->lock, NULL);
+    pthread_cond_init(&host->has_work, NULL);
+    list_init(&host->ready);
+    list_init(&host->busy);
+    list_init(&host->returns);
+    qvt_status status = deadlines_reserve(&host->moves, options->type_count * HOME_SLOTS);
+    for (size_t i = 0; i < options->type_count && status == QVT_OK; i++) {
+        status = add_type(host, &host->types[i], &options->types[i]);
+    }
+    if (status != QVT_OK) {
+        host_free(host);
+        return status;
+    }
+    *out = host;
+    return QVT_OK;
+}
+
+static void each_slot(struct host *host, void (*visit)(struct slot *slot))
+{
+    for (size_t i = 0; i < host->options.type_count; i++) {
+        for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
+            visit(&host->types[i].slots[slot]);
+        }
+    }
+}
+
+static void free_packets(struct slot *slot)
+{
+    buf_deinit(&slot->move.packets);
+}
+
+static void free_type(struct text_node *node)
+{
+    struct host_type *type = LIST_ENTRY(node, struct host_type, node);
+    QVT_ASSERT(type->actors.count == 0);
+    text_map_deinit(&type->actors, NULL);
+}
+
+void host_free(struct host *host)
+{
+    if (host == NULL) {
+        return;
+    }
+    host_end(host);
+    while (host_work(host, false)) {}
+    each_slot(host, free_packets);
+    text_map_deinit(&host->by_name, free_type);
+    deadlines_deinit(&host->timers);
+    deadlines_deinit(&host->moves);
+    pthread_cond_destroy(&host->has_work);
+    pthread_mutex_destroy(&host->lock);
+    free(host);
+}
+
+struct host_type *host_type_find(const struct host *host, const char *actor_type)
+{
+    struct text_node *node = actor_type == NULL ? NULL : text_map_find(&host->by_name, actor_type);
+    return node == NULL ? NULL : LIST_ENTRY(node, struct host_type, node);
+}
+
+/* --- the tracker --- */
+
+static void follow_again(struct slot *slot)
+{
+    slot_follow(slot, &slot->record);
+}
+
+static void forget_record(struct slot *slot)
+{
+    slot->record = (struct home_slot){.term = 0};
+}
+
+static void settle_actors(struct slot *slot)
+{
+    slot_each_actor(slot, actor_settle);
+}
+
+/* Other silos may have run the actors meanwhile, so nothing in memory counts any more. */
+static void give_up_incarnation(struct host *host)
+{
+    if (host->incarnation != 0) {
+        host->given_up = host->incarnation;
+        host->incarnation = 0;
+        host->lease_until_us = 0;
+        each_slot(host, follow_again);
+    }
+}
+
+static void extend_lease(struct host *host, int64_t until_us)
+{
+    const bool had_lease = host_has_lease(host);
+    host->lease_until_us = until_us > host->lease_until_us ? until_us : host->lease_until_us;
+    if (!had_lease) {
+        each_slot(host, settle_actors);
+    }
+}
+
+bool host_registers(struct host *host)
+{
+    pthread_mutex_lock(&host->lock);
+    host->store_id[0] = '\0';
+    host->knows_more = false;
+    if (!host_has_lease(host)) {
+        give_up_incarnation(host);
+    }
+    const bool has_lapsed = host->incarnation == 0 && host->given_up != 0;
+    pthread_mutex_unlock(&host->lock);
+    return has_lapsed;
+}
+
+static qvt_status write_claim(const struct host_type *type, struct buf *out)
+{
+    QVT_TRY(wire_put_text(out, CLAIM_ACTOR_TYPE, qvt_slice_text(type->functions->actor_type)));
+    for (uint32_t block = 0; block < HOME_BLOCKS; block++) {
+        struct home_slot records[HOME_BLOCK_SLOTS];
+        size_t mark;
+        for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
+            records[i] = type->slots[block * HOME_BLOCK_SLOTS + i].record;
+        }
+        QVT_TRY(wire_open(out, CLAIM_BLOCKS, &mark));
+        QVT_TRY(home_block_write(out, records));
+        QVT_TRY(wire_close(out, mark));
+    }
+    return QVT_OK;
+}
+
+qvt_status host_write_claims(const struct host *host, uint32_t number, struct buf *request)
+{
+    const bool was_registered = host->incarnation != 0 || host->given_up != 0;
+    for (size_t i = 0; was_registered && i < host->options.type_count; i++) {
+        size_t mark;
+        QVT_TRY(wire_open(request, number, &mark));
+        QVT_TRY(write_claim(&host->types[i], request));
+        QVT_TRY(wire_close(request, mark));
+    }
+    return QVT_OK;
+}
+
+bool host_registered(struct host *host, uint64_t incarnation, const char *store_id, int64_t lease_until_us)
+{
+    pthread_mutex_lock(&host->lock);
+    if (incarnation != host->incarnation || !host_has_lease(host)) {
+        give_up_incarnation(host);
+    }
+    const bool is_registered = incarnation != host->given_up;
+    if (is_registered) {
+        if (host->incarnation == 0) {
+            /* The claims may have come too late. The records would then hide those of the tracker. */
+            each_slot(host, forget_record);
+        }
+        host->incarnation = incarnation;
+        snprintf(host->store_id, sizeof host->store_id, "%s", store_id);
+        extend_lease(host, lease_until_us);
+    }
+    pthread_mutex_unlock(&host->lock);
+    return is_registered;
+}
+
+static bool has_claims(const struct host *host, const char *store_id)
+{
+    return host->store_id[0] != '\0' && strcmp(host->store_id, store_id) == 0;
+}
+
+bool host_renewed(struct host *host, const char *store_id, int64_t lease_until_us)
+{
+    pthread_mutex_lock(&host->lock);
+    const bool counts = has_claims(host, store_id) && !host->knows_more;
+    if (counts) {
+        extend_lease(host, lease_until_us);
+    }
+    pthread_mutex_unlock(&host->lock);
+    return counts;
+}
+
+/* A replica that lags behind may show a state that the silo has left already. So does an older copy of the store
+ * that has kept its id. Only the tracker can tell them apart, so the silo sends its claims again. */
+void host_see(struct host *host, const char *store_id, const char *actor_type, uint32_t block,
+              const struct home_slot slots[HOME_BLOCK_SLOTS])
+{
+    struct host_type *type = host_type_find(host, actor_type);
+    if (type == NULL || !has_claims(host, store_id)) {
+        return;
+    }
+    pthread_mutex_lock(&host->lock);
+    for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
+        struct slot *slot = &type->slots[block * HOME_BLOCK_SLOTS + i];
+        if (home_slot_is_newer(&slots[i], &slot->record)) {
+            slot_follow(slot, &slots[i]);
+        } else if (home_slot_is_newer(&slot->record, &slots[i])) {
+            host->knows_more = true;
+        } else {
+            slot->record = slots[i];
+            if (slots[i].is_cancelled && slot->phase > SLOT_HELD) {
+                move_hurry(slot);
+            }
+        }
+    }
+    pthread_mutex_unlock(&host->lock);
+}
+
+/* --- time --- */
+
+void host_set_due(struct host *host, struct deadlines *heap, struct deadline *item, int64_t due_us)
+{
+    deadlines_set(heap, item, due_us);
+    if (host->advance_us != 0 && due_us < host->advance_us && !host->is_ended) {
+        host->advance_us = 0;
+        host->driver.wake(host->driver.data);
+    }
+}
+
+static int64_t first_due_us(const struct deadlines *heap)
+{
+    return heap->count == 0 ? INT64_MAX : deadlines_first(heap)->due_us;
+}
+
+/* NULL: nothing is due. */
+static struct deadline *first_due(const struct deadlines *heap, int64_t now_us)
+{
+    return first_due_us(heap) <= now_us ? deadlines_first(heap) : NULL;
+}
+
+int64_t host_advance(struct host *host)
+{
+    pthread_mutex_lock(&host->lock);
+    const int64_t now_us = host_now_us(host);
+    host->advance_us = 0;
+    for (struct deadline *due; (due = first_due(&host->timers, now_us)) != NULL;) {
+        struct letter *timer = LIST_ENTRY(due, struct letter, due);
+        timer_fire(timer, &timer->actor->mailbox);
+        actor_settle(timer->actor);
+    }
+    for (struct deadline *due; (due = first_due(&host->moves, now_us)) != NULL;) {
+        struct slot *slot = LIST_ENTRY(due, struct slot, due);
+        deadlines_remove(&host->moves, &slot->due);
+        move_step(slot);
+    }
+    const int64_t timer_us = first_due_us(&host->timers), move_us = first_due_us(&host->moves);
+    const int64_t next_us = timer_us < move_us ? timer_us : move_us;
+    host->advance_us = next_us;
+    pthread_mutex_unlock(&host->lock);
+    return next_us;
+}
+
+/* --- the end --- */
+
+void host_refuse_packets(struct host *host)
+{
+    pthread_mutex_lock(&host->lock);
+    host->refuses_packets = true;
+    pthread_mutex_unlock(&host->lock);
+}
+
+void host_close(struct host *host)
+{
+    pthread_mutex_lock(&host->lock);
+    host->is_closing = true;
+    each_slot(host, settle_actors);
+    pthread_mutex_unlock(&host->lock);
+}
+
+static void drop_actors(struct slot *slot)
+{
+    slot_each_actor(slot, actor_drop);
+}
+
+void host_end(struct host *host)
+{
+    pthread_mutex_lock(&host->lock);
+    host->is_closing = true;
+    host->is_ended = true;
+    each_slot(host, drop_actors);
+    pthread_cond_broadcast(&host->has_work);
+    pthread_mutex_unlock(&host->lock);
+}
+
+struct host_counts host_count(struct host *host)
+{
+    pthread_mutex_lock(&host->lock);
+    struct host_counts counts = host->counts;
+    counts.lease_until_us = host->lease_until_us;
+    counts.is_closed = host->is_closing && counts.report.actors == 0 && counts.busy == 0;
+    if (host->is_ended) {
+        counts.report.slots = counts.report.moving_slots = 0;
+    }
+    pthread_mutex_unlock(&host->lock);
+    return counts;
+}
+
+uint32_t host_slots_of(struct host *host, const char *actor_type)
+{
+    const struct host_type *type = host_type_find(host, actor_type);
+    pthread_mutex_lock(&host->lock);
+    const uint32_t held = type == NULL ? 0 : type->held;
+    pthread_mutex_unlock(&host->lock);
+    return held;
+}

@@ -1,0 +1,180 @@
+/* Actors to packets and back (proto/quark/peer/v1/silo_peer.proto). */
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/wire.h"
+#include "client/host/homes/state.h"
+#include "rules/validate.h"
+
+enum { PACKETS_PACKET = 1 };
+enum { PACKET_ACTOR_ID = 1, PACKET_STATE, PACKET_MESSAGE, PACKET_TIMER, PACKET_FIELDS };
+enum { STATE_DATA = 1, STATE_ETAG, STATE_SCHEMA, STATE_FIELDS };
+enum { TIMER_NAME = 1, TIMER_LEFT_MS, TIMER_PERIOD_MS, TIMER_FIELDS };
+
+qvt_homed_state *packet_state_new(qvt_slice bytes, qvt_slice etag, uint32_t schema)
+{
+    qvt_homed_state *state = malloc(sizeof *state + bytes.len + 1 + etag.len + 1);
+    if (state != NULL) {
+        char *room = (char *)(state + 1);
+        state->bytes = qvt_slice_make(copy_with_nul(room, bytes), bytes.len);
+        state->etag = copy_with_nul(room + bytes.len + 1, etag);
+        state->schema = schema;
+    }
+    return state;
+}
+
+/* --- writing --- */
+
+static qvt_status write_state(struct buf *out, const qvt_homed_state *state)
+{
+    size_t mark;
+    QVT_TRY(wire_open(out, PACKET_STATE, &mark));
+    QVT_TRY(wire_put_text(out, STATE_DATA, state->bytes));
+    QVT_TRY(wire_put_text(out, STATE_ETAG, qvt_slice_text(state->etag)));
+    QVT_TRY(wire_put_uint(out, STATE_SCHEMA, state->schema));
+    return wire_close(out, mark);
+}
+
+static qvt_status write_timer(struct buf *out, const struct letter *timer, int64_t now_us)
+{
+    const int64_t left_us = timer->due.due_us - now_us;
+    size_t mark;
+    QVT_TRY(wire_open(out, PACKET_TIMER, &mark));
+    QVT_TRY(wire_put_text(out, TIMER_NAME, qvt_slice_make(timer->bytes, timer->len)));
+    QVT_TRY(wire_put_uint(out, TIMER_LEFT_MS, left_us > 0 ? (uint64_t)(left_us + 999) / 1000 : 0));
+    QVT_TRY(wire_put_uint(out, TIMER_PERIOD_MS, timer->period_ms));
+    return wire_close(out, mark);
+}
+
+static qvt_status write_packet(struct buf *out, struct actor *actor, int64_t now_us)
+{
+    size_t mark;
+    QVT_TRY(wire_open(out, PACKETS_PACKET, &mark));
+    QVT_TRY(wire_put_text(out, PACKET_ACTOR_ID, qvt_slice_text(actor->id)));
+    if (actor->state != NULL && out->len + actor->state->bytes.len <= actor_host(actor)->options.max_slot_bytes) {
+        QVT_TRY(write_state(out, actor->state));
+    }
+    for (struct list *node = actor->mailbox.next; node != &actor->mailbox; node = node->next) {
+        struct letter *letter = LIST_ENTRY(node, struct letter, node);
+        if (letter->kind != LETTER_TIMER) {
+            letter->has_travelled = true;
+            QVT_TRY(wire_put_bytes(out, PACKET_MESSAGE, qvt_slice_make(letter->bytes, letter->len)));
+        }
+    }
+    for (struct list *node = actor->timers.next; node != &actor->timers; node = node->next) {
+        QVT_TRY(write_timer(out, LIST_ENTRY(node, struct letter, in_timers), now_us));
+    }
+    return wire_close(out, mark);
+}
+
+/* An actor that has not started here yet travels on with what it came with. */
+qvt_status packets_write(struct slot *slot)
+{
+    const int64_t now_us = host_now_us(slot->type->host);
+    for (struct list *node = slot->actors.next; node != &slot->actors; node = node->next) {
+        struct actor *actor = LIST_ENTRY(node, struct actor, in_slot);
+        if (actor->is_running || actor_has_belongings(actor)) {
+            QVT_TRY(write_packet(&slot->move.packets, actor, now_us));
+        }
+        if (actor->is_running) {
+            actor_set_state(actor, NULL);
+        }
+    }
+    return QVT_OK;
+}
+
+/* --- reading --- */
+
+/* Cuts fields off the front until it has one with this number. */
+static bool next_element(qvt_slice *rest, uint32_t number, qvt_slice *element)
+{
+    struct wire_field field;
+    while (wire_next(rest, &field)) {
+        if (field.number == number && field.type == WIRE_BYTES) {
+            *element = field.bytes;
+            return true;
+        }
+    }
+    return false;
+}
+
+uint32_t packets_count(qvt_slice packets)
+{
+    qvt_slice packet;
+    uint32_t count = 0;
+    while (next_element(&packets, PACKETS_PACKET, &packet)) {
+        count++;
+    }
+    return count;
+}
+
+/* NULL: the id is invalid or of another slot, or memory is out. */
+static struct actor *actor_of(struct slot *slot, qvt_slice id)
+{
+    if (id.len == 0 || validate_actor_id(id, "actor_id", NULL) != QVT_OK || memchr(id.data, '\0', id.len) != NULL ||
+        rollout_slot(qvt_slice_text(slot->type->functions->actor_type), id) != slot_index(slot)) {
+        return NULL;
+    }
+    char *text = malloc(id.len + 1);
+    struct actor *actor = text == NULL ? NULL : actor_get(slot, copy_with_nul(text, id));
+    free(text);
+    return actor;
+}
+
+static void open_state(struct actor *actor, qvt_slice state)
+{
+    struct wire_field fields[STATE_FIELDS];
+    if (wire_read_fields(state, fields, STATE_FIELDS)) {
+        const uint32_t schema = (uint32_t)fields[STATE_SCHEMA].value;
+        actor_set_state(actor, packet_state_new(fields[STATE_DATA].bytes, fields[STATE_ETAG].bytes, schema));
+    }
+}
+
+static void open_timer(struct actor *actor, struct list *position, qvt_slice wire)
+{
+    struct wire_field fields[TIMER_FIELDS];
+    if (!wire_read_fields(wire, fields, TIMER_FIELDS)) {
+        return;
+    }
+    const int64_t due_us = actor->slot->move.came_us + (int64_t)(uint32_t)fields[TIMER_LEFT_MS].value * 1000;
+    struct letter *timer = timer_set(actor, fields[TIMER_NAME].bytes, due_us, (uint32_t)fields[TIMER_PERIOD_MS].value);
+    if (timer != NULL && due_us <= host_now_us(actor_host(actor))) {
+        timer_fire(timer, position);
+    }
+}
+
+/* The messages of the packet come first, then its timers that are due, then the messages that waited here. */
+static void open_packet(struct slot *slot, qvt_slice packet)
+{
+    struct wire_field fields[PACKET_FIELDS];
+    struct list newer;
+    qvt_slice element;
+    const bool is_sound = wire_read_fields(packet, fields, PACKET_FIELDS);
+    struct actor *actor = is_sound ? actor_of(slot, fields[PACKET_ACTOR_ID].bytes) : NULL;
+    if (actor == NULL) {
+        return;
+    }
+    if (fields[PACKET_STATE].type == WIRE_BYTES) {
+        open_state(actor, fields[PACKET_STATE].bytes);
+    }
+    list_push_front(&actor->mailbox, &newer);
+    for (qvt_slice rest = packet; next_element(&rest, PACKET_MESSAGE, &element);) {
+        struct letter *letter = letter_new(LETTER_ARRIVED, element);
+        if (letter == NULL) {
+            break;
+        }
+        actor_queue(actor, &newer, letter);
+    }
+    for (qvt_slice rest = packet; next_element(&rest, PACKET_TIMER, &element);) {
+        open_timer(actor, &newer, element);
+    }
+    list_remove(&newer);
+}
+
+void packets_open(struct slot *slot)
+{
+    qvt_slice packet;
+    for (qvt_slice rest = buf_slice(&slot->move.packets); next_element(&rest, PACKETS_PACKET, &packet);) {
+        open_packet(slot, packet);
+    }
+}

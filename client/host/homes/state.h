@@ -1,0 +1,254 @@
+/* What the files of the host share. Every function here needs the host's lock. */
+#ifndef QVT_CLIENT_HOST_HOMES_STATE_H
+#define QVT_CLIENT_HOST_HOMES_STATE_H
+
+#include <pthread.h>
+#include <stdlib.h>
+
+#include "qvt/answer.h"
+#include "base/deadlines.h"
+#include "base/list.h"
+#include "client/host/homes/host.h"
+#include "client/core/text_map.h"
+
+/*   ELSEWHERE --it moves here--> COMING --released--> HELD        ELSEWHERE --its holder is gone--> HELD
+ *   HELD --it moves away--> STOPPING --all saved--> SENDING --all taken--> RELEASING --released--> ELSEWHERE
+ *   STOPPING, SENDING --a call or a save fails, the target is ending, or an operator cancels--> GIVING_UP
+ *   STOPPING, SENDING, GIVING_UP --the slot stays--> HELD, from memory
+ *   RELEASING --the slot stays--> HELD, from storage */
+enum slot_phase { SLOT_ELSEWHERE, SLOT_COMING, SLOT_HELD, SLOT_STOPPING, SLOT_SENDING, SLOT_RELEASING, SLOT_GIVING_UP };
+
+/* Only the driver's thread changes record, phase and move. */
+struct slot {
+    struct deadline due; /* in host.moves: when the move takes its next step */
+    struct host_type *type;
+    struct home_slot record;
+    enum slot_phase phase;
+    bool has_failed_save;
+    struct list actors; /* actor.in_slot, the least recently used first */
+    struct move {
+        struct buf packets; /* the contract's Packets, on their way out or in */
+        uint64_t total;     /* COMING: their size; 0: no chunk has come */
+        uint64_t taken;     /* SENDING: how much the target has */
+        int64_t check_us;   /* STOPPING: no call is too long before this moment */
+        int64_t came_us;    /* COMING: when the first chunk came */
+        uint32_t pause_ms;  /* before the last attempt */
+        uint32_t actors;
+        const char *why; /* GIVING_UP: the cause */
+    } move;
+};
+
+struct host_type {
+    struct text_node node; /* in host.by_name */
+    struct host *host;
+    const qvt_homed_type *functions;
+    struct text_map actors; /* actor.node */
+    uint32_t held;          /* slots */
+    struct census_marks called;
+    struct slot slots[HOME_SLOTS];
+};
+
+/* A message or a timer. A timer enters the mailbox when it fires. */
+struct letter {
+    struct list node; /* in actor.mailbox or host.returns */
+    struct actor *actor;
+    enum letter_kind { LETTER_POSTED, LETTER_ARRIVED, LETTER_TIMER } kind;
+    void *context;
+    bool has_travelled;    /* it is in a packet that another silo may open */
+    struct list in_timers; /* in actor.timers while the timer is set */
+    struct deadline due;   /* in host.timers until it fires */
+    uint32_t period_ms;
+    size_t len;
+    char bytes[]; /* the message or the timer's name, and a NUL */
+};
+
+/* It exists while it runs or anything waits for it. So two objects of one actor never run in this process. */
+struct actor {
+    qvt_homed_actor shown;
+    struct text_node node;
+    struct slot *slot;
+    struct list in_slot;
+    struct list in_ready; /* in host.ready; during a turn in host.busy */
+    struct list mailbox;
+    struct list timers;
+    uint32_t waiting;       /* messages in the mailbox */
+    uint32_t returning;     /* its letters in host.returns */
+    qvt_homed_state *state; /* that it came with, or was saved with; one block of memory */
+    bool is_running;        /* between restore and end */
+    bool is_saved;          /* and has handled nothing since */
+    bool must_end;          /* its object is out of date. Mailbox, timers and state are for the next object */
+    /* Of the turn under way: */
+    bool is_busy;
+    int64_t began_us;
+    atomic_bool is_counted;  /* as a call; the turn's thread sets it without the lock */
+    struct letter *letter;   /* that it handles */
+    qvt_homed_state *packed; /* of qvt_homed_pack; the turn's thread sets it without the lock */
+    bool must_retire;        /* of qvt_homed_retire, likewise */
+    char id[];
+};
+
+struct host {
+    qvt_homes_options options;
+    struct host_driver driver;
+    struct text_map by_name;
+    pthread_mutex_t lock; /* guards what follows, and all slots, actors and letters */
+    pthread_cond_t has_work;
+    uint64_t incarnation;                /* 0: none yet, or it was given up */
+    uint64_t given_up;                   /* the last incarnation that was */
+    char store_id[QVT_STORE_ID_MAX + 1]; /* that has the claims; "": the silo is registering */
+    bool knows_more;                     /* than a record that the watch has shown since */
+    int64_t lease_until_us;
+    struct list ready;   /* actors that wait for a turn */
+    struct list busy;    /* actors that have a turn */
+    struct list returns; /* letters for on_returned */
+    struct deadlines timers;
+    struct deadlines moves; /* has room for all slots */
+    size_t timer_count;     /* that are set; timers has room for them */
+    int64_t advance_us;     /* when the driver calls host_advance next; 0: at once */
+    uint64_t arriving_bytes;
+    struct host_counts counts;
+    bool is_returning; /* a thread is inside actor_return_next */
+    bool refuses_packets;
+    bool is_closing;
+    bool is_ended;
+    struct host_type types[];
+};
+
+static inline int64_t host_now_us(const struct host *host)
+{
+    return clock_monotonic_us(host->driver.clock);
+}
+
+static inline bool host_has_lease(const struct host *host)
+{
+    return host_now_us(host) < host->lease_until_us;
+}
+
+static inline bool host_type_may_run(const struct host_type *type)
+{
+    return type->functions->without_lease == QVT_WITHOUT_LEASE_CONTINUE || host_has_lease(type->host);
+}
+
+static inline uint32_t slot_index(const struct slot *slot)
+{
+    return (uint32_t)(slot - slot->type->slots);
+}
+
+static inline struct host *actor_host(const struct actor *actor)
+{
+    return actor->slot->type->host;
+}
+
+/* Whether there is a reason to start the actor. */
+static inline bool actor_has_belongings(const struct actor *actor)
+{
+    return actor->state != NULL || !list_is_empty(&actor->mailbox) || !list_is_empty(&actor->timers);
+}
+
+static inline void actor_set_state(struct actor *actor, qvt_homed_state *state)
+{
+    free(actor->state);
+    actor->state = state;
+}
+
+/* Returns out, which has room for the bytes and a NUL. */
+static inline char *copy_with_nul(char *out, qvt_slice bytes)
+{
+    if (bytes.len > 0) {
+        memcpy(out, bytes.data, bytes.len);
+    }
+    out[bytes.len] = '\0';
+    return out;
+}
+
+/* --- host.c --- */
+
+/* NULL: the type has no homes here. Needs no lock. */
+struct host_type *host_type_find(const struct host *host, const char *actor_type);
+
+/* Puts the item into host.timers or host.moves, and wakes the driver if that is needed. */
+void host_set_due(struct host *host, struct deadlines *heap, struct deadline *item, int64_t due_us);
+
+/* --- slot.c --- */
+
+/* Calls the function for each actor of the slot. The function may free its actor. */
+void slot_each_actor(struct slot *slot, void (*visit)(struct actor *actor));
+
+void slot_enter(struct slot *slot, enum slot_phase phase);
+
+/* Acts on the record, and on host.incarnation. Releases the lock meanwhile. */
+void slot_follow(struct slot *slot, const struct home_slot *record);
+
+/* Calls on_move for the move that the record shows. Releases the lock meanwhile. */
+void slot_tell(struct slot *slot, qvt_move_step step);
+
+/* --- move.c --- */
+
+/* Lets the next host_advance take a step of the move. */
+void move_hurry(struct slot *slot);
+
+/* Takes that step. Releases the lock meanwhile. */
+void move_step(struct slot *slot);
+
+/* --- actor.c --- */
+
+/* Finds or makes the actor. Call actor_settle afterwards. NULL: out of memory. */
+struct actor *actor_get(struct slot *slot, const char *actor_id);
+
+/* Frees the actor if it does not run and nothing waits for it. */
+void actor_free_if_idle(struct actor *actor);
+
+/* Ends the actor's object without saving it, and removes its timers. Its messages stay. */
+void actor_outdate(struct actor *actor);
+
+/* The same, and returns its messages. */
+void actor_clear(struct actor *actor);
+
+/* actor_clear, then actor_settle. */
+void actor_drop(struct actor *actor);
+
+/* NULL: out of memory. Needs no lock. */
+struct letter *letter_new(enum letter_kind kind, qvt_slice bytes);
+
+/* Puts a message into the mailbox, in front of the position. */
+void actor_queue(struct actor *actor, struct list *position, struct letter *letter);
+
+/* Takes the oldest letter out of the mailbox, which is not empty. */
+struct letter *actor_take(struct actor *actor);
+
+/* Passes the first of host.returns to the driver. Releases the lock meanwhile. */
+void actor_return_next(struct host *host);
+
+/* --- timer.c --- */
+
+/* Sets or replaces a timer. NULL: out of memory. */
+struct letter *timer_set(struct actor *actor, qvt_slice name, int64_t due_us, uint32_t period_ms);
+
+/* Frees the timer too, unless the actor is handling it. */
+void timer_remove(struct letter *timer);
+
+/* Puts the timer into its actor's mailbox, in front of the position. */
+void timer_fire(struct letter *timer, struct list *position);
+
+/* The actor begins to handle the timer: sets it for its next period, or removes it. */
+void timer_repeat(struct letter *timer, int64_t now_us);
+
+/* --- turn.c --- */
+
+/* Call this after anything about the actor has changed. Queues it for a turn, or frees it, or does nothing. */
+void actor_settle(struct actor *actor);
+
+/* --- packet.c --- */
+
+/* A copy in one block, for free. NULL: out of memory. Needs no lock. */
+qvt_homed_state *packet_state_new(qvt_slice bytes, qvt_slice etag, uint32_t schema);
+
+/* Writes move.packets. The actors have stopped, and keep everything. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status packets_write(struct slot *slot);
+
+uint32_t packets_count(qvt_slice packets);
+
+/* Gives the actors what move.packets has for them. Leaves out what is malformed or does not fit into memory. */
+void packets_open(struct slot *slot);
+
+#endif

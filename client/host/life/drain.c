@@ -1,0 +1,186 @@
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "client/core/client.h"
+#include "client/host/life/life.h"
+#include "client/core/text_map.h"
+
+/* Freed with the silo. The actor's texts are in the key, so that they live as long. */
+struct qvt_deactivation {
+    struct text_node node; /* in silo->asked */
+    struct qvt_silo *silo;
+    qvt_actor_activity actor;
+    struct running_save save;
+    bool is_done;
+    char key[]; /* the length of the type, a blank, type, id; then the type again */
+};
+
+qvt_deactivation_reason qvt_deactivation_why(const qvt_deactivation *deactivation)
+{
+    return atomic_load(&deactivation->silo->is_superseded) ? QVT_DEACTIVATION_SUPERSEDED : QVT_DEACTIVATION_STOPPED;
+}
+
+void qvt_deactivation_done(qvt_deactivation *deactivation, qvt_status status)
+{
+    struct qvt_silo *silo = deactivation->silo;
+    if (client_is_foreign(silo->client)) {
+        return;
+    }
+    facts_end_save(&silo->client->facts, &deactivation->save, status != QVT_OK);
+    pthread_mutex_lock(&silo->lock);
+    QVT_ASSERT(!deactivation->is_done);
+    deactivation->is_done = true;
+    silo->report.deactivated += status == QVT_OK;
+    silo->report.failed += status != QVT_OK;
+    silo->report.unfinished--;
+    silo->under_way--;
+    pthread_cond_broadcast(&silo->changed);
+    pthread_mutex_unlock(&silo->lock);
+}
+
+/* NULL: it was asked before, or out of memory, and then comes with the next list. */
+static qvt_deactivation *new_deactivation(struct qvt_silo *silo, const qvt_actor_activity *actor)
+{
+    size_t type_size = strlen(actor->actor_type) + 1;
+    size_t key_size = sizeof "18446744073709551615 " + type_size + strlen(actor->actor_id);
+    qvt_deactivation *deactivation = malloc(sizeof *deactivation + key_size + type_size);
+    if (deactivation == NULL) {
+        return NULL;
+    }
+    *deactivation = (qvt_deactivation){.silo = silo, .actor = *actor};
+    int len = snprintf(deactivation->key, key_size, "%zu %s%s", type_size, actor->actor_type, actor->actor_id);
+    deactivation->actor.actor_id = deactivation->key + (size_t)len - strlen(actor->actor_id);
+    deactivation->actor.actor_type = memcpy(deactivation->key + key_size, actor->actor_type, type_size);
+    if (text_map_find(&silo->asked, deactivation->key) != NULL ||
+        text_map_add(&silo->asked, &deactivation->node, deactivation->key) != QVT_OK) {
+        free(deactivation);
+        return NULL;
+    }
+    return deactivation;
+}
+
+/* With the lock. */
+static bool is_over(const struct qvt_silo *silo)
+{
+    return silo->has_given_up || silo->is_called_off;
+}
+
+/* Waits until fewer than `most` are under way. False: the silo has given up, or the drain is called off. With the lock. */
+static bool wait_for_room(struct qvt_silo *silo, unsigned most)
+{
+    while (silo->under_way >= most && !is_over(silo)) {
+        pthread_cond_wait(&silo->changed, &silo->lock);
+    }
+    return !is_over(silo);
+}
+
+/* Both: whether the hand may begin the callback. The silo's thread gives up before that or after. */
+static bool begin_deactivation(struct qvt_silo *silo)
+{
+    pthread_mutex_lock(&silo->lock);
+    bool begins = wait_for_room(silo, silo->options.deactivations_at_once);
+    if (begins) {
+        silo->report.actors++;
+        silo->report.unfinished++;
+        silo->under_way++;
+    }
+    pthread_mutex_unlock(&silo->lock);
+    return begins;
+}
+
+static bool begin_progress(struct qvt_silo *silo)
+{
+    pthread_mutex_lock(&silo->lock);
+    bool begins = !silo->has_given_up;
+    silo->is_telling = begins;
+    pthread_mutex_unlock(&silo->lock);
+    return begins;
+}
+
+static void end_progress(struct qvt_silo *silo)
+{
+    pthread_mutex_lock(&silo->lock);
+    silo->is_telling = false;
+    pthread_cond_broadcast(&silo->changed);
+    pthread_mutex_unlock(&silo->lock);
+}
+
+/* False: the silo has given up, or the drain is called off. */
+static bool ask(struct qvt_silo *silo, const qvt_actor_activity *actor)
+{
+    qvt_deactivation *deactivation = new_deactivation(silo, actor);
+    if (deactivation == NULL) {
+        return true;
+    }
+    if (!begin_deactivation(silo)) {
+        text_map_remove(&silo->asked, &deactivation->node);
+        free(deactivation);
+        return false;
+    }
+    facts_begin_save(&silo->client->facts, &deactivation->save, deactivation->actor.actor_type);
+    silo->options.deactivate(silo->options.data, &deactivation->actor, deactivation);
+    if (!begin_progress(silo)) {
+        return false;
+    }
+    life_tell(silo);
+    end_progress(silo);
+    return true;
+}
+
+/* Asks everyone who was not asked before, and waits for them. False: as above. */
+static bool ask_all(struct qvt_silo *silo, const qvt_activity_list *list)
+{
+    for (size_t i = 0; i < qvt_activity_list_count(list); i++) {
+        if (!ask(silo, qvt_activity_list_actor(list, i))) {
+            return false;
+        }
+    }
+    pthread_mutex_lock(&silo->lock);
+    bool goes_on = wait_for_room(silo, 1);
+    pthread_mutex_unlock(&silo->lock);
+    return goes_on;
+}
+
+/* Actors that appear meanwhile come with the next list. */
+void life_empty(struct qvt_silo *silo)
+{
+    bool goes_on = silo->options.deactivate != NULL && silo->options.activity != NULL;
+    while (goes_on) {
+        qvt_activity_list *list;
+        if (qvt_activity_list_new(&list, silo->options.activity) != QVT_OK) {
+            break;
+        }
+        size_t asked = silo->asked.count;
+        goes_on = ask_all(silo, list) && silo->asked.count > asked;
+        qvt_activity_list_free(list);
+    }
+}
+
+static void free_deactivation(struct text_node *node)
+{
+    free(LIST_ENTRY(node, qvt_deactivation, node));
+}
+
+void life_forget_actors(struct qvt_silo *silo)
+{
+    text_map_deinit(&silo->asked, free_deactivation);
+}
+
+void life_return(struct qvt_silo *silo)
+{
+    pthread_mutex_lock(&silo->lock);
+    while (silo->under_way > 0 && !silo->has_given_up && !silo->is_leaving) {
+        pthread_cond_wait(&silo->changed, &silo->lock);
+    }
+    const bool returns = silo->under_way == 0 && !silo->is_leaving;
+    if (returns) {
+        silo->report = (qvt_silo_report){.actors = 0};
+    }
+    pthread_mutex_unlock(&silo->lock);
+    if (returns) {
+        life_forget_actors(silo);
+        silo->asked = (struct text_map){.count = 0};
+    }
+}

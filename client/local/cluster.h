@@ -1,0 +1,115 @@
+/* A cluster within this process, for clients without endpoints: its silos, its position, and the changes that led there.
+ * Clients of one cluster name share it, and it ends with the last of them. No lease ends here, because a silo lives as long
+ * as its client.
+ *
+ * One lock of the process guards all clusters and their watches. It is held for one question or change at a time, and never
+ * while a callback of the application runs. */
+#ifndef QVT_CLIENT_LOCAL_CLUSTER_H
+#define QVT_CLIENT_LOCAL_CLUSTER_H
+
+#include <stdbool.h>
+
+#include "qvt/answer.h"
+#include "qvt/error.h"
+#include "base/list.h"
+#include "client/core/facts.h"
+#include "client/local/silo.h"
+#include "rules/health.h"
+#include "rules/placement.h"
+#include "rules/position.h"
+
+/* What is kept of the changes. */
+#define LOCAL_HISTORY_CHANGES 1024u
+#define LOCAL_HISTORY_BYTES ((size_t)16 << 20)
+
+/* The defaults of the tracker's flags. */
+extern const struct registry_limits local_limits;
+
+/* A silo, and what of its heartbeats decides whether it is unhealthy. */
+struct local_entry {
+    struct local_silo *silo;
+    uint64_t incarnation; /* whose heartbeats these are */
+    uint32_t fit;         /* renewals in a row with a good score */
+    struct health health; /* the last that it reported */
+    /* As in the tracker's record, for the rules of rules/address.h: */
+    char displaced_by[FACTS_SILO_ID_MAX + 1]; /* "": nobody */
+    enum placement_scheduling mark;           /* from before it was displaced */
+};
+
+/* What a change made of one silo. */
+struct local_put {
+    struct local_silo *before; /* NULL: it was not there */
+    struct local_silo *after;  /* NULL: it is gone */
+};
+
+/* A silo that registers may displace another one. */
+#define LOCAL_PUTS_MAX 2
+
+/* One committed step. */
+struct local_change {
+    qvt_position position;
+    uint64_t previous_token;
+    qvt_change_event event;
+    int64_t time_us;
+    struct local_put puts[LOCAL_PUTS_MAX];
+    size_t put_count;
+    size_t bytes;
+};
+
+/* Who is told of each change. */
+struct local_listener {
+    struct list node;                                   /* in cluster.listeners */
+    void (*on_change)(struct local_listener *listener); /* runs with the lock held: it may only leave a note */
+};
+
+/* Invariants: entries in byte order of silo ids; changes[(first + i) % LOCAL_HISTORY_CHANGES] has revision
+ * head.revision - change_count + 1 + i; head.revision is 0 until the first change, and then store_id is empty. */
+struct local_cluster {
+    struct list node;
+    uint32_t refs;
+    uint32_t forks; /* fork_count when it was made */
+    qvt_position head;
+    uint64_t last_incarnation;
+    struct local_entry *entries;
+    size_t entry_count;
+    struct local_change changes[LOCAL_HISTORY_CHANGES];
+    size_t first_change, change_count, change_bytes;
+    struct list listeners;
+    const qvt_homes_options *homes; /* of the silo with homed types; NULL: there is no such silo */
+    uint64_t holder;                /* its incarnation; 0: it has not registered */
+    char name[];
+};
+
+/* The cluster of that name, made when there is none. NO_MEMORY. Any thread. */
+QVT_MUST_CHECK qvt_status local_cluster_open(struct local_cluster **out, const char *name);
+void local_cluster_close(struct local_cluster *cluster);
+
+void local_lock(void);
+void local_unlock(void);
+
+/* ---- with the lock held ---- */
+
+/* NULL: there is none. */
+struct local_entry *local_cluster_find(const struct local_cluster *cluster, const char *silo_id);
+
+/* Calls the listeners. */
+void local_cluster_tell(struct local_cluster *cluster);
+
+/* The change with that revision; NULL: it is not kept, or not made yet. */
+const struct local_change *local_cluster_change(const struct local_cluster *cluster, uint64_t revision);
+
+/* Where a watcher or reader that has seen everything up to this position goes on. */
+enum resume local_cluster_resume(const struct local_cluster *cluster, const qvt_position *seen);
+
+/* What a silo becomes. */
+struct local_next {
+    const qvt_silo_info *info;
+    const uint8_t *instance_id; /* INSTANCE_ID_BYTES */
+};
+
+/* Makes one to LOCAL_PUTS_MAX silos what the infos say, which are copied; mod_revision and etag become those of this
+ * change. Only the first may be new. *out, the first, is borrowed until the next change. NO_MEMORY changes nothing. */
+QVT_MUST_CHECK qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event event,
+                                            const struct local_next *next, size_t count, const struct local_silo **out);
+
+#endif
