@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Writes docs/libqvt.md, the reference of libqvt, from its public headers: what they say, in their order.
+"""Writes docs/reference/libqvt.md, the reference of libqvt, from its public headers: what they say, in their order.
 
 usage: tools/reference.py [--check | OUT]
 
@@ -14,7 +14,7 @@ import textwrap
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-OUT = ROOT / "docs/libqvt.md"
+OUT = ROOT / "docs/reference/libqvt.md"
 CLIENT = ["life", "actor_type", "homes", "client", "silo", "find", "capabilities", "watch", "record", "answer", "activity", "mailbox", "init"]
 BASE = ["error", "status", "slice"]
 HEADERS = [ROOT / f"client/include/qvt/{name}.h" for name in CLIENT]
@@ -200,8 +200,8 @@ def main():
         return 1
     if sys.argv[1:] == ["--check"]:
         there = OUT.read_text(encoding="utf-8") if OUT.exists() else ""
-        drift = list(difflib.unified_diff(there.splitlines(), text.splitlines(), "docs/libqvt.md", "the headers", lineterm=""))
-        print("\n".join(drift[:40]) or "docs/libqvt.md is what the headers say")
+        drift = list(difflib.unified_diff(there.splitlines(), text.splitlines(), "docs/reference/libqvt.md", "the headers", lineterm=""))
+        print("\n".join(drift[:40]) or "docs/reference/libqvt.md is what the headers say")
         return 1 if drift else 0
     out = Path(sys.argv[1]) if len(sys.argv) > 1 else OUT
     out.write_text(text, encoding="utf-8")

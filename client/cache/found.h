@@ -27,7 +27,7 @@ struct found {
     struct found *base;       /* from which silos and texts are borrowed; NULL: from none */
 };
 
-/* Answers the question from the table by the rules of docs/versions.md, as the tracker would; keeps its own reference to
+/* Answers the question from the table by the rules of docs/reference/versions.md, as the tracker would; keeps its own reference to
  * the table. INVALID_ARGUMENT, NO_MEMORY, in the error too, which may be NULL. */
 QVT_MUST_CHECK qvt_status found_answer(struct found **out, struct type_table *table, const qvt_find_request *request,
                                        qvt_error *error);

@@ -1,4 +1,4 @@
-/* Two silos at one address and port: the rules of docs/silos.md as pure functions that the server, the library's local
+/* Two silos at one address and port: the rules of docs/reference/silos.md as pure functions that the server, the library's local
  * tracker and qvtctl share.
  *
  * Most often, one process has taken the place of another that crashed. The silo of the old process is then *displaced*:

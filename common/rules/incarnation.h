@@ -1,4 +1,4 @@
-/* Which incarnation a registration gets, and which requests may speak for a silo: the rules of docs/silos.md as pure
+/* Which incarnation a registration gets, and which requests may speak for a silo: the rules of docs/reference/silos.md as pure
  * functions that the server and the library's local tracker share. */
 #ifndef QVT_RULES_INCARNATION_H
 #define QVT_RULES_INCARNATION_H

@@ -1,4 +1,4 @@
-/* The limits of a cluster: sizes, leases, history. Each is a flag of qvtd (docs/configuration.md), but for closed_rollouts.
+/* The limits of a cluster: sizes, leases, history. Each is a flag of qvtd (docs/reference/configuration.md), but for closed_rollouts.
  * The local tracker of the library has the defaults. */
 #ifndef QVT_RULES_LIMITS_H
 #define QVT_RULES_LIMITS_H

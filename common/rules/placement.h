@@ -1,4 +1,4 @@
-/* Which silos can serve a request, best first: the rules of docs/versions.md as one pure function that the server,
+/* Which silos can serve a request, best first: the rules of docs/reference/versions.md as one pure function that the server,
  * the library share. Same question, same candidates: same answer. */
 #ifndef QVT_RULES_PLACEMENT_H
 #define QVT_RULES_PLACEMENT_H
@@ -122,7 +122,7 @@ struct placement_candidate {
     enum placement_scheduling scheduling;
 };
 
-/* Request and policy, combined by placement_combine. Beside the rules of docs/versions.md:
+/* Request and policy, combined by placement_combine. Beside the rules of docs/reference/versions.md:
  * - a range without a version always applies; a range beside a version applies in mode RANGE, where the version still
  *   ranks the silos and opens staged ones; other modes do not look at it
  * - without a version and without a range no mode applies, and pre-releases are offered like any other version
@@ -165,7 +165,7 @@ QVT_MUST_CHECK qvt_status placement_check(const struct placement_question *quest
 
 /* Answers a question that placement_check accepts. `order` and `drops` have room for `count` entries and belong to the
  * caller: on return the first *chosen entries of `order` are indexes into `candidates`, best first, and drops[i] says
- * which rule dropped candidate i. *empty says why nothing was chosen. Beside the rules of docs/versions.md:
+ * which rule dropped candidate i. *empty says why nothing was chosen. Beside the rules of docs/reference/versions.md:
  * - a silo that is not suspect can serve even if it is unhealthy: it was heard
  * - of several rules that drop a silo, the first of: dead, not active, scheduling, version, pre-release, fingerprint,
  *   state schema, suspect, rollout, selector, limit

@@ -1,6 +1,6 @@
 // A silo with the stock Go gRPC stubs: registers, reports its calls in heartbeats on one stream, finds, leaves on SIGTERM.
 //
-// usage: silo ENDPOINT SILO-ID PORT; docs/languages.md says how to build it.
+// usage: silo ENDPOINT SILO-ID PORT; docs/guide/languages.md says how to build it.
 //
 // QVT_CLIENT_TLS_CA names the authority of the tracker's certificate, and QVT_TOKEN_FILE the file with the silo's token.
 package main
@@ -121,7 +121,7 @@ func connect(endpoint string) (*grpc.ClientConn, error) {
 	return grpc.Dial(endpoint, options...)
 }
 
-// reason is the one of docs/errors.md; empty if the error has none.
+// reason is the one of docs/reference/errors.md; empty if the error has none.
 func reason(err error) string {
 	for _, detail := range status.Convert(err).Details() {
 		if info, ok := detail.(*errdetails.ErrorInfo); ok {

@@ -69,7 +69,7 @@ function credentials() {
   return grpc.credentials.combineChannelCredentials(tls, token);
 }
 
-// The reason of docs/errors.md; empty if the error has none.
+// The reason of docs/reference/errors.md; empty if the error has none.
 function reason(error) {
   const [bytes] = error.metadata ? error.metadata.get('grpc-status-details-bin') : [];
   if (!bytes) {

@@ -46,7 +46,7 @@ def connect(endpoint):
 
 
 def reason(error):
-    """The reason of docs/errors.md; empty if the error has none."""
+    """The reason of docs/reference/errors.md; empty if the error has none."""
     info = error_details_pb2.ErrorInfo()
     for key, value in error.trailing_metadata() or ():
         if key == "grpc-status-details-bin":

@@ -1,4 +1,4 @@
-/* Commands become changes, by the rules of docs/silos.md. Commands of a batch are proposed in order against the registry
+/* Commands become changes, by the rules of docs/reference/silos.md. Commands of a batch are proposed in order against the registry
  * and what the batch has proposed so far; readers of the registry never see that. */
 #ifndef QVT_SERVER_PROPOSE_PROPOSE_H
 #define QVT_SERVER_PROPOSE_PROPOSE_H

@@ -1,5 +1,5 @@
 /* A store that others share: a look at its head each second says whether it answers, what was missed, and whether what
- * this replica knows was lost (a fail-over, an emptied Redis). docs/redis.md says what is promised then. */
+ * this replica knows was lost (a fail-over, an emptied Redis). docs/operate/redis.md says what is promised then. */
 #include "server/replica/replica_state.h"
 
 #define LOOK_EVERY_US INT64_C(1000000)

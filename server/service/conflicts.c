@@ -1,4 +1,4 @@
-/* Silos that are in each other's way. docs/silos.md says what operators do then. */
+/* Silos that are in each other's way. docs/reference/silos.md says what operators do then. */
 #include <stdlib.h>
 
 #include "rules/address.h"

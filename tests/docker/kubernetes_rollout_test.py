@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The manifests and commands of "Rolling out a new version" in docs/kubernetes.md, against the real controllers."""
+"""The manifests and commands of "Rolling out a new version" in docs/operate/kubernetes.md, against the real controllers."""
 
 import json
 import re
@@ -16,7 +16,7 @@ from kubernetes_light import TYPE, ControlPlane, Kubelet, harness
 
 OLD, NEW = "1.0.0", "2.0.0"
 OLD_READY, NEW_READY, NEW_NOT_READY = (OLD, True), (NEW, True), (NEW, False)
-PAGE = (harness.ROOT / "docs/kubernetes.md").read_text()
+PAGE = (harness.ROOT / "docs/operate/kubernetes.md").read_text()
 
 
 def block(language, words):

@@ -9,7 +9,7 @@ public sealed class Alone;
 [Trait("Length", "slow"), Collection("alone")]
 public sealed class PackageTests : TrackerTest
 {
-    private static readonly string Page = File.ReadAllText($"{Places.Root}/docs/orleans.md");
+    private static readonly string Page = File.ReadAllText($"{Places.Root}/docs/guide/orleans.md");
 
     [Fact]
     public async Task TheProgramsOfThePageRunWithPackagesFromALocalFolder()

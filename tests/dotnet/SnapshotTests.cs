@@ -8,7 +8,7 @@ public sealed class SnapshotTests : TrackerTest
     [Fact]
     public void SlotsAreThoseOfThePublishedTable()
     {
-        var rows = Regex.Matches(File.ReadAllText($"{Places.Root}/docs/versions.md"), @"\| `(.+)` \| `(.+)` \| (\d+) \| (\d+) \| \d+ \| (\d+) \|");
+        var rows = Regex.Matches(File.ReadAllText($"{Places.Root}/docs/reference/versions.md"), @"\| `(.+)` \| `(.+)` \| (\d+) \| (\d+) \| \d+ \| (\d+) \|");
         Assert.True(rows.Count >= 7);
         foreach (string[] row in rows.Select(match => match.Groups.Values.Select(group => group.Value).ToArray()))
         {

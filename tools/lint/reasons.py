@@ -17,10 +17,10 @@ def check(root):
     for path in sorted([*(root / "server").rglob("*.c"), *(root / "common/rules").rglob("*.c")]):
         for reason in SET.findall(path.read_text(encoding="utf-8")):
             given.setdefault(reason, path.relative_to(root))
-    errors = set(DOCUMENTED.findall((root / "docs/errors.md").read_text(encoding="utf-8")))
-    refusals = set(DOCUMENTED.findall((root / "docs/security.md").read_text(encoding="utf-8")))
+    errors = set(DOCUMENTED.findall((root / "docs/reference/errors.md").read_text(encoding="utf-8")))
+    refusals = set(DOCUMENTED.findall((root / "docs/operate/security.md").read_text(encoding="utf-8")))
     faults = [f"{path}: reason {reason} is in no document" for reason, path in given.items() if reason not in errors | refusals]
-    return faults + [f"docs/errors.md: nobody gives the reason {reason}" for reason in sorted(errors - set(given))]
+    return faults + [f"docs/reference/errors.md: nobody gives the reason {reason}" for reason in sorted(errors - set(given))]
 
 
 def main():

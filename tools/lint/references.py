@@ -14,7 +14,7 @@ from pathlib import Path
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 HEADING = re.compile(r"^#{1,6}\s+(.*?)\s*$", re.MULTILINE)
 CODE_BLOCK = re.compile(r"^```.*?^```", re.MULTILINE | re.DOTALL)
-# `docs/redis.md#leases`, or a page in capitals such as CONTRIBUTING.md, in a comment or a message.
+# `docs/operate/redis.md#leases`, or a page in capitals such as CONTRIBUTING.md, in a comment or a message.
 NAMED_PAGE = re.compile(r"(?<![\w/.-])(docs/[\w/-]+\.md|[A-Z]+\.md)(#[\w-]+)?")
 # "NAME §2", 'DESIGN "The core"': a section of a document that has only a name. Standards are found by their names.
 NAMED_SECTION = re.compile(r"(?<![\w.-])(?!RFC\b|HTML\b)(?:([A-Z]{3,}) §|(SPEC|DESIGN)\b)")

@@ -152,13 +152,13 @@ class Sources(Scratch):
 
 class Reasons(Scratch):
     def test_both_sides_are_compared(self):
-        self.write("docs/errors.md", "| NOT_FOUND | 404 | `GONE` | told |\n| | | `NEVER` | told |\n")
-        self.write("docs/security.md", "| UNAUTHENTICATED | 401 | `WHO` | told |\n")
+        self.write("docs/reference/errors.md", "| NOT_FOUND | 404 | `GONE` | told |\n| | | `NEVER` | told |\n")
+        self.write("docs/operate/security.md", "| UNAUTHENTICATED | 401 | `WHO` | told |\n")
         given = 'return qvt_error_set(error, QVT_NOT_FOUND,\n    "{}", "words");\n'
         self.write("server/service/a.c", "".join(given.format(reason) for reason in ("GONE", "WHO", "SECRET")))
         self.assertEqual(
             reasons.check(self.root),
-            ["server/service/a.c: reason SECRET is in no document", "docs/errors.md: nobody gives the reason NEVER"],
+            ["server/service/a.c: reason SECRET is in no document", "docs/reference/errors.md: nobody gives the reason NEVER"],
         )
 
 

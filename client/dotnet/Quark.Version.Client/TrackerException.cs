@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace Quark.Version.Client;
 
-/// <summary>A call that the tracker refused, or that reached no tracker. docs/errors.md lists the reasons.</summary>
+/// <summary>A call that the tracker refused, or that reached no tracker. docs/reference/errors.md lists the reasons.</summary>
 public sealed class TrackerException : Exception
 {
     internal TrackerException(Uri endpoint, RpcException error)

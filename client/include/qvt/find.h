@@ -14,7 +14,7 @@
 extern "C" {
 #endif
 
-/* The compatibility mode: which versions serve a caller. docs/versions.md explains the modes. */
+/* The compatibility mode: which versions serve a caller. docs/reference/versions.md explains the modes. */
 typedef enum qvt_compatibility {
     QVT_COMPATIBILITY_POLICY, /* as the actor type's policy says */
     QVT_COMPATIBILITY_STRICT,
@@ -25,7 +25,7 @@ typedef enum qvt_compatibility {
     QVT_COMPATIBILITY_RANGE
 } qvt_compatibility;
 
-/* Which of the compatible silos are offered. docs/versions.md explains the selectors. */
+/* Which of the compatible silos are offered. docs/reference/versions.md explains the selectors. */
 typedef enum qvt_selector {
     QVT_SELECTOR_POLICY, /* as the actor type's policy says */
     QVT_SELECTOR_ALL,

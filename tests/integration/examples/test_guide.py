@@ -63,14 +63,14 @@ class Guide(harness.TestCase):
         return shown
 
     def test_a_silo_in_ten_minutes(self):
-        self.assertGreaterEqual(self.read("docs/silo.md", "In ten minutes", "A silo in C"), 9)
+        self.assertGreaterEqual(self.read("docs/guide/c-silo.md", "In ten minutes", "A silo in C"), 9)
 
     def test_the_readme(self):
         self.assertGreaterEqual(self.read("README.md", "See it work", "Figures and limits"), 5)
 
     def test_a_secured_tracker(self):
         self.type(f"export PATH={harness.BIN_DIR}:$PATH")
-        self.assertGreaterEqual(self.read("docs/security.md", "From nothing to a secured tracker", "What callers set"), 4)
+        self.assertGreaterEqual(self.read("docs/operate/security.md", "From nothing to a secured tracker", "What callers set"), 4)
 
     def test_a_silo_over_http(self):
         self.type(f"export PATH={harness.BIN_DIR}:$PATH")
@@ -79,10 +79,10 @@ class Guide(harness.TestCase):
         while not line.startswith("ready "):
             line = self.lines.read_line(PATIENCE_S)
         self.http = re.search(r"http=(\S+)", line)[1]
-        self.assertGreaterEqual(self.read("docs/languages.md", "HTTP and JSON", "What a silo must do"), 4)
+        self.assertGreaterEqual(self.read("docs/guide/languages.md", "HTTP and JSON", "What a silo must do"), 4)
 
     def test_recipes_for_upgrades(self):
-        self.assertGreaterEqual(self.read("docs/upgrades.md", "Before you begin", "Kubernetes"), 25)
+        self.assertGreaterEqual(self.read("docs/guide/rolling-out-actors.md", "Before you begin", "Kubernetes"), 25)
 
     def here(self, command):
         """With what was built for the tests, and on free ports."""
@@ -94,11 +94,11 @@ class Guide(harness.TestCase):
 
 
 class Manifest(harness.TestCase):
-    """What Kubernetes would run in the containers of docs/kubernetes.md."""
+    """What Kubernetes would run in the containers of docs/operate/kubernetes.md."""
 
     def setUp(self):
         super().setUp()
-        page = (harness.ROOT / "docs/kubernetes.md").read_text()
+        page = (harness.ROOT / "docs/operate/kubernetes.md").read_text()
         self.pod = next(yaml.safe_load_all(re.search(r"```yaml\n(.*?)```", page, re.DOTALL)[1]))["spec"]["template"]["spec"]
         self.container = self.pod["containers"][0]
         self.curl = re.search(r"`(curl -sf [^`]*\$HOSTNAME/ready\")`", page)[1]

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Flags, variables and the file of --config: who wins, what is refused, and that docs/configuration.md says what --help says.
+"""Flags, variables and the file of --config: who wins, what is refused, and that docs/reference/configuration.md says what --help says.
 
-usage: test_configuration.py [--write]    with --write: puts the flags of --help into docs/configuration.md
+usage: test_configuration.py [--write]    with --write: puts the flags of --help into docs/reference/configuration.md
 """
 
 import re
@@ -10,7 +10,7 @@ import sys
 
 import harness
 
-DOCUMENT = harness.ROOT / "docs/configuration.md"
+DOCUMENT = harness.ROOT / "docs/reference/configuration.md"
 BEGIN, END = "<!-- flags -->\n", "<!-- end of flags -->\n"
 WITHOUT_IDENTITY = "; to serve without identity, leave auth-file out: anyone may then do everything"
 FLAG = re.compile(r"^  --(\S+)(?: (\S+))?\s+(.*?)(?: \[([^\]]*)\])?$")

@@ -75,7 +75,7 @@ class Finds(harness.TestCase):
         self.assertTrue(shown["noOlder"])
 
     def test_actors_follow_a_rollout_step_by_step(self):
-        """By the rule in docs/versions.md, order-1 belongs to the target of rollout 1 from a share of 147, order-5 from 6358."""
+        """By the rule in docs/reference/versions.md, order-1 belongs to the target of rollout 1 from a share of 147, order-5 from 6358."""
         self.register(v1="1.0.0", v2="2.0.0")
         self.set_policy(mode=self.messages.COMPATIBILITY_MODE_MAJOR)
         self.assertEqual(["v2", "v1"], self.find(actor_id="order-1"))

@@ -19,8 +19,8 @@ from harness import until  # noqa: E402
 
 
 def documented_user(name, password):
-    """The words of the ACL SETUSER that docs/redis.md gives for the user."""
-    text = (harness.ROOT / "docs/redis.md").read_text()
+    """The words of the ACL SETUSER that docs/operate/redis.md gives for the user."""
+    text = (harness.ROOT / "docs/operate/redis.md").read_text()
     line = re.search(rf"^ACL SETUSER {name} .*$", text, re.MULTILINE).group(0)
     return line.replace("PASSWORD", password).split()
 

@@ -139,7 +139,7 @@ static void the_published_test_vectors_are_those_of_the_code(void)
                 {"Shop.Orders.OrderActor", "3f2504e0-4f89-11d3-9a0c-0305e82c3301", 4294967297},
                 {"A", "0", 18446744073709551615u}};
     static char page[1 << 17];
-    FILE *file = fopen("docs/versions.md", "r");
+    FILE *file = fopen("docs/reference/versions.md", "r");
     CU_ASSERT_PTR_NOT_NULL_FATAL(file);
     page[fread(page, 1, sizeof page - 1, file)] = '\0';
     (void)fclose(file);

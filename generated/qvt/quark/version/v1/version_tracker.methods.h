@@ -26,7 +26,7 @@ extern "C" {
  * - `min_position`: the answer is not older than this position.
  * - `linearizable`: the tracker checks the newest state in the store before it answers.
  *
- * Errors are google.rpc.Status. docs/errors.md explains their details and lists every reason. */
+ * Errors are google.rpc.Status. docs/reference/errors.md explains their details and lists every reason. */
 extern const qvt_rpc_service quark_version_v1_version_tracker;
 
 extern const qvt_rpc_method quark_version_v1_version_tracker_methods[40];
