@@ -244,7 +244,7 @@ end: do
     od
 }
 
-/* ---- the tracker: common/rules/home_plan.c, server/registry, server/replica ---- */
+/* ---- the tracker: common/rules/home_plan.c, server/propose, server/replica ---- */
 
 /* The model has no clock. Where the tracker waits for one lease time, the model waits until that lease has lapsed.
  * A lease also counts while the answer that grants it is under way. An old lease is from before the last loss. */

@@ -150,7 +150,7 @@ static void the_published_test_vectors_are_those_of_the_code(void)
         (void)snprintf(row, sizeof row, "| `%s` | `%s` | %" PRIu32 " | %" PRIu64 " | %" PRIu32 " | %" PRIu32 " |\n",
                        rows[i].actor_type, rows[i].actor_id, slot, rows[i].number, rank, find_least_share(rank));
         if (strstr(page, row) == NULL) {
-            (void)printf("\ndocs/versions.md lacks %s", row);
+            (void)printf("\ndocs/reference/versions.md lacks %s", row);
             CU_FAIL("a published test vector is wrong");
         }
     }
