@@ -13,7 +13,7 @@
 #include "server/app/standstill.h"
 #include "server/store/memory.h"
 #include "server/store/redis/redis.h"
-#include "server/store/sqlite.h"
+#include "server/store/sqlite/sqlite.h"
 
 enum { PATH_CAP = 4096 };
 

@@ -1,4 +1,4 @@
-/* Drains that somebody asks for, and the steps that the tracker takes by itself. server/upgrade/drains.c decides when a step
+/* Drains that somebody asks for, and the steps that the tracker takes by itself. server/upgrade/drain.c decides when a step
  * is due. */
 #include <inttypes.h>
 

@@ -4,7 +4,7 @@
 
 #include "server/service/encode.h"
 #include "server/upgrade/demand.h"
-#include "server/upgrade/rollouts.h"
+#include "server/upgrade/rollout.h"
 
 #define ROLLOUT_WORDS_MAX 1024u
 

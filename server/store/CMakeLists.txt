@@ -37,13 +37,13 @@ qvt_library(qvt_store
         redis/text.c
         redis/url.c
         soft.c
-        sqlite.c
-        sqlite_append.c
-        sqlite_file.c
-        sqlite_forget.c
-        sqlite_load.c
-        sqlite_open.c
-        sqlite_read.c
+        sqlite/sqlite.c
+        sqlite/append.c
+        sqlite/file.c
+        sqlite/forget.c
+        sqlite/load.c
+        sqlite/open.c
+        sqlite/read.c
         store.c
         "${embedded}"
     LINK qvt_propose qvt_rpc qvt_base dep::uv dep::sqlite3 dep::hiredis)

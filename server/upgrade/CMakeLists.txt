@@ -5,13 +5,13 @@ qvt_library(qvt_upgrade
         calls.c
         demand.c
         demand_exchange.c
-        drains.c
+        drain.c
         exchange.c
         measure.c
         open_drains.c
         questions.c
         reports.c
-        rollouts.c
+        rollout.c
         stop_check.c
         stop_shares.c
         type_silos.c

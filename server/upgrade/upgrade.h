@@ -5,8 +5,8 @@
 
 #include "server/upgrade/calls.h"
 #include "server/upgrade/demand.h"
-#include "server/upgrade/drains.h"
-#include "server/upgrade/rollouts.h"
+#include "server/upgrade/drain.h"
+#include "server/upgrade/rollout.h"
 
 struct upgrade;
 

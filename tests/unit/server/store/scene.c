@@ -8,7 +8,7 @@
 #include "server/record/silo_view.h"
 #include "server/store/memory.h"
 #include "server/store/redis/redis.h"
-#include "server/store/sqlite.h"
+#include "server/store/sqlite/sqlite.h"
 #include "tests/unit/server/store/redis_child.h"
 #include "rules/placement.h"
 

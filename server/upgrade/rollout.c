@@ -1,4 +1,4 @@
-#include "server/upgrade/rollouts.h"
+#include "server/upgrade/rollout.h"
 
 #include <stdlib.h>
 

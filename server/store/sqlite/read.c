@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "server/store/sqlite_base.h"
+#include "server/store/sqlite/base.h"
 
 qvt_status sqlite_find_log(const struct sqlite_file *file, const char *name, struct sqlite_row *out, qvt_error *error)
 {

@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "server/store/sqlite_base.h"
+#include "server/store/sqlite/base.h"
 
 /* If the history is longer than it should be, an append drops the changes that it adds and so many more. */
 #define LEAVE_MAX 1000u

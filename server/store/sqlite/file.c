@@ -1,4 +1,4 @@
-#include "server/store/sqlite_file.h"
+#include "server/store/sqlite/file.h"
 
 #include <errno.h>
 #include <stdio.h>

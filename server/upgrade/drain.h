@@ -1,7 +1,7 @@
 /* Takes drains from phase to phase. Each tracker keeps the drains that have not ended and submits a step when it is due. The
  * registry takes each step once. */
-#ifndef QVT_SERVER_UPGRADE_DRAINS_H
-#define QVT_SERVER_UPGRADE_DRAINS_H
+#ifndef QVT_SERVER_UPGRADE_DRAIN_H
+#define QVT_SERVER_UPGRADE_DRAIN_H
 
 #include "server/upgrade/acks.h"
 #include "server/upgrade/open_drains.h"

@@ -1,4 +1,4 @@
-#include "server/upgrade/drains.h"
+#include "server/upgrade/drain.h"
 
 #include <stdlib.h>
 

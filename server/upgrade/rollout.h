@@ -1,7 +1,7 @@
 /* Measures the open rollouts of a cluster, and submits a command when one of them has something to do. Every tracker of the cluster
  * does so. The command names the record that the tracker saw, and the log skips it if another tracker was faster. */
-#ifndef QVT_SERVER_UPGRADE_ROLLOUTS_H
-#define QVT_SERVER_UPGRADE_ROLLOUTS_H
+#ifndef QVT_SERVER_UPGRADE_ROLLOUT_H
+#define QVT_SERVER_UPGRADE_ROLLOUT_H
 
 #include "server/upgrade/measure.h"
 

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/store/sqlite_base.h"
+#include "server/store/sqlite/base.h"
 
 struct forget_job {
     struct sqlite_job base;

@@ -1,7 +1,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/store/sqlite_base.h"
+#include "server/store/sqlite/base.h"
 
 /* Everything is built on the pool, where nobody else has seen it yet, and handed over on the loop. */
 struct load_job {

@@ -1,9 +1,9 @@
-#include "server/store/sqlite.h"
+#include "server/store/sqlite/sqlite.h"
 
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/store/sqlite_base.h"
+#include "server/store/sqlite/base.h"
 
 /* More clusters than sensibly write in one moment; bounds the time of one commit. */
 #define GROUP_MAX 128u

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "server/store/sqlite_file.h"
+#include "server/store/sqlite/file.h"
 
 #define APPLICATION_ID 0x71767431 /* "qvt1" */
 #define FORMAT_VERSION 2

@@ -8,7 +8,7 @@
 #include <uv.h>
 
 #include "server/store/local.h"
-#include "server/store/sqlite_file.h"
+#include "server/store/sqlite/file.h"
 
 struct sqlite_job {
     struct list link;
