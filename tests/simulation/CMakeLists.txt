@@ -19,6 +19,9 @@ qvt_script_test(simulation_releases COMMAND simulation --releases --count 40)
 #       The simulation with one fault planted in a copy of the file, in the place of the original: a rule must not hold within
 #       so many seeds. No object of a product knows of it.
 function(qvt_mutant name file seeds from to)
+    if(NOT QVT_MUTANTS)
+        return()
+    endif()
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${CMAKE_SOURCE_DIR}/${file}")
     file(READ "${CMAKE_SOURCE_DIR}/${file}" code)
     string(FIND "${code}" "${from}" found)
