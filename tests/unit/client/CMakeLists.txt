@@ -51,3 +51,5 @@ target_compile_definitions(client_life_test PRIVATE QVT_ASSEMBLY_VERSION="7.1.0"
 qvt_test(client_outage_test SOURCES outage_test.c LINK test_support test_virtual_loops qvt_shared qvt_app)
 target_include_directories(client_outage_test PRIVATE "${CMAKE_SOURCE_DIR}/client/include")
 set_target_properties(client_outage_test PROPERTIES ENABLE_EXPORTS ON)
+
+add_subdirectory(codec)
