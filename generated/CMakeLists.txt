@@ -23,14 +23,14 @@ list(TRANSFORM contract PREPEND protobuf-c/ OUTPUT_VARIABLE sources)
 list(TRANSFORM sources APPEND .pb-c.c)
 qvt_library(qvt_messages GENERATED
     SOURCES ${sources}
-    INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/protobuf-c"
+    INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/protobuf-c" "${CMAKE_CURRENT_SOURCE_DIR}/qvt"
     LINK dep::protobuf_c)
 
 list(TRANSFORM contract PREPEND nanopb/ OUTPUT_VARIABLE sources)
 list(TRANSFORM sources APPEND .pb.c)
 qvt_library(qvt_messages_nanopb GENERATED
     SOURCES ${sources}
-    INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/nanopb"
+    INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/nanopb" "${CMAKE_CURRENT_SOURCE_DIR}/qvt"
     LINK dep::nanopb)
 
 # The protoc plugin protocol, for protoc-gen-qvt.

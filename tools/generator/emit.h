@@ -47,9 +47,13 @@ void emit_bindings(struct emit *emit, const struct model_file *file);
 void emit_client(struct emit *emit, const struct model_file *file);
 void emit_descriptor(struct emit *emit, const struct model_file *file);
 void emit_contract(struct emit *emit, const struct model_file *file);
+void emit_fields(struct emit *emit, const struct model_file *file);
 void emit_json(struct emit *emit, const struct model_file *file);
 void emit_routes(struct emit *emit, const struct model_file *file);
 void emit_openapi(struct emit *emit);
 void emit_reference(struct emit *emit);
+
+/* Reports through model_error what emit_fields cannot write. */
+void emit_check_fields(struct model *model);
 
 #endif

@@ -20,11 +20,11 @@ static const struct {
     const char *name;
     void (*emit)(struct emit *emit, const struct model_file *file);
 } emitters[] = {
-    {"methods", emit_methods},       {"server", emit_server},     {"client", emit_client},
-    {"descriptor", emit_descriptor}, {"contract", emit_contract}, {"json", emit_json_code},
+    {"methods", emit_methods},   {"server", emit_server},  {"client", emit_client}, {"descriptor", emit_descriptor},
+    {"contract", emit_contract}, {"json", emit_json_code}, {"fields", emit_fields},
 };
 
-enum { EMITTER_COUNT = sizeof(emitters) / sizeof(emitters[0]), JSON = 1 << (EMITTER_COUNT - 1) };
+enum { EMITTER_COUNT = sizeof(emitters) / sizeof(emitters[0]), JSON = 1 << 5, FIELDS = 1 << 6 };
 
 /* "server+client" → kinds; both stand on the methods. */
 static bool read_kinds(struct emit *emit, char *text)
@@ -40,7 +40,7 @@ static bool read_kinds(struct emit *emit, char *text)
             fprintf(
                 stderr,
                 "protoc-gen-qvt: nothing called \"%s\" to emit; known: methods, server, client, descriptor, contract, "
-                "json\n",
+                "json, fields\n",
                 word);
             return false;
         }
@@ -116,6 +116,9 @@ static bool run(struct emit *emit, struct model *model, const Google__Protobuf__
     }
     model->with_json = (emit->kinds & JSON) != 0 || emit->openapi != NULL || emit->reference != NULL;
     model_build(model, emit->arena, request);
+    if ((emit->kinds & FIELDS) != 0) {
+        emit_check_fields(model);
+    }
     if (model->error_count > 0) {
         return false;
     }
@@ -127,7 +130,7 @@ bool generate(struct buf *response, const Google__Protobuf__Compiler__CodeGenera
 {
     struct arena arena;
     struct model model = {.with_json = false};
-    /* By default all but JSON, whose library is not installed. */
+    /* JSON and the kinds after it are written only on request. */
     struct emit emit = {.arena = &arena, .model = &model, .kinds = JSON - 1};
     arena_init(&arena, ARENA_CAP);
     emit.files = text_alloc(&arena, EMIT_FILES_MAX * sizeof(*emit.files));

@@ -31,7 +31,7 @@ protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-c="$root/tools/generat
 # shellcheck disable=SC2086
 protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-nanopb=/usr/bin/protoc-gen-nanopb \
     --nanopb_out="$out/nanopb" \
-    --nanopb_opt="-q --no-timestamp --options-path=$root/generator --options-file=nanopb.options -x google/api/annotations.proto" \
+    --nanopb_opt="-q --no-timestamp --options-path=$root/tools/generator --options-file=nanopb.options -x google/api/annotations.proto" \
     $contract $carried $well_known
 
 # shellcheck disable=SC2086
@@ -48,6 +48,10 @@ protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_ou
 
 # libqvt reads and writes the messages between silos field by field, so that it does not copy large states.
 protoc -I. --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" --qvt_opt=emit=methods quark/peer/v1/silo_peer.proto
+
+# shellcheck disable=SC2086
+protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" --qvt_opt=emit=fields \
+    $(find quark -name '*.proto' | LC_ALL=C sort) $carried $well_known google/protobuf/descriptor.proto
 
 mv "$out/qvt/openapi.json" "$out/qvt/reference.md" "$out"
 # The server embeds the JSON file itself.
