@@ -4,6 +4,7 @@ qvt_library(qvt_propose
         audit.c
         batch.c
         cluster.c
+        command.c
         contents.c
         current.c
         decisions.c

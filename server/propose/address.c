@@ -28,8 +28,9 @@ void silo_end_displacement(const struct registry_silo *silo, struct silo_patch *
     patch->fields |= SILO_PATCH_SCHEDULING | SILO_PATCH_SUSPECT | SILO_PATCH_DISPLACED_BY;
 }
 
-qvt_status propose_offer_again(struct draft *draft, const struct silo_marks *marks, struct proposal *out)
+qvt_status propose_offer_again(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const struct silo_marks *marks = &command->marks;
     draft->change.who = qvt_slice_text("qvtd");
     draft->change.why = qvt_slice_text("it sent a heartbeat after another silo had registered at its address");
     for (size_t i = 0; i < marks->count; i++) {

@@ -223,73 +223,44 @@ QVT_MUST_CHECK qvt_status draft_put_drain(struct draft *draft, const struct regi
 /* The drain is in this phase from the draft's change on. ANNOUNCED: this change makes the silo DRAINING. */
 void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum drain_phase phase);
 
-/* ---- one rule book a file ---- */
+/* ---- the functions in the rows of command.c ---- */
 
-QVT_MUST_CHECK qvt_status propose_register(struct draft *draft, const Quark__Version__V1__RegisterSiloRequest *request,
-                                           struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_versions(struct draft *draft,
-                                           const Quark__Version__V1__RegisterSiloVersionsRequest *request,
-                                           struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_update(struct draft *draft, const Quark__Version__V1__UpdateSiloRequest *request,
-                                         struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_unregister(struct draft *draft,
-                                             const Quark__Version__V1__UnregisterSiloRequest *request,
-                                             struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_set_policy(struct draft *draft, const Quark__Version__V1__SetPolicyRequest *request,
-                                             struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_delete_policy(struct draft *draft,
-                                                const Quark__Version__V1__DeletePolicyRequest *request,
-                                                struct proposal *out);
-/* field: SILO_PATCH_STATUS (the silos become DEAD), SILO_PATCH_SUSPECT or SILO_PATCH_UNHEALTHY. */
-QVT_MUST_CHECK qvt_status propose_marks(struct draft *draft, const struct silo_marks *marks, unsigned field,
-                                        enum change_event event, struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_offer_again(struct draft *draft, const struct silo_marks *marks,
-                                              struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_purge(struct draft *draft, struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_pause(struct draft *draft, const struct silo_marks *marks, struct proposal *out);
+/* Fills the draft and commits it, or answers that nothing changes. The errors are those of batch_propose. */
+typedef qvt_status propose_function(struct draft *draft, const struct command *command, struct proposal *out);
 
-/* request NULL: the tracker ends the pause by itself. */
-QVT_MUST_CHECK qvt_status propose_resume(struct draft *draft, const Quark__Version__V1__ResumeExpiryRequest *request,
-                                         struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_drain(struct draft *draft, const struct drain_command *command, struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_cancel_drain(struct draft *draft,
-                                               const Quark__Version__V1__CancelDrainRequest *request,
-                                               struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_drain_steps(struct draft *draft, const struct drain_steps *steps,
-                                              struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_end_awaited_drains(struct draft *draft, struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_put_back(struct draft *draft, const struct put_back *command, struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_restore(struct draft *draft, const struct images *lost, struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_snapshot(struct draft *draft,
-                                           const Quark__Version__V1__RestoreSnapshotRequest *request,
-                                           struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_delete_cluster(struct draft *draft,
-                                                 const Quark__Version__V1__DeleteClusterRequest *request,
-                                                 struct proposal *out);
-
-QVT_MUST_CHECK qvt_status propose_start_rollout(struct draft *draft,
-                                                const Quark__Version__V1__StartRolloutRequest *request,
-                                                struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_control_rollout(struct draft *draft,
-                                                  const Quark__Version__V1__ControlRolloutRequest *request,
-                                                  bool *ends_freeze, struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_move_rollout(struct draft *draft, const struct rollout_move *move,
-                                               struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_change_current(struct draft *draft, const struct current_change *change,
-                                                 struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_shares(struct draft *draft, bool may_overflow, struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_note_ready(struct draft *draft,
-                                             const Quark__Version__V1__CheckSiloReadyRequest *request,
-                                             struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_state_floor(struct draft *draft,
-                                              const Quark__Version__V1__SetStateFloorRequest *request,
-                                              struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_plan(struct draft *draft, const struct planned_homes *planned, struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_end_hold(struct draft *draft, const bool *is_outdated, struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_end_moves(struct draft *draft, const Quark__Version__V1__EndMovesRequest *request,
-                                            struct proposal *out);
-QVT_MUST_CHECK qvt_status propose_move_actor(struct draft *draft, const Quark__Version__V1__MoveActorRequest *request,
-                                             struct proposal *out);
+propose_function propose_register;
+propose_function propose_versions;
+propose_function propose_update;
+propose_function propose_unregister;
+propose_function propose_set_policy;
+propose_function propose_delete_policy;
+propose_function propose_expire;
+propose_function propose_suspect;
+propose_function propose_health;
+propose_function propose_offer_again;
+propose_function propose_purge;
+propose_function propose_pause;
+propose_function propose_resume;
+propose_function propose_resume_on_request;
+propose_function propose_restore;
+propose_function propose_put_back;
+propose_function propose_end_awaited_drains;
+propose_function propose_snapshot;
+propose_function propose_delete_cluster;
+propose_function propose_start_rollout;
+propose_function propose_control_rollout;
+propose_function propose_move_rollout;
+propose_function propose_change_current;
+propose_function propose_shares;
+propose_function propose_note_ready;
+propose_function propose_drain;
+propose_function propose_cancel_drain;
+propose_function propose_drain_steps;
+propose_function propose_state_floor;
+propose_function propose_plan;
+propose_function propose_end_hold;
+propose_function propose_end_moves;
+propose_function propose_move_actor;
 
 /* ---- shared by the rule books of policies and snapshots: propose_policy.c ---- */
 

@@ -58,8 +58,9 @@ static qvt_status describe(struct draft *draft, const char *name, struct image *
     return image_new(out, 0, 0, qvt_slice_text(name), buf_slice(value), (struct image_origin){0, 0});
 }
 
-qvt_status propose_delete_cluster(struct draft *draft, const delete_request *request, struct proposal *out)
+qvt_status propose_delete_cluster(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const delete_request *request = command->delete_cluster;
     const struct write_meta meta = {&request->base, "", "", request->who, request->why};
     struct image *info;
     if (request->cluster[0] == '\0') {

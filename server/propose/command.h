@@ -10,6 +10,7 @@
 #include "rules/home.h"
 #include "server/mirror/decisions.h"
 
+/* Each kind has a row in command.c. */
 enum command_kind {
     COMMAND_REGISTER_SILO,
     COMMAND_REGISTER_VERSIONS,
@@ -26,10 +27,10 @@ enum command_kind {
     COMMAND_RESUME_EXPIRY,
     COMMAND_RESUME_ON_REQUEST,
     COMMAND_RESTORE,            /* puts back the policies and settings that an emptied store lost */
-    COMMAND_PUT_BACK,           /* the same for decisions, after any loss; the only command of its batch */
+    COMMAND_PUT_BACK,           /* the same for decisions, after any loss */
     COMMAND_END_AWAITED_DRAINS, /* drains that were put back, and whose silos have not registered in time */
     COMMAND_RESTORE_SNAPSHOT,
-    COMMAND_DELETE_CLUSTER, /* the only command of its batch */
+    COMMAND_DELETE_CLUSTER,
     COMMAND_START_ROLLOUT,
     COMMAND_CONTROL_ROLLOUT,
     COMMAND_MOVE_ROLLOUT,   /* what a tracker does when it has evidence for or against the target version */
@@ -41,10 +42,21 @@ enum command_kind {
     COMMAND_DRAIN_STEPS, /* the next phases of drains */
     COMMAND_SET_STATE_FLOOR,
     COMMAND_PLAN_HOMES, /* only plans of other actor types come before it in its batch */
-    COMMAND_END_HOLD,   /* as registry_homes_are_on_hold; the first command of its batch */
+    COMMAND_END_HOLD,   /* as registry_homes_are_on_hold */
     COMMAND_END_MOVES,
-    COMMAND_MOVE_ACTOR /* the first command of its batch */
+    COMMAND_MOVE_ACTOR
 };
+
+/* Where a command may stand in a batch. If it may not join the open batch, it waits for the next one. */
+enum batching {
+    BATCHING_ANYWHERE,
+    BATCHING_FIRST, /* it reads the mirror, which does not show the earlier commands of the batch */
+    BATCHING_ALONE, /* the same, and no command may follow it */
+    /* Not after a COMMAND_REGISTER_SILO. That may be of the same silo, and renews its lease when it is answered. */
+    BATCHING_BEFORE_REGISTRATIONS
+};
+
+enum batching command_batching(enum command_kind kind);
 
 /* One silo of a bulk command; skipped when the incarnation is no longer that silo's, or nothing would change. */
 struct silo_mark {

@@ -24,14 +24,14 @@ static qvt_status put_shares(struct draft *draft, const struct registry_type_sta
 }
 
 /* Types that do not fit into the change, or that the batch has changed, are left for the next command. */
-qvt_status propose_shares(struct draft *draft, bool may_overflow, struct proposal *out)
+qvt_status propose_shares(struct draft *draft, const struct command *command, struct proposal *out)
 {
     const struct registry *registry = draft->batch->registry;
     const struct record *record = records_after(registry, RECORD_ACTOR_TYPE, qvt_slice_make(NULL, 0));
     for (; record != NULL && record->type_state != NULL && draft->bytes < registry->limits.bulk_bytes;
          record = record->next[0]) {
         const struct registry_type_state *state = &record->type_state->view;
-        const struct type_shares shares = type_shares_make(registry, state, may_overflow);
+        const struct type_shares shares = type_shares_make(registry, state, command->may_overflow);
         if (type_shares_are_news(&shares, state) &&
             !batch_has_overlay(draft->batch, RECORD_ACTOR_TYPE, state->actor_type)) {
             QVT_TRY(put_shares(draft, state, &shares));
@@ -51,8 +51,9 @@ static qvt_status put_version(struct draft *draft, const struct registry_type_st
     return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, state->actor_type, &changed.base);
 }
 
-qvt_status propose_change_current(struct draft *draft, const struct current_change *asked, struct proposal *out)
+qvt_status propose_change_current(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const struct current_change *asked = &command->change_current;
     const struct registry *registry = draft->batch->registry;
     const struct registry_type_state *state = registry_type_state(registry, asked->actor_type);
     bool is_as_seen = state != NULL && state->mod_revision == asked->mod_revision && state->placement.current != NULL &&

@@ -327,9 +327,9 @@ static qvt_status put_entries(struct draft *draft, const struct decisions *decis
     return status;
 }
 
-qvt_status propose_put_back(struct draft *draft, const struct put_back *command, struct proposal *out)
+qvt_status propose_put_back(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    const struct decisions *decisions = command->decisions;
+    const struct decisions *decisions = command->put_back.decisions;
     const struct lost_silo *silo;
     struct numbers numbers = {0, 0};
     size_t cursor = 0;
@@ -339,8 +339,8 @@ qvt_status propose_put_back(struct draft *draft, const struct put_back *command,
         has_decision = has_decision || silo->has_mark || silo->has_drain;
         QVT_TRY(put_silo(draft, silo));
     }
-    *command->is_whole = silo == NULL;
-    if (*command->is_whole && draft_may_put_upgrades(draft)) {
+    *command->put_back.is_whole = silo == NULL;
+    if (*command->put_back.is_whole && draft_may_put_upgrades(draft)) {
         for (size_t i = 0; i < decisions->rollout_count; i++) {
             QVT_TRY(put_rollout(draft, &decisions->rollouts[i], &numbers));
         }

@@ -130,9 +130,9 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
     return draft_commit(draft, CHANGE_DRAIN_CHANGED, out);
 }
 
-qvt_status propose_drain(struct draft *draft, const struct drain_command *command, struct proposal *out)
+qvt_status propose_drain(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    const drain_request *request = command->request;
+    const drain_request *request = command->drain_silo.request;
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     int64_t timeout_us;
@@ -145,11 +145,12 @@ qvt_status propose_drain(struct draft *draft, const struct drain_command *comman
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, true, draft->error));
     draft->audit = audit_is_by_silo(&meta, request->incarnation) ? AUDIT_NOTHING : AUDIT_FIRST;
-    return drain_silo(draft, silo, command, timeout_us, out);
+    return drain_silo(draft, silo, &command->drain_silo, timeout_us, out);
 }
 
-qvt_status propose_cancel_drain(struct draft *draft, const cancel_request *request, struct proposal *out)
+qvt_status propose_cancel_drain(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const cancel_request *request = command->cancel_drain;
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
@@ -213,8 +214,9 @@ static qvt_status take_step(struct draft *draft, const struct drain_step *step, 
     return announce(draft, silo, &drain);
 }
 
-qvt_status propose_drain_steps(struct draft *draft, const struct drain_steps *steps, struct proposal *out)
+qvt_status propose_drain_steps(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const struct drain_steps *steps = &command->drain_steps;
     struct tally tally = {.running = 0};
     bool is_counted = false;
     draft->change.who = qvt_slice_text("qvtd");
@@ -228,8 +230,9 @@ qvt_status propose_drain_steps(struct draft *draft, const struct drain_steps *st
     return draft_commit(draft, CHANGE_DRAIN_CHANGED, out);
 }
 
-qvt_status propose_end_awaited_drains(struct draft *draft, struct proposal *out)
+qvt_status propose_end_awaited_drains(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    (void)command;
     const struct record *record = records_after(draft->batch->registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
     draft->change.who = qvt_slice_text("qvtd");
     draft->change.why = qvt_slice_text("the silo did not register again after the store had lost it");

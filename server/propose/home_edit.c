@@ -117,8 +117,9 @@ qvt_status draft_keep_terms(struct draft *draft)
     return draft_put_setting(draft, SETTING_HOMES, draft->deleted_term, store_id);
 }
 
-qvt_status propose_end_hold(struct draft *draft, const bool *is_outdated, struct proposal *out)
+qvt_status propose_end_hold(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const bool *is_outdated = command->is_outdated;
     const struct batch *batch = draft->batch;
     const struct image *cursor = NULL;
     uint64_t term = recorded_term(batch);

@@ -13,8 +13,9 @@
 typedef Quark__Version__V1__EndMovesRequest end_request;
 typedef Quark__Version__V1__MoveActorRequest move_request;
 
-qvt_status propose_plan(struct draft *draft, const struct planned_homes *planned, struct proposal *out)
+qvt_status propose_plan(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const struct planned_homes *planned = &command->planned_homes;
     struct home_edit *edit;
     if (*planned->is_outdated) {
         draft_keep(draft, NULL, out);
@@ -88,8 +89,9 @@ static qvt_status commit_ends(struct home_edit *edit, const end_request *request
     return draft_commit(edit->draft, kept > 0 ? CHANGE_MOVE_GIVEN_UP : CHANGE_HOMES_CHANGED, out);
 }
 
-qvt_status propose_end_moves(struct draft *draft, const end_request *request, struct proposal *out)
+qvt_status propose_end_moves(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const end_request *request = command->end_moves;
     const struct write_meta meta = {&request->base, "", "", request->who, ""};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     struct home_edit *edit;
@@ -208,8 +210,9 @@ static qvt_status change_slot(struct home_edit *edit, const move_request *reques
     return QVT_OK;
 }
 
-qvt_status propose_move_actor(struct draft *draft, const move_request *request, struct proposal *out)
+qvt_status propose_move_actor(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const move_request *request = command->move_actor;
     const struct write_meta meta = {&request->base, request->request_id, "", request->who, request->why};
     qvt_slice actor_type = qvt_slice_text(request->actor_type), key;
     struct home_edit *edit;

@@ -48,11 +48,22 @@ static qvt_status mark_silos(struct draft *draft, const struct silo_marks *marks
     return QVT_OK;
 }
 
-qvt_status propose_marks(struct draft *draft, const struct silo_marks *marks, unsigned field, enum change_event event,
-                         struct proposal *out)
+qvt_status propose_expire(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    QVT_TRY(mark_silos(draft, marks, field));
-    return draft_commit(draft, event, out);
+    QVT_TRY(mark_silos(draft, &command->marks, SILO_PATCH_STATUS));
+    return draft_commit(draft, CHANGE_SILO_EXPIRED, out);
+}
+
+qvt_status propose_suspect(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    QVT_TRY(mark_silos(draft, &command->marks, SILO_PATCH_SUSPECT));
+    return draft_commit(draft, CHANGE_SILO_SUSPECT, out);
+}
+
+qvt_status propose_health(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    QVT_TRY(mark_silos(draft, &command->marks, SILO_PATCH_UNHEALTHY));
+    return draft_commit(draft, CHANGE_SILO_HEALTH, out);
 }
 
 /* Deletes those of these `count` silos that are forgotten. Silos that the batch has touched are left for the next purge: the
@@ -74,8 +85,9 @@ static qvt_status purge(struct draft *draft, const struct list *dead, bool is_ma
     return QVT_OK;
 }
 
-qvt_status propose_purge(struct draft *draft, struct proposal *out)
+qvt_status propose_purge(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    (void)command;
     const struct registry *registry = draft->batch->registry;
     uint32_t marked = registry->counts.dead_marked;
     uint32_t dead = registry->counts.silos_by_status[PLACEMENT_DEAD] - marked;
@@ -87,8 +99,9 @@ qvt_status propose_purge(struct draft *draft, struct proposal *out)
     return draft_commit(draft, CHANGE_SILO_PURGED, out);
 }
 
-qvt_status propose_pause(struct draft *draft, const struct silo_marks *marks, struct proposal *out)
+qvt_status propose_pause(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const struct silo_marks *marks = &command->marks;
     if (batch_image(draft->batch, RECORD_SETTING, qvt_slice_text(SETTING_EXPIRY_PAUSED)) != NULL) {
         draft_keep(draft, NULL, out);
         return QVT_OK;
@@ -102,22 +115,30 @@ qvt_status propose_pause(struct draft *draft, const struct silo_marks *marks, st
     return draft_commit(draft, CHANGE_EXPIRY_PAUSED, out);
 }
 
-qvt_status propose_resume(struct draft *draft, const Quark__Version__V1__ResumeExpiryRequest *request,
-                          struct proposal *out)
+static qvt_status end_pause(struct draft *draft, struct proposal *out)
 {
     qvt_slice name = qvt_slice_text(SETTING_EXPIRY_PAUSED);
-    if (request == NULL) {
-        draft->change.why = qvt_slice_text("enough silos are back, or the pause has lasted as long as it may");
-    } else {
-        struct write_meta meta = {&request->base, request->request_id, "", request->who, request->why};
-        QVT_TRY(draft_begin(draft, &meta, RECORD_SETTING, name, out));
-        if (draft->repeats) {
-            return QVT_OK;
-        }
-        draft->audit = AUDIT_FIRST;
-    }
     if (batch_image(draft->batch, RECORD_SETTING, name) != NULL) {
         QVT_TRY(draft_delete(draft, RECORD_SETTING, name));
     }
     return draft_commit(draft, CHANGE_EXPIRY_RESUMED, out);
+}
+
+qvt_status propose_resume(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    (void)command;
+    draft->change.why = qvt_slice_text("enough silos are back, or the pause has lasted as long as it may");
+    return end_pause(draft, out);
+}
+
+qvt_status propose_resume_on_request(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const Quark__Version__V1__ResumeExpiryRequest *request = command->resume_expiry;
+    struct write_meta meta = {&request->base, request->request_id, "", request->who, request->why};
+    QVT_TRY(draft_begin(draft, &meta, RECORD_SETTING, qvt_slice_text(SETTING_EXPIRY_PAUSED), out));
+    if (draft->repeats) {
+        return QVT_OK;
+    }
+    draft->audit = AUDIT_FIRST;
+    return end_pause(draft, out);
 }

@@ -209,8 +209,9 @@ qvt_status policy_check_set(const struct batch *batch, const struct images *set,
     return QVT_OK;
 }
 
-qvt_status propose_set_policy(struct draft *draft, const set_request *request, struct proposal *out)
+qvt_status propose_set_policy(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const set_request *request = command->set_policy;
     struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice key = {NULL, 0};
     QVT_TRY(pick_type(request, &key, draft->error));
@@ -233,8 +234,9 @@ qvt_status propose_set_policy(struct draft *draft, const set_request *request, s
     return draft_commit(draft, CHANGE_POLICY_SET, out);
 }
 
-qvt_status propose_delete_policy(struct draft *draft, const delete_request *request, struct proposal *out)
+qvt_status propose_delete_policy(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const delete_request *request = command->delete_policy;
     struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice key = qvt_slice_text(request->actor_type);
     if (key.len > 0) {

@@ -144,8 +144,9 @@ static qvt_status check_rollouts(struct draft *draft, const struct registry_silo
     return QVT_OK;
 }
 
-qvt_status propose_note_ready(struct draft *draft, const ready_request *request, struct proposal *out)
+qvt_status propose_note_ready(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const ready_request *request = command->note_ready;
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     const struct silo_patch ready = {.fields = SILO_PATCH_WAS_READY, .was_ready = true};
     QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));

@@ -221,8 +221,9 @@ static qvt_status propose(struct draft *draft, struct registration *registration
     return commit(draft, registration, silo, out);
 }
 
-qvt_status propose_register(struct draft *draft, const request_message *request, struct proposal *out)
+qvt_status propose_register(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const request_message *request = command->register_silo;
     struct registration registration;
     qvt_status status = read_request(&registration, request, draft->error);
     if (status == QVT_OK) {

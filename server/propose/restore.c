@@ -14,8 +14,9 @@ static qvt_status restore(struct draft *draft, struct image *image)
     return is_newer || !may_put || registry_is_pause(image) ? QVT_OK : draft_put_again(draft, image);
 }
 
-qvt_status propose_restore(struct draft *draft, const struct images *lost, struct proposal *out)
+qvt_status propose_restore(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const struct images *lost = command->lost;
     const struct registry_limits *limits = &draft->batch->registry->limits;
     struct image *image;
     size_t cursor = 0;

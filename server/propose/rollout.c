@@ -145,9 +145,9 @@ static qvt_status control(struct rollout_edit *edit, int action, struct proposal
     return go_on(edit, action, out);
 }
 
-qvt_status propose_control_rollout(struct draft *draft, const control_request *request, bool *ends_freeze,
-                                   struct proposal *out)
+qvt_status propose_control_rollout(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const control_request *request = command->control_rollout;
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     int action = (int)request->action;
@@ -164,8 +164,8 @@ qvt_status propose_control_rollout(struct draft *draft, const control_request *r
     if (image == NULL) {
         return rollout_refuse_unknown(request->actor_type, draft->error);
     }
-    if (ends_freeze != NULL) {
-        *ends_freeze =
+    if (command->ends_freeze != NULL) {
+        *command->ends_freeze =
             (action == ACTION(ADVANCE) || action == ACTION(RESUME)) && rollout_state_of(image) == ROLLOUT_FROZEN;
     }
     rollout_edit_init(&edit, draft);
@@ -234,8 +234,9 @@ static qvt_status move(struct rollout_edit *edit, struct proposal *out)
     return follow_plan(edit, &view.plan, evidence, out);
 }
 
-qvt_status propose_move_rollout(struct draft *draft, const struct rollout_move *move_asked, struct proposal *out)
+qvt_status propose_move_rollout(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const struct rollout_move *move_asked = &command->move_rollout;
     char key[ROLLOUT_KEY_MAX];
     struct image *image = batch_image(draft->batch, RECORD_ROLLOUT, rollout_key(key, move_asked->number));
     struct rollout_edit edit;

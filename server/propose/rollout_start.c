@@ -236,8 +236,9 @@ static qvt_status start(struct rollout_edit *edit, const start_request *request,
     return rollout_edit_commit(edit, CHANGE_ROLLOUT_STARTED, out);
 }
 
-qvt_status propose_start_rollout(struct draft *draft, const start_request *request, struct proposal *out)
+qvt_status propose_start_rollout(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const start_request *request = command->start_rollout;
     const struct write_meta meta = {&request->base, request->request_id, "", request->who, request->why};
     struct rollout_edit edit;
     QVT_TRY(rollout_check_request(&draft->batch->registry->limits, request, draft->error));

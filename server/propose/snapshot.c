@@ -335,8 +335,9 @@ static qvt_status propose(struct restore *restore, struct proposal *out)
     return finish(restore, out);
 }
 
-qvt_status propose_snapshot(struct draft *draft, const restore_request *request, struct proposal *out)
+qvt_status propose_snapshot(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const restore_request *request = command->restore_snapshot;
     struct restore restore = {.draft = draft, .request = request};
     qvt_status status = propose(&restore, out);
     images_deinit(&restore.set);

@@ -38,8 +38,9 @@ static qvt_status change_state(struct draft *draft, const floor_request *request
     return draft_commit(draft, CHANGE_STATE_FLOOR_SET, out);
 }
 
-qvt_status propose_state_floor(struct draft *draft, const floor_request *request, struct proposal *out)
+qvt_status propose_state_floor(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const floor_request *request = command->set_state_floor;
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     state_message none;

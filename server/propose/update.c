@@ -256,8 +256,9 @@ static qvt_status update(struct draft *draft, const update_request *request, str
                               leaves ? CHANGE_SILO_LEFT : CHANGE_SILO_UPDATED, out);
 }
 
-qvt_status propose_update(struct draft *draft, const update_request *request, struct proposal *out)
+qvt_status propose_update(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const update_request *request = command->update_silo;
     struct silo_patch patch = {.fields = 0};
     QVT_TRY(read_mask(request, &patch.fields, draft->error));
     QVT_TRY(map_collect_labels(&patch.labels, request->silo));
@@ -270,8 +271,9 @@ qvt_status propose_update(struct draft *draft, const update_request *request, st
     return status;
 }
 
-qvt_status propose_unregister(struct draft *draft, const unregister_request *request, struct proposal *out)
+qvt_status propose_unregister(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const unregister_request *request = command->unregister_silo;
     struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));

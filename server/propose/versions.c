@@ -40,8 +40,9 @@ static qvt_status replace_versions(struct draft *draft, const versions_request *
     return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_SILO_VERSIONS_REGISTERED, out);
 }
 
-qvt_status propose_versions(struct draft *draft, const versions_request *request, struct proposal *out)
+qvt_status propose_versions(struct draft *draft, const struct command *command, struct proposal *out)
 {
+    const versions_request *request = command->register_versions;
     struct map versions = {NULL, 0};
     QVT_TRY(map_collect_request(&versions, request));
     qvt_status status = replace_versions(draft, request, &versions, out);
