@@ -18,7 +18,7 @@ from pathlib import Path
 
 from control_plane import PROGRAMS, make_certificate
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration/qvtd"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 
 import harness  # noqa: E402
 

@@ -9,8 +9,7 @@ import sys
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "qvtd"))
-sys.path.insert(0, str(HERE.parent / "redis"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
 import harness  # noqa: E402
 from harness import until  # noqa: E402

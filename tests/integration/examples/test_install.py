@@ -11,7 +11,7 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "qvtd"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
 import harness  # noqa: E402
 

@@ -4,7 +4,7 @@ import sys
 from pathlib import Path
 
 SUITES = Path(__file__).resolve().parents[1]
-sys.path += [str(SUITES / folder) for folder in ("qvtd", "libqvt", "redis", "../../examples/actors")]
+sys.path += [str(SUITES / folder) for folder in ("../support", "libqvt", "../../examples/actors")]
 
 import harness  # noqa: E402
 import journal  # noqa: E402

@@ -8,8 +8,7 @@ import threading
 import time
 from pathlib import Path
 
-for folder in ("qvtd", "redis"):
-    sys.path.insert(0, str(Path(__file__).resolve().parent.parent / folder))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
 import grpc  # noqa: E402
 import harness  # noqa: E402

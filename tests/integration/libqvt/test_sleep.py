@@ -6,7 +6,7 @@ import signal
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "qvtd"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
 import harness  # noqa: E402
 from faults import frozen  # noqa: E402

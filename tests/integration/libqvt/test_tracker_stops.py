@@ -5,8 +5,7 @@ import sys
 import time
 from pathlib import Path
 
-for folder in ("qvtd", "redis"):
-    sys.path.insert(0, str(Path(__file__).resolve().parent.parent / folder))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
 import harness  # noqa: E402
 from fleet import Silo  # noqa: E402

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import yaml
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "qvtd"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
 import harness  # noqa: E402
 

@@ -2,10 +2,13 @@
 """Who made which administrative change; state floors; and watches of clients that do not know the records of upgrades."""
 
 import queue
+import sys
+from pathlib import Path
 
 import grpc
 
-import harness
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
 
 SILO = {"siloId": "s1", "address": "10.0.0.1", "port": 9000, "actorTypeVersions": {"Order": {"version": "1.0.0"}}}
 

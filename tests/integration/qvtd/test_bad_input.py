@@ -2,7 +2,10 @@
 """Malformed requests by gRPC and by HTTP: a precise error each, the server unharmed, nothing stored."""
 
 import socket
+import sys
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 import malformed
 

@@ -8,11 +8,13 @@ import shutil
 import signal
 import ssl
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
 import grpc
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import certificates
 import harness
 import who_gets_in

@@ -7,14 +7,12 @@ import sys
 import types
 from pathlib import Path
 
-import certificates
-import harness
-from test_identity import new_token
-from test_tls import SecureServer
-
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "redis"))
-
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import certificates  # noqa: E402
+import harness  # noqa: E402
 from redis_harness import RedisServer  # noqa: E402
+from test_identity import new_token  # noqa: E402
+from test_tls import SecureServer  # noqa: E402
 
 PEER = r"^127\.0\.0\.1:\d+$"
 

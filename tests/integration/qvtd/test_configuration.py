@@ -7,7 +7,9 @@ usage: test_configuration.py [--write]    with --write: puts the flags of --help
 import re
 import subprocess
 import sys
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 
 DOCUMENT = harness.ROOT / "docs/reference/configuration.md"

@@ -4,8 +4,11 @@
 import base64
 import json
 import os
+import sys
+from pathlib import Path
 
-import harness
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
 
 
 class Conflicts(harness.TestCase):

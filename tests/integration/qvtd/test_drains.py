@@ -3,11 +3,14 @@
 
 import json
 import signal
+import sys
 import threading
 import time
+from pathlib import Path
 
-import harness
-from drain_case import DrainCase
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
+from drain_case import DrainCase  # noqa: E402
 
 
 class Drains(DrainCase):

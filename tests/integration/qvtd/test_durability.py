@@ -7,9 +7,12 @@ import os
 import random
 import resource
 import subprocess
+import sys
 import threading
 import time
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 
 ROUNDS = 20

@@ -1,9 +1,12 @@
 #!/usr/bin/python3
 """Which silos a find over gRPC offers: pre-releases, no_older, rollouts."""
 
+import sys
 import tempfile
+from pathlib import Path
 
-import harness
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
 
 
 class Finds(harness.TestCase):
@@ -75,7 +78,8 @@ class Finds(harness.TestCase):
         self.assertTrue(shown["noOlder"])
 
     def test_actors_follow_a_rollout_step_by_step(self):
-        """By the rule in docs/reference/versions.md, order-1 belongs to the target of rollout 1 from a share of 147, order-5 from 6358."""
+        """By the rule in docs/reference/versions.md, order-1 belongs to the target of rollout 1 from a share of 147,
+        order-5 from 6358."""
         self.register(v1="1.0.0", v2="2.0.0")
         self.set_policy(mode=self.messages.COMPATIBILITY_MODE_MAJOR)
         self.assertEqual(["v2", "v1"], self.find(actor_id="order-1"))

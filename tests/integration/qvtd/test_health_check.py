@@ -5,11 +5,14 @@ import os
 import re
 import shlex
 import subprocess
+import sys
+from pathlib import Path
 
-import certificates
-import grpc
-import harness
-from test_identity import new_token
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import certificates  # noqa: E402
+import grpc  # noqa: E402
+import harness  # noqa: E402
+from test_identity import new_token  # noqa: E402
 
 DOCKERFILE = (harness.ROOT / "docker/Dockerfile").read_text(encoding="utf-8").replace("\\\n", " ")
 COMMAND = re.search(r"^HEALTHCHECK .*? CMD (.*)$", DOCKERFILE, re.MULTILINE)[1]

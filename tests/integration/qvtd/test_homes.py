@@ -1,14 +1,17 @@
 #!/usr/bin/python3
 """The tracker's side of homes, in memory and on SQLite."""
 
+import sys
 import time
+from pathlib import Path
 
 import grpc
 
-import harness
-from harness import until
-from homes_case import TYPE, HomesCase, OnDurableStores, OnEveryStore
-from homes_case import claim, find, homes, pb, records, shares, slots, versions
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
+from harness import until  # noqa: E402
+from homes_case import TYPE, HomesCase, OnDurableStores, OnEveryStore  # noqa: E402
+from homes_case import claim, find, homes, pb, records, shares, slots, versions  # noqa: E402
 
 
 class TestSqlite(HomesCase, OnEveryStore, OnDurableStores):

@@ -2,8 +2,11 @@
 """Which names HTTP requests may call qvtd by: a web page whose own name points to 127.0.0.1 must not reach the tracker."""
 
 import socket
+import sys
+from pathlib import Path
 
-import harness
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
 
 EVIL = "Host: evil.example"
 SILO = {"silo": {"siloId": "a", "address": "h", "port": 1}}

@@ -5,7 +5,10 @@ import contextlib
 import gzip
 import json
 import socket
+import sys
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 
 

@@ -6,8 +6,12 @@ import http.client
 import json
 import signal
 import subprocess
+import sys
+from pathlib import Path
 
 import grpc
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 import who_gets_in
 from who_gets_in import Caller

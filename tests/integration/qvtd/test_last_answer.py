@@ -4,9 +4,12 @@
 import signal
 import socket
 import ssl
+import sys
+from pathlib import Path
 
-import harness
-from test_tls import open_http, port, serve_tls
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
+from test_tls import open_http, port, serve_tls  # noqa: E402
 
 JUNK = b"x" * 50000
 

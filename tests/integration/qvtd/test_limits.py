@@ -19,6 +19,8 @@ import typing
 from pathlib import Path
 
 os.environ.setdefault("QVT_BIN_DIR", str(Path(__file__).resolve().parents[3] / "build/release/bin"))
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "rpc"))
 import harness  # noqa: E402
 from peer import (DATA, END_HEADERS, END_STREAM, HEADERS, PING, RST_STREAM, SETTINGS, WINDOW_UPDATE, Raw, block,  # noqa: E402

@@ -1,8 +1,11 @@
 #!/usr/bin/python3
 """Filters, pages, field masks and what becomes of the dead, over gRPC and HTTP."""
 
+import sys
 import urllib.parse
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 
 

@@ -9,8 +9,11 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import time
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 
 SAMPLE = re.compile(r"^(\w+)(?:\{(.*)\})? (\S+)$")

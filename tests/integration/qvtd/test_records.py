@@ -1,9 +1,12 @@
 #!/usr/bin/python3
 """What stays and what goes in a silo's record: heartbeats, odd ids, incarnations, repeated registrations, many clusters."""
 
+import sys
 import threading
 import time
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 
 IDS = ["a:b", "host:9000/shard 7", "/", "//", "in  between", "a%2Fb", "?x=1&y=2", "#", "..a", "ünïcödé ☃", "x" * 128,

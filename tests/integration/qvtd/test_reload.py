@@ -6,12 +6,14 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
-import certificates
-import harness
-from harness import BIN_DIR, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import certificates  # noqa: E402
+import harness  # noqa: E402
+from harness import BIN_DIR, until  # noqa: E402
 
 
 def new_token():

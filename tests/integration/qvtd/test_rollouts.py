@@ -3,10 +3,13 @@
 
 import base64
 import re
+import sys
+from pathlib import Path
 
 import grpc
 
-import harness
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
 
 ACTORS = 600
 

@@ -6,11 +6,14 @@ import socket
 import ssl
 import struct
 import subprocess
+import sys
+from pathlib import Path
 
-import certificates
-import harness
-from test_identity import new_token
-from test_tls import SecureServer
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import certificates  # noqa: E402
+import harness  # noqa: E402
+from test_identity import new_token  # noqa: E402
+from test_tls import SecureServer  # noqa: E402
 
 
 def occurrences(server, secret):

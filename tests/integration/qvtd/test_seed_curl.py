@@ -1,8 +1,11 @@
 #!/usr/bin/python3
 """The basic rules through curl, also across a crash."""
 
+import sys
+from pathlib import Path
 from urllib.parse import quote
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 from seed_rules import AcrossACrash, Refused, SeedRules, ServedTestCase
 

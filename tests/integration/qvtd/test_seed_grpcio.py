@@ -3,6 +3,10 @@
 
 import grpc
 
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 from seed_rules import AcrossACrash, Refused, SeedRules, ServedTestCase
 

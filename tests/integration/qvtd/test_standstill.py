@@ -5,10 +5,13 @@ anybody by the time that has passed."""
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
+from pathlib import Path
 
-import harness
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
 
 LEASE_S = 2
 PREFACE_TIMEOUT_S = 1

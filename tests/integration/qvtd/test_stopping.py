@@ -8,11 +8,11 @@ import sys
 from pathlib import Path
 
 import grpc
-import harness
 
-for folder in ("redis", "standard"):
+for folder in ("../support", "standard"):
     sys.path.insert(0, str(Path(__file__).resolve().parent.parent / folder))
 
+import harness  # noqa: E402
 from redis_harness import RedisServer  # noqa: E402
 from standard import NOT_SERVING, SERVING, Health, Reflection  # noqa: E402
 

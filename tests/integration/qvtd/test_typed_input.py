@@ -2,9 +2,11 @@
 """Versions, names and addresses as people type them, over gRPC, over HTTP and on the command line."""
 
 import subprocess
+import sys
 from pathlib import Path
 
-import harness
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
 
 # What people type, what programs of before can read, and what the tracker sends beside it.
 TYPED = {"v1.2.3": "1.2.3", "2024.01.05": "2024.1.5", "24.04": "24.4", "v24.04-rc.01+007": "24.4-rc.1+007"}

@@ -4,7 +4,10 @@
 import json
 import queue
 import socket
+import sys
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 
 

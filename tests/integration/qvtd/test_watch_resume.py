@@ -6,9 +6,12 @@ import os
 import random
 import shutil
 import socket
+import sys
 import threading
 import time
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 
 CHANGES = 10000

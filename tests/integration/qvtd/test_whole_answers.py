@@ -5,10 +5,13 @@ from __future__ import annotations
 
 import importlib
 import json
+import sys
+from pathlib import Path
 from typing import Any, Iterator
 
-import harness
-import who_gets_in
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
+import who_gets_in  # noqa: E402
 
 ORDER = {"Order": {"version": "1.0.0"}}
 NEWER = {"Order": {"version": "2.0.0"}}

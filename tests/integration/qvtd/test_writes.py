@@ -1,6 +1,10 @@
 #!/usr/bin/python3
 """What holds for every write alike: if_match, request_id over changes and a crash, who and why in its change."""
 
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 
 

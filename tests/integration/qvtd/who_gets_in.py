@@ -5,11 +5,15 @@ import http.client
 import importlib
 import json
 import re
+import sys
 import urllib.parse
+from pathlib import Path
 from typing import Any, Callable, Iterator, Optional
 
 import grpc
-import harness
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
 
 # What a method answers to a caller whose credential is for the cluster a, and of a silo for silos=orders-* types=Order*.
 # Four answers each: to a request for

@@ -1,8 +1,11 @@
 #!/usr/bin/python3
 """The clock of a real Redis is stepped: leases hold, incarnations rise, and who is gone still expires."""
 
+import sys
 import time
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import redis_harness
 from clock import SteppedClock
 from redis_harness import RedisServer, harness, until

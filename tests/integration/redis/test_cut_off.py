@@ -5,11 +5,13 @@ import json
 import os
 import re
 import subprocess
+import sys
 import time
 from pathlib import Path
 
-import redis_harness
-from redis_harness import Proxy, RedisServer, harness, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import redis_harness  # noqa: E402
+from redis_harness import Proxy, RedisServer, harness, until  # noqa: E402
 
 FOLLOWER = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/bin")) / "libqvt_follower"
 

@@ -3,10 +3,13 @@
 
 import json
 import subprocess
+import sys
+from pathlib import Path
 from typing import Any
 
-import redis_harness
-from redis_harness import Proxy, RedisServer, harness, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import redis_harness  # noqa: E402
+from redis_harness import Proxy, RedisServer, harness, until  # noqa: E402
 
 INSTANCE = "AAAAAAAAAAAAAAAAAAAAAQ=="
 OTHER_INSTANCE = "AAAAAAAAAAAAAAAAAAAAAg=="

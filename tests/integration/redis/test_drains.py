@@ -2,10 +2,13 @@
 """Two trackers on one Redis: a drain waits for the callers of both, and each step is taken once."""
 
 import json
+import sys
+from pathlib import Path
 
-import redis_harness
-from drain_case import DrainCase
-from redis_harness import RedisServer, harness, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import redis_harness  # noqa: E402
+from drain_case import DrainCase  # noqa: E402
+from redis_harness import RedisServer, harness, until  # noqa: E402
 
 
 class TestDrains(redis_harness.TestCase, DrainCase):

@@ -3,9 +3,12 @@
 operators set comes back with the tracker that still knows it."""
 
 import subprocess
+import sys
+from pathlib import Path
 
-import redis_harness
-from redis_harness import Proxy, RedisServer, harness, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import redis_harness  # noqa: E402
+from redis_harness import Proxy, RedisServer, harness, until  # noqa: E402
 
 LINEARIZABLE = "?linearizable=true"
 

@@ -2,10 +2,13 @@
 """Real faults on a real Redis, each run judged by what its clients saw."""
 
 import re
+import sys
 import time
+from pathlib import Path
 
 import grpc
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import redis_harness
 from redis_harness import Proxy, RedisServer, harness, signal, until
 from workload import Beats, Workload, beat, register

@@ -1,11 +1,14 @@
 #!/usr/bin/python3
 """The tracker's side of homes, with replicas on one Redis."""
 
+import sys
 import time
+from pathlib import Path
 
-import redis_harness
-from homes_case import HomesCase, OnDurableStores, OnEveryStore, claim, homes, pb, shares, slots
-from redis_harness import RedisServer, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import redis_harness  # noqa: E402
+from homes_case import HomesCase, OnDurableStores, OnEveryStore, claim, homes, pb, shares, slots  # noqa: E402
+from redis_harness import RedisServer, until  # noqa: E402
 
 
 class TestHomes(redis_harness.TestCase, HomesCase, OnEveryStore, OnDurableStores):

@@ -4,10 +4,13 @@
 import itertools
 import re
 import subprocess
+import sys
+from pathlib import Path
 
-import redis_harness
-from redis_harness import Proxy, RedisCluster, RedisServer, Sentinel, harness, until
-from workload import Workload
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import redis_harness  # noqa: E402
+from redis_harness import Proxy, RedisCluster, RedisServer, Sentinel, harness, until  # noqa: E402
+from workload import Workload  # noqa: E402
 
 RECORDS = "{qvt:default}:records"
 

@@ -1,6 +1,10 @@
 #!/usr/bin/python3
 """A Redis that answers but refuses, or does not answer a new cluster: callers and the log are told, nothing is half done."""
 
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import redis_harness
 from redis_harness import RedisServer, documented_user, harness, until
 

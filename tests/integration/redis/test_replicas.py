@@ -5,10 +5,13 @@ import base64
 import json
 import os
 import subprocess
+import sys
 import time
+from pathlib import Path
 
 import grpc
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import redis_harness
 from redis_harness import Proxy, RedisServer, harness, until
 

@@ -3,9 +3,12 @@
 
 import re
 import subprocess
+import sys
+from pathlib import Path
 
-import redis_harness
-from redis_harness import RedisServer, harness, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import redis_harness  # noqa: E402
+from redis_harness import RedisServer, harness, until  # noqa: E402
 
 PERCENTS = (10, 20, 30, 40, 50, 60, 70, 80, 90, 100)
 

@@ -4,11 +4,13 @@ nobody."""
 
 import signal
 import subprocess
+import sys
 import time
 from pathlib import Path
 
-import redis_harness
-from redis_harness import RedisServer, harness, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import redis_harness  # noqa: E402
+from redis_harness import RedisServer, harness, until  # noqa: E402
 
 LEASE_S = 2
 TICK_LIMIT_S = 2  # leases begin anew if Redis ran no script for longer

@@ -4,12 +4,15 @@
 import json
 import shutil
 import subprocess
+import sys
 import tempfile
+from pathlib import Path
 
-import redis_harness
-from redis_harness import RedisCluster, RedisServer, Sentinel, Tls, harness, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import redis_harness  # noqa: E402
+from redis_harness import RedisCluster, RedisServer, Sentinel, Tls, harness, until  # noqa: E402
 
-import certificates
+import certificates  # noqa: E402
 
 SILO = {"silo": {"siloId": "s1", "address": "10.0.0.1", "port": 1}}
 

@@ -3,9 +3,12 @@
 
 import json
 import subprocess
+import sys
+from pathlib import Path
 
 import grpc
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import redis_harness
 from redis_harness import RedisCluster, RedisServer, Sentinel, documented_user, harness, until
 from workload import Beats, Workload

@@ -8,8 +8,9 @@ import sys
 import threading
 from pathlib import Path
 
-import redis_harness
-from redis_harness import RedisServer, harness, signal, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import redis_harness  # noqa: E402
+from redis_harness import RedisServer, harness, signal, until  # noqa: E402
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "standard"))
 from standard import NOT_SERVING, SERVING, Health  # noqa: E402

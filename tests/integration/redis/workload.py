@@ -1,11 +1,14 @@
 """Silos that write and read through several replicas while something goes wrong, and the judgement of it."""
 
 import hashlib
+import sys
 import threading
 import time
+from pathlib import Path
 
 import grpc
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import history as judged
 from redis_harness import harness, until
 

@@ -23,7 +23,7 @@ import unittest
 from pathlib import Path
 
 os.environ.setdefault("QVT_BIN_DIR", str(Path(__file__).resolve().parents[3] / "build/release/bin"))
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "qvtd"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import certificates  # noqa: E402
 import harness  # noqa: E402
 from honest import Honest  # noqa: E402

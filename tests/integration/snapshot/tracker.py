@@ -6,7 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "redis"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import redis_harness  # noqa: E402
 from redis_harness import harness  # noqa: E402
 

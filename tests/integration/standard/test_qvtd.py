@@ -9,7 +9,7 @@ import grpc
 
 import standard
 
-sys.path.insert(0, os.path.join(standard.ROOT, "tests/integration/qvtd"))
+sys.path.insert(0, os.path.join(standard.ROOT, "tests/support"))
 import harness  # noqa: E402
 
 TRACKER = "quark.version.v1.VersionTracker"

@@ -15,7 +15,7 @@ from pathlib import Path
 from google.protobuf import descriptor_pb2
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "qvtd"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
 import certificates  # noqa: E402
 import example_calls  # noqa: E402

@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "redis"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
 import redis_harness  # noqa: E402
 from redis_harness import RedisServer, harness  # noqa: E402

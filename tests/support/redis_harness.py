@@ -7,15 +7,13 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "qvtd"))
-import harness  # noqa: E402
-from harness import until  # noqa: E402
+import harness
+from harness import until
 
 
 def documented_user(name, password):

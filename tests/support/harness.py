@@ -26,7 +26,7 @@ import unittest
 import weakref
 from pathlib import Path
 
-ROOT = Path(os.environ.get("QVT_SOURCE_DIR", Path(__file__).resolve().parents[3]))
+ROOT = Path(os.environ.get("QVT_SOURCE_DIR", Path(__file__).resolve().parents[2]))
 BIN_DIR = Path(os.environ.get("QVT_BIN_DIR", ROOT / "build/release/bin"))
 READY = re.compile(r"^ready grpc=(\S+) http=(\S+)$")
 START_TIMEOUT_S = 60
