@@ -1,9 +1,12 @@
-foreach(suite IN ITEMS audit bad_input change_log configuration conflicts contents drains durability finds health_check homes host identity last_answer limits lists operations origins positions program records reload rollouts secrets seed_curl seed_grpcio service_manager small_upgrades stopping http tls certificates watch watch_resume writes grpc standstill expiry stop_check typed_input whole_answers)
-    if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py")
-        qvt_script_test(integration_qvtd_${suite}
-            COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
-            LABELS integration)
-    endif()
+set(suites
+    audit bad_input certificates change_log configuration conflicts contents drains durability expiry finds grpc
+    health_check homes host http identity last_answer limits lists operations origins positions program records reload
+    rollouts secrets seed_curl seed_grpcio service_manager small_upgrades standstill stop_check stopping tls typed_input
+    watch watch_resume whole_answers writes)
+foreach(suite IN LISTS suites)
+    qvt_script_test(integration_qvtd_${suite}
+        COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
+        LABELS integration)
 endforeach()
 
 # They allow less memory, or do more, when the build has no sanitizers.
