@@ -20,12 +20,12 @@ class Shape:
     connections: int
     streams: int  # on each connection
     unanswered: int  # on each stream
-    goal_us: float = None
+    goal: float = None  # times etcd
 
 
 # With one unanswered a turn of the server is a heartbeat, and the kernel is most of it; with ten it is the shape of the
 # unary calls' 10 x 10, which the goal is for.
-SHAPES = [Shape(10, 1, 1), Shape(1, 10, 1), Shape(10, 1, 10, 2.0)]
+SHAPES = [Shape(10, 1, 1), Shape(1, 10, 1), Shape(10, 1, 10, 0.07)]
 
 
 def prepare_qvtd(one, work, messages):
@@ -87,9 +87,8 @@ def print_shape(shape, figures):
     peer = figures.get(ETCD, {}).get("cpu_us")
     for name, each in figures.items():
         goal = ""
-        if shape.goal_us and name == "qvtd":
-            goal = table.at_most(shape.goal_us, each["cpu_us"], "us")
-            goal += table.beside("etcd", shape.goal_us, each["cpu_us"], 30, peer)
+        if shape.goal and name == "qvtd":
+            goal = table.beside("etcd", shape.goal, each["cpu_us"], peer)
         table.print_row(name, COLUMNS, f"{each['cpu_us']:.2f}", f"{each['rate']:.0f}", note=goal)
 
 

@@ -14,7 +14,7 @@ from rounds import medians
 COLUMNS = ["figure"]
 LEASE_S = 5
 SILOS, TYPES, ACTORS, SLOT_ACTORS = 100, 50, 10000, 10
-LOOK_UP_GOAL_NS, SLOT_GOAL_MS, LEAVE_GOAL_S, WATCH_GOAL_KIB, MEMORY_GOAL_MIB = 40, 20, 5, 20, 4
+SLOT_GOAL_MS, LEAVE_GOAL_S, WATCH_GOAL_KIB, MEMORY_GOAL_MIB = 20, 5, 20, 4
 
 
 @contextlib.contextmanager
@@ -126,8 +126,8 @@ def run(bench: Any) -> list[str]:
     watch_kib = measure_watch_kib(bench)
     table.print_title("homes; actors of 4 KiB without storage, the tracker on SQLite", *COLUMNS)
     table.print_row("cached find, ns of CPU", COLUMNS, table.figure(moves["find_ns"], 2))
+    table.print_row("  of an actor's home, ns", COLUMNS, table.figure(moves["home_ns"], 2))
     for name, value, goal, unit in [
-        ("  of an actor's home", moves["home_ns"], LOOK_UP_GOAL_NS, "ns"),
         (f"slot of {SLOT_ACTORS} actors moves", moves["slot_ms"], SLOT_GOAL_MS, "ms"),
         (f"{ACTORS} actors leave a silo", moves["leave_s"], LEAVE_GOAL_S, "s"),
         (f"watch, 1 of {SILOS} replaced", statistics.median(watch_kib), WATCH_GOAL_KIB, "KiB"),

@@ -7,7 +7,7 @@ import table
 import tracker
 from rounds import interleaved, medians, starting
 
-GOALS_MS = {1000: (2.0, 13.8), 10000: (20.0, 154)}  # of qvtd, and what etcd took beside it
+GOALS = {1000: 0.14, 10000: 0.13}  # times etcd, by the number of silos
 COLUMNS = ["ms", "CPU ms", "MiB", "pages"]
 
 
@@ -61,12 +61,11 @@ def measures_of(bench, work, count, qvtd, keeper, cache):
 
 def print_list(count, size, figures):
     table.print_title(f"list of {count} silos of {size} bytes, default page size and flags", *COLUMNS)
-    goal, peer_goal = GOALS_MS[count]
     peer = figures["etcd range"]["seconds"] * 1000 if "etcd range" in figures else None
     for name, each in figures.items():
         took = each["seconds"] * 1000
         cells = [f"{took:.2f}", f"{each['cpu_ms']:.2f}", f"{each['bytes'] / 2**20:.1f}", f"{each['pages']:.0f}"]
-        note = table.at_most(goal, took, "ms") + table.beside("etcd", goal, took, peer_goal, peer)
+        note = table.beside("etcd", GOALS[count], took, peer)
         table.print_row(name, COLUMNS, *cells, note=note if name == "qvtd" else "")
 
 
@@ -94,6 +93,6 @@ def run_count(bench, count):
 def run(bench):
     """Prints a table for each size; returns what did not run, as sentences."""
     missing = []
-    for count in GOALS_MS:
+    for count in GOALS:
         missing += run_count(bench, count)
     return missing

@@ -85,12 +85,11 @@ def print_figures(title, contenders, figures, notes, missing):
 
 
 def register_goal(each, peer):
-    share = table.beside("etcd", 12, each["cpu_us"], 48.5, peer)
-    return table.at_most(12, each["cpu_us"], "us") + share + "; " + table.at_least(40000, each["rate"], "/s")
+    return table.beside("etcd", 0.25, each["cpu_us"], peer)
 
 
 def find_goal(each, peer):
-    return table.at_most(2.4, each["cpu_us"], "us") + table.beside("etcd", 2.4, each["cpu_us"], 49, peer)
+    return table.beside("etcd", 0.05, each["cpu_us"], peer)
 
 
 def no_goal(_each, _peer):

@@ -120,8 +120,7 @@ def register_rows(bench):
         name = "qvtd" if count == 1 else f"{count} replicas, all together"
         cells = [f"{each['cpu_us']:.2f}", f"{each['redis_us']:.2f}", f"{each['rate']:.0f}"]
         cells.append(f"{(each['cpu_us'] + each['redis_us']) * each['rate'] / 1e6:.2f}")
-        note = table.at_least(10000, each["rate"], "/s") if count == 3 else ""
-        table.print_row(name, columns, *cells, note=note)
+        table.print_row(name, columns, *cells)
 
 
 def heartbeat_rows(bench):
@@ -234,7 +233,7 @@ def run(bench):
     """Prints the tables; returns what did not run, as sentences."""
     missing = []
     parts = [register_rows, heartbeat_rows, visible_row]
-    parts += [lambda bench, count=count: original_rows(bench, count) for count in listing.GOALS_MS]
+    parts += [lambda bench, count=count: original_rows(bench, count) for count in listing.GOALS]
     for part in parts:
         try:
             part(bench)

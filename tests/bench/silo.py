@@ -13,7 +13,7 @@ from rounds import medians
 THREADS = 8
 CHANGES_A_SECOND = 1000
 COLUMNS = ["figure"]
-FIND_GOAL_NS, RECORD_GOAL_NS, SIZE_GOAL_KB = 40, 25, 300
+SIZE_GOAL_KB = 300
 SILOS, IDLE_GOAL_KIB, REACH_GOAL_MS = 20, 2048, 5
 SCALES_GOAL = 1.5  # a record of one thread among many, over that of one alone
 
@@ -63,8 +63,8 @@ def run(bench):
     size = stripped_kb(bench)
     table.print_title(f"in the silo, {THREADS} threads, {CHANGES_A_SECOND} changes a second", *COLUMNS)
     rows = [
-        ("cached find, ns of CPU", figures["find_ns"], 1, table.at_most(FIND_GOAL_NS, figures["find_ns"], "ns")),
-        ("activity record, ns of CPU", figures["record_ns"], 1, table.at_most(RECORD_GOAL_NS, figures["record_ns"], "ns")),
+        ("cached find, ns of CPU", figures["find_ns"], 1, ""),
+        ("activity record, ns of CPU", figures["record_ns"], 1, ""),
         ("  over that of one thread", scales, 2, table.at_most(SCALES_GOAL, scales, "x")),
         (f"change in {SILOS} caches, ms", reach["reach_ms"], 2, table.at_most(REACH_GOAL_MS, reach["reach_ms"], "ms")),
         ("  99 of 100", reach["reach_99_ms"], 2, ""),

@@ -31,12 +31,6 @@ def at_most(goal, measured, unit):
     return f"must <= {goal:g} {unit}: over, x {measured / goal:.2f}"
 
 
-def beside(name, goal, measured, peer_goal, peer):
-    """The same as a share of a peer in this run and in the table of goals: that does not drift with the machine."""
-    return "" if peer is None else f"; {measured / peer:.2f} x {name}, goal {goal / peer_goal:.2f}"
-
-
-def at_least(goal, measured, unit):
-    if measured >= goal:
-        return f"must >= {goal:g} {unit}: met"
-    return f"must >= {goal:g} {unit}: under, x {measured / goal:.2f}"
+def beside(name, goal, measured, peer):
+    """The figure as a share of a peer's in this run, and the goal for that share. Times hold on no other machine."""
+    return "" if peer is None else f"{measured / peer:.2f} x {name}, " + at_most(goal, measured / peer, "x")

@@ -22,10 +22,9 @@ JIT_CALLS = 500000  # .NET optimizes its code during the first calls, which must
 class Shape:
     connections: int
     streams: int
-    target_us: float  # what qvtd must cost at most
 
 
-SHAPES = [Shape(10, 10, 2.4), Shape(100, 10, 3.0), Shape(1, 100, 2.3), Shape(1000, 1, 18)]
+SHAPES = [Shape(10, 10), Shape(100, 10), Shape(1, 100), Shape(1000, 1)]
 
 
 @dataclass
@@ -134,8 +133,7 @@ def measure_shape(servers, shape, request_file, rounds, seconds, answer_bytes):
 
 def print_shape(shape, figures):
     medians = {name: statistics.median(each.cpu_us) for name, each in figures.items()}
-    goal = f"qvtd must: {shape.target_us:g} us, or 0.8 x nghttpd"
-    print(f"\nunary find, {shape.connections} x {shape.streams} (connections x streams); {goal}")
+    print(f"\nunary find, {shape.connections} x {shape.streams} (connections x streams); qvtd must <= 0.8 x nghttpd")
     print(f"{'':16}{'CPU us/call':>12}{'x raw':>8}{'x nghttpd':>11}{'C++ / it':>10}{'calls/s':>10}{'RSS MiB':>9}")
     for name, each in figures.items():
         cpu = medians[name]

@@ -26,14 +26,13 @@ class Shape:
     title: str
     connections: int
     streams: int  # on each connection
-    goal_ms: float
-    etcd_ms: float  # what etcd took beside the goal
+    goal: float  # times etcd
     goal_kib: float = None
 
 
 SHAPES = [
-    Shape("a change to 1000 watchers on 1000 connections", 1000, 1, 13, 21.8, 16),
-    Shape("a change to 900 watchers on one connection", 1, 900, 1.0, 9.3),
+    Shape("a change to 1000 watchers on 1000 connections", 1000, 1, 0.6, 16),
+    Shape("a change to 900 watchers on one connection", 1, 900, 0.11),
 ]
 
 
@@ -134,9 +133,9 @@ def goals(shape, figures):
     """What qvtd must reach, as text."""
     each = figures["qvtd"]
     peer = fan_out_ms(figures["etcd"]) if "etcd" in figures else None
-    note = table.at_most(shape.goal_ms, fan_out_ms(each), "ms")
-    note += table.beside("etcd", shape.goal_ms, fan_out_ms(each), shape.etcd_ms, peer)
-    return note + ("; " + table.at_most(shape.goal_kib, each["kib"], "KiB") if shape.goal_kib else "")
+    notes = [table.beside("etcd", shape.goal, fan_out_ms(each), peer)]
+    notes += [table.at_most(shape.goal_kib, each["kib"], "KiB")] if shape.goal_kib else []
+    return "; ".join(filter(None, notes))
 
 
 def print_shape(shape, figures):
