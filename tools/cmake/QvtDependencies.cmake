@@ -33,13 +33,6 @@ if(QVT_NANOPB_INCLUDE AND QVT_NANOPB_ARCHIVE)
         INTERFACE_INCLUDE_DIRECTORIES "${QVT_NANOPB_INCLUDE}")
 endif()
 
-find_path(QVT_UTHASH_INCLUDE uthash.h)
-mark_as_advanced(QVT_UTHASH_INCLUDE)
-if(QVT_UTHASH_INCLUDE)
-    add_library(dep::uthash INTERFACE IMPORTED GLOBAL)
-    target_include_directories(dep::uthash INTERFACE "${QVT_UTHASH_INCLUDE}")
-endif()
-
 function(qvt_require)
     set(missing)
     foreach(name IN LISTS ARGN)

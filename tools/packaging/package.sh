@@ -19,7 +19,7 @@ licence_of() {
     cp "/usr/share/doc/$package/copyright" "$2/$package"
 }
 mkdir "$work/inside"
-for package in libnanopb-dev libxxhash-dev uthash-dev; do
+for package in libnanopb-dev libxxhash-dev; do
     licence_of "$package" "$work/inside"
 done
 
