@@ -77,8 +77,9 @@ mkdir "$work/consumer"
 cat >"$work/consumer/CMakeLists.txt" <<'CMAKE'
 cmake_minimum_required(VERSION 3.25)
 project(consumer C)
-find_package(qvt REQUIRED)
-find_package(qvtrpc REQUIRED)
+# A project that asks for an earlier version takes this one.
+find_package(qvt 0.1 REQUIRED)
+find_package(qvtrpc 0.1 REQUIRED)
 add_executable(client ../qvt.c)
 target_link_libraries(client qvt::qvt)
 add_executable(server ../qvtrpc.c)

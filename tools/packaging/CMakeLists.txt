@@ -16,7 +16,7 @@ foreach(name IN ITEMS qvtrpc qvt)
         configure_package_config_file(package.cmake.in ${name}-config.cmake
             INSTALL_DESTINATION "${CMAKE_INSTALL_LIBDIR}/cmake/${name}"
             PATH_VARS CMAKE_INSTALL_LIBDIR CMAKE_INSTALL_INCLUDEDIR)
-        write_basic_package_version_file(${name}-config-version.cmake COMPATIBILITY SameMinorVersion)
+        write_basic_package_version_file(${name}-config-version.cmake COMPATIBILITY SameMajorVersion)
         install(
             FILES "${CMAKE_CURRENT_BINARY_DIR}/${name}-config.cmake" "${CMAKE_CURRENT_BINARY_DIR}/${name}-config-version.cmake"
             DESTINATION "${CMAKE_INSTALL_LIBDIR}/cmake/${name}")
