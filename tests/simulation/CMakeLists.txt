@@ -1,6 +1,6 @@
 # Only the host of libqvt, because other parts of the library have the same names as parts of the tracker.
-set(host actor.c host.c move.c packet.c slot.c timer.c turn.c)
-list(TRANSFORM host PREPEND "${CMAKE_SOURCE_DIR}/client/host/homes/")
+file(GLOB host CONFIGURE_DEPENDS "${CMAKE_SOURCE_DIR}/client/host/homes/*.c")
+list(FILTER host INCLUDE REGEX "/(actor|host|move|packet|slot|timer|turn)[.]c$")
 qvt_library(simulation_host SOURCES ${host} "${CMAKE_SOURCE_DIR}/client/core/text_map.c"
     INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base)
 
