@@ -1,6 +1,6 @@
 qvt_library(qvt_app
     SOURCES
-        auth.c
+        security.c
         certificates.c
         config_file.c
         driver.c
@@ -12,10 +12,10 @@ qvt_library(qvt_app
         health_port.c
         listening.c
         open_store.c
-        patience.c
+        start_wait.c
         server.c
-        service_manager.c
-        standard.c
+        systemd.c
+        standard_services.c
         standstill.c
         text_file.c
     LINK qvt_gateway qvt_descriptors qvt_tables qvt_rpc_standard qvt_rpc dep::uv)

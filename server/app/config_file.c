@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/trim.h"
-#include "server/app/flag.h"
+#include "server/app/flag_table.h"
 #include "server/app/text_file.h"
 
 struct config {

@@ -1,4 +1,4 @@
-#include "server/app/flag.h"
+#include "server/app/flag_table.h"
 
 #include <ctype.h>
 #include <stdio.h>

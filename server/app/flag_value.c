@@ -1,4 +1,4 @@
-#include "server/app/flag.h"
+#include "server/app/flag_table.h"
 
 #include <inttypes.h>
 #include <stdbool.h>

@@ -7,7 +7,7 @@
 #include "base/environment.h"
 #include "base/trim.h"
 #include "server/app/config_file.h"
-#include "server/app/flag.h"
+#include "server/app/flag_table.h"
 
 extern char **environ;
 

@@ -9,7 +9,7 @@
 #include "server/app/config_file.h"
 #include "server/app/flags.h"
 #include "server/app/server.h"
-#include "server/app/service_manager.h"
+#include "server/app/systemd.h"
 
 enum {
     EXIT_CANNOT_START = 2,

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/descriptors.h"
 #include "rpc/call/runtime.h"
-#include "server/app/auth.h"
+#include "server/app/security.h"
 #include "server/app/certificates.h"
 #include "server/app/driver.h"
 #include "server/app/entropy_pool.h"
@@ -22,9 +22,9 @@
 #include "server/app/health_port.h"
 #include "server/app/listening.h"
 #include "server/app/open_store.h"
-#include "server/app/patience.h"
-#include "server/app/service_manager.h"
-#include "server/app/standard.h"
+#include "server/app/start_wait.h"
+#include "server/app/systemd.h"
+#include "server/app/standard_services.h"
 
 enum { DRAIN_LOOK_MS = 10, SIGNALS = 3 };
 

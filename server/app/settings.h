@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "qvt/rpc/server.h"
 #include "qvt/rpc/tls.h"
-#include "server/app/flag.h"
+#include "server/app/flag_table.h"
 #include "server/gateway/gateway.h"
 #include "server/identity/guard.h"
 #include "server/service/service.h"

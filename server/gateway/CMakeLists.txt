@@ -6,22 +6,22 @@ qvt_library(qvt_gateway
         caller.c
         console.c
         dispatch.c
-        event_stream.c
-        farewell.c
+        watch.c
+        lingering_close.c
         gateway.c
         http_loop.c
         intake.c
-        line.c
+        work_queue.c
         long_json.c
         message_json.c
         metrics_calls.c
-        metrics_clusters.c
-        metrics_page.c
-        metrics_rollouts.c
+        metrics/cluster.c
+        metrics/metrics.c
+        metrics/rollout.c
         pages.c
         precondition.c
-        process_stats.c
-        prometheus.c
+        metrics/process_stats.c
+        metrics/prometheus.c
         readiness.c
         relay_end.c
         request.c

@@ -15,7 +15,7 @@
 #include "quark/version/v1/version_tracker.methods.h"
 #include "quark/version/v1/version_tracker.routes.h"
 #include "server/gateway/browser.h"
-#include "server/gateway/event_stream.h"
+#include "server/gateway/watch.h"
 #include "server/gateway/message_json.h"
 #include "server/gateway/pages.h"
 #include "server/gateway/precondition.h"

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "rpc/net/tls_names.h"
-#include "server/gateway/event_stream.h"
-#include "server/gateway/farewell.h"
+#include "server/gateway/watch.h"
+#include "server/gateway/lingering_close.h"
 #include "server/gateway/intake.h"
 
 enum { CONNECTION_MEMORY = 32 * 1024, NEW_CONNECTION_MS = 50 };

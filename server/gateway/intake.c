@@ -13,7 +13,7 @@
 #include <strings.h>
 
 #include "server/gateway/caller.h"
-#include "server/gateway/event_stream.h"
+#include "server/gateway/watch.h"
 #include "server/gateway/pages.h"
 
 /* A body that is larger than the limit by this factor is not read to its end. */

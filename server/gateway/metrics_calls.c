@@ -1,4 +1,4 @@
-#include "server/gateway/metrics_page.h"
+#include "server/gateway/metrics/metrics.h"
 
 static void write_ended(struct prometheus *prometheus, const struct call_metrics *calls)
 {

@@ -4,7 +4,7 @@
 
 #include "server/gateway/caller.h"
 #include "server/gateway/console.h"
-#include "server/gateway/metrics_page.h"
+#include "server/gateway/metrics/metrics.h"
 #include "server/gateway/readiness.h"
 #include "server/gateway/whoami.h"
 

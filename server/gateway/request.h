@@ -15,7 +15,7 @@
 #include "rules/position.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/http_loop.h"
-#include "server/gateway/line.h"
+#include "server/gateway/work_queue.h"
 #include "server/gateway/long_json.h"
 #include "server/gateway/tls_front.h"
 

@@ -11,7 +11,7 @@
 #include "base/secrets.h"
 #include "rpc/net/socket.h"
 #include "rpc/net/tls_names.h"
-#include "server/gateway/farewell.h"
+#include "server/gateway/lingering_close.h"
 #include "server/gateway/relay_end.h"
 
 enum { LINGER_MS = 5000 };

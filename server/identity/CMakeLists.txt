@@ -6,5 +6,5 @@ qvt_library(qvt_identity
         guard_admit.c
         guard_note.c
         limiter.c
-        rules.c
+        permission.c
     LINK qvt_credentials qvt_propose qvt_tables qvt_standard_services qvt_rpc qvt_messages qvt_base dep::gnutls dep::xxhash)

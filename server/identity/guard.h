@@ -9,7 +9,7 @@
 #include "qvt/error.h"
 #include "qvt/rpc/tls.h"
 #include "credentials/credentials.h"
-#include "server/identity/rules.h"
+#include "server/identity/permission.h"
 
 struct guard;
 

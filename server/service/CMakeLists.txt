@@ -2,33 +2,33 @@ qvt_library(qvt_service
     SOURCES
         admit.c
         answer.c
-        answer_cache.c
+        find/answer_cache.c
         change_log.c
         cluster_turns.c
-        clusters.c
-        conflicts.c
+        cluster.c
+        silo_conflicts.c
         drain_check.c
         drain_log.c
         encode.c
-        find.c
-        find_encode.c
+        find/find.c
+        find/response.c
         find_home.c
-        find_many.c
-        finds.c
-        handle_audit.c
-        handle_capabilities.c
-        handle_clusters.c
-        handle_drains.c
-        handle_homes.c
-        handle_policies.c
-        handle_rollouts.c
-        handle_silos.c
-        handle_snapshot.c
+        find/many_silos.c
+        find/demand.c
+        methods/audit.c
+        methods/capabilities.c
+        methods/cluster.c
+        methods/drain.c
+        methods/homes.c
+        methods/policy.c
+        methods/rollout.c
+        methods/silo.c
+        methods/snapshot.c
         handle_status.c
-        handle_stop.c
-        handle_versions.c
-        heartbeat.c
-        methods.c
+        methods/stop_check.c
+        methods/actor_type.c
+        methods/heartbeat.c
+        handlers.c
         metrics.c
         outages.c
         page.c
@@ -36,18 +36,18 @@ qvt_library(qvt_service
         rollout_homes.c
         rollout_log.c
         rollout_metrics.c
-        rollout_warnings.c
+        methods/rollout_warnings.c
         rollout_words.c
         service.c
         silo_merge.c
         silo_reasons.c
         slow_read.c
         stop.c
-        watch.c
+        watch/watch.c
         watch_callers.c
-        watch_filter.c
-        watch_message.c
+        watch/filter.c
+        watch/message.c
         watch_step.c
-        watch_stream.c
+        watch/grpc.c
         write.c
     LINK qvt_identity qvt_upgrade qvt_replica qvt_store qvt_server_stubs qvt_rules dep::xxhash)

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/service/finds.h"
+#include "server/service/find/demand.h"
 
 enum { ROWS_NAMED = 3, CALLERS_NAMED = 3 };
 

@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_SERVICE_DRAIN_CHECK_H
 #define QVT_SERVER_SERVICE_DRAIN_CHECK_H
 
-#include "server/service/stop.h"
+#include "server/service/methods/stop_check.h"
 
 /* As stop_judge, for the stop of this silo. */
 QVT_MUST_CHECK qvt_status drain_check(struct stop_check *out, const struct cluster *cluster, const qvt_slice *silo_id,

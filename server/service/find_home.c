@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "server/mirror/many.h"
-#include "server/service/find_encode.h"
+#include "server/service/find/response.h"
 
 /* Fields of Home and MoveActorResponse. */
 enum { HOME_SLOT = 1, HOME_TERM, HOME_MOVING, HOME_TARGET_SILO_ID };

@@ -1,7 +1,7 @@
 #include "server/service/handlers.h"
 
 #include "server/service/read.h"
-#include "server/service/rollout_words.h"
+#include "server/service/methods/rollout_warnings.h"
 
 /* Fields of GetClusterStatusResponse and StatusCount. */
 enum {

@@ -1,4 +1,4 @@
-#include "server/service/call_metrics.h"
+#include "server/service/metrics.h"
 
 #include <inttypes.h>
 #include <stdio.h>

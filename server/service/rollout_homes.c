@@ -4,8 +4,8 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "server/mirror/homes.h"
-#include "server/service/finds.h"
-#include "server/service/rollout_words.h"
+#include "server/service/find/demand.h"
+#include "server/service/methods/rollout_warnings.h"
 
 /* One actor type of the rollout. */
 struct outlook {

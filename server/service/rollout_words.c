@@ -1,4 +1,4 @@
-#include "server/service/rollout_words.h"
+#include "server/service/methods/rollout_warnings.h"
 
 #include <inttypes.h>
 #include <stdio.h>

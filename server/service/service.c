@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/hex.h"
 #include "quark/version/v1/version_tracker.methods.h"
-#include "server/service/finds.h"
+#include "server/service/find/demand.h"
 #include "server/service/handlers.h"
 #include "server/service/slow_read.h"
 #include "server/service/watch.h"

@@ -17,7 +17,7 @@
 #include "rules/rollout_plan.h"
 #include "server/mirror/homes.h"
 #include "server/replica/replica.h"
-#include "server/service/call_metrics.h"
+#include "server/service/metrics.h"
 #include "server/store/store.h"
 
 struct service;

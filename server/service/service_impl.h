@@ -7,7 +7,7 @@
 #include "server/record/table.h"
 #include "server/propose/validate.h"
 #include "server/replica/replica.h"
-#include "server/service/answer_cache.h"
+#include "server/service/find/answer_cache.h"
 #include "server/service/change_log.h"
 #include "server/service/encode.h"
 #include "server/service/service.h"

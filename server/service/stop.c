@@ -1,9 +1,9 @@
-#include "server/service/stop.h"
+#include "server/service/methods/stop_check.h"
 
 #include "base/check.h"
 #include "base/utf8.h"
 #include "server/service/answer.h"
-#include "server/service/finds.h"
+#include "server/service/find/demand.h"
 
 /* Fields of StopCheckRow and Caller (proto/quark/version/v1/version_tracker.proto). */
 enum {

@@ -1,6 +1,6 @@
 /* What a watcher is sent next. */
 #include "base/check.h"
-#include "server/service/watch_message.h"
+#include "server/service/watch/message.h"
 #include "server/service/watcher.h"
 
 static struct encoder begin_message(const struct watcher *watcher)

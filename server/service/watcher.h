@@ -4,8 +4,8 @@
 
 #include "server/service/service_impl.h"
 #include "server/service/watch.h"
-#include "server/service/watch_filter.h"
-#include "server/service/watch_message.h"
+#include "server/service/watch/filter.h"
+#include "server/service/watch/message.h"
 
 struct watcher {
     struct list in_cluster;

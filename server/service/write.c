@@ -7,8 +7,8 @@
 #include "server/propose/propose.h"
 #include "server/service/answer.h"
 #include "server/service/find_home.h"
-#include "server/service/finds.h"
-#include "server/service/rollout_words.h"
+#include "server/service/find/demand.h"
+#include "server/service/methods/rollout_warnings.h"
 
 enum { ANSWER_WARNINGS = 5 }; /* of StartRolloutResponse and ControlRolloutResponse */
 

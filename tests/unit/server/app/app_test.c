@@ -7,7 +7,7 @@
 #include <CUnit/Basic.h>
 
 #include "server/app/entropy_pool.h"
-#include "server/app/flag.h"
+#include "server/app/flag_table.h"
 #include "server/app/flags.h"
 #include "server/app/listening.h"
 #include "server/app/open_store.h"

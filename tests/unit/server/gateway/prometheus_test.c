@@ -1,11 +1,11 @@
-#include "server/gateway/prometheus.h"
+#include "server/gateway/metrics/prometheus.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include <CUnit/CUnit.h>
 
-#include "server/gateway/process_stats.h"
+#include "server/gateway/metrics/process_stats.h"
 #include "tests/support/suite.h"
 
 static struct buf text;

@@ -1,4 +1,4 @@
-#include "server/service/answer_cache.h"
+#include "server/service/find/answer_cache.h"
 
 #include <stdio.h>
 #include <stdlib.h>

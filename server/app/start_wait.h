@@ -1,0 +1,34 @@
+/* A tracker that is being replaced holds its database and its ports for a moment: the next one waits for them. */
+#ifndef QVT_SERVER_APP_START_WAIT_H
+#define QVT_SERVER_APP_START_WAIT_H
+
+#include <signal.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/log.h"
+
+struct patience {
+    const struct log *log;
+    int64_t until_us; /* clock_system, monotonic */
+    uint32_t time_ms;
+    bool told;    /* the log says what the process waits for now */
+    bool stopped; /* SIGTERM or SIGINT came while it waited */
+    sigset_t mask;
+};
+
+/* From now on, waiting takes time_ms altogether. Until patience_end, SIGTERM and SIGINT are blocked in this thread, so that
+ * none is lost before somebody handles them: the first process of a container ignores a signal without a handler. */
+void patience_begin(struct patience *patience, const struct log *log, uint32_t time_ms);
+
+void patience_end(const struct patience *patience);
+
+/* Sleeps a moment, so that the caller can try again. `why` is for the log and the service manager, which are told once.
+ * False: the time is over, or the process was told to stop. */
+bool patience_wait(struct patience *patience, const char *why);
+
+/* Returns when nobody listens on the address any more ("ADDR:PORT"), or when the time is over. Does not wait for an
+ * address that this machine does not have, or may not use: listening will say so. */
+void patience_wait_for_port(struct patience *patience, const char *listen);
+
+#endif

@@ -1,0 +1,14 @@
+/* Private to server/gateway: the end of a connection whose client may still send.
+ *
+ * A socket that is closed before the client's bytes were read sends a reset, and the client may lose the answer. So the
+ * server shuts only its own side and throws away what still comes, until the client closes or has the whole answer. */
+#ifndef QVT_SERVER_GATEWAY_LINGERING_CLOSE_H
+#define QVT_SERVER_GATEWAY_LINGERING_CLOSE_H
+
+#include "server/gateway/request.h"
+
+/* To be called before the caller closes the socket, of which a duplicate is kept when it is needed, for some seconds at
+ * most. Counts in gateway->farewells and gateway->open_parts meanwhile. */
+void farewell_begin(struct gateway *gateway, int fd);
+
+#endif

@@ -1,0 +1,176 @@
+#include <stddef.h>
+#include <stdlib.h>
+
+#include "server/gateway/metrics/metrics.h"
+
+/* A gauge of every cluster, read by a function. */
+struct gauge {
+    const char *name;
+    const char *help;
+    uint64_t (*read)(const struct service_cluster *cluster);
+};
+
+#define READ(name, value)                                                                                              \
+    static uint64_t name(const struct service_cluster *cluster)                                                        \
+    {                                                                                                                  \
+        return value;                                                                                                  \
+    }
+READ(suspect_of, cluster->counts->suspect)
+READ(unhealthy_of, cluster->counts->unhealthy)
+READ(actor_types_of, cluster->counts->actor_types)
+READ(policies_of, cluster->counts->policies)
+READ(paused_of, cluster->counts->expiry_paused ? 1 : 0)
+READ(leases_of, cluster->leases)
+READ(watchers_of, cluster->watchers)
+READ(revision_of, cluster->head->revision)
+READ(changes_of, cluster->history_changes)
+READ(bytes_of, cluster->history_bytes)
+READ(ready_of, cluster->ready ? 1 : 0)
+
+static const struct gauge GAUGES[] = {
+    {"qvt_silos_suspect", "Silos that missed heartbeats and are not dead.", suspect_of},
+    {"qvt_silos_unhealthy", "Silos with a bad health score that are not dead.", unhealthy_of},
+    {"qvt_leases", "Leases of silos.", leases_of},
+    {"qvt_expiry_paused", "1 while self-preservation keeps lapsed silos from expiring.", paused_of},
+    {"qvt_actor_types", "Actor types that silos have.", actor_types_of},
+    {"qvt_policies", "Policies that are set.", policies_of},
+    {"qvt_watchers", "Open watches.", watchers_of},
+    {"qvt_revision", "The revision of the last change.", revision_of},
+    {"qvt_history_changes", "Changes that watchers can catch up on.", changes_of},
+    {"qvt_history_bytes", "What those changes weigh.", bytes_of},
+    {"qvt_cluster_ready", "1 once the cluster's records are loaded.", ready_of},
+};
+
+static void write_silos(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+{
+    static const char *const STATUSES[] = {[PLACEMENT_JOINING] = "JOINING",
+                                           [PLACEMENT_ACTIVE] = "ACTIVE",
+                                           [PLACEMENT_SHUTTING_DOWN] = "SHUTTING_DOWN",
+                                           [PLACEMENT_DEAD] = "DEAD"};
+    prometheus_family(prometheus, "qvt_silos", PROMETHEUS_GAUGE, "Silos on record, by status.");
+    for (size_t i = 0; i < count; i++) {
+        for (unsigned status = PLACEMENT_JOINING; status <= PLACEMENT_DEAD; status++) {
+            prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}, {"status", STATUSES[status]}),
+                            clusters[i].counts->silos_by_status[status]);
+        }
+    }
+}
+
+static void write_ages(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+{
+    prometheus_family(prometheus, "qvt_cluster_age_seconds", PROMETHEUS_GAUGE,
+                      "How old answers are while the store is out of reach, else 0.");
+    for (size_t i = 0; i < count; i++) {
+        prometheus_time_us(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}),
+                           (uint64_t)clusters[i].age_ms * 1000);
+    }
+}
+
+/* Every replica counts the silos of a cluster that expire, whichever replica saw the end of their leases. */
+static void write_expired(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+{
+    prometheus_family(prometheus, "qvt_silos_expired_total", PROMETHEUS_COUNTER,
+                      "Silos whose leases ended. Each replica counts all of its cluster.");
+    for (size_t i = 0; i < count; i++) {
+        prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}), clusters[i].silos_expired);
+    }
+}
+
+static void write_rests(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+{
+    static const char *const REASONS[] = {[REPLICA_REST_SILENT_SILOS] = "silent_silos",
+                                          [REPLICA_REST_STORE_SILENT] = "store_silent",
+                                          [REPLICA_REST_NEW_LEASES] = "new_leases"};
+    prometheus_family(prometheus, "qvt_expiry_pause", PROMETHEUS_GAUGE,
+                      "1 for the reason why silos expire later than their lease time says.");
+    for (size_t i = 0; i < count; i++) {
+        for (unsigned reason = REPLICA_REST_SILENT_SILOS; reason <= REPLICA_REST_NEW_LEASES; reason++) {
+            prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}, {"reason", REASONS[reason]}),
+                            clusters[i].rest.reason == reason ? 1 : 0);
+        }
+    }
+    prometheus_family(prometheus, "qvt_expiry_pause_left_seconds", PROMETHEUS_GAUGE,
+                      "How long that can still last; 0: nobody knows, or it is over.");
+    for (size_t i = 0; i < count; i++) {
+        prometheus_time_us(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}),
+                           (uint64_t)clusters[i].rest.left_us);
+    }
+}
+
+static void write_rollouts(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+{
+    static const char *const STATES[] = {
+        [ROLLOUT_RUNNING] = "RUNNING", [ROLLOUT_PAUSED] = "PAUSED", [ROLLOUT_FROZEN] = "FROZEN"};
+    prometheus_family(prometheus, "qvt_rollouts", PROMETHEUS_GAUGE, "Open rollouts, by state.");
+    for (size_t i = 0; i < count; i++) {
+        for (unsigned state = ROLLOUT_RUNNING; state <= ROLLOUT_FROZEN; state++) {
+            prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}, {"state", STATES[state]}),
+                            clusters[i].rollouts[state]);
+        }
+    }
+}
+
+static void write_drains(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+{
+    prometheus_family(prometheus, "qvt_drains", PROMETHEUS_GAUGE,
+                      "Silos that drain or wait for it, by phase. TIMED_OUT: the silo was not empty in time.");
+    for (size_t i = 0; i < count; i++) {
+        for (enum drain_phase phase = DRAIN_QUEUED; phase <= DRAIN_TIMED_OUT; phase++) {
+            prometheus_uint(prometheus,
+                            PROMETHEUS_LABELS({"cluster", clusters[i].name}, {"phase", drain_phase_name(phase)}),
+                            clusters[i].drains[phase]);
+        }
+    }
+}
+
+static void write_slots(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+{
+    prometheus_family(prometheus, "qvt_slots", PROMETHEUS_GAUGE,
+                      "Slots of actor types with homes, by state. UNHELD: no living silo holds the slot.");
+    for (size_t i = 0; i < count; i++) {
+        const struct registry_home_counts *slots = &clusters[i].slots;
+        const char *name = clusters[i].name;
+        prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", name}, {"state", "HELD"}), slots->held);
+        prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", name}, {"state", "MOVING"}), slots->moving);
+        prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", name}, {"state", "UNHELD"}), slots->unheld);
+    }
+    prometheus_family(prometheus, "qvt_moves_overdue", PROMETHEUS_GAUGE,
+                      "Slots that have been moving for longer than --move-overdue.");
+    for (size_t i = 0; i < count; i++) {
+        prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}), clusters[i].slots.overdue);
+    }
+}
+
+static void write_all(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+{
+    prometheus_single(prometheus, "qvt_clusters", PROMETHEUS_GAUGE, "Clusters.", count);
+    write_silos(prometheus, clusters, count);
+    write_expired(prometheus, clusters, count);
+    write_ages(prometheus, clusters, count);
+    write_rests(prometheus, clusters, count);
+    write_rollouts(prometheus, clusters, count);
+    write_drains(prometheus, clusters, count);
+    write_slots(prometheus, clusters, count);
+    for (size_t gauge = 0; gauge < sizeof(GAUGES) / sizeof(GAUGES[0]); gauge++) {
+        prometheus_family(prometheus, GAUGES[gauge].name, PROMETHEUS_GAUGE, GAUGES[gauge].help);
+        for (size_t i = 0; i < count; i++) {
+            prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}),
+                            GAUGES[gauge].read(&clusters[i]));
+        }
+    }
+}
+
+void metrics_clusters_write(struct prometheus *prometheus, const struct service *service)
+{
+    size_t count = service_cluster_count(service);
+    struct service_cluster *clusters = malloc((count + 1) * sizeof(*clusters));
+    if (clusters == NULL) {
+        prometheus->status = QVT_NO_MEMORY;
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        service_cluster_at(service, i, &clusters[i]);
+    }
+    write_all(prometheus, clusters, count);
+    free(clusters);
+}

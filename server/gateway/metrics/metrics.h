@@ -1,0 +1,22 @@
+/* Private to server/gateway: GET /metrics. */
+#ifndef QVT_SERVER_GATEWAY_METRICS_METRICS_H
+#define QVT_SERVER_GATEWAY_METRICS_METRICS_H
+
+#include "server/gateway/metrics/prometheus.h"
+#include "server/gateway/request.h"
+
+/* Answers with everything that is counted. */
+void metrics_page_serve(struct request *request);
+
+/* ---- its parts, each some whole families ---- */
+
+/* Calls by method, protocol and code; latency; finds, heartbeats, watches. */
+void metrics_calls_write(struct prometheus *prometheus, const struct service_metrics *metrics);
+
+/* Silos, leases, watchers, revision and history of every cluster; NO_MEMORY in its status. */
+void metrics_clusters_write(struct prometheus *prometheus, const struct service *service);
+
+/* The last rollout and the current version of each actor type; NO_MEMORY in its status. */
+void metrics_rollouts_write(struct prometheus *prometheus, const struct service *service);
+
+#endif

@@ -1,0 +1,134 @@
+#include "server/gateway/metrics/metrics.h"
+#include "server/service/rollout_metrics.h"
+
+/* The labels that name the rollout of a type. */
+#define ROLLOUT_LABELS(type)                                                                                           \
+    {"cluster", (type)->cluster}, {"actor_type", (type)->actor_type},                                                  \
+    {                                                                                                                  \
+        "version", (type)->sides[ROLLOUT_SIDE_TARGET].version                                                          \
+    }
+
+static void write_state(struct prometheus *prometheus, const struct rollout_type_metrics *type)
+{
+    static const char *const STATES[] = {[ROLLOUT_RUNNING] = "RUNNING",
+                                         [ROLLOUT_PAUSED] = "PAUSED",
+                                         [ROLLOUT_FROZEN] = "FROZEN",
+                                         [ROLLOUT_COMPLETED] = "COMPLETED",
+                                         [ROLLOUT_ROLLED_BACK] = "ROLLED_BACK"};
+    const char *state = type->state <= ROLLOUT_ROLLED_BACK ? STATES[type->state] : "UNKNOWN";
+    prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type), {"state", state}), 1);
+}
+
+static void write_changed(struct prometheus *prometheus, const struct rollout_type_metrics *type)
+{
+    prometheus_time_us(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type)), (uint64_t)type->changed_us);
+}
+
+static void write_share(struct prometheus *prometheus, const struct rollout_type_metrics *type)
+{
+    prometheus_ratio(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type)), type->basis_points);
+}
+
+static void write_stalled(struct prometheus *prometheus, const struct rollout_type_metrics *type)
+{
+    prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type)), type->is_stalled ? 1 : 0);
+}
+
+static void write_suspected(struct prometheus *prometheus, const struct rollout_type_metrics *type)
+{
+    prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type)), type->is_suspected ? 1 : 0);
+}
+
+static void write_findings(struct prometheus *prometheus, const struct rollout_type_metrics *type)
+{
+    static const char *const KINDS[] = {
+        [COMPARISON_FAILS_MORE] = "FAILS_MORE", [COMPARISON_SLOWER] = "SLOWER", [COMPARISON_CRASHES] = "CRASHES"};
+    for (unsigned kind = COMPARISON_FAILS_MORE; kind <= COMPARISON_CRASHES; kind++) {
+        prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type), {"kind", KINDS[kind]}),
+                        type->findings >> kind & 1u);
+    }
+}
+
+static void write_sides(struct prometheus *prometheus, const struct rollout_type_metrics *type, uint64_t target,
+                        uint64_t current)
+{
+    prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type), {"side", "target"}), target);
+    prometheus_uint(prometheus,
+                    PROMETHEUS_LABELS({"cluster", type->cluster}, {"actor_type", type->actor_type},
+                                      {"version", type->sides[ROLLOUT_SIDE_CURRENT].version}, {"side", "current"}),
+                    current);
+}
+
+static void write_calls(struct prometheus *prometheus, const struct rollout_type_metrics *type)
+{
+    write_sides(prometheus, type, type->sides[ROLLOUT_SIDE_TARGET].calls, type->sides[ROLLOUT_SIDE_CURRENT].calls);
+}
+
+static void write_failed(struct prometheus *prometheus, const struct rollout_type_metrics *type)
+{
+    write_sides(prometheus, type, type->sides[ROLLOUT_SIDE_TARGET].failed, type->sides[ROLLOUT_SIDE_CURRENT].failed);
+}
+
+static void write_crashes(struct prometheus *prometheus, const struct rollout_type_metrics *type)
+{
+    write_sides(prometheus, type, type->sides[ROLLOUT_SIDE_TARGET].crashes, type->sides[ROLLOUT_SIDE_CURRENT].crashes);
+}
+
+static const struct {
+    const char *name;
+    const char *help;
+    void (*write)(struct prometheus *prometheus, const struct rollout_type_metrics *type);
+} GAUGES[] = {
+    {"qvt_rollout_state", "1; the state of the actor type's last rollout is in the label.", write_state},
+    {"qvt_rollout_changed_seconds", "When the rollout last changed its state or its step, since the epoch.",
+     write_changed},
+    {"qvt_rollout_share_ratio", "The share of the actors that belong to the target.", write_share},
+    {"qvt_rollout_stalled", "1 if the rollout has waited for silos or evidence for longer than --stalled-after.",
+     write_stalled},
+    {"qvt_rollout_suspected", "1 while calls speak against the target, and the step waits for fresh calls.",
+     write_suspected},
+    {"qvt_rollout_findings", "1 for each kind of finding that has stopped the rollout in this step.", write_findings},
+    {"qvt_rollout_calls", "Calls that silos reported in all steps of the rollout.", write_calls},
+    {"qvt_rollout_failed_calls", "How many of those calls failed.", write_failed},
+    {"qvt_rollout_crashes", "Crashes of silos while the rollout was open.", write_crashes},
+};
+
+static void write_rollouts(struct prometheus *prometheus, const struct rollout_metrics *metrics)
+{
+    for (size_t gauge = 0; gauge < sizeof(GAUGES) / sizeof(GAUGES[0]); gauge++) {
+        prometheus_family(prometheus, GAUGES[gauge].name, PROMETHEUS_GAUGE, GAUGES[gauge].help);
+        for (size_t i = 0; i < metrics->type_count; i++) {
+            GAUGES[gauge].write(prometheus, &metrics->types[i]);
+        }
+    }
+}
+
+#define CURRENT_LABELS(current)                                                                                        \
+    PROMETHEUS_LABELS({"cluster", (current).cluster}, {"actor_type", (current).actor_type},                            \
+                      {"version", (current).version})
+
+static void write_currents(struct prometheus *prometheus, const struct current_version_metrics *currents, size_t count)
+{
+    prometheus_family(prometheus, "qvt_current_version_silos_missing", PROMETHEUS_GAUGE,
+                      "Silos that the current version lacks, if it has less than three quarters of those it needs.");
+    for (size_t i = 0; i < count; i++) {
+        prometheus_uint(prometheus, CURRENT_LABELS(currents[i]), currents[i].silos_missing);
+    }
+    prometheus_family(prometheus, "qvt_current_version_overflow_ratio", PROMETHEUS_GAUGE,
+                      "The share of the actors that overflow to a later version.");
+    for (size_t i = 0; i < count; i++) {
+        prometheus_ratio(prometheus, CURRENT_LABELS(currents[i]), currents[i].overflow_basis_points);
+    }
+}
+
+void metrics_rollouts_write(struct prometheus *prometheus, const struct service *service)
+{
+    struct rollout_metrics metrics;
+    if (rollout_metrics_read(&metrics, service) == QVT_OK) {
+        write_rollouts(prometheus, &metrics);
+        write_currents(prometheus, metrics.currents, metrics.current_count);
+    } else {
+        prometheus->status = QVT_NO_MEMORY;
+    }
+    rollout_metrics_deinit(&metrics);
+}

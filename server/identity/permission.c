@@ -1,0 +1,154 @@
+#include "server/identity/permission.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "grpc/health/v1/health.methods.h"
+#include "grpc/reflection/v1/reflection.methods.h"
+#include "grpc/reflection/v1alpha/reflection.methods.h"
+#include "quark/version/v1/version_tracker.methods.h"
+#include "quark/version/v1/version_tracker.pb-c.h"
+
+#define REQUEST(message) const Quark__Version__V1__##message##Request *
+
+char **rules_text(ProtobufCMessage *request, const char *name)
+{
+    const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field_by_name(request->descriptor, name);
+    return field == NULL ? NULL : (char **)(void *)((char *)request + field->offset);
+}
+
+const char *rules_silo_id(ProtobufCMessage *request)
+{
+    char **silo_id = rules_text(request, "silo_id");
+    if (silo_id != NULL) {
+        return *silo_id;
+    }
+    QVT_ASSERT(request->descriptor == &quark__version__v1__register_silo_request__descriptor);
+    const Quark__Version__V1__SiloInfo *silo = ((REQUEST(RegisterSilo))request)->silo;
+    return silo == NULL ? "" : silo->silo_id;
+}
+
+static const char *type_of_silo(const Quark__Version__V1__SiloInfo *silo, size_t index)
+{
+    return silo == NULL || index >= silo->n_actor_type_versions ? NULL : silo->actor_type_versions[index]->key;
+}
+
+static const char *register_silo_type(const ProtobufCMessage *request, size_t index)
+{
+    return type_of_silo(((REQUEST(RegisterSilo))request)->silo, index);
+}
+
+static const char *update_silo_type(const ProtobufCMessage *request, size_t index)
+{
+    return type_of_silo(((REQUEST(UpdateSilo))request)->silo, index);
+}
+
+static const char *register_silo_versions_type(const ProtobufCMessage *request, size_t index)
+{
+    REQUEST(RegisterSiloVersions) typed = (REQUEST(RegisterSiloVersions))request;
+    return index >= typed->n_actor_type_versions ? NULL : typed->actor_type_versions[index]->key;
+}
+
+/* Only operators may register a silo as staged or cordoned. */
+static const char *registered_scheduling(const ProtobufCMessage *request)
+{
+    const Quark__Version__V1__SiloInfo *silo = ((REQUEST(RegisterSilo))request)->silo;
+    bool keeps_back = silo != NULL && (silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_STAGED ||
+                                       silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_CORDONED);
+    return keeps_back ? "silo.scheduling" : NULL;
+}
+
+static bool masks(REQUEST(UpdateSilo) request, const char *path)
+{
+    for (size_t i = 0; request->update_mask != NULL && i < request->update_mask->n_paths; i++) {
+        if (strcmp(request->update_mask->paths[i], path) == 0) {
+            return true;
+        }
+    }
+    return request->update_mask == NULL || request->update_mask->n_paths == 0;
+}
+
+/* Operators set the scheduling of a silo. The silo itself may only set DRAINING. What is neither named by the mask nor
+ * set in a request without a mask is not changed. */
+static const char *operators_scheduling(const ProtobufCMessage *request)
+{
+    REQUEST(UpdateSilo) update = (REQUEST(UpdateSilo))request;
+    bool has_mask = update->update_mask != NULL && update->update_mask->n_paths > 0;
+    if (update->silo == NULL || !masks(update, "scheduling") ||
+        update->silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING ||
+        (!has_mask && update->silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED)) {
+        return NULL;
+    }
+    return "silo.scheduling";
+}
+
+#define METHOD(name) [QUARK_VERSION_V1_VERSION_TRACKER_##name]
+
+static const struct rule TRACKER[QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT] = {
+    METHOD(REGISTER_SILO) = {RULE_OWN_SILO, register_silo_type, registered_scheduling},
+    METHOD(GET_SILO) = {.kind = RULE_READ},
+    METHOD(LIST_SILOS) = {.kind = RULE_READ},
+    METHOD(UPDATE_SILO) = {RULE_OWN_SILO, update_silo_type, operators_scheduling},
+    METHOD(UNREGISTER_SILO) = {.kind = RULE_OWN_SILO},
+    /* A silo that is registered keeps its actor types, so it may count the calls of types that it may not offer any
+     * more. */
+    METHOD(HEARTBEAT) = {.kind = RULE_OWN_SILO},
+    METHOD(HEARTBEAT_STREAM) = {.kind = RULE_OWN_SILO},
+    METHOD(REGISTER_SILO_VERSIONS) = {RULE_OWN_SILO, register_silo_versions_type, NULL},
+    METHOD(GET_SILO_CAPABILITIES) = {.kind = RULE_READ},
+    METHOD(LIST_SILO_CAPABILITIES) = {.kind = RULE_READ},
+    METHOD(GET_ACTOR_TYPE_VERSION) = {.kind = RULE_READ},
+    METHOD(FIND_COMPATIBLE_SILOS) = {.kind = RULE_READ},
+    METHOD(SET_POLICY) = {.kind = RULE_OPERATE},
+    METHOD(GET_POLICY) = {.kind = RULE_READ},
+    METHOD(LIST_POLICIES) = {.kind = RULE_READ},
+    METHOD(DELETE_POLICY) = {.kind = RULE_OPERATE},
+    METHOD(GET_CLUSTER_STATUS) = {.kind = RULE_READ},
+    METHOD(RESUME_EXPIRY) = {.kind = RULE_OPERATE},
+    METHOD(WATCH) = {.kind = RULE_READ},
+    METHOD(LIST_CLUSTERS) = {.kind = RULE_ANYONE}, /* the answer has those that the caller may read */
+    METHOD(DELETE_CLUSTER) = {.kind = RULE_OPERATE},
+    METHOD(GET_SNAPSHOT) = {.kind = RULE_READ},
+    METHOD(RESTORE_SNAPSHOT) = {.kind = RULE_OPERATE},
+    METHOD(GET_ROLLOUT) = {.kind = RULE_READ},
+    METHOD(LIST_ROLLOUTS) = {.kind = RULE_READ},
+    METHOD(CHECK_SILO_READY) = {.kind = RULE_READ},
+    METHOD(LIST_VERSIONS) = {.kind = RULE_READ},
+    METHOD(CHECK_STOP) = {.kind = RULE_READ},
+    METHOD(GET_DRAIN) = {.kind = RULE_READ},
+    METHOD(LIST_DRAINS) = {.kind = RULE_READ},
+    METHOD(GET_ACTOR_TYPE_STATE) = {.kind = RULE_READ},
+    METHOD(LIST_AUDIT_ENTRIES) = {.kind = RULE_READ},
+    METHOD(START_ROLLOUT) = {.kind = RULE_OPERATE},
+    METHOD(CONTROL_ROLLOUT) = {.kind = RULE_OPERATE},
+    METHOD(CANCEL_DRAIN) = {.kind = RULE_OPERATE},
+    METHOD(SET_STATE_FLOOR) = {.kind = RULE_OPERATE},
+    METHOD(DRAIN_SILO) = {.kind = RULE_OWN_SILO},
+    METHOD(END_MOVES) = {.kind = RULE_OWN_SILO},
+    METHOD(GET_HOMES) = {.kind = RULE_READ},
+    METHOD(MOVE_ACTOR) = {.kind = RULE_OPERATE},
+};
+
+static bool serves(const qvt_rpc_service *service, const qvt_rpc_method *method)
+{
+    return method->index < service->method_count && &service->methods[method->index] == method;
+}
+
+const struct rule *rules_of(const qvt_rpc_method *method)
+{
+    static const struct rule MISSING = {.kind = RULE_MISSING};
+    static const struct rule OPEN = {.kind = RULE_OPEN};
+    static const struct rule ANYONE = {.kind = RULE_ANYONE};
+    if (serves(&quark_version_v1_version_tracker, method)) {
+        return &TRACKER[method->index];
+    }
+    if (serves(&grpc_health_v1_health, method)) {
+        return &OPEN;
+    }
+    if (serves(&grpc_reflection_v1_server_reflection, method) ||
+        serves(&grpc_reflection_v1alpha_server_reflection, method)) {
+        return &ANYONE;
+    }
+    return &MISSING;
+}

@@ -1,0 +1,176 @@
+#include "server/service/handlers.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "server/service/find/demand.h"
+#include "server/service/page.h"
+#include "server/service/methods/stop_check.h"
+#include "server/upgrade/versions.h"
+
+/* Fields of ListVersionsResponse and ActorTypeVersion (proto/quark/version/v1/version_tracker.proto). */
+enum { VERSIONS_COUNTED_SINCE = 6 };
+enum {
+    VERSION_ACTOR_TYPE = 1,
+    VERSION_TEXT = 2,
+    VERSION_STATE = 3,
+    VERSION_SILOS = 4,
+    VERSION_ELIGIBLE = 5,
+    VERSION_FINDS = 6,
+    VERSION_CALLERS = 7
+};
+
+/* A list under way. The keys of the page are "TYPE\0VERSION"; the last one must stay while the next is made. */
+struct listing {
+    struct page page;
+    struct versions versions;
+    struct questions questions;
+    struct buf keys[2];
+    unsigned turn;
+};
+
+static void encode_version(struct encoder *encoder, qvt_slice actor_type, const struct version *version)
+{
+    size_t mark = encode_begin(encoder);
+    encode_bytes(encoder, VERSION_ACTOR_TYPE, actor_type);
+    encode_bytes(encoder, VERSION_TEXT, version->text);
+    encode_uint(encoder, VERSION_STATE, version->state);
+    encode_uint(encoder, VERSION_SILOS, version->silos);
+    encode_uint(encoder, VERSION_ELIGIBLE, version->eligible);
+    encode_uint(encoder, VERSION_FINDS, version->finds);
+    for (size_t i = 0; i < version->caller_count; i++) {
+        stop_encode_caller(encoder, VERSION_CALLERS, &version->callers[i]);
+    }
+    encode_end(encoder, ANSWER_BODY, mark);
+}
+
+/* ---- pages ---- */
+
+static qvt_slice type_of(qvt_slice key)
+{
+    const uint8_t *end = key.len == 0 ? NULL : memchr(key.data, '\0', key.len);
+    return end == NULL ? key : qvt_slice_make(key.data, (size_t)(end - key.data));
+}
+
+/* Whether the page before had the version already: it was this one or a newer one of the type. */
+static bool was_given(qvt_slice after, qvt_slice actor_type, const struct version *version)
+{
+    qvt_slice type = type_of(after);
+    struct semver last;
+    const char *why = NULL;
+    return qvt_slice_equal(type, actor_type) && after.len > type.len &&
+           semver_parse(&last, qvt_slice_make((const uint8_t *)after.data + type.len + 1, after.len - type.len - 1),
+                        &why) == QVT_OK &&
+           semver_compare(&version->semver, &last) >= 0;
+}
+
+static qvt_status make_key(struct listing *listing, qvt_slice actor_type, const struct version *version, qvt_slice *out)
+{
+    struct buf *key = &listing->keys[listing->turn++ % 2];
+    buf_clear(key);
+    QVT_TRY(buf_append_slice(key, actor_type));
+    QVT_TRY(buf_append_byte(key, '\0'));
+    QVT_TRY(buf_append_slice(key, version->text));
+    *out = buf_slice(key);
+    return QVT_OK;
+}
+
+/* *is_full: the page ended. */
+static qvt_status list_type(struct listing *listing, qvt_slice actor_type, qvt_slice after, bool *is_full)
+{
+    struct encoder *encoder = listing->page.encoder;
+    QVT_TRY(versions_read(&listing->versions, actor_type));
+    for (size_t i = 0; i < listing->versions.count && !*is_full; i++) {
+        const struct version *version = &listing->versions.list[i];
+        qvt_slice key;
+        if (was_given(after, actor_type, version)) {
+            continue;
+        }
+        QVT_TRY(make_key(listing, actor_type, version, &key));
+        size_t mark = encode_begin(encoder);
+        encode_version(encoder, actor_type, version);
+        *is_full = !page_takes(&listing->page, mark, key);
+    }
+    return QVT_OK;
+}
+
+/* ---- the types ---- */
+
+static int compare_types(const void *a, const void *b)
+{
+    return qvt_slice_compare(*(const qvt_slice *)a, *(const qvt_slice *)b);
+}
+
+/* The actor types from `first` on, sorted; `only`: this one alone. */
+static qvt_status sort_types(const struct registry *registry, qvt_slice first, qvt_slice only, qvt_slice **out,
+                             size_t *count)
+{
+    size_t cursor = 0;
+    qvt_slice type;
+    *count = 0;
+    *out = malloc((registry_counts(registry)->actor_types + (size_t)1) * sizeof(**out));
+    if (*out == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    while (registry_next_type(registry, &cursor, &type)) {
+        if (qvt_slice_compare(type, first) >= 0 && (only.len == 0 || qvt_slice_equal(type, only))) {
+            (*out)[(*count)++] = type;
+        }
+    }
+    qsort(*out, *count, sizeof(**out), compare_types);
+    return QVT_OK;
+}
+
+static qvt_status list_types(struct listing *listing, qvt_slice only)
+{
+    qvt_slice *types = NULL;
+    size_t count = 0;
+    bool is_full = false;
+    qvt_slice after = listing->page.after;
+    qvt_status status = sort_types(listing->versions.registry, type_of(after), only, &types, &count);
+    for (size_t i = 0; i < count && status == QVT_OK && !is_full; i++) {
+        status = list_type(listing, types[i], after, &is_full);
+    }
+    free(types);
+    return status;
+}
+
+/* ---- the answer ---- */
+
+static qvt_status answer_list(struct read *read, struct listing *listing, qvt_slice only, qvt_error *error)
+{
+    struct demand *demand = finds_demand(read->cluster);
+    listing->versions = (struct versions){.registry = read->registry,
+                                          .demand = demand,
+                                          .questions = &listing->questions,
+                                          .wall_us = demand_now_us(demand)};
+    qvt_status status = questions_read(&listing->questions, demand);
+    status = status == QVT_OK ? list_types(listing, only) : status;
+    versions_deinit(&listing->versions);
+    questions_deinit(&listing->questions);
+    buf_deinit(&listing->keys[0]);
+    buf_deinit(&listing->keys[1]);
+    if (status != QVT_OK) {
+        return qvt_error_set(error, status, NULL, "out of memory for the list");
+    }
+    encode_time_us(&read->encoder, VERSIONS_COUNTED_SINCE, demand_since_us(demand));
+    return QVT_OK;
+}
+
+static qvt_status list_versions(struct read *read, const void *message, qvt_error *error)
+{
+    const Quark__Version__V1__ListVersionsRequest *request = message;
+    struct listing listing = {.turn = 0};
+    qvt_slice only = qvt_slice_text(request->actor_type);
+    uint64_t fingerprint = page_fingerprint(read, 7) ^ table_hash(only, 7);
+    if (only.len > 0) {
+        QVT_TRY(validate_actor_type(only, "actor_type", error));
+    }
+    QVT_TRY(page_begin(&listing.page, read, request->page_size, request->page_token, fingerprint, error));
+    return read->cluster == NULL ? QVT_OK : answer_list(read, &listing, only, error);
+}
+
+SERVICE_HANDLER(handle_list_versions, ListVersions)
+{
+    read_serve(self, unary, &READ_PLAN(request, list_versions));
+}

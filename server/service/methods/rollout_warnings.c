@@ -1,0 +1,271 @@
+/* What operators should know when they start a rollout, control it, or look at it. */
+#include <inttypes.h>
+
+#include "base/utf8.h"
+#include "rules/range.h"
+#include "server/mirror/type_shares.h"
+#include "server/mirror/version_facts.h"
+#include "server/service/methods/rollout_warnings.h"
+#include "server/upgrade/questions.h"
+
+/* So many callers are named. */
+#define CALLERS_NAMED 5u
+#define CALLERS_READ 256u
+
+/* The status of a cluster names so many types. */
+#define TYPES_NAMED 100u
+
+typedef Quark__Version__V1__RolloutType type_message;
+
+#define WARN(encoder, field, ...)                                                                                      \
+    do {                                                                                                               \
+        size_t mark_ = encode_begin(encoder);                                                                          \
+        encode_note(encoder, buf_printf((encoder)->out, __VA_ARGS__));                                                 \
+        encode_end(encoder, field, mark_);                                                                             \
+    } while (0)
+
+/* ---- callers who do not come along ---- */
+
+/* A type's policy, and the target that callers may not get by it. */
+struct barrier {
+    qvt_slice actor_type;
+    struct placement_rules rules;
+    struct semver target;
+};
+
+/* Whether a caller that asks for the version gets the target by the policy in force. */
+static bool lets_through(const struct barrier *barrier, const struct semver *asked)
+{
+    const struct placement_candidate candidate = {
+        .version = &barrier->target, .status = PLACEMENT_ACTIVE, .scheduling = PLACEMENT_SCHEDULABLE};
+    struct placement_question question = {
+        .version = asked, .mode = barrier->rules.mode, .selector = PLACEMENT_ALL, .ramp_target = &barrier->target};
+    struct range range;
+    const char *why;
+    enum placement_drop drop;
+    enum placement_empty empty;
+    uint32_t order;
+    uint32_t chosen;
+    if (barrier->rules.mode == PLACEMENT_RANGE) {
+        if (range_parse(&range, barrier->rules.range, &why) != QVT_OK) {
+            return true;
+        }
+        question.range = &range;
+    }
+    placement_answer(&question, &candidate, 1, &order, &drop, &chosen, &empty);
+    return chosen > 0;
+}
+
+static bool follows_policy(const struct demand_question *question)
+{
+    return question->mode == PLACEMENT_MODE_UNSPECIFIED && question->range.len == 0;
+}
+
+static bool is_kept_out(const struct barrier *barrier, const struct demand_question *question)
+{
+    struct semver asked;
+    const char *why;
+    return follows_policy(question) && semver_parse(&asked, question->version, &why) == QVT_OK &&
+           !lets_through(barrier, &asked);
+}
+
+/* The questions of the last 10 minutes. */
+struct demanded {
+    struct questions questions;
+    int64_t now_us;
+};
+
+/* Whether callers asked for the type, and each of them named a mode or a range. */
+static bool is_policy_unused(const struct barrier *barrier, const struct demanded *demanded)
+{
+    struct questions asked = questions_about(&demanded->questions, barrier->actor_type);
+    for (size_t i = 0; i < asked.count; i++) {
+        if (follows_policy(&asked.list[i]->question)) {
+            return false;
+        }
+    }
+    return asked.count > 0;
+}
+
+/* Those with a name who asked. */
+static size_t read_callers(const struct barrier *barrier, const struct demanded *demanded,
+                           struct question_caller callers[CALLERS_READ])
+{
+    struct questions asked = questions_about(&demanded->questions, barrier->actor_type);
+    size_t count = 0;
+    for (size_t i = 0; i < asked.count; i++) {
+        const struct demand_caller *caller =
+            is_kept_out(barrier, &asked.list[i]->question) ? asked.list[i]->callers : NULL;
+        for (; caller != NULL && count < CALLERS_READ; caller = caller->next) {
+            uint64_t finds = caller->name.len == 0 ? 0 : demand_finds(caller, demanded->now_us);
+            if (finds > 0) {
+                callers[count++] = (struct question_caller){caller->name, finds};
+            }
+        }
+    }
+    return question_callers_rank(callers, question_callers_merge(callers, count));
+}
+
+static void name_callers(struct encoder *encoder, const struct barrier *barrier, const struct demanded *demanded,
+                         struct buf *text)
+{
+    struct question_caller callers[CALLERS_READ];
+    size_t count = read_callers(barrier, demanded, callers);
+    for (size_t i = 0; i < count && i < CALLERS_NAMED; i++) {
+        encode_note(encoder, buf_append_text(text, i == 0 ? "; it concerns " : ", "));
+        encode_note(encoder, buf_append_slice(text, callers[i].name));
+    }
+    if (count > CALLERS_NAMED) {
+        encode_note(encoder, buf_append_text(text, " and others"));
+    }
+}
+
+static const char *mode_name(enum placement_mode mode)
+{
+    const ProtobufCEnumValue *value =
+        protobuf_c_enum_descriptor_get_value(&quark__version__v1__compatibility_mode__descriptor, (int)mode);
+    return value == NULL ? "one of a newer tracker" : value->name + strlen("COMPATIBILITY_MODE_");
+}
+
+static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                           const struct demanded *demanded, const rollout_message *rollout, const type_message *type)
+{
+    struct barrier barrier = {.actor_type = qvt_slice_text(type->actor_type)};
+    struct buf text = BUF_INIT;
+    struct semver from;
+    const char *why;
+    (void)registry_policy_for(registry, barrier.actor_type, &barrier.rules);
+    if (semver_parse(&from, qvt_slice_text(type->from_version), &why) != QVT_OK ||
+        semver_parse(&barrier.target, qvt_slice_text(rollout->target_version), &why) != QVT_OK ||
+        lets_through(&barrier, &from) || is_policy_unused(&barrier, demanded)) {
+        return;
+    }
+    encode_note(
+        encoder,
+        buf_printf(&text,
+                   "callers that ask for version %s of \"%s\" and name no mode do not get version %s: the mode of its "
+                   "policy is %s",
+                   type->from_version, type->actor_type, rollout->target_version, mode_name(barrier.rules.mode)));
+    name_callers(encoder, &barrier, demanded, &text);
+    encode_note(encoder, buf_append_text(&text, ". To let them get it, choose another mode with `qvtctl policy set`"));
+    encode_bytes(encoder, field, buf_slice(&text));
+    buf_deinit(&text);
+}
+
+/* ---- silos ---- */
+
+static void warn_of_current(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                            const struct registry_type_state *state)
+{
+    const struct placement_state *placement = &state->placement;
+    const struct type_need need = type_need_of_current(registry, state);
+    bool has_actors = !placement_has_rollout(placement) || placement->basis_points < ROLLOUT_BASIS_POINTS_ALL;
+    if (has_actors && need.offered == 0) {
+        WARN(encoder, field, "no silo offers version %s of \"%s\", so its actors go to other versions if there are any",
+             UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type));
+    } else if (placement->rollout == PLACEMENT_OVERFLOW) {
+        WARN(encoder, field,
+             "version %s of \"%s\" has %" PRIu32 " of the %" PRIu32 " silos that its actors need, so version %s takes "
+             "%g%% of them without a rollout",
+             UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type), need.offered, need.needed,
+             UTF8_SHORT(state->target_version), placement->basis_points / 100.0);
+    } else if (need.is_short) {
+        WARN(encoder, field, "version %s of \"%s\" has %" PRIu32 " of the %" PRIu32 " silos that its actors need",
+             UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type), need.offered, need.needed);
+    }
+}
+
+void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                           const rollout_message *rollout)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct registry_type_state *state =
+            registry_type_state(registry, qvt_slice_text(rollout->actor_types[i]->actor_type));
+        if (state != NULL && state->placement.current != NULL) {
+            warn_of_current(encoder, field, registry, state);
+        }
+    }
+}
+
+void rollout_warn_of_types(struct encoder *encoder, uint32_t field, const struct registry *registry)
+{
+    const struct image *image = registry_record_after(registry, RECORD_ACTOR_TYPE, qvt_slice_make(NULL, 0));
+    for (unsigned named = 0; named < TYPES_NAMED && image != NULL && image_kind(image) == RECORD_ACTOR_TYPE;
+         image = registry_record_after(registry, RECORD_ACTOR_TYPE, image_key(image))) {
+        const struct registry_type_state *state = registry_type_state(registry, image_key(image));
+        size_t len = encoder->out->len;
+        if (registry_type_size(registry, state) > 0) {
+            warn_of_current(encoder, field, registry, state);
+        }
+        named += encoder->out->len > len ? 1 : 0;
+    }
+}
+
+static void warn_of_target(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                           const rollout_message *rollout)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        struct rollout_plan_type type;
+        if (rollout_read_type(registry, rollout, i, &type) != QVT_OK) {
+            return;
+        }
+        uint32_t needed = rollout_silos_needed(&type, rollout_basis_points(rollout));
+        if (rollout_silos_counted(&type) < needed) {
+            WARN(encoder, field,
+                 "version %s of \"%s\" has %" PRIu32 " of the %" PRIu32 " silos that %g%% of the actors need",
+                 rollout->target_version, UTF8_SHORT_TEXT(rollout->actor_types[i]->actor_type),
+                 rollout_silos_counted(&type), needed, rollout_basis_points(rollout) / 100.0);
+        }
+    }
+}
+
+/* ---- commands ---- */
+
+static bool is_offered(const struct registry *registry, const type_message *type)
+{
+    struct semver from;
+    const char *why;
+    return semver_parse(&from, qvt_slice_text(type->from_version), &why) == QVT_OK &&
+           registry_version_is_offered(registry, qvt_slice_text(type->actor_type), &from);
+}
+
+void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                           struct demand *demand, const rollout_message *rollout)
+{
+    struct demanded demanded = {.now_us = demand_now_us(demand)};
+    if (questions_read(&demanded.questions, demand) != QVT_OK) {
+        encode_note(encoder, QVT_NO_MEMORY);
+        return;
+    }
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const type_message *type = rollout->actor_types[i];
+        warn_of_policy(encoder, field, registry, &demanded, rollout, type);
+        if (rollout_lacks_control(rollout, type)) {
+            WARN(encoder, field,
+                 "the calls of \"%s\" cannot be compared: a single step of 100%% leaves version %s no calls, and it "
+                 "has reported fewer than %u in the last 10 minutes",
+                 UTF8_SHORT_TEXT(type->actor_type), type->from_version, COMPARISON_CALLS_MIN);
+        }
+        if (!is_offered(registry, type)) {
+            WARN(encoder, field,
+                 "no silo offers version %s of \"%s\", so its actors go to other versions, and a rollback has nowhere "
+                 "to go",
+                 type->from_version, UTF8_SHORT_TEXT(type->actor_type));
+        }
+    }
+    questions_deinit(&demanded.questions);
+}
+
+void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                             const rollout_message *rollout, int action, bool ends_freeze)
+{
+    if (ends_freeze) {
+        WARN(encoder, field, "the rollout was frozen because of a finding against version %s, and this overrides it",
+             rollout->target_version);
+    }
+    if (action == QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ADVANCE &&
+        rollout_is_open((enum rollout_state)rollout->state)) {
+        warn_of_target(encoder, field, registry, rollout);
+    }
+    rollout_warn_of_silos(encoder, field, registry, rollout);
+}

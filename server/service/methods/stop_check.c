@@ -1,0 +1,220 @@
+#include "server/service/handlers.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "rules/rollout.h"
+#include "server/service/read.h"
+#include "server/service/methods/stop_check.h"
+
+typedef Quark__Version__V1__CheckStopRequest stop_request;
+
+/* Fields of CheckStopResponse (proto/quark/version/v1/version_tracker.proto). */
+enum { STOP_RESULT = 4, STOP_ROWS = 5, STOP_COUNTED_SINCE = 6, STOP_WARNINGS = 7 };
+
+/* ---- what is asked ---- */
+
+/* The arrays of a plan. */
+struct asked_plan {
+    struct stop_plan plan;
+    qvt_slice *silo_ids;
+    struct stop_added *added;
+    struct semver *versions; /* of the added silos */
+    struct stop_policy *policies;
+    struct stop_share *shares;
+};
+
+static void free_plan(struct asked_plan *asked)
+{
+    free(asked->silo_ids);
+    free(asked->added);
+    free(asked->versions);
+    free(asked->policies);
+    free(asked->shares);
+}
+
+static size_t count_added(const stop_request *request)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < request->n_added_silos; i++) {
+        count += request->added_silos[i]->n_actor_type_versions;
+    }
+    return count;
+}
+
+static qvt_status make_plan(struct asked_plan *asked, const stop_request *request, qvt_error *error)
+{
+    size_t added = count_added(request);
+    asked->silo_ids = calloc(request->n_silo_ids + 1, sizeof(*asked->silo_ids));
+    asked->added = calloc(added + 1, sizeof(*asked->added));
+    asked->versions = calloc(added + 1, sizeof(*asked->versions));
+    asked->policies = calloc(request->n_policies + 1, sizeof(*asked->policies));
+    asked->shares = calloc(request->n_shares + 1, sizeof(*asked->shares));
+    asked->plan.silo_ids = asked->silo_ids;
+    asked->plan.added = asked->added;
+    asked->plan.policies = asked->policies;
+    asked->plan.shares = asked->shares;
+    bool has_memory = asked->silo_ids != NULL && asked->added != NULL && asked->versions != NULL &&
+                      asked->policies != NULL && asked->shares != NULL;
+    return has_memory ? QVT_OK : qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the stop check");
+}
+
+static qvt_status read_silo_ids(struct asked_plan *asked, const stop_request *request, qvt_error *error)
+{
+    for (size_t i = 0; i < request->n_silo_ids; i++) {
+        qvt_slice silo_id = qvt_slice_text(request->silo_ids[i]);
+        QVT_TRY(validate_silo_id(silo_id, "silo_ids", error));
+        if (registry_silo(asked->plan.registry, silo_id) == NULL) {
+            return incarnation_refuse_unknown(silo_id, error);
+        }
+        asked->silo_ids[asked->plan.silo_count++] = silo_id;
+    }
+    return QVT_OK;
+}
+
+/* info has a version that was parsed into *version. */
+static struct placement_candidate make_candidate(const Quark__Version__V1__SiloInfo *silo,
+                                                 const Quark__Version__V1__AssemblyVersionInfo *info,
+                                                 const struct semver *version)
+{
+    struct placement_candidate candidate = {
+        .silo_id = qvt_slice_text(silo->silo_id),
+        .version = version,
+        .fingerprint = info->contract_fingerprint,
+        .has_fingerprint = info->_contract_fingerprint_case !=
+                           QUARK__VERSION__V1__ASSEMBLY_VERSION_INFO___CONTRACT_FINGERPRINT__NOT_SET,
+        .has_schema = info->state_schema != NULL,
+        .status = silo->status == 0 ? PLACEMENT_ACTIVE : (enum placement_status)silo->status,
+        .scheduling = (enum placement_scheduling)silo->scheduling,
+    };
+    if (info->state_schema != NULL) {
+        candidate.schema = (struct state_schema){info->state_schema->reads_min, info->state_schema->reads_max,
+                                                 info->state_schema->writes};
+    }
+    return candidate;
+}
+
+static qvt_status read_added_silo(struct asked_plan *asked, const Quark__Version__V1__SiloInfo *silo, qvt_error *error)
+{
+    QVT_TRY(validate_status((int)silo->status, true, "added_silos.status", error));
+    QVT_TRY(validate_scheduling((int)silo->scheduling, true, "added_silos.scheduling", error));
+    for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
+        const Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry *entry = silo->actor_type_versions[i];
+        qvt_slice text = qvt_slice_text(entry->value == NULL ? "" : entry->value->version);
+        struct semver *version = &asked->versions[asked->plan.added_count];
+        const char *why = NULL;
+        QVT_TRY(validate_type_version(entry->key, text, "added_silos.actor_type_versions", error));
+        QVT_TRY(semver_parse(version, text, &why));
+        asked->added[asked->plan.added_count++] =
+            (struct stop_added){qvt_slice_text(entry->key), make_candidate(silo, entry->value, version)};
+    }
+    return QVT_OK;
+}
+
+static qvt_status read_policy(struct asked_plan *asked, const Quark__Version__V1__Policy *policy, qvt_error *error)
+{
+    QVT_TRY(policy_check(policy, error));
+    struct stop_policy *out = &asked->policies[asked->plan.policy_count++];
+    out->actor_type = qvt_slice_text(policy->actor_type);
+    out->rules = (struct placement_rules){
+        .mode = (enum placement_mode)policy->mode,
+        .selector = (enum placement_selector)policy->selector,
+        .range = qvt_slice_text(policy->range),
+        .min_ready = policy->min_ready,
+        .has_min_ready = policy->_min_ready_case != QUARK__VERSION__V1__POLICY___MIN_READY__NOT_SET,
+        .ramp_target = qvt_slice_text(policy->ramp == NULL ? "" : policy->ramp->target_version),
+        .ramp_basis_points = policy->ramp == NULL ? 0 : policy->ramp->basis_points,
+        .has_no_older = policy->_no_older_case != QUARK__VERSION__V1__POLICY___NO_OLDER__NOT_SET,
+        .no_older = policy->no_older,
+    };
+    return out->actor_type.len == 0 ? QVT_OK : validate_actor_type(out->actor_type, "policies.actor_type", error);
+}
+
+static qvt_status read_share(struct asked_plan *asked, const Quark__Version__V1__AssumedShare *share, qvt_error *error)
+{
+    qvt_slice actor_type = qvt_slice_text(share->actor_type);
+    const struct registry_type_state *state = registry_type_state(asked->plan.registry, actor_type);
+    if (share->basis_points > ROLLOUT_BASIS_POINTS_ALL) {
+        return qvt_error_field(error, "shares.basis_points", "%u: 0 to %u", (unsigned)share->basis_points,
+                               ROLLOUT_BASIS_POINTS_ALL);
+    }
+    if (state == NULL || !placement_has_rollout(&state->placement)) {
+        return qvt_error_field(error, "shares.actor_type", "\"%s\" has no open rollout",
+                               UTF8_SHORT_TEXT(share->actor_type));
+    }
+    asked->shares[asked->plan.share_count++] = (struct stop_share){actor_type, share->basis_points};
+    return QVT_OK;
+}
+
+static qvt_status read_plan(struct asked_plan *asked, const stop_request *request, qvt_error *error)
+{
+    if (request->n_silo_ids + request->n_added_silos + request->n_policies + request->n_shares == 0) {
+        return qvt_error_field(error, "silo_ids", "silo_ids is missing: name the silos that would stop");
+    }
+    QVT_TRY(make_plan(asked, request, error));
+    QVT_TRY(read_silo_ids(asked, request, error));
+    for (size_t i = 0; i < request->n_added_silos; i++) {
+        QVT_TRY(read_added_silo(asked, request->added_silos[i], error));
+    }
+    for (size_t i = 0; i < request->n_policies; i++) {
+        QVT_TRY(read_policy(asked, request->policies[i], error));
+    }
+    for (size_t i = 0; i < request->n_shares; i++) {
+        QVT_TRY(read_share(asked, request->shares[i], error));
+    }
+    return QVT_OK;
+}
+
+/* ---- the answer ---- */
+
+static qvt_status judge(struct read *read, struct stop_plan *plan, bool has_heard, qvt_error *error)
+{
+    struct stop_check check;
+    struct encoder *encoder = &read->encoder;
+    if (read->cluster == NULL) {
+        encode_uint(encoder, STOP_RESULT, STOP_SAFE);
+        return QVT_OK;
+    }
+    QVT_TRY(stop_judge(&check, read->cluster, plan, error));
+    encode_uint(encoder, STOP_RESULT, check.result == STOP_SAFE && !has_heard ? STOP_DEGRADED : check.result);
+    stop_encode_rows(encoder, STOP_ROWS, &check);
+    encode_time_us(encoder, STOP_COUNTED_SINCE, check.counted_since_us);
+    stop_encode_warnings(encoder, STOP_WARNINGS, &check);
+    if (!has_heard) {
+        encode_bytes(encoder, STOP_WARNINGS,
+                     qvt_slice_text("the store does not answer, so the callers of other trackers may be missing"));
+    }
+    stop_check_deinit(&check);
+    return QVT_OK;
+}
+
+static qvt_status check_stop(struct read *read, const stop_request *request, bool has_heard, qvt_error *error)
+{
+    struct asked_plan asked = {.plan = {.registry = read->registry}};
+    qvt_status status = read_plan(&asked, request, error);
+    status = status == QVT_OK ? judge(read, &asked.plan, has_heard, error) : status;
+    free_plan(&asked);
+    return status;
+}
+
+static qvt_status check_with_others(struct read *read, const void *message, qvt_error *error)
+{
+    return check_stop(read, message, true, error);
+}
+
+static qvt_status check_alone(struct read *read, const void *message, qvt_error *error)
+{
+    return check_stop(read, message, false, error);
+}
+
+static void serve(struct service *service, qvt_rpc_unary *unary, const void *message, bool has_heard)
+{
+    const stop_request *request = message;
+    read_serve(service, unary, &READ_PLAN(request, has_heard ? check_with_others : check_alone));
+}
+
+SERVICE_HANDLER(handle_check_stop, CheckStop)
+{
+    stop_ask_others(self, unary, request->cluster, request, serve);
+}

@@ -1,0 +1,320 @@
+/* A watcher waits until its cluster is loaded. Then it walks through the records, or follows the changes.
+ *
+ * From then on it is in service->ticking. The watcher that was looked at or sent something longest ago is the first there.
+ * After one progress interval it is sent its position, or ended because it takes nothing. */
+#include "server/service/watcher.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "server/identity/guard.h"
+#include "server/service/answer.h"
+#include "server/service/watch/message.h"
+
+/* The steps of all watchers, and the watchers that are offered news in one turn of the loop. Then others are served, so
+ * that calls do not wait for all watchers. */
+enum { PUMP_STEPS_MAX = 1000, OFFERED_MAX = 128 };
+
+static int64_t now_us(const struct watcher *watcher)
+{
+    return store_monotonic_us(watcher->service->options.store);
+}
+
+static bool is_started(const struct watcher *watcher)
+{
+    return !list_is_empty(&watcher->in_service);
+}
+
+static void enlist(struct watcher *watcher)
+{
+    watcher->since_us = now_us(watcher);
+    list_remove(&watcher->in_service);
+    list_push_back(&watcher->service->ticking, &watcher->in_service);
+}
+
+static void end_with(struct watcher *watcher, const qvt_error *error)
+{
+    struct watch_sink sink = watcher->sink;
+    watcher_free(watcher);
+    sink.on_end(sink.data, error);
+}
+
+static void end(struct watcher *watcher, qvt_status status, const char *message)
+{
+    qvt_error error;
+    (void)qvt_error_set(&error, status, NULL, "%s", message);
+    end_with(watcher, &error);
+}
+
+static void end_stalled(struct watcher *watcher)
+{
+    qvt_error error;
+    (void)qvt_error_set(&error, QVT_UNAVAILABLE, "WATCHER_STALLED", "the watcher took nothing for too long");
+    error.retry_delay_ms = 1000;
+    watcher->service->metrics.watches_stalled++;
+    end_with(watcher, &error);
+}
+
+static const char *explain(qvt_status status)
+{
+    switch (status) {
+    case QVT_NO_MEMORY: return "out of memory for the watch";
+    case QVT_UNIMPLEMENTED:
+        return "an actor type has a state, such as a rollout, that this client does not know: it must ask the tracker "
+               "for each "
+               "find";
+    default: return "the client is gone";
+    }
+}
+
+void watcher_take_counts(struct watcher *watcher, Quark__Version__V1__DemandCount *const *counts, size_t count)
+{
+    bool knows_states = watch_filter_knows(watcher->filter, RECORD_ACTOR_TYPE);
+    bool knows_homes = watch_filter_knows(watcher->filter, RECORD_HOMES);
+    watcher->is_blind |= count > 0 && !(knows_states && knows_homes);
+    for (size_t i = 0; watcher->is_blind && i < count; i++) {
+        const struct registry *registry = watcher_registry(watcher);
+        qvt_slice actor_type = qvt_slice_text(counts[i]->actor_type);
+        if ((!knows_states && registry_type_state(registry, actor_type) != NULL) ||
+            (!knows_homes && registry_type_has_homes(registry, actor_type))) {
+            end(watcher, QVT_UNIMPLEMENTED, explain(QVT_UNIMPLEMENTED));
+            return;
+        }
+    }
+}
+
+static bool takes_progress(const struct watcher *watcher)
+{
+    return !watcher_has_more(watcher) && watcher->sink.is_open(watcher->sink.data);
+}
+
+/* Sends until nothing is left, or the sink is full. If that fails, or if `status`, the result of the message before, is
+ * not OK, the watcher is ended and freed. Returns the steps. */
+static unsigned pump(struct watcher *watcher, qvt_status status)
+{
+    unsigned steps = 0;
+    int64_t given = watcher->given;
+    while (status == QVT_OK && steps < PUMP_STEPS_MAX && watcher_has_more(watcher) &&
+           watcher->sink.is_open(watcher->sink.data)) {
+        status = watcher_step(watcher);
+        steps++;
+    }
+    /* A caller hears at once that the store is out of reach, so that it can turn to another tracker. */
+    if (status == QVT_OK && watcher->was_told_age != watcher->cluster->degraded && takes_progress(watcher)) {
+        status = watcher_send_progress(watcher);
+    }
+    if (status != QVT_OK) {
+        end(watcher, status, explain(status));
+        return steps;
+    }
+    if (watcher->given > given) {
+        enlist(watcher);
+    }
+    if (steps == PUMP_STEPS_MAX) {
+        watcher->cluster->has_news = true;
+        cluster_wake(watcher->cluster);
+    }
+    return steps;
+}
+
+/* Begins where the watcher stands if the history still has the next change, or else with a walk. */
+static unsigned start(struct watcher *watcher)
+{
+    struct registry *registry = watcher_registry(watcher);
+    enlist(watcher);
+    registry_trim(registry, now_us(watcher));
+    watcher->has_seen = watcher->has_seen && registry_resume(registry, &watcher->seen) == RESUME_LIVE;
+    return pump(watcher, watcher_has_more(watcher) ? QVT_OK : watcher_send_progress(watcher));
+}
+
+/* Whether the caller may begin to watch the cluster, or go on. */
+static qvt_status check_caller(const struct service *service, uint64_t caller, const char *cluster, qvt_error *error)
+{
+    if (service->draining) {
+        return service_refuse_stopping(error);
+    }
+    struct guard *guard = service->options.guard;
+    return guard == NULL ? QVT_OK : guard_admit_read(guard, caller, "Watch", cluster, error);
+}
+
+/* A tracker that is cut from its store may know less than the caller. A walk would then make the caller forget what it has
+ * learned elsewhere, such as a rollback. */
+static qvt_status check_resume(const struct cluster *cluster, const struct position *seen, qvt_error *error)
+{
+    if (seen == NULL || replica_mirror_age_ms(cluster->replica) == 0) {
+        return QVT_OK;
+    }
+    const enum resume resume = registry_resume(replica_registry(cluster->replica), seen);
+    if (resume == RESUME_LIVE || resume == RESUME_WALK) {
+        return QVT_OK;
+    }
+    return qvt_error_set(error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE",
+                         "the store is out of reach, and this tracker does not know the position of resume_after");
+}
+
+static qvt_status find_cluster(struct service *service, const struct watch_query *query, struct cluster **out,
+                               qvt_error *error)
+{
+    const char *name = NULL;
+    QVT_TRY(check_caller(service, query->caller, query->cluster, error));
+    QVT_TRY(cluster_look_up(service, query->cluster, &name, out, error));
+    QVT_TRY(cluster_open(service, name, CLUSTER_WATCH, out, error));
+    if (!(*out)->known_empty) {
+        QVT_TRY(replica_ready((*out)->replica, error));
+    }
+    return check_resume(*out, query->resume_after, error);
+}
+
+qvt_status watcher_new(struct watcher **out, struct service *service, const struct watch_query *query,
+                       const struct watch_sink *sink, qvt_error *error)
+{
+    struct cluster *cluster = NULL;
+    struct watch_filter *filter = NULL;
+    QVT_TRY(watch_filter_get(&filter, &service->filters, query, error));
+    qvt_status status = find_cluster(service, query, &cluster, error);
+    struct watcher *watcher = status == QVT_OK ? malloc(sizeof(*watcher)) : NULL;
+    if (watcher == NULL) {
+        watch_filter_unref(filter);
+        return status != QVT_OK ? status : qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the watch");
+    }
+    *watcher = (struct watcher){
+        .service = service, .cluster = cluster, .filter = filter, .sink = *sink, .caller = query->caller};
+    if (query->resume_after != NULL) {
+        watcher_note_seen(watcher, query->resume_after);
+    }
+    list_init(&watcher->in_service);
+    list_push_back(&cluster->watchers, &watcher->in_cluster);
+    service->metrics.watchers++;
+    service->metrics.watches_total++;
+    cluster->has_news = true;
+    cluster_wake(cluster);
+    *out = watcher;
+    return QVT_OK;
+}
+
+void watcher_free(struct watcher *watcher)
+{
+    if (watcher->answers_finds) {
+        watcher->cluster->left_us = now_us(watcher);
+    }
+    registry_walk_end(watcher->walk);
+    list_remove(&watcher->in_cluster);
+    list_remove(&watcher->in_service);
+    watch_filter_unref(watcher->filter);
+    watcher->service->metrics.watchers--;
+    cluster_wake(watcher->cluster);
+    free(watcher);
+}
+
+void watcher_continue(struct watcher *watcher)
+{
+    if (is_started(watcher)) {
+        (void)pump(watcher, QVT_OK);
+    }
+}
+
+void watch_stop_cluster(struct cluster *cluster)
+{
+    for (struct list *node = cluster->watchers.next; node != &cluster->watchers; node = node->next) {
+        struct watcher *watcher = LIST_ENTRY(node, struct watcher, in_cluster);
+        registry_walk_end(watcher->walk);
+        watcher->walk = NULL;
+        list_remove(&watcher->in_service);
+    }
+}
+
+/* The watcher that was offered news longest ago stands first. NULL: all were offered those of this round. */
+static struct watcher *next_to_offer(const struct cluster *cluster)
+{
+    struct watcher *watcher = LIST_ENTRY(cluster->watchers.next, struct watcher, in_cluster);
+    return list_is_empty(&cluster->watchers) || watcher->offered == cluster->round ? NULL : watcher;
+}
+
+static void offer_news(struct cluster *cluster)
+{
+    struct watcher *watcher = NULL;
+    unsigned steps = 0;
+    cluster->round += cluster->has_news ? 1 : 0;
+    cluster->has_news = false;
+    for (size_t i = 0; i < OFFERED_MAX && steps < PUMP_STEPS_MAX && (watcher = next_to_offer(cluster)) != NULL; i++) {
+        watcher->offered = cluster->round;
+        list_remove(&watcher->in_cluster);
+        list_push_back(&cluster->watchers, &watcher->in_cluster);
+        steps += is_started(watcher) ? pump(watcher, QVT_OK) : start(watcher);
+    }
+    if (next_to_offer(cluster) != NULL) {
+        cluster_wake(cluster);
+    }
+}
+
+/* Whether the peer has taken no byte of the queue for too long. The length of the queue does not tell, because new
+ * bytes may have replaced those that the peer took. */
+static bool is_stalled(struct watcher *watcher, int64_t now)
+{
+    size_t queued = watcher->sink.queued(watcher->sink.data);
+    int64_t taken = watcher->given - (int64_t)queued;
+    if (queued == 0 || watcher->queued == 0 || taken > watcher->taken) {
+        watcher->stuck_us = now;
+    }
+    watcher->queued = queued;
+    watcher->taken = taken;
+    return queued > 0 && now - watcher->stuck_us >= (int64_t)watcher->service->options.watch_stall_ms * 1000;
+}
+
+static void tick(struct watcher *watcher, int64_t now)
+{
+    if (is_stalled(watcher, now)) {
+        end_stalled(watcher);
+        return;
+    }
+    enlist(watcher);
+    if (takes_progress(watcher) && watcher_send_progress(watcher) != QVT_OK) {
+        end(watcher, QVT_CANCELLED, "the client is gone");
+    }
+}
+
+static int64_t next_tick_us(const struct service *service)
+{
+    const struct watcher *first = LIST_ENTRY(service->ticking.next, struct watcher, in_service);
+    return first->since_us + (int64_t)service->options.progress_interval_ms * 1000;
+}
+
+void watch_turn(struct service *service, int64_t now)
+{
+    for (struct list *node = service->turning.next; node != &service->turning; node = node->next) {
+        struct cluster *cluster = LIST_ENTRY(node, struct cluster, in_turn);
+        if (replica_ready(cluster->replica, NULL) == QVT_OK) {
+            offer_news(cluster);
+        }
+    }
+    while (!list_is_empty(&service->ticking) && next_tick_us(service) <= now) {
+        tick(LIST_ENTRY(service->ticking.next, struct watcher, in_service), now);
+    }
+}
+
+int64_t watch_deadline_us(const struct service *service)
+{
+    return list_is_empty(&service->ticking) ? INT64_MAX : next_tick_us(service);
+}
+
+void service_recheck(struct service *service)
+{
+    for (size_t i = 0; i < service->cluster_count; i++) {
+        struct cluster *cluster = service->clusters[i];
+        struct list *next = NULL;
+        for (struct list *node = cluster->watchers.next; node != &cluster->watchers; node = next) {
+            struct watcher *watcher = LIST_ENTRY(node, struct watcher, in_cluster);
+            qvt_error error;
+            next = node->next;
+            if (check_caller(service, watcher->caller, cluster->name, &error) != QVT_OK) {
+                end_with(watcher, &error);
+            }
+        }
+    }
+}
+
+void service_drain(struct service *service)
+{
+    service->draining = true;
+    service_recheck(service);
+}

@@ -1,0 +1,192 @@
+#include "server/identity/permission.h"
+
+#include <string.h>
+
+#include <CUnit/CUnit.h>
+
+#include "grpc/health/v1/health.methods.h"
+#include "grpc/reflection/v1/reflection.methods.h"
+#include "quark/version/v1/version_tracker.bindings.h"
+#include "quark/version/v1/version_tracker.methods.h"
+#include "quark/version/v1/version_tracker.pb-c.h"
+#include "tests/support/suite.h"
+
+enum { METHODS = QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT, MESSAGE_MAX = 1024 };
+
+/* A request of the method whose text field with this name is set; false: it has none. */
+static bool fill(ProtobufCMessage *message, size_t method, const char *field, char *text)
+{
+    const ProtobufCMessageDescriptor *type = quark_version_v1_version_tracker_bindings[method].request->descriptor;
+    CU_ASSERT_FATAL(type->sizeof_message <= MESSAGE_MAX);
+    protobuf_c_message_init(type, message);
+    const ProtobufCFieldDescriptor *found = protobuf_c_message_descriptor_get_field_by_name(type, field);
+    if (found == NULL || found->type != PROTOBUF_C_TYPE_STRING) {
+        return false;
+    }
+    memcpy((char *)message + found->offset, &text, sizeof(text));
+    return true;
+}
+
+/* Its answer has the clusters that the caller may read. */
+static bool is_list_of_clusters(size_t method)
+{
+    return method == QUARK_VERSION_V1_VERSION_TRACKER_LIST_CLUSTERS;
+}
+
+static void every_method_has_a_rule(void)
+{
+    for (size_t i = 0; i < METHODS; i++) {
+        const struct rule *rule = rules_of(&quark_version_v1_version_tracker_methods[i]);
+        CU_ASSERT_NOT_EQUAL(rule->kind, RULE_MISSING);
+        CU_ASSERT_NOT_EQUAL(rule->kind, RULE_OPEN);
+        CU_ASSERT_EQUAL(rule->kind == RULE_ANYONE, is_list_of_clusters(i));
+    }
+}
+
+static void what_has_no_side_effects_is_reading_and_reading_has_none(void)
+{
+    for (size_t i = 0; i < METHODS; i++) {
+        const qvt_rpc_method *method = &quark_version_v1_version_tracker_methods[i];
+        /* A readiness check only notes that it succeeded. Probes have no more than a reader's token. */
+        bool reads = method->idempotency == QVT_RPC_NO_SIDE_EFFECTS || i == QUARK_VERSION_V1_VERSION_TRACKER_WATCH ||
+                     i == QUARK_VERSION_V1_VERSION_TRACKER_CHECK_SILO_READY;
+        CU_ASSERT_EQUAL(rules_of(method)->kind == RULE_READ || is_list_of_clusters(i), reads);
+    }
+}
+
+static void every_request_says_what_it_is_about(void)
+{
+    union {
+        ProtobufCMessage base;
+        char bytes[MESSAGE_MAX];
+    } message;
+    char text[] = "text";
+    for (size_t i = 0; i < METHODS; i++) {
+        const qvt_rpc_method *method = &quark_version_v1_version_tracker_methods[i];
+        enum rule_kind kind = rules_of(method)->kind;
+        if (is_list_of_clusters(i)) {
+            continue;
+        }
+        CU_ASSERT_TRUE(fill(&message.base, i, "cluster", text));
+        CU_ASSERT_PTR_EQUAL(*rules_text(&message.base, "cluster"), text);
+        bool changes = kind != RULE_READ && strncmp(method->name, "Heartbeat", strlen("Heartbeat")) != 0;
+        CU_ASSERT_EQUAL(fill(&message.base, i, "who", text), changes);
+        CU_ASSERT_EQUAL(rules_text(&message.base, "who") != NULL, changes);
+        CU_ASSERT_TRUE(!changes || *rules_text(&message.base, "who") == text);
+        if (kind == RULE_OWN_SILO && i != QUARK_VERSION_V1_VERSION_TRACKER_REGISTER_SILO) {
+            CU_ASSERT_TRUE(fill(&message.base, i, "silo_id", text));
+            CU_ASSERT_PTR_EQUAL(rules_silo_id(&message.base), text);
+        }
+    }
+}
+
+static void a_registration_is_about_the_silo_in_it(void)
+{
+    Quark__Version__V1__RegisterSiloRequest request;
+    Quark__Version__V1__SiloInfo silo;
+    char id[] = "orders-1";
+    quark__version__v1__register_silo_request__init(&request);
+    quark__version__v1__silo_info__init(&silo);
+    EXPECT_TEXT(rules_silo_id(&request.base), "");
+    silo.silo_id = id;
+    request.silo = &silo;
+    EXPECT_TEXT(rules_silo_id(&request.base), "orders-1");
+}
+
+/* Whether the message, or a message in it, has a list of actor types that a silo offers. */
+static bool offers_types(const ProtobufCMessageDescriptor *type)
+{
+    for (unsigned i = 0; i < type->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &type->fields[i];
+        const ProtobufCMessageDescriptor *inner = field->type == PROTOBUF_C_TYPE_MESSAGE ? field->descriptor : NULL;
+        bool lists = field->label == PROTOBUF_C_LABEL_REPEATED;
+        if (strcmp(field->name, "actor_type_versions") == 0 || (inner != NULL && !lists && offers_types(inner))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void a_rule_sees_the_actor_types_that_a_silo_offers(void)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < METHODS; i++) {
+        const struct rule *rule = rules_of(&quark_version_v1_version_tracker_methods[i]);
+        if (rule->kind == RULE_OWN_SILO) {
+            bool has_types = offers_types(quark_version_v1_version_tracker_bindings[i].request->descriptor);
+            CU_ASSERT_EQUAL(rule->actor_type != NULL, has_types);
+            count += has_types ? 1 : 0;
+        }
+    }
+    CU_ASSERT_EQUAL(count, 3);
+}
+
+static void only_operators_keep_a_new_silo_back(void)
+{
+    const struct rule *rule =
+        rules_of(&quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_REGISTER_SILO]);
+    static const bool THEIRS[] = {false, false, true, true, false}; /* STAGED and CORDONED */
+    Quark__Version__V1__RegisterSiloRequest request;
+    Quark__Version__V1__SiloInfo silo;
+    quark__version__v1__register_silo_request__init(&request);
+    CU_ASSERT_PTR_NULL(rule->operators_field(&request.base));
+    quark__version__v1__silo_info__init(&silo);
+    request.silo = &silo;
+    for (int scheduling = 0; scheduling < 5; scheduling++) {
+        silo.scheduling = (Quark__Version__V1__Scheduling)scheduling;
+        CU_ASSERT_EQUAL(rule->operators_field(&request.base) != NULL, THEIRS[scheduling]);
+    }
+}
+
+static const char *operators_field(const char *mask, int scheduling)
+{
+    const struct rule *rule =
+        rules_of(&quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_UPDATE_SILO]);
+    Quark__Version__V1__UpdateSiloRequest request;
+    Quark__Version__V1__SiloInfo silo;
+    Google__Protobuf__FieldMask paths;
+    char labels[] = "labels";
+    char path[32] = "";
+    char *list[] = {labels, path};
+    quark__version__v1__update_silo_request__init(&request);
+    quark__version__v1__silo_info__init(&silo);
+    google__protobuf__field_mask__init(&paths);
+    silo.scheduling = (Quark__Version__V1__Scheduling)scheduling;
+    request.silo = &silo;
+    if (mask != NULL) {
+        strncpy(path, mask, sizeof(path) - 1);
+        paths.n_paths = path[0] == '\0' ? 0 : 2;
+        paths.paths = list;
+        request.update_mask = &paths;
+    }
+    return rule->operators_field(&request.base);
+}
+
+static void scheduling_is_the_operators_but_for_draining(void)
+{
+    enum { UNSPECIFIED, SCHEDULABLE, STAGED, CORDONED, DRAINING, UNKNOWN };
+    for (int scheduling = SCHEDULABLE; scheduling <= UNKNOWN; scheduling++) {
+        bool theirs = scheduling != DRAINING;
+        CU_ASSERT_EQUAL(operators_field(NULL, scheduling) != NULL, theirs);
+        CU_ASSERT_EQUAL(operators_field("", scheduling) != NULL, theirs);
+        CU_ASSERT_EQUAL(operators_field("scheduling", scheduling) != NULL, theirs);
+        CU_ASSERT_PTR_NULL(operators_field("status", scheduling));
+    }
+    CU_ASSERT_PTR_NULL(operators_field(NULL, UNSPECIFIED));
+    EXPECT_TEXT(operators_field("scheduling", UNSPECIFIED), "silo.scheduling");
+}
+
+static void other_services_have_theirs_and_what_nobody_knows_has_none(void)
+{
+    static const qvt_rpc_method STRANGE = {.path = "/a.B/C", .name = "C", .index = 0};
+    CU_ASSERT_EQUAL(rules_of(&grpc_health_v1_health.methods[0])->kind, RULE_OPEN);
+    CU_ASSERT_EQUAL(rules_of(&grpc_reflection_v1_server_reflection.methods[0])->kind, RULE_ANYONE);
+    CU_ASSERT_EQUAL(rules_of(&STRANGE)->kind, RULE_MISSING);
+}
+
+SUITE_MAIN("server/identity/rules", SUITE_CASE(every_method_has_a_rule),
+           SUITE_CASE(what_has_no_side_effects_is_reading_and_reading_has_none),
+           SUITE_CASE(every_request_says_what_it_is_about), SUITE_CASE(a_registration_is_about_the_silo_in_it),
+           SUITE_CASE(scheduling_is_the_operators_but_for_draining),
+           SUITE_CASE(a_rule_sees_the_actor_types_that_a_silo_offers), SUITE_CASE(only_operators_keep_a_new_silo_back),
+           SUITE_CASE(other_services_have_theirs_and_what_nobody_knows_has_none))
