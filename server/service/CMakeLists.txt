@@ -1,53 +1,36 @@
 qvt_library(qvt_service
     SOURCES
-        admit.c
         answer.c
-        find/answer_cache.c
         change_log.c
-        cluster_turns.c
         cluster.c
-        silo_conflicts.c
-        drain_check.c
-        drain_log.c
         encode.c
-        find/find.c
-        find/response.c
-        find_home.c
-        find/many_silos.c
+        handlers.c
+        metrics.c
+        page.c
+        read.c
+        service.c
+        silo_conflicts.c
+        write.c
+        find/answer_cache.c
         find/demand.c
+        find/find.c
+        find/many_silos.c
+        find/response.c
+        methods/actor_type.c
         methods/audit.c
         methods/capabilities.c
         methods/cluster.c
         methods/drain.c
+        methods/heartbeat.c
         methods/homes.c
         methods/policy.c
         methods/rollout.c
+        methods/rollout_warnings.c
         methods/silo.c
         methods/snapshot.c
-        handle_status.c
         methods/stop_check.c
-        methods/actor_type.c
-        methods/heartbeat.c
-        handlers.c
-        metrics.c
-        outages.c
-        page.c
-        read.c
-        rollout_homes.c
-        rollout_log.c
-        rollout_metrics.c
-        methods/rollout_warnings.c
-        rollout_words.c
-        service.c
-        silo_merge.c
-        silo_reasons.c
-        slow_read.c
-        stop.c
-        watch/watch.c
-        watch_callers.c
         watch/filter.c
-        watch/message.c
-        watch_step.c
         watch/grpc.c
-        write.c
+        watch/message.c
+        watch/watch.c
     LINK qvt_identity qvt_upgrade qvt_replica qvt_store qvt_server_stubs qvt_rules dep::xxhash)

@@ -37,25 +37,25 @@ size_t encode_begin(const struct encoder *encoder)
     return encoder->out->len;
 }
 
-/* Puts the head of a field before the content since the mark. Returns the length of the head. */
-static size_t insert_head(struct encoder *encoder, uint32_t field, size_t mark, size_t field_len)
+/* Puts the head of a field before the content since the offset. Returns the length of the head. */
+static size_t insert_head(struct encoder *encoder, uint32_t field, size_t offset, size_t field_len)
 {
     uint8_t head[16];
-    size_t content = encoder->out->len - mark;
+    size_t content = encoder->out->len - offset;
     encode_note(encoder, wire_put_head(encoder->out, field, field_len));
     if (encoder->status != QVT_OK) {
         return 0;
     }
-    size_t len = encoder->out->len - mark - content;
-    memcpy(head, encoder->out->data + mark + content, len);
-    memmove(encoder->out->data + mark + len, encoder->out->data + mark, content);
-    memcpy(encoder->out->data + mark, head, len);
+    size_t len = encoder->out->len - offset - content;
+    memcpy(head, encoder->out->data + offset + content, len);
+    memmove(encoder->out->data + offset + len, encoder->out->data + offset, content);
+    memcpy(encoder->out->data + offset, head, len);
     return len;
 }
 
-void encode_end(struct encoder *encoder, uint32_t field, size_t mark)
+void encode_end(struct encoder *encoder, uint32_t field, size_t offset)
 {
-    (void)insert_head(encoder, field, mark, encoder->out->len - mark);
+    (void)insert_head(encoder, field, offset, encoder->out->len - offset);
 }
 
 static void insert_copy(struct encoder *encoder, size_t at, qvt_slice bytes)
@@ -68,10 +68,10 @@ static void insert_copy(struct encoder *encoder, size_t at, qvt_slice bytes)
     }
 }
 
-void encode_end_with(struct encoder *encoder, uint32_t field, size_t mark, const struct image *image)
+void encode_end_with(struct encoder *encoder, uint32_t field, size_t offset, const struct image *image)
 {
     qvt_slice value = image_value(image);
-    size_t at = mark + insert_head(encoder, field, mark, value.len + encoder->out->len - mark);
+    size_t at = offset + insert_head(encoder, field, offset, value.len + encoder->out->len - offset);
     if (encoder->shares == NULL || value.len < SHARED_MIN) {
         insert_copy(encoder, at, value);
         return;
@@ -81,13 +81,13 @@ void encode_end_with(struct encoder *encoder, uint32_t field, size_t mark, const
     encoder->shares->bytes += value.len;
 }
 
-void encode_take_back(struct encoder *encoder, size_t mark)
+void encode_take_back(struct encoder *encoder, size_t offset)
 {
     struct encode_shares *shares = encoder->shares;
-    encoder->out->len = mark;
+    encoder->out->len = offset;
     while (shares != NULL && shares->list.len > 0) {
         const struct encode_share *last = (const void *)(shares->list.data + shares->list.len - sizeof(*last));
-        if (last->offset <= mark) {
+        if (last->offset <= offset) {
             return;
         }
         shares->bytes -= image_value(last->image).len;

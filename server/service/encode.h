@@ -34,15 +34,15 @@ void encode_bytes(struct encoder *encoder, uint32_t field, qvt_slice value);
 /* An encoded submessage, written even when empty. */
 void encode_message(struct encoder *encoder, uint32_t field, qvt_slice message);
 
-/* A submessage written in place: what is encoded between begin and end. Returns the mark for end. */
+/* A submessage written in place: what is encoded between begin and end. Returns the offset for end. */
 size_t encode_begin(const struct encoder *encoder);
-void encode_end(struct encoder *encoder, uint32_t field, size_t mark);
+void encode_end(struct encoder *encoder, uint32_t field, size_t offset);
 
-/* As encode_end, with the image's value in front of what is encoded since the mark. A long value is shared. */
-void encode_end_with(struct encoder *encoder, uint32_t field, size_t mark, const struct image *image);
+/* As encode_end, with the image's value in front of what is encoded since the offset. A long value is shared. */
+void encode_end_with(struct encoder *encoder, uint32_t field, size_t offset, const struct image *image);
 
-/* Takes back what is encoded since the mark. */
-void encode_take_back(struct encoder *encoder, size_t mark);
+/* Takes back what is encoded since the offset. */
+void encode_take_back(struct encoder *encoder, size_t offset);
 
 /* google.protobuf.Duration or Timestamp, written even when zero. */
 void encode_time_us(struct encoder *encoder, uint32_t field, int64_t us);

@@ -9,10 +9,6 @@
 qvt_status admit_request(void *self, qvt_rpc_unary *unary, const qvt_rpc_method *method, ProtobufCMessage *request,
                          qvt_error *error);
 
-/* Submits the command to the cluster's replica, and answers with the record that it made. The command borrows from the request. */
-void write_serve(struct service *service, qvt_rpc_unary *unary, const char *cluster_requested, const char *request_id,
-                 const struct command *command);
-
 #define SERVICE_HANDLER(name, message)                                                                                 \
     void name(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__##message##Request *request)
 

@@ -60,7 +60,7 @@ static void put_hex(struct encoder *encoder, const void *bytes, size_t count)
     }
 }
 
-bool page_takes(struct page *page, size_t mark, qvt_slice key)
+bool page_takes(struct page *page, size_t offset, qvt_slice key)
 {
     struct encoder *encoder = page->encoder;
     size_t len = encoder->out->len + (encoder->shares == NULL ? 0 : encoder->shares->bytes);
@@ -70,9 +70,9 @@ bool page_takes(struct page *page, size_t mark, qvt_slice key)
         page->after = key;
         return true;
     }
-    encode_take_back(encoder, mark);
+    encode_take_back(encoder, offset);
     put_hex(encoder, &page->fingerprint, FINGERPRINT_LEN);
     put_hex(encoder, page->after.data, page->after.len);
-    encode_end(encoder, ANSWER_NEXT_PAGE, mark);
+    encode_end(encoder, ANSWER_NEXT_PAGE, offset);
     return false;
 }

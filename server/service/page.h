@@ -21,8 +21,8 @@ uint64_t page_fingerprint(const struct read *read, uint64_t list);
 QVT_MUST_CHECK qvt_status page_begin(struct page *page, struct read *read, uint32_t page_size, const char *token,
                                      uint64_t fingerprint, qvt_error *error);
 
-/* Whether the entry just encoded, which began at `mark`, still belongs to the page. The first one always does. If not,
+/* Whether the entry just encoded, which began at `offset`, still belongs to the page. The first one always does. If not,
  * the entry is taken back, and next_page_token says that it comes next. */
-bool page_takes(struct page *page, size_t mark, qvt_slice key);
+bool page_takes(struct page *page, size_t offset, qvt_slice key);
 
 #endif

@@ -3,9 +3,11 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/service/slow_read.h"
+#include "server/mirror/many.h"
 
 enum { SCRATCH_KEPT = 256 * 1024 };
+
+/* ---- the begin and end of an answer ---- */
 
 /* Chooses the empty registry if nobody created the cluster, or if it is new and not loaded yet. A cluster counts as not
  * created if the last list of clusters does not have it, so the answer is as old as that list. */
@@ -45,7 +47,7 @@ static qvt_status check_min_position(const struct read *read, qvt_error *error)
                          (unsigned long long)wanted->revision);
 }
 
-static qvt_status begin(struct read *read, bool from_mirror, qvt_error *error)
+static qvt_status begin_answer(struct read *read, bool from_mirror, qvt_error *error)
 {
     struct service *service = read->service;
     QVT_TRY(cluster_look_up(service, read->plan->cluster, &read->cluster_name, &read->cluster, error));
@@ -94,14 +96,8 @@ static void reply(struct encoder *encoder, qvt_rpc_unary *unary)
     }
 }
 
-static void trim(struct buf *buf)
-{
-    if (buf->cap > SCRATCH_KEPT) {
-        buf_deinit(buf);
-    }
-}
-
-void read_end(struct read *read, qvt_rpc_unary *unary, qvt_status status, const qvt_error *error)
+/* Sends the complete answer, or the error. */
+static void end_answer(struct read *read, qvt_rpc_unary *unary, qvt_status status, const qvt_error *error)
 {
     if (status == QVT_OK) {
         reply(&read->encoder, unary);
@@ -110,22 +106,56 @@ void read_end(struct read *read, qvt_rpc_unary *unary, qvt_status status, const 
     }
 }
 
-void read_answer_now(struct service *service, qvt_rpc_unary *unary, const struct read_plan *plan, bool from_mirror)
+/* ---- answers that take several turns ---- */
+
+/* Each holds its answer as far as it is encoded. Others wait. */
+enum { UNDER_WAY_MAX = 16 };
+
+struct slow_read {
+    struct list in_service; /* in service->slow_reads or late_reads */
+    qvt_rpc_unary *unary;
+    struct read_plan plan;
+    bool from_mirror;
+    struct read read;         /* its encoder writes into the members below */
+    struct registry_pin *pin; /* NULL: it waits */
+    struct buf out;
+    struct encode_shares shares;
+};
+
+static struct slow_read *first_of(const struct list *list)
 {
-    struct read read = {.service = service, .plan = plan};
-    qvt_error error;
-    qvt_status status = begin(&read, from_mirror, &error);
-    if (status == QVT_OK) {
-        read.encoder.shares = qvt_rpc_server_call_of_unary(unary) == NULL ? NULL : &service->shares;
-        status = plan->answer(&read, plan->request, &error);
+    return LIST_ENTRY(list->next, struct slow_read, in_service);
+}
+
+static void free_slow(struct slow_read *slow)
+{
+    list_remove(&slow->in_service);
+    slow->read.cluster->reading--;
+    if (slow->pin != NULL) {
+        slow->read.service->slow_read_count--;
+        slow->read.rest->free(slow->read.rest);
     }
-    if (read.rest != NULL) {
-        slow_read_begin(&read, unary, from_mirror);
-    } else {
-        read_end(&read, unary, status, &error);
+    registry_pin_free(slow->pin);
+    buf_deinit(&slow->out);
+    buf_deinit(&slow->shares.list);
+    free(slow);
+}
+
+/* What the read has encoded lies in buffers that the next answer needs. */
+static qvt_status take_over(struct slow_read *slow)
+{
+    struct encoder *encoder = &slow->read.encoder;
+    QVT_TRY(encoder->status);
+    QVT_TRY(registry_pin_new(&slow->pin, slow->read.registry));
+    slow->read.service->slow_read_count++;
+    QVT_TRY(buf_append_slice(&slow->out, buf_slice(encoder->out)));
+    if (encoder->shares != NULL) {
+        QVT_TRY(buf_append_slice(&slow->shares.list, buf_slice(&encoder->shares->list)));
+        slow->shares.bytes = encoder->shares->bytes;
+        encoder->shares = &slow->shares;
     }
-    trim(&service->scratch);
-    trim(&service->shares.list);
+    encoder->out = &slow->out;
+    return QVT_OK;
 }
 
 qvt_status read_in_turns(struct read *read, struct read_rest *rest, qvt_error *error)
@@ -138,6 +168,149 @@ qvt_status read_in_turns(struct read *read, struct read_rest *rest, qvt_error *e
         rest->free(rest);
     }
     return status;
+}
+
+bool slow_reads_are_full(const struct service *service)
+{
+    return service->slow_read_count >= UNDER_WAY_MAX;
+}
+
+/* Takes read->rest, and what the read has encoded. If many are under way, the read begins anew when one of them has
+ * ended. */
+static void begin_slow(struct read *read, qvt_rpc_unary *unary, bool from_mirror)
+{
+    struct service *service = read->service;
+    struct slow_read *slow = malloc(sizeof(*slow));
+    if (slow == NULL) {
+        read->rest->free(read->rest);
+        answer_fail_without_memory(unary);
+        return;
+    }
+    *slow = (struct slow_read){.unary = unary, .plan = *read->plan, .from_mirror = from_mirror, .read = *read};
+    slow->plan.wire = qvt_slice_make(NULL, 0); /* a long answer is not kept */
+    slow->read.plan = &slow->plan;
+    read->cluster->reading++;
+    if (qvt_rpc_server_call_of_unary(unary) != NULL) {
+        qvt_rpc_server_call_expect_large(qvt_rpc_server_call_of_unary(unary));
+    }
+    if (slow_reads_are_full(service)) {
+        read->rest->free(read->rest);
+        list_push_back(&service->late_reads, &slow->in_service);
+        return;
+    }
+    list_push_back(&service->slow_reads, &slow->in_service);
+    if (take_over(slow) != QVT_OK) {
+        if (slow->pin == NULL) {
+            read->rest->free(read->rest);
+        }
+        free_slow(slow);
+        answer_fail_without_memory(unary);
+        return;
+    }
+    service_wake(service);
+}
+
+static void refuse(struct slow_read *slow, const qvt_error *error)
+{
+    qvt_rpc_unary *unary = slow->unary;
+    free_slow(slow);
+    answer_fail(unary, error);
+}
+
+/* Ends the read if its client has left or its deadline has passed. */
+static bool drop_unwanted(struct slow_read *slow)
+{
+    const qvt_rpc_server_call *call = qvt_rpc_server_call_of_unary(slow->unary);
+    bool is_unwanted = call != NULL && qvt_rpc_server_call_is_cancelled(call);
+    if (is_unwanted) {
+        qvt_error error;
+        (void)qvt_error_set(&error, QVT_CANCELLED, NULL, "nobody waits for the answer");
+        refuse(slow, &error);
+    }
+    return is_unwanted;
+}
+
+static void give_turn(struct slow_read *slow)
+{
+    bool is_done = false;
+    qvt_error error;
+    struct read_rest *rest = slow->read.rest;
+    if (drop_unwanted(slow)) {
+        return;
+    }
+    qvt_status status = rest->encode(rest, &slow->read, &is_done, &error);
+    if (status != QVT_OK || is_done) {
+        end_answer(&slow->read, slow->unary, status, &error);
+        free_slow(slow);
+        return;
+    }
+    list_remove(&slow->in_service);
+    list_push_back(&slow->read.service->slow_reads, &slow->in_service);
+}
+
+static void trim(struct buf *buf)
+{
+    if (buf->cap > SCRATCH_KEPT) {
+        buf_deinit(buf);
+    }
+}
+
+/* Answers the request now, or begins to. from_mirror: it reads replica_registry, not replica_view. */
+static void answer_now(struct service *service, qvt_rpc_unary *unary, const struct read_plan *plan, bool from_mirror)
+{
+    struct read read = {.service = service, .plan = plan};
+    qvt_error error;
+    qvt_status status = begin_answer(&read, from_mirror, &error);
+    if (status == QVT_OK) {
+        read.encoder.shares = qvt_rpc_server_call_of_unary(unary) == NULL ? NULL : &service->shares;
+        status = plan->answer(&read, plan->request, &error);
+    }
+    if (read.rest != NULL) {
+        begin_slow(&read, unary, from_mirror);
+    } else {
+        end_answer(&read, unary, status, &error);
+    }
+    trim(&service->scratch);
+    trim(&service->shares.list);
+}
+
+static void begin_late(struct service *service)
+{
+    struct slow_read *late = first_of(&service->late_reads);
+    if (drop_unwanted(late)) {
+        return;
+    }
+    struct read_plan plan = late->plan;
+    qvt_rpc_unary *unary = late->unary;
+    bool from_mirror = late->from_mirror;
+    free_slow(late);
+    answer_now(service, unary, &plan, from_mirror);
+}
+
+void slow_reads_turn(struct service *service)
+{
+    if (!list_is_empty(&service->late_reads) && !slow_reads_are_full(service)) {
+        begin_late(service);
+    } else if (!list_is_empty(&service->slow_reads)) {
+        give_turn(first_of(&service->slow_reads));
+    }
+    if (!list_is_empty(&service->slow_reads) || !list_is_empty(&service->late_reads)) {
+        service_wake(service);
+    }
+}
+
+static void refuse_all(struct list *reads, const qvt_error *error)
+{
+    for (struct list *node = reads->next, *next = NULL; node != reads; node = next) {
+        next = node->next;
+        refuse(LIST_ENTRY(node, struct slow_read, in_service), error);
+    }
+}
+
+void slow_reads_refuse(struct service *service, const qvt_error *error)
+{
+    refuse_all(&service->slow_reads, error);
+    refuse_all(&service->late_reads, error);
 }
 
 /* ---- waiting until the mirror is current ---- */
@@ -154,7 +327,7 @@ static void on_synced(void *data, qvt_status status, const qvt_error *error)
     struct waiting_read *waiting = data;
     waiting->cluster->reading--;
     if (status == QVT_OK) {
-        read_answer_now(waiting->cluster->service, waiting->unary, &waiting->plan, true);
+        answer_now(waiting->cluster->service, waiting->unary, &waiting->plan, true);
     } else {
         answer_fail(waiting->unary, error);
     }
@@ -195,6 +368,6 @@ void read_serve(struct service *service, qvt_rpc_unary *unary, const struct read
     if (wants_current && store_is_shared(service->options.store)) {
         answer_when_current(service, unary, plan);
     } else {
-        read_answer_now(service, unary, plan, false);
+        answer_now(service, unary, plan, false);
     }
 }

@@ -57,12 +57,13 @@ void read_serve(struct service *service, qvt_rpc_unary *unary, const struct read
  * may use the silos that it has seen, as registry_pin_new says, but nothing else that it has from the registry. */
 QVT_MUST_CHECK qvt_status read_in_turns(struct read *read, struct read_rest *rest, qvt_error *error);
 
-/* ---- for slow_read.c ---- */
+/* Whether so many reads take several turns that the next such read has to wait, and then begins anew. */
+bool slow_reads_are_full(const struct service *service);
 
-/* Answers the request now. from_mirror: as replica_registry says, not replica_view. */
-void read_answer_now(struct service *service, qvt_rpc_unary *unary, const struct read_plan *plan, bool from_mirror);
+/* Lets one of these reads encode its next part. They take turns. */
+void slow_reads_turn(struct service *service);
 
-/* Sends the complete answer, or the error. */
-void read_end(struct read *read, qvt_rpc_unary *unary, qvt_status status, const qvt_error *error);
+/* Ends all of them with the error. */
+void slow_reads_refuse(struct service *service, const qvt_error *error);
 
 #endif

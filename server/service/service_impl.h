@@ -159,12 +159,6 @@ void clusters_end_turn(struct service *service, int64_t now_us);
 /* When a cluster needs its next turn; INT64_MAX: never. */
 int64_t clusters_deadline_us(const struct service *service);
 
-/* Submits the writes that waited for the cluster to load. */
-void write_release_waiting(struct cluster *cluster);
-
-/* Ends them with the error. */
-void write_fail_waiting(struct cluster *cluster, const qvt_error *error);
-
 /* The cluster's mirror is at the change. Warns of silos that are in each other's way, and counts them. */
 void conflicts_note(struct cluster *cluster, const struct change *change);
 
@@ -176,9 +170,6 @@ void rollout_log_note(struct cluster *cluster, const struct change *change);
 
 /* Frees what rollout_log_note keeps. */
 void rollout_log_forget(struct cluster *cluster);
-
-/* A record of a drain as the answer's body, with what this tracker knows of it. cluster: NULL if nobody created it. */
-void drain_encode(struct encoder *encoder, const struct cluster *cluster, const struct image *image);
 
 /* The functions of a drains_gate, whose data is the cluster. */
 void drain_check_stop(void *data, struct open_drain *open);
@@ -195,12 +186,6 @@ bool cluster_lists_want_listing(const struct service *service);
 
 /* Answers the calls for which the store has said enough. error: fails all of them. */
 void cluster_lists_settle(struct service *service, const qvt_error *error);
-
-/* Whether it is time to tell of the outage. Nobody hears of a short one. */
-bool outage_is_news(struct outage *outage, bool fails, int64_t now_us);
-
-/* Logs if the cluster's records cannot be loaded, if the store is out of reach, and if all leases began anew. */
-void cluster_note_state(struct cluster *cluster, int64_t now_us);
 
 /* Logs that the store begins to refuse writes, such as when the disk is full, and that it takes them again. */
 void service_note_store(struct service *service);

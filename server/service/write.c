@@ -1,16 +1,10 @@
 /* A write is submitted to the replica of its cluster, and answered with position, cache_ttl, age, and the record, if
  * there is one. While a new cluster loads, its writes wait here. */
-#include "server/service/handlers.h"
+#include "server/service/write.h"
 
 #include <stdio.h>
 
 #include "server/propose/propose.h"
-#include "server/service/answer.h"
-#include "server/service/find_home.h"
-#include "server/service/find/demand.h"
-#include "server/service/methods/rollout_warnings.h"
-
-enum { ANSWER_WARNINGS = 5 }; /* of StartRolloutResponse and ControlRolloutResponse */
 
 /* How long writes wait after a new cluster could not be loaded. */
 #define WAITING_US INT64_C(4000000)
@@ -20,43 +14,37 @@ struct write {
     struct list in_cluster; /* cluster->waiting; alone once submitted */
     struct cluster *cluster;
     qvt_rpc_unary *unary;
-    const char *request_id;
     struct service_caller caller;
-    struct command command;
-    bool ends_freeze; /* for the command */
+    struct write_plan plan;
 };
 
-/* cluster: NULL if nobody created it. */
-static void encode_record(struct encoder *encoder, const struct cluster *cluster, const struct image *image)
+static void encode_record(struct encoder *encoder, const struct image *record)
 {
-    if (image != NULL && image_kind(image) == RECORD_DRAIN) {
-        drain_encode(encoder, cluster, image);
-    } else if (image != NULL) {
-        encode_message(encoder, ANSWER_BODY, image_value(image));
+    if (record != NULL) {
+        encode_message(encoder, ANSWER_BODY, image_value(record));
     }
 }
 
 static void reply(const struct write *write, const struct replica_outcome *outcome)
 {
-    struct replica *replica = write->cluster->replica;
-    struct encoder encoder = answer_begin(write->cluster->service, &outcome->position, replica_mirror_age_ms(replica));
-    if (write->command.kind == COMMAND_MOVE_ACTOR) {
-        find_home_encode_moved(&encoder, replica_registry(replica), write->command.move_actor, outcome->image);
-    } else if (write->command.kind != COMMAND_END_MOVES) {
-        encode_record(&encoder, write->cluster, outcome->image);
-    }
-    if (write->command.kind == COMMAND_DRAIN_SILO) {
-        encode_note(&encoder, buf_append_slice(encoder.out, write->command.drain_silo.checked));
-    }
-    if (write->command.kind == COMMAND_START_ROLLOUT && outcome->image != NULL) {
-        rollout_warn_of_start(&encoder, ANSWER_WARNINGS, replica_registry(replica), finds_demand(write->cluster),
-                              image_message(outcome->image));
-    }
-    if (write->command.kind == COMMAND_CONTROL_ROLLOUT && outcome->image != NULL) {
-        rollout_warn_of_control(&encoder, ANSWER_WARNINGS, replica_registry(replica), image_message(outcome->image),
-                                (int)write->command.control_rollout->action, write->ends_freeze);
+    const struct cluster *cluster = write->cluster;
+    struct encoder encoder =
+        answer_begin(cluster->service, &outcome->position, replica_mirror_age_ms(cluster->replica));
+    if (write->plan.answer == NULL) {
+        encode_record(&encoder, outcome->image);
+    } else {
+        write->plan.answer(&encoder, cluster, &write->plan.command, outcome->image);
     }
     answer_end(&encoder, write->unary);
+}
+
+static void refuse(const struct service *service, qvt_rpc_unary *unary, const struct write_plan *plan,
+                   const qvt_error *error)
+{
+    if (plan->on_refused != NULL) {
+        plan->on_refused(service, &plan->command, error);
+    }
+    answer_fail(unary, error);
 }
 
 static void describe_caller(const struct service *service, qvt_rpc_unary *unary, struct service_caller *out)
@@ -80,23 +68,10 @@ static void log_outcome(const struct write *write, const struct replica_outcome 
     }
     char id[CALL_ID_TEXT_MAX];
     call_id_text(id, write->unary->carrier->name, write->unary->id);
-    log_write(log, LOG_DEBUG, "write", log_text("call", id), log_text("request_id", write->request_id),
+    log_write(log, LOG_DEBUG, "write", log_text("call", id), log_text("request_id", write->plan.request_id),
               log_text("cluster", write->cluster->name), log_uint("revision", outcome->position.revision),
               log_text("code", qvt_status_name(outcome->status)),
               log_optional(TRACE_HEADER, qvt_slice_text(write->caller.trace.parent)));
-}
-
-/* A silo that holds such a number cannot register, and its operators look for the reason here. */
-static void refuse(const struct service *service, qvt_rpc_unary *unary, const struct command *command,
-                   const qvt_error *error)
-{
-    if (command->kind == COMMAND_REGISTER_SILO && strcmp(error->field, "held.incarnation") == 0) {
-        const Quark__Version__V1__RegisterSiloRequest *request = command->register_silo;
-        log_write(service->options.log, LOG_WARN, "incarnation refused",
-                  log_text("cluster", request->cluster[0] == '\0' ? "default" : request->cluster),
-                  log_text("silo_id", request->silo->silo_id), log_text("why", error->message));
-    }
-    answer_fail(unary, error);
 }
 
 static void on_outcome(void *data, const struct replica_outcome *outcome)
@@ -113,7 +88,7 @@ static void on_outcome(void *data, const struct replica_outcome *outcome)
     if (outcome->status == QVT_OK) {
         reply(write, outcome);
     } else {
-        refuse(cluster->service, write->unary, &write->command, outcome->error);
+        refuse(cluster->service, write->unary, &write->plan, outcome->error);
     }
 }
 
@@ -122,7 +97,7 @@ static void on_baseline(void *data, qvt_status status)
 {
     struct write *write = data;
     (void)status;
-    replica_submit(write->cluster->replica, &write->command, on_outcome, write);
+    replica_submit(write->cluster->replica, &write->plan.command, on_outcome, write);
 }
 
 static void submit(struct write *write)
@@ -135,14 +110,11 @@ static void submit(struct write *write)
         return;
     }
     cluster->submitted++;
-    write->command.witness = &upgrade_rollouts(cluster->upgrade)->witness;
-    if (write->command.kind == COMMAND_CONTROL_ROLLOUT) {
-        write->command.ends_freeze = &write->ends_freeze;
-    }
-    if (write->command.kind == COMMAND_START_ROLLOUT) {
+    write->plan.command.witness = &upgrade_rollouts(cluster->upgrade)->witness;
+    if (write->plan.needs_baseline) {
         exchange_ask(&upgrade_calls(cluster->upgrade)->baseline.exchange, on_baseline, write);
     } else {
-        replica_submit(cluster->replica, &write->command, on_outcome, write);
+        replica_submit(cluster->replica, &write->plan.command, on_outcome, write);
     }
 }
 
@@ -168,7 +140,7 @@ void write_fail_waiting(struct cluster *cluster, const qvt_error *error)
 }
 
 /* Whether the command creates the cluster. If it is refused or changes nothing, it is answered here. */
-static bool creates_cluster(struct service *service, qvt_rpc_unary *unary, const struct command *command)
+static bool creates_cluster(struct service *service, qvt_rpc_unary *unary, const struct write_plan *plan)
 {
     struct batch *batch = NULL;
     struct proposal proposal;
@@ -178,14 +150,14 @@ static bool creates_cluster(struct service *service, qvt_rpc_unary *unary, const
         return false;
     }
     bool creates = false;
-    if (batch_propose(batch, command, store_wall_us(service->options.store), service->options.entropy, &proposal,
+    if (batch_propose(batch, &plan->command, store_wall_us(service->options.store), service->options.entropy, &proposal,
                       &error) != QVT_OK) {
-        refuse(service, unary, command, &error);
+        refuse(service, unary, plan, &error);
     } else {
         creates = proposal.change != NULL;
         if (!creates) {
             struct encoder encoder = answer_begin(service, registry_head(service->empty), 0);
-            encode_record(&encoder, NULL, proposal.image);
+            encode_record(&encoder, proposal.image);
             answer_end(&encoder, unary);
         }
         proposal_deinit(&proposal);
@@ -194,19 +166,18 @@ static bool creates_cluster(struct service *service, qvt_rpc_unary *unary, const
     return creates;
 }
 
-void write_serve(struct service *service, qvt_rpc_unary *unary, const char *cluster_requested, const char *request_id,
-                 const struct command *command)
+void write_serve(struct service *service, qvt_rpc_unary *unary, const struct write_plan *plan)
 {
     qvt_error error;
     const char *name = NULL;
     struct cluster *cluster = NULL;
-    if (cluster_look_up(service, cluster_requested, &name, &cluster, &error) != QVT_OK) {
+    if (cluster_look_up(service, plan->cluster, &name, &cluster, &error) != QVT_OK) {
         answer_fail(unary, &error);
         return;
     }
     /* If others write the store too, only the store knows who created the cluster. */
     bool ours = !store_is_shared(service->options.store);
-    if (cluster == NULL && ours && !creates_cluster(service, unary, command)) {
+    if (cluster == NULL && ours && !creates_cluster(service, unary, plan)) {
         return;
     }
     if (cluster_open(service, name, CLUSTER_WRITE, &cluster, &error) != QVT_OK) {
@@ -218,10 +189,10 @@ void write_serve(struct service *service, qvt_rpc_unary *unary, const char *clus
         answer_fail_without_memory(unary);
         return;
     }
-    *write = (struct write){.cluster = cluster, .unary = unary, .request_id = request_id, .command = *command};
+    *write = (struct write){.cluster = cluster, .unary = unary, .plan = *plan};
     list_init(&write->in_cluster);
     describe_caller(service, unary, &write->caller);
-    write->command.traceparent = write->caller.trace.parent;
+    write->plan.command.traceparent = write->caller.trace.parent;
     if (!cluster->known_empty || replica_ready(cluster->replica, NULL) == QVT_OK) {
         submit(write);
         return;
@@ -231,64 +202,4 @@ void write_serve(struct service *service, qvt_rpc_unary *unary, const char *clus
     }
     list_push_back(&cluster->waiting, &write->in_cluster);
     service_wake(service);
-}
-
-SERVICE_HANDLER(handle_register_silo, RegisterSilo)
-{
-    const struct command command = {.kind = COMMAND_REGISTER_SILO, .register_silo = request};
-    write_serve(self, unary, request->cluster, request->request_id, &command);
-}
-
-SERVICE_HANDLER(handle_register_silo_versions, RegisterSiloVersions)
-{
-    const struct command command = {.kind = COMMAND_REGISTER_VERSIONS, .register_versions = request};
-    write_serve(self, unary, request->cluster, request->request_id, &command);
-}
-
-SERVICE_HANDLER(handle_update_silo, UpdateSilo)
-{
-    const struct command command = {.kind = COMMAND_UPDATE_SILO, .update_silo = request};
-    write_serve(self, unary, request->cluster, request->request_id, &command);
-}
-
-SERVICE_HANDLER(handle_unregister_silo, UnregisterSilo)
-{
-    const struct command command = {.kind = COMMAND_UNREGISTER_SILO, .unregister_silo = request};
-    write_serve(self, unary, request->cluster, request->request_id, &command);
-}
-
-SERVICE_HANDLER(handle_set_policy, SetPolicy)
-{
-    const struct command command = {.kind = COMMAND_SET_POLICY, .set_policy = request};
-    write_serve(self, unary, request->cluster, request->request_id, &command);
-}
-
-SERVICE_HANDLER(handle_delete_policy, DeletePolicy)
-{
-    const struct command command = {.kind = COMMAND_DELETE_POLICY, .delete_policy = request};
-    write_serve(self, unary, request->cluster, request->request_id, &command);
-}
-
-SERVICE_HANDLER(handle_delete_cluster, DeleteCluster)
-{
-    const struct command command = {.kind = COMMAND_DELETE_CLUSTER, .delete_cluster = request};
-    write_serve(self, unary, request->cluster, "", &command);
-}
-
-SERVICE_HANDLER(handle_restore_snapshot, RestoreSnapshot)
-{
-    const struct command command = {.kind = COMMAND_RESTORE_SNAPSHOT, .restore_snapshot = request};
-    write_serve(self, unary, request->cluster, "", &command);
-}
-
-SERVICE_HANDLER(handle_resume_expiry, ResumeExpiry)
-{
-    const struct command command = {.kind = COMMAND_RESUME_ON_REQUEST, .resume_expiry = request};
-    write_serve(self, unary, request->cluster, request->request_id, &command);
-}
-
-SERVICE_HANDLER(handle_set_state_floor, SetStateFloor)
-{
-    const struct command command = {.kind = COMMAND_SET_STATE_FLOOR, .set_state_floor = request};
-    write_serve(self, unary, request->cluster, request->request_id, &command);
 }

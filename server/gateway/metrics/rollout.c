@@ -1,5 +1,5 @@
 #include "server/gateway/metrics/metrics.h"
-#include "server/service/rollout_metrics.h"
+#include "server/service/metrics.h"
 
 /* The labels that name the rollout of a type. */
 #define ROLLOUT_LABELS(type)                                                                                           \

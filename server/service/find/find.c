@@ -1,8 +1,6 @@
 /* A find has four steps: decode the request, admit the caller, place, encode. For JSON the gateway takes the first two.
  *
  * An answer to a gRPC request is kept for the request's bytes until the cluster changes. Most finds end there. */
-#include "server/service/handlers.h"
-
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -10,11 +8,13 @@
 #include "qvt/rpc/message.h"
 #include "rules/placement_request.h"
 #include "server/identity/guard.h"
-#include "server/service/find/response.h"
-#include "server/service/find_home.h"
-#include "server/service/find/many_silos.h"
+#include "server/mirror/homes.h"
+#include "server/mirror/many.h"
 #include "server/service/find/demand.h"
-#include "server/service/slow_read.h"
+#include "server/service/find/many_silos.h"
+#include "server/service/find/response.h"
+#include "server/service/handlers.h"
+#include "server/service/read.h"
 
 typedef Quark__Version__V1__FindCompatibleSilosRequest find_request;
 
@@ -122,6 +122,36 @@ static void encode(struct encoder *encoder, const struct choice *choice, bool ex
         encode_dropped(encoder, choice);
     }
     encode_uint(encoder, FIND_OTHER_VERSION, choice->other_version);
+}
+
+/* ---- an actor with a home ---- */
+
+/* Answers a find with the holder of the actor's slot. NOT_FOUND, and nothing is encoded: the request names no actor,
+ * or the type has no homes. NO_MEMORY, DATA_LOSS. */
+static qvt_status find_home(struct read *read, const find_request *request, const struct placement_question *question)
+{
+    if (request->actor_id[0] == '\0' || !registry_has_homes(read->registry)) {
+        return QVT_NOT_FOUND;
+    }
+    qvt_slice actor_type = qvt_slice_text(request->actor_type);
+    uint32_t index = rollout_slot(actor_type, qvt_slice_text(request->actor_id));
+    struct placement_candidate candidate;
+    struct home_slot slot;
+    QVT_TRY(registry_home(read->registry, actor_type, index, &slot));
+    const struct registry_silo *silo = registry_silo_with(read->registry, slot.holder);
+    const struct registry_version *version =
+        silo == NULL ? NULL : registry_candidate(read->registry, silo, actor_type, &candidate);
+    bool is_known = version != NULL;
+    enum placement_empty empty = home_judge(question, is_known ? &candidate : NULL);
+    encode_uint(&read->encoder, FIND_EMPTY_REASON, empty);
+    if (is_known && empty == PLACEMENT_EMPTY_UNSPECIFIED) {
+        find_encode_chosen(&read->encoder, silo, version);
+    } else if (is_known && request->explain) {
+        find_encode_dropped(&read->encoder, silo, version,
+                            empty == PLACEMENT_NO_HOME ? PLACEMENT_DROP_DEAD : PLACEMENT_DROP_VERSION);
+    }
+    find_encode_home(&read->encoder, FIND_HOME, read->registry, index, &slot);
+    return QVT_OK;
 }
 
 /* ---- the cache of answers ---- */

@@ -5,8 +5,83 @@
 #include "base/arena.h"
 #include "base/check.h"
 #include "server/mirror/many.h"
+#include "server/mirror/registry.h"
 #include "server/service/find/response.h"
-#include "server/service/silo_merge.h"
+
+/* ---- merging sorted lists of silos ---- */
+
+/* A list of silos in order of ids, and what its owner knows it by. */
+struct silo_list {
+    const struct registry_silo *const *at;
+    const struct registry_silo *const *end;
+    size_t group_index;
+};
+
+/* A heap: the run whose first silo has the lowest id is at 0. The owner gives the room, for as many runs as are added. */
+struct silo_merge {
+    struct silo_list *lists;
+    size_t count;
+};
+
+static bool is_before(const struct silo_list *a, const struct silo_list *b)
+{
+    return qvt_slice_compare((*a->at)->id, (*b->at)->id) < 0;
+}
+
+static void swap(struct silo_list *a, struct silo_list *b)
+{
+    struct silo_list held = *a;
+    *a = *b;
+    *b = held;
+}
+
+/* An empty list is left out. */
+static void silo_merge_add(struct silo_merge *merge, struct silo_list list)
+{
+    if (list.at == list.end) {
+        return;
+    }
+    size_t at = merge->count++;
+    merge->lists[at] = list;
+    while (at > 0 && is_before(&merge->lists[at], &merge->lists[(at - 1) / 2])) {
+        swap(&merge->lists[at], &merge->lists[(at - 1) / 2]);
+        at = (at - 1) / 2;
+    }
+}
+
+static void sink_first(struct silo_merge *merge)
+{
+    size_t at = 0;
+    for (;;) {
+        size_t least = at;
+        for (size_t child = 2 * at + 1; child <= 2 * at + 2 && child < merge->count; child++) {
+            least = is_before(&merge->lists[child], &merge->lists[least]) ? child : least;
+        }
+        if (least == at) {
+            return;
+        }
+        swap(&merge->lists[at], &merge->lists[least]);
+        at = least;
+    }
+}
+
+/* The silo with the lowest id, and the group that it is from. NULL: none is left. */
+static const struct registry_silo *silo_merge_next(struct silo_merge *merge, size_t *group_index)
+{
+    if (merge->count == 0) {
+        return NULL;
+    }
+    struct silo_list *first = &merge->lists[0];
+    const struct registry_silo *silo = *first->at++;
+    *group_index = first->group_index;
+    if (first->at == first->end) {
+        *first = merge->lists[--merge->count];
+    }
+    sink_first(merge);
+    return silo;
+}
+
+/* ---- groups ---- */
 
 /* The silos of a registry_group, and what was decided for all of them. */
 struct group {
@@ -127,8 +202,8 @@ static qvt_status prepare(struct many *many, const struct read *read, const stru
     QVT_TRY(judge(many, read, question, actor_type, &judged));
     many->left = question->limit == 0 ? UINT32_MAX : question->limit;
     many->groups = arena_alloc(&many->memory, judged.count * sizeof(*many->groups));
-    many->merge.runs = arena_alloc(&many->memory, judged.count * sizeof(*many->merge.runs));
-    if (many->groups == NULL || many->merge.runs == NULL) {
+    many->merge.lists = arena_alloc(&many->memory, judged.count * sizeof(*many->merge.lists));
+    if (many->groups == NULL || many->merge.lists == NULL) {
         return QVT_NO_MEMORY;
     }
     QVT_TRY(add_chosen(many, &judged, question));
@@ -150,14 +225,14 @@ static void load_rank(struct many *many)
     }
 }
 
-static const struct registry_silo *next_chosen(struct many *many, size_t *number)
+static const struct registry_silo *next_chosen(struct many *many, size_t *group_index)
 {
     if (many->left == 0) {
         return NULL;
     }
     load_rank(many);
     many->left--;
-    return silo_merge_next(&many->merge, number);
+    return silo_merge_next(&many->merge, group_index);
 }
 
 /* All silos that were not chosen come now, in order of their ids, so that the same question has the same answer on every
@@ -176,19 +251,19 @@ static void begin_to_explain(struct many *many)
 /* False: it was the last one. */
 static bool encode_silo(struct many *many, struct encoder *encoder)
 {
-    size_t number = 0;
-    const struct registry_silo *silo = many->is_explaining ? NULL : next_chosen(many, &number);
+    size_t group_index = 0;
+    const struct registry_silo *silo = many->is_explaining ? NULL : next_chosen(many, &group_index);
     if (silo != NULL) {
-        find_encode_chosen(encoder, silo, &many->groups[number].version);
+        find_encode_chosen(encoder, silo, &many->groups[group_index].version);
         return true;
     }
     if (!many->is_explaining) {
         encode_uint(encoder, FIND_EMPTY_REASON, many->empty);
         begin_to_explain(many);
     }
-    silo = many->explain ? silo_merge_next(&many->merge, &number) : NULL;
+    silo = many->explain ? silo_merge_next(&many->merge, &group_index) : NULL;
     if (silo != NULL) {
-        find_encode_dropped(encoder, silo, &many->groups[number].version, many->groups[number].drop);
+        find_encode_dropped(encoder, silo, &many->groups[group_index].version, many->groups[group_index].drop);
     } else {
         encode_uint(encoder, FIND_OTHER_VERSION, many->other_version);
     }

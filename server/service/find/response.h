@@ -2,15 +2,25 @@
 #ifndef QVT_SERVER_SERVICE_FIND_RESPONSE_H
 #define QVT_SERVER_SERVICE_FIND_RESPONSE_H
 
+#include "rules/home.h"
 #include "server/mirror/registry.h"
 #include "server/service/encode.h"
 
 /* Fields of FindCompatibleSilosResponse. */
 enum { FIND_SILOS = 4, FIND_EMPTY_REASON = 5, FIND_DROPPED = 6, FIND_OTHER_VERSION = 7, FIND_HOME = 8 };
 
+/* A silo that the answer offers, and one that `explain` lists as dropped. */
 void find_encode_chosen(struct encoder *encoder, const struct registry_silo *silo,
                         const struct registry_version *version);
 void find_encode_dropped(struct encoder *encoder, const struct registry_silo *silo,
                          const struct registry_version *version, enum placement_drop drop);
+
+/* The Home of the slot with this index, as field `field`. */
+void find_encode_home(struct encoder *encoder, uint32_t field, const struct registry *registry, uint32_t index,
+                      const struct home_slot *slot);
+
+/* The id of the silo with this incarnation, if one is on record. */
+void find_encode_silo_id(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                         uint64_t incarnation);
 
 #endif

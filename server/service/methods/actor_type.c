@@ -1,11 +1,11 @@
-#include "server/service/handlers.h"
-
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "server/service/find/demand.h"
-#include "server/service/page.h"
+#include "server/service/handlers.h"
 #include "server/service/methods/stop_check.h"
+#include "server/service/page.h"
+#include "server/service/write.h"
 #include "server/upgrade/versions.h"
 
 /* Fields of ListVersionsResponse and ActorTypeVersion (proto/quark/version/v1/version_tracker.proto). */
@@ -31,7 +31,7 @@ struct listing {
 
 static void encode_version(struct encoder *encoder, qvt_slice actor_type, const struct version *version)
 {
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     encode_bytes(encoder, VERSION_ACTOR_TYPE, actor_type);
     encode_bytes(encoder, VERSION_TEXT, version->text);
     encode_uint(encoder, VERSION_STATE, version->state);
@@ -41,7 +41,7 @@ static void encode_version(struct encoder *encoder, qvt_slice actor_type, const 
     for (size_t i = 0; i < version->caller_count; i++) {
         stop_encode_caller(encoder, VERSION_CALLERS, &version->callers[i]);
     }
-    encode_end(encoder, ANSWER_BODY, mark);
+    encode_end(encoder, ANSWER_BODY, offset);
 }
 
 /* ---- pages ---- */
@@ -87,9 +87,9 @@ static qvt_status list_type(struct listing *listing, qvt_slice actor_type, qvt_s
             continue;
         }
         QVT_TRY(make_key(listing, actor_type, version, &key));
-        size_t mark = encode_begin(encoder);
+        size_t offset = encode_begin(encoder);
         encode_version(encoder, actor_type, version);
-        *is_full = !page_takes(&listing->page, mark, key);
+        *is_full = !page_takes(&listing->page, offset, key);
     }
     return QVT_OK;
 }
@@ -173,4 +173,29 @@ static qvt_status list_versions(struct read *read, const void *message, qvt_erro
 SERVICE_HANDLER(handle_list_versions, ListVersions)
 {
     read_serve(self, unary, &READ_PLAN(request, list_versions));
+}
+
+/* ---- the state of a type ---- */
+
+static qvt_status get_state(struct read *read, const void *message, qvt_error *error)
+{
+    const Quark__Version__V1__GetActorTypeStateRequest *request = message;
+    qvt_slice actor_type = qvt_slice_text(request->actor_type);
+    QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
+    const struct registry_type_state *state = registry_type_state(read->registry, actor_type);
+    if (state != NULL) {
+        encode_message(&read->encoder, ANSWER_BODY, image_value(state->image));
+    }
+    return QVT_OK;
+}
+
+SERVICE_HANDLER(handle_get_actor_type_state, GetActorTypeState)
+{
+    read_serve(self, unary, &READ_PLAN(request, get_state));
+}
+
+SERVICE_HANDLER(handle_set_state_floor, SetStateFloor)
+{
+    const struct command command = {.kind = COMMAND_SET_STATE_FLOOR, .set_state_floor = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
 }

@@ -1,10 +1,9 @@
 /* The audit log, and what the tracker remembers of an actor type. */
-#include "server/service/handlers.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "base/check.h"
+#include "server/service/handlers.h"
 #include "server/service/page.h"
 
 enum { LIST_OF_AUDIT_ENTRIES = 9 };
@@ -22,9 +21,9 @@ static qvt_status list_entries(struct read *read, const void *message, qvt_error
     }
     const struct image *entry = registry_record_after(read->registry, RECORD_AUDIT, page.after);
     while (entry != NULL && image_kind(entry) == RECORD_AUDIT) {
-        size_t mark = encode_begin(&read->encoder);
+        size_t offset = encode_begin(&read->encoder);
         encode_message(&read->encoder, ANSWER_BODY, image_value(entry));
-        if (!page_takes(&page, mark, image_key(entry))) {
+        if (!page_takes(&page, offset, image_key(entry))) {
             break;
         }
         entry = registry_record_after(read->registry, RECORD_AUDIT, image_key(entry));
@@ -32,24 +31,7 @@ static qvt_status list_entries(struct read *read, const void *message, qvt_error
     return QVT_OK;
 }
 
-static qvt_status get_state(struct read *read, const void *message, qvt_error *error)
-{
-    const Quark__Version__V1__GetActorTypeStateRequest *request = message;
-    qvt_slice actor_type = qvt_slice_text(request->actor_type);
-    QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
-    const struct registry_type_state *state = registry_type_state(read->registry, actor_type);
-    if (state != NULL) {
-        encode_message(&read->encoder, ANSWER_BODY, image_value(state->image));
-    }
-    return QVT_OK;
-}
-
 SERVICE_HANDLER(handle_list_audit_entries, ListAuditEntries)
 {
     read_serve(self, unary, &READ_PLAN(request, list_entries));
-}
-
-SERVICE_HANDLER(handle_get_actor_type_state, GetActorTypeState)
-{
-    read_serve(self, unary, &READ_PLAN(request, get_state));
 }

@@ -1,19 +1,19 @@
-#include "server/service/handlers.h"
-
 #include "base/check.h"
 #include "rules/capabilities.h"
+#include "server/service/handlers.h"
 #include "server/service/page.h"
+#include "server/service/write.h"
 
 /* Fields of SiloCapabilities. */
 enum { CAPABILITIES_SILO_ID = 1, CAPABILITIES_INCARNATION = 2, CAPABILITIES_VERSIONS = 3 };
 
 static void encode_capabilities(struct encoder *encoder, const struct registry_silo *silo)
 {
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     encode_bytes(encoder, CAPABILITIES_SILO_ID, silo->id);
     encode_uint(encoder, CAPABILITIES_INCARNATION, silo->incarnation);
     encode_note(encoder, registry_silo_append_versions(silo, CAPABILITIES_VERSIONS, encoder->out));
-    encode_end(encoder, ANSWER_BODY, mark);
+    encode_end(encoder, ANSWER_BODY, offset);
 }
 
 /* The silo, which must have versions. */
@@ -41,9 +41,9 @@ static qvt_status list_capabilities(struct read *read, const void *message, qvt_
     QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, 1), error));
     const struct registry_silo *silo = registry_capable_after(read->registry, page.after);
     for (; silo != NULL; silo = registry_capable_next(silo)) {
-        size_t mark = encode_begin(&read->encoder);
+        size_t offset = encode_begin(&read->encoder);
         encode_capabilities(&read->encoder, silo);
-        if (!page_takes(&page, mark, silo->id)) {
+        if (!page_takes(&page, offset, silo->id)) {
             break;
         }
     }
@@ -79,4 +79,10 @@ SERVICE_HANDLER(handle_list_silo_capabilities, ListSiloCapabilities)
 SERVICE_HANDLER(handle_get_actor_type_version, GetActorTypeVersion)
 {
     read_serve(self, unary, &READ_PLAN(request, get_version));
+}
+
+SERVICE_HANDLER(handle_register_silo_versions, RegisterSiloVersions)
+{
+    const struct command command = {.kind = COMMAND_REGISTER_VERSIONS, .register_versions = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
 }

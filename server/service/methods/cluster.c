@@ -1,9 +1,13 @@
-#include "server/service/handlers.h"
-
 #include "base/check.h"
 #include "server/identity/guard.h"
 #include "server/mirror/cluster_info.h"
+#include "server/service/handlers.h"
+#include "server/service/methods/rollout_warnings.h"
 #include "server/service/page.h"
+#include "server/service/read.h"
+#include "server/service/write.h"
+
+/* ---- ListClusters ---- */
 
 enum { LIST_OF_CLUSTERS = 9 }; /* page_fingerprint */
 
@@ -33,9 +37,9 @@ static void encode_cluster(struct encoder *encoder, const struct cluster *cluste
         .now_us = store_wall_us(cluster->service->options.store),
         .age_ms = replica_mirror_age_ms(cluster->replica),
     };
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     encode_note(encoder, cluster_info_encode(registry, &info, encoder->out));
-    encode_end(encoder, ANSWER_BODY, mark);
+    encode_end(encoder, ANSWER_BODY, offset);
 }
 
 static void answer_list(struct service *service, qvt_rpc_unary *unary, const list_request *request)
@@ -57,9 +61,9 @@ static void answer_list(struct service *service, qvt_rpc_unary *unary, const lis
             !may_read(service, unary->caller, cluster->name)) {
             continue;
         }
-        size_t mark = encode_begin(&read.encoder);
+        size_t offset = encode_begin(&read.encoder);
         encode_cluster(&read.encoder, cluster);
-        if (!page_takes(&page, mark, name)) {
+        if (!page_takes(&page, offset, name)) {
             break;
         }
     }
@@ -134,4 +138,78 @@ SERVICE_HANDLER(handle_list_clusters, ListClusters)
     *waiting = (struct waiting_list){.unary = unary, .request = request, .listing = service->listings + 1};
     list_push_back(&service->cluster_lists, &waiting->link);
     service_wake(service);
+}
+
+/* ---- GetClusterStatus ---- */
+
+/* Fields of GetClusterStatusResponse and StatusCount. */
+enum {
+    STATUS_SILOS = 4,
+    STATUS_SUSPECT = 5,
+    STATUS_UNHEALTHY = 6,
+    STATUS_ACTOR_TYPES = 7,
+    STATUS_POLICIES = 8,
+    STATUS_EXPIRY_PAUSED = 9,
+    STATUS_EXPIRY_PAUSE = 10,
+    STATUS_EXPIRY_PAUSE_LEFT = 11,
+    STATUS_WARNINGS = 12,
+    COUNT_STATUS = 1,
+    COUNT_SILOS = 2
+};
+
+static void encode_rest(struct read *read)
+{
+    struct replica_rest rest = {.reason = REPLICA_REST_NONE};
+    if (read->cluster != NULL) {
+        rest = replica_rest(read->cluster->replica);
+    }
+    encode_uint(&read->encoder, STATUS_EXPIRY_PAUSE, rest.reason);
+    if (rest.left_us > 0) {
+        encode_time_us(&read->encoder, STATUS_EXPIRY_PAUSE_LEFT, rest.left_us);
+    }
+}
+
+static qvt_status get_status(struct read *read, const void *message, qvt_error *error)
+{
+    struct encoder *encoder = &read->encoder;
+    const struct registry_counts *counts = registry_counts(read->registry);
+    (void)message;
+    (void)error;
+    for (uint32_t status = PLACEMENT_JOINING; status <= PLACEMENT_DEAD; status++) {
+        size_t offset = encode_begin(encoder);
+        encode_uint(encoder, COUNT_STATUS, status);
+        encode_uint(encoder, COUNT_SILOS, counts->silos_by_status[status]);
+        encode_end(encoder, STATUS_SILOS, offset);
+    }
+    encode_uint(encoder, STATUS_SUSPECT, counts->suspect);
+    encode_uint(encoder, STATUS_UNHEALTHY, counts->unhealthy);
+    encode_uint(encoder, STATUS_ACTOR_TYPES, counts->actor_types);
+    encode_uint(encoder, STATUS_POLICIES, counts->policies);
+    encode_uint(encoder, STATUS_EXPIRY_PAUSED, counts->expiry_paused);
+    encode_rest(read);
+    rollout_warn_of_types(encoder, STATUS_WARNINGS, read->registry);
+    return QVT_OK;
+}
+
+SERVICE_HANDLER(handle_get_cluster_status, GetClusterStatus)
+{
+    read_serve(self, unary, &READ_PLAN(request, get_status));
+}
+
+/* ---- writes ---- */
+
+SERVICE_HANDLER(handle_resume_expiry, ResumeExpiry)
+{
+    const struct command command = {.kind = COMMAND_RESUME_ON_REQUEST, .resume_expiry = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
+}
+
+SERVICE_HANDLER(handle_delete_cluster, DeleteCluster)
+{
+    const struct write_plan plan = {
+        .cluster = request->cluster,
+        .request_id = "",
+        .command = {.kind = COMMAND_DELETE_CLUSTER, .delete_cluster = request},
+    };
+    write_serve(self, unary, &plan);
 }

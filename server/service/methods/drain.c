@@ -1,45 +1,145 @@
-#include "server/service/handlers.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/service/drain_check.h"
+#include "base/utf8.h"
+#include "server/service/find/demand.h"
+#include "server/service/handlers.h"
+#include "server/service/methods/stop_check.h"
 #include "server/service/page.h"
+#include "server/service/write.h"
 
 enum { SILO_ID_MAX = 128 };
 
 /* Of DrainSiloResponse (proto/quark/version/v1/version_tracker.proto). */
 enum { DRAIN_RESULT = 5, DRAIN_ROWS = 6, DRAIN_WARNINGS = 7 };
 
+/* ---- the stop check of a silo that is to drain ---- */
+
+enum { ROWS_NAMED = 3, CALLERS_NAMED = 3 };
+
+/* As stop_judge, for the stop of this silo. */
+static qvt_status judge_stop(struct stop_check *out, const struct cluster *cluster, const qvt_slice *silo_id,
+                             qvt_error *error)
+{
+    struct stop_plan plan = {
+        .registry = replica_registry(cluster->replica), .silo_ids = silo_id, .silo_count = 1, .looks_for_need = true};
+    return stop_judge(out, cluster, &plan, error);
+}
+
+/* `"OrderActor" 1.0.0 for web-1, web-2` */
+static qvt_status describe_question(const struct stop_check *check, const struct stop_row *row, struct buf *out)
+{
+    qvt_slice version = row->version.len > 0 ? row->version : row->range;
+    QVT_TRY(buf_printf(out, "\"%.*s\"%s%.*s", (int)row->actor_type.len, (const char *)row->actor_type.data,
+                       version.len == 0 ? "" : " ", (int)version.len, (const char *)version.data));
+    for (size_t i = 0; i < row->caller_count && i < CALLERS_NAMED; i++) {
+        qvt_slice name = check->callers[row->first_caller + i].name;
+        if (name.len > 0) {
+            QVT_TRY(buf_printf(out, "%s%.*s", i == 0 ? " for " : ", ", (int)name.len, (const char *)name.data));
+        }
+    }
+    return row->caller_count > CALLERS_NAMED ? buf_printf(out, " and others") : QVT_OK;
+}
+
+static qvt_status describe_row(const struct stop_check *check, size_t index, struct buf *out)
+{
+    const struct stop_row *row = &check->rows[index];
+    QVT_TRY(buf_printf(out, "%s", index == 0 ? "" : "; "));
+    if (row->cause != STOP_CAUSE_QUESTION) {
+        return stop_describe_cause(row, out);
+    }
+    if (index == 0 || check->rows[index - 1].cause != STOP_CAUSE_QUESTION) {
+        QVT_TRY(buf_printf(out, "callers would have no silo left: "));
+    }
+    return describe_question(check, row, out);
+}
+
+static qvt_status describe_rows(const struct stop_check *check, struct buf *out)
+{
+    size_t blocked = 0;
+    for (size_t i = 0; i < check->row_count && check->rows[i].result == STOP_BLOCKED; i++) {
+        if (blocked++ < ROWS_NAMED) {
+            QVT_TRY(describe_row(check, i, out));
+        }
+    }
+    return blocked > ROWS_NAMED ? buf_printf(out, "; and %zu more", blocked - ROWS_NAMED) : QVT_OK;
+}
+
+/* Writes why the check is BLOCKED, as far as there is room. */
+static void describe_blocked(const struct stop_check *check, char out[OPEN_DRAIN_WHY_MAX])
+{
+    struct buf text = BUF_INIT;
+    const char *rows = "the stop check says BLOCKED";
+    if (describe_rows(check, &text) == QVT_OK && buf_append_byte(&text, 0) == QVT_OK) {
+        rows = (const char *)text.data;
+    }
+    utf8_show(qvt_slice_text(rows), UTF8_ONE_LINE, out, OPEN_DRAIN_WHY_MAX);
+    buf_deinit(&text);
+}
+
+/* Whether a caller may still need the silo, although the tracker does not know the caller any more. Another silo of the same
+ * version could serve that caller, whatever it asked. */
+static bool may_have_lost_caller(const struct cluster *cluster, const struct registry_drain *drain,
+                                 const struct stop_check *check)
+{
+    struct demand *demand = upgrade_demand(cluster->upgrade);
+    return drain->needed && check->is_last_of_version && drain->started_at_us < check->counted_since_us &&
+           !demand_is_known(demand, demand_now_us(demand));
+}
+
+/* Without memory for the check, the silo waits. */
+void drain_check_stop(void *data, struct open_drain *open)
+{
+    struct stop_check check;
+    qvt_error error;
+    open->why[0] = '\0';
+    if (judge_stop(&check, data, &open->drain.silo_id, &error) != QVT_OK) {
+        (void)snprintf(open->why, sizeof open->why, "%s", error.message);
+        return;
+    }
+    open->is_needed = check.is_needed;
+    if (check.result == STOP_BLOCKED) {
+        describe_blocked(&check, open->why);
+    } else if (may_have_lost_caller(data, &open->drain, &check)) {
+        (void)snprintf(open->why, sizeof open->why,
+                       "callers needed this silo, and the tracker has not counted finds for 10 minutes yet");
+    }
+    stop_check_deinit(&check);
+}
+
+void drain_ask_others(void *data, exchange_on_heard on_heard, void *on_heard_data)
+{
+    exchange_ask(&finds_demand(data)->exchange, on_heard, on_heard_data);
+}
+
 /* ---- reads ---- */
 
-static void encode_place(struct encoder *encoder, const struct drains_place *place)
+static void encode_queue(struct encoder *encoder, const struct drains_place *queue)
 {
     char words[OPEN_DRAIN_WHY_MAX];
-    encode_uint(encoder, DRAIN_QUEUE_POSITION, place->position);
-    if (place->position > 0 && place->why[0] == '\0') {
+    encode_uint(encoder, DRAIN_QUEUE_POSITION, queue->position);
+    if (queue->position > 0 && queue->why[0] == '\0') {
         (void)snprintf(words, sizeof words,
-                       "other silos: %" PRIu32 " of them drain, and at most %" PRIu32 " may at once", place->running,
-                       place->most);
+                       "other silos: %" PRIu32 " of them drain, and at most %" PRIu32 " may at once", queue->running,
+                       queue->most);
     } else {
-        (void)snprintf(words, sizeof words, "%s", place->why);
+        (void)snprintf(words, sizeof words, "%s", queue->why);
     }
     encode_bytes(encoder, DRAIN_WAITS_FOR, qvt_slice_text(words));
 }
 
-void drain_encode(struct encoder *encoder, const struct cluster *cluster, const struct image *image)
+/* The record as the body of an answer, with what only this tracker knows of the drain. */
+static void encode_drain(struct encoder *encoder, const struct cluster *cluster, const struct image *image)
 {
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     encode_note(encoder, buf_append_slice(encoder->out, image_value(image)));
-    if (cluster != NULL) {
-        const struct registry_silo *silo = registry_silo(replica_registry(cluster->replica), image_key(image));
-        const struct drains_place place = drains_place(upgrade_drains(cluster->upgrade), image_key(image));
-        encode_place(encoder, &place);
-        encode_uint(encoder, DRAIN_ACTORS, registry_silo_drains(silo) ? replica_actors(cluster->replica, silo) : 0);
-    }
-    encode_end(encoder, ANSWER_BODY, mark);
+    const struct registry_silo *silo = registry_silo(replica_registry(cluster->replica), image_key(image));
+    const struct drains_place queue = drains_place(upgrade_drains(cluster->upgrade), image_key(image));
+    encode_queue(encoder, &queue);
+    encode_uint(encoder, DRAIN_ACTORS, registry_silo_drains(silo) ? replica_actors(cluster->replica, silo) : 0);
+    encode_end(encoder, ANSWER_BODY, offset);
 }
 
 static qvt_status get_drain(struct read *read, const void *message, qvt_error *error)
@@ -49,7 +149,7 @@ static qvt_status get_drain(struct read *read, const void *message, qvt_error *e
     QVT_TRY(validate_silo_id(silo_id, "silo_id", error));
     struct registry_drain drain = registry_drain(read->registry, silo_id);
     if (drain.image != NULL) {
-        drain_encode(&read->encoder, read->cluster, drain.image);
+        encode_drain(&read->encoder, read->cluster, drain.image);
         return QVT_OK;
     }
     return registry_silo(read->registry, silo_id) != NULL ? QVT_OK : incarnation_refuse_unknown(silo_id, error);
@@ -110,9 +210,9 @@ static qvt_status list_drains(struct read *read, const void *message, qvt_error 
     (void)collect(read->registry, page.after, drains);
     qsort(drains, count, sizeof *drains, compare);
     for (size_t i = 0; i < count; i++) {
-        size_t mark = encode_begin(&read->encoder);
-        drain_encode(&read->encoder, read->cluster, drains[i].image);
-        if (!page_takes(&page, mark, key_of(&drains[i]))) {
+        size_t offset = encode_begin(&read->encoder);
+        encode_drain(&read->encoder, read->cluster, drains[i].image);
+        if (!page_takes(&page, offset, key_of(&drains[i]))) {
             break;
         }
     }
@@ -180,16 +280,25 @@ static qvt_status check_stop(struct service *service, qvt_rpc_unary *unary, stru
     if (!is_to_check(registry_silo(registry, silo_id), &last)) {
         return QVT_OK;
     }
-    QVT_TRY(drain_check(&check, cluster, &silo_id, error));
+    QVT_TRY(judge_stop(&check, cluster, &silo_id, error));
     qvt_status status = keep_check(service, unary, &check, &command->checked, error);
     command->forced = check.result == STOP_BLOCKED && request->force;
     bool may_refuse = request->careful && !request->force && last.phase != DRAIN_QUEUED;
     if (status == QVT_OK && check.result == STOP_BLOCKED && may_refuse) {
-        drain_describe_blocked(&check, why);
+        describe_blocked(&check, why);
         status = qvt_error_set(error, QVT_FAILED_PRECONDITION, "BLOCKED", "%s", why);
     }
     stop_check_deinit(&check);
     return status;
+}
+
+static void answer_drain(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                         const struct image *drain)
+{
+    if (drain != NULL) {
+        encode_drain(encoder, cluster, drain);
+    }
+    encode_note(encoder, buf_append_slice(encoder->out, command->drain_silo.checked));
 }
 
 static void serve_drain(struct service *service, qvt_rpc_unary *unary, const void *message, bool has_heard)
@@ -206,7 +315,7 @@ static void serve_drain(struct service *service, qvt_rpc_unary *unary, const voi
         answer_fail(unary, &error);
         return;
     }
-    write_serve(service, unary, request->cluster, request->request_id, &command);
+    write_serve(service, unary, &WRITE_PLAN(request, .command = command, .answer = answer_drain));
 }
 
 SERVICE_HANDLER(handle_drain_silo, DrainSilo)
@@ -218,8 +327,17 @@ SERVICE_HANDLER(handle_drain_silo, DrainSilo)
     }
 }
 
+static void answer_cancel(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                          const struct image *drain)
+{
+    (void)command;
+    if (drain != NULL) {
+        encode_drain(encoder, cluster, drain);
+    }
+}
+
 SERVICE_HANDLER(handle_cancel_drain, CancelDrain)
 {
     const struct command command = {.kind = COMMAND_CANCEL_DRAIN, .cancel_drain = request};
-    write_serve(self, unary, request->cluster, request->request_id, &command);
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command, .answer = answer_cancel));
 }

@@ -1,10 +1,9 @@
-#include "server/service/handlers.h"
-
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "base/message.h"
 #include "server/service/answer.h"
+#include "server/service/handlers.h"
 
 typedef Quark__Version__V1__HeartbeatRequest heartbeat_request;
 

@@ -1,9 +1,11 @@
 /* The methods about homes. */
-#include "server/service/handlers.h"
-
 #include "base/check.h"
+#include "server/mirror/homes.h"
 #include "server/mirror/many.h"
-#include "server/service/find_home.h"
+#include "server/service/find/response.h"
+#include "server/service/handlers.h"
+#include "server/service/read.h"
+#include "server/service/write.h"
 
 /* Fields of GetHomesResponse, SiloSlots and SlotMove. */
 enum { HOMES_SILOS = 4, HOMES_MOVES, HOMES_UNHELD_SLOTS, HOMES_HOLD_LEFT, HOMES_WAITS_FOR };
@@ -18,8 +20,12 @@ enum {
     SLOTS_ENDED,
     SLOTS_LEASE_LEFT
 };
+enum { MOVED_SILO_ID = 5, MOVED_PINNED, MOVED_CANCELLED };
 enum { MOVE_SLOT = 1, MOVE_FROM_SILO_ID, MOVE_TO_SILO_ID, MOVE_TARGET_TERM, MOVE_OVERDUE, MOVE_CANCELLED };
 
+/* ---- reads ---- */
+
+/* How many slots a silo has. */
 struct share {
     uint32_t held, leaving, arriving, pinned;
 };
@@ -43,8 +49,8 @@ static void encode_silo(struct read *read, qvt_slice actor_type, const struct ho
     const struct registry_silo *silo = registry_silo_with(read->registry, planned->incarnation);
     struct encoder *encoder = &read->encoder;
     struct placement_candidate candidate;
-    size_t mark = encode_begin(encoder);
-    find_home_encode_silo_id(encoder, SLOTS_SILO_ID, read->registry, planned->incarnation);
+    size_t offset = encode_begin(encoder);
+    find_encode_silo_id(encoder, SLOTS_SILO_ID, read->registry, planned->incarnation);
     encode_uint(encoder, SLOTS_INCARNATION, planned->incarnation);
     const struct registry_version *version =
         silo == NULL ? NULL : registry_candidate(read->registry, silo, actor_type, &candidate);
@@ -60,20 +66,20 @@ static void encode_silo(struct read *read, qvt_slice actor_type, const struct ho
         encode_time_us(encoder, SLOTS_LEASE_LEFT,
                        replica_last_lease_left_us(read->cluster->replica, planned->incarnation));
     }
-    encode_end(encoder, HOMES_SILOS, mark);
+    encode_end(encoder, HOMES_SILOS, offset);
 }
 
 static void encode_move(struct read *read, uint32_t index, const struct home_slot *slot)
 {
     struct encoder *encoder = &read->encoder;
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     encode_uint(encoder, MOVE_SLOT, index);
-    find_home_encode_silo_id(encoder, MOVE_FROM_SILO_ID, read->registry, slot->holder);
-    find_home_encode_silo_id(encoder, MOVE_TO_SILO_ID, read->registry, slot->target);
+    find_encode_silo_id(encoder, MOVE_FROM_SILO_ID, read->registry, slot->holder);
+    find_encode_silo_id(encoder, MOVE_TO_SILO_ID, read->registry, slot->target);
     encode_uint(encoder, MOVE_TARGET_TERM, slot->target_term);
     encode_uint(encoder, MOVE_OVERDUE, slot->is_overdue);
     encode_uint(encoder, MOVE_CANCELLED, slot->is_cancelled);
-    encode_end(encoder, HOMES_MOVES, mark);
+    encode_end(encoder, HOMES_MOVES, offset);
 }
 
 static void encode_homes(struct read *read, qvt_slice actor_type, const struct registry_homes *homes)
@@ -132,14 +138,48 @@ SERVICE_HANDLER(handle_get_homes, GetHomes)
     read_serve(self, unary, &READ_PLAN(request, get_homes));
 }
 
+/* ---- writes ---- */
+
+static void answer_end_moves(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                             const struct image *block)
+{
+    /* The answer has no body. */
+    (void)encoder;
+    (void)cluster;
+    (void)command;
+    (void)block;
+}
+
 SERVICE_HANDLER(handle_end_moves, EndMoves)
 {
-    const struct command command = {.kind = COMMAND_END_MOVES, .end_moves = request};
-    write_serve(self, unary, request->cluster, "", &command);
+    const struct write_plan plan = {
+        .cluster = request->cluster,
+        .request_id = "",
+        .command = {.kind = COMMAND_END_MOVES, .end_moves = request},
+        .answer = answer_end_moves,
+    };
+    write_serve(self, unary, &plan);
+}
+
+/* block: the record with the actor's slot. */
+static void answer_move(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                        const struct image *block)
+{
+    const struct registry *registry = replica_registry(cluster->replica);
+    uint32_t index = command_moved_slot(command->move_actor);
+    struct home_slot slots[HOME_BLOCK_SLOTS];
+    if (block != NULL) {
+        image_homes(block, slots);
+        const struct home_slot *slot = &slots[index % HOME_BLOCK_SLOTS];
+        find_encode_home(encoder, ANSWER_BODY, registry, index, slot);
+        find_encode_silo_id(encoder, MOVED_SILO_ID, registry, slot->holder);
+        encode_uint(encoder, MOVED_PINNED, slot->is_pinned);
+        encode_uint(encoder, MOVED_CANCELLED, slot->is_cancelled);
+    }
 }
 
 SERVICE_HANDLER(handle_move_actor, MoveActor)
 {
     const struct command command = {.kind = COMMAND_MOVE_ACTOR, .move_actor = request};
-    write_serve(self, unary, request->cluster, request->request_id, &command);
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command, .answer = answer_move));
 }

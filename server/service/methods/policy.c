@@ -1,9 +1,9 @@
-#include "server/service/handlers.h"
-
 #include "base/check.h"
 #include "base/wire.h"
 #include "server/record/change_fields.h"
+#include "server/service/handlers.h"
 #include "server/service/page.h"
+#include "server/service/write.h"
 
 /* Of Policy and Ramp (proto/quark/version/v1/policy.proto). */
 enum {
@@ -19,10 +19,10 @@ enum { RAMP_TARGET_VERSION = 1, RAMP_BASIS_POINTS };
 
 static void encode_ramp(struct encoder *encoder, const struct placement_rules *rules)
 {
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     encode_bytes(encoder, RAMP_TARGET_VERSION, rules->ramp_target);
     encode_uint(encoder, RAMP_BASIS_POINTS, rules->ramp_basis_points);
-    encode_end(encoder, POLICY_RAMP, mark);
+    encode_end(encoder, POLICY_RAMP, offset);
 }
 
 /* Adds the rules in force that the policy does not set itself. */
@@ -68,7 +68,7 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
         QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
     }
     const struct registry_policy *policy = registry_policy_for(read->registry, actor_type, &rules);
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     if (policy != NULL) {
         encode_note(encoder, buf_append_slice(encoder->out, image_value(policy->image)));
     }
@@ -76,7 +76,7 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
     if (policy == NULL || policy->other_contents == 0) {
         encode_uint(encoder, POLICY_OTHER_CONTENTS, (uint64_t)inherited_contents(read->registry));
     }
-    encode_end(encoder, ANSWER_BODY, mark);
+    encode_end(encoder, ANSWER_BODY, offset);
     return QVT_OK;
 }
 
@@ -96,9 +96,9 @@ static qvt_status list_policies(struct read *read, const void *message, qvt_erro
                                                ? first_policy(read->registry)
                                                : registry_policy_after(read->registry, page.after);
     for (; policy != NULL; policy = registry_policy_next(policy)) {
-        size_t mark = encode_begin(&read->encoder);
+        size_t offset = encode_begin(&read->encoder);
         encode_message(&read->encoder, ANSWER_BODY, image_value(policy->image));
-        if (!page_takes(&page, mark, policy->actor_type)) {
+        if (!page_takes(&page, offset, policy->actor_type)) {
             break;
         }
     }
@@ -113,4 +113,16 @@ SERVICE_HANDLER(handle_get_policy, GetPolicy)
 SERVICE_HANDLER(handle_list_policies, ListPolicies)
 {
     read_serve(self, unary, &READ_PLAN(request, list_policies));
+}
+
+SERVICE_HANDLER(handle_set_policy, SetPolicy)
+{
+    const struct command command = {.kind = COMMAND_SET_POLICY, .set_policy = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
+}
+
+SERVICE_HANDLER(handle_delete_policy, DeletePolicy)
+{
+    const struct command command = {.kind = COMMAND_DELETE_POLICY, .delete_policy = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
 }

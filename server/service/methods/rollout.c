@@ -1,9 +1,16 @@
-#include "server/service/handlers.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #include "base/check.h"
+#include "base/utf8.h"
 #include "base/wire.h"
-#include "server/service/page.h"
+#include "server/mirror/homes.h"
+#include "server/service/find/demand.h"
+#include "server/service/handlers.h"
 #include "server/service/methods/rollout_warnings.h"
+#include "server/service/page.h"
+#include "server/service/write.h"
 
 /* Of RolloutProgress and GetRolloutResponse (proto/quark/version/v1/version_tracker.proto). */
 enum {
@@ -18,16 +25,120 @@ enum {
     PROGRESS_CALLED_BASIS_POINTS = 7
 };
 
+enum { WRITE_WARNINGS = 5 };
+
+enum { WAIT_TEXT_MAX = 1024 };
+
+/* ---- what an open rollout waits for, in words ---- */
+
+static const char *describe_calls(int verdict)
+{
+    return verdict == COMPARISON_SLOWER ? "take longer" : "fail more often";
+}
+
+static void describe_frozen(char out[WAIT_TEXT_MAX], const rollout_message *rollout, const struct rollout_view *view)
+{
+    const comparison_message *decision = rollout->decision;
+    if (decision != NULL && (int)decision->verdict == COMPARISON_CRASHES) {
+        snprintf(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen, because silos of version %s crash",
+                 rollout->target_version);
+        return;
+    }
+    if (decision != NULL) {
+        snprintf(out, WAIT_TEXT_MAX,
+                 "an operator: the rollout is frozen, because calls of \"%s\" %s at version %s than before",
+                 UTF8_SHORT_TEXT(decision->actor_type), describe_calls((int)decision->verdict),
+                 rollout->target_version);
+        return;
+    }
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const rollout_type_message *type = rollout->actor_types[i];
+        if ((view->types[i].marks & ROLLOUT_UNREADABLE) != 0) {
+            snprintf(
+                out, WAIT_TEXT_MAX,
+                "an operator: the rollout is frozen, because version %s of \"%s\" cannot read the states that version "
+                "%s saves; roll back, and start again with one_way if actors may be stranded",
+                type->from_version, UTF8_SHORT_TEXT(type->actor_type), rollout->target_version);
+            return;
+        }
+    }
+    snprintf(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen, and can be resumed");
+}
+
+static void describe_silos(char out[WAIT_TEXT_MAX], const rollout_message *rollout, const struct rollout_view *view)
+{
+    const struct rollout_plan *plan = &view->plan;
+    bool has_passed = view->question.has_passed || plan->next == ROLLOUT_GROWS;
+    snprintf(out, WAIT_TEXT_MAX, "silos: \"%s\" has %" PRIu32 " eligible %s at version %s, and %s needs %" PRIu32,
+             UTF8_SHORT_TEXT(rollout->actor_types[plan->type]->actor_type), plan->silos,
+             plan->silos == 1 ? "silo" : "silos", rollout->target_version, has_passed ? "the next step" : "this step",
+             plan->needed);
+}
+
+static void describe_suspicion(char out[WAIT_TEXT_MAX], const rollout_message *rollout, const struct rollout_view *view)
+{
+    const rollout_type_message *type = rollout->actor_types[view->plan.type];
+    int verdict = type->suspicion != NULL ? (int)type->suspicion->verdict
+                                          : (int)view->evidence->types[view->plan.type].verdict.reason.verdict;
+    snprintf(out, WAIT_TEXT_MAX, "fresh calls: calls of \"%s\" seem to %s at version %s than before",
+             UTF8_SHORT_TEXT(type->actor_type), describe_calls(verdict), rollout->target_version);
+}
+
+static void describe_wait(char out[WAIT_TEXT_MAX], const rollout_message *rollout, const struct rollout_view *view)
+{
+    const char *actor_type = rollout->actor_types[view->plan.type]->actor_type;
+    switch (view->plan.waits_for) {
+    case ROLLOUT_WAITS_FOR_NOTHING: snprintf(out, WAIT_TEXT_MAX, "nothing: it goes on now"); break;
+    case ROLLOUT_WAITS_FOR_TIME:
+        snprintf(out, WAIT_TEXT_MAX, "time: the step has %" PRId64 " s left",
+                 (view->question.left_us + 999999) / 1000000);
+        break;
+    case ROLLOUT_WAITS_FOR_SILOS: describe_silos(out, rollout, view); break;
+    case ROLLOUT_WAITS_FOR_REPORTS:
+        snprintf(
+            out, WAIT_TEXT_MAX,
+            "reports: the tracker has just started or reached its store again, and waits for two heartbeats of each "
+            "silo at version %s",
+            rollout->target_version);
+        break;
+    case ROLLOUT_WAITS_FOR_EXPIRY:
+        snprintf(out, WAIT_TEXT_MAX,
+                 "heartbeats: silos at version %s are suspect while expiry is paused, so they may have crashed",
+                 rollout->target_version);
+        break;
+    case ROLLOUT_WAITS_FOR_FRESH_CALLS: describe_suspicion(out, rollout, view); break;
+    case ROLLOUT_WAITS_FOR_ANSWERS:
+        snprintf(
+            out, WAIT_TEXT_MAX,
+            "answers: \"%s\" is silent at version %s, although calls were to be expected. Its calls hang, or no caller "
+            "gets this version, or its silos do not report their calls",
+            UTF8_SHORT_TEXT(actor_type), rollout->target_version);
+        break;
+    case ROLLOUT_WAITS_FOR_COMPARISON:
+        snprintf(out, WAIT_TEXT_MAX, "calls: \"%s\" has too few of them in this step for a comparison",
+                 UTF8_SHORT_TEXT(actor_type));
+        break;
+    case ROLLOUT_WAITS_FOR_RESUME: snprintf(out, WAIT_TEXT_MAX, "an operator: the rollout is paused"); break;
+    case ROLLOUT_WAITS_FOR_OPERATOR:
+        if (view->plan.next == ROLLOUT_STAYS) {
+            describe_frozen(out, rollout, view);
+        } else {
+            snprintf(out, WAIT_TEXT_MAX, "nothing: it stops now");
+        }
+        break;
+    }
+}
+
 /* ---- reads ---- */
 
 static void encode_packed(struct encoder *encoder, uint32_t field, const ProtobufCMessage *message)
 {
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     encode_note(encoder, buf_reserve(encoder->out, protobuf_c_message_get_packed_size(message)));
     if (encoder->status == QVT_OK) {
         encoder->out->len += protobuf_c_message_pack(message, encoder->out->data + encoder->out->len);
     }
-    encode_end(encoder, field, mark);
+    encode_end(encoder, field, offset);
 }
 
 /* The suspicion, or else what stopped the rollout in this step; NULL: nothing speaks against the type. */
@@ -63,16 +174,16 @@ static void encode_progress(struct encoder *encoder, const rollout_message *roll
                             const struct rollout_status *status)
 {
     const struct rollout_view *view = &status->view;
-    char words[ROLLOUT_WORDS_MAX];
-    size_t mark = encode_begin(encoder);
-    rollout_describe_wait(words, rollout, view);
+    char words[WAIT_TEXT_MAX];
+    size_t offset = encode_begin(encoder);
+    describe_wait(words, rollout, view);
     encode_bytes(encoder, PROGRESS_WAITS_FOR, qvt_slice_text(words));
     encode_time_us(encoder, PROGRESS_STEP_LEFT, view->question.left_us > 0 ? view->question.left_us : 0);
     encode_uint(encoder, PROGRESS_TARGET_SILOS, view->plan.silos);
     encode_uint(encoder, PROGRESS_TARGET_SILOS_NEEDED, view->plan.needed);
     encode_uint(encoder, PROGRESS_STALLED, status->is_stalled);
     encode_calls(encoder, rollout, view->evidence);
-    encode_end(encoder, ANSWER_PROGRESS, mark);
+    encode_end(encoder, ANSWER_PROGRESS, offset);
 }
 
 static qvt_status add_progress(struct read *read, const rollout_message *rollout)
@@ -115,9 +226,9 @@ static qvt_status list_rollouts(struct read *read, const void *message, qvt_erro
         if (request->open_only && !rollout_is_open(rollout_state_of(image))) {
             continue;
         }
-        size_t mark = encode_begin(&read->encoder);
+        size_t offset = encode_begin(&read->encoder);
         encode_message(&read->encoder, ANSWER_BODY, image_value(image));
-        if (!page_takes(&page, mark, image_key(image))) {
+        if (!page_takes(&page, offset, image_key(image))) {
             break;
         }
     }
@@ -134,55 +245,147 @@ SERVICE_HANDLER(handle_list_rollouts, ListRollouts)
     read_serve(self, unary, &READ_PLAN(request, list_rollouts));
 }
 
+/* ---- callers that a rollout would cut off ---- */
+
+/* One actor type of the rollout. */
+struct outlook {
+    qvt_slice actor_type;
+    struct placement_rules rules;
+    struct placement_state state; /* as it will be during the rollout */
+    struct placement_candidate *silos;
+    uint32_t silo_count;
+};
+
+/* A question that no silo can serve now loses nothing. */
+static bool is_cut_off(const struct outlook *outlook, const struct demand_question *question)
+{
+    const struct placement_request request = demand_request(question);
+    const struct placement_candidate target = {.version = outlook->state.target, .status = PLACEMENT_ACTIVE};
+    struct placement_asked asked;
+    if (placement_request_read(&asked, &request, &outlook->rules, &outlook->state, NULL) != QVT_OK ||
+        home_judge(&asked.question, &target) == PLACEMENT_EMPTY_UNSPECIFIED) {
+        return false;
+    }
+    for (uint32_t i = 0; i < outlook->silo_count; i++) {
+        if (home_judge(&asked.question, &outlook->silos[i]) == PLACEMENT_EMPTY_UNSPECIFIED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static qvt_status check_demand(const struct outlook *outlook, struct demand *demand, qvt_error *error)
+{
+    int64_t now_us = demand_now_us(demand);
+    const struct demand_asked *asked;
+    size_t cursor = 0;
+    while ((asked = demand_next(demand, &cursor)) != NULL) {
+        const struct demand_question *question = &asked->question;
+        const struct demand_caller *caller = asked->callers;
+        while (caller != NULL && demand_finds(caller, now_us) == 0) {
+            caller = caller->next;
+        }
+        if (caller != NULL && qvt_slice_equal(question->actor_type, outlook->actor_type) &&
+            is_cut_off(outlook, question)) {
+            return qvt_error_set(
+                error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
+                "\"%s\" has homes, and %s asked for %s in the last 10 minutes, which the target cannot "
+                "serve: upgrade such callers first, or set a policy that gives them the target",
+                UTF8_SHORT(outlook->actor_type), caller->name.len == 0 ? "a caller" : UTF8_SHORT(caller->name),
+                UTF8_SHORT(question->range.len > 0 ? question->range : question->version));
+        }
+    }
+    return QVT_OK;
+}
+
+/* If the type has an open rollout, the request is a repetition, or the registry refuses it. */
+static qvt_status check_type(const struct cluster *cluster, qvt_slice actor_type, const struct semver *target,
+                             qvt_error *error)
+{
+    const struct registry *registry = replica_registry(cluster->replica);
+    const struct registry_type_state *state = registry_type_state(registry, actor_type);
+    if (!registry_type_has_homes(registry, actor_type) || (state != NULL && placement_has_rollout(&state->placement))) {
+        return QVT_OK;
+    }
+    struct outlook outlook = {
+        .actor_type = actor_type,
+        .state = {.target = target, .basis_points = ROLLOUT_BASIS_POINTS_ALL},
+        .silo_count = registry_candidate_count(registry, actor_type),
+    };
+    outlook.silos = malloc((outlook.silo_count + 1) * (sizeof *outlook.silos + sizeof(struct registry_host)));
+    if (outlook.silos == NULL) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
+    }
+    registry_candidates(registry, actor_type, outlook.silos, (void *)(outlook.silos + outlook.silo_count));
+    (void)registry_policy_for(registry, actor_type, &outlook.rules);
+    qvt_status status = check_demand(&outlook, finds_demand(cluster), error);
+    free(outlook.silos);
+    return status;
+}
+
+/* An actor with a home runs at one version only, so a rollout would cut off the callers that cannot use its target.
+ *   FAILED_PRECONDITION  reason CALLERS_CUT_OFF: a type has homes, and such a caller asked in the last 10 minutes
+ *   NO_MEMORY
+ * A malformed request passes, because propose refuses it. */
+static qvt_status check_homes(const struct service *service, const Quark__Version__V1__StartRolloutRequest *request,
+                              qvt_error *error)
+{
+    const Quark__Version__V1__Rollout *rollout = request->rollout;
+    struct cluster *cluster = NULL;
+    struct semver target;
+    const char *name, *why;
+    if (rollout == NULL || semver_parse(&target, qvt_slice_text(rollout->target_version), &why) != QVT_OK ||
+        cluster_look_up(service, request->cluster, &name, &cluster, NULL) != QVT_OK || cluster == NULL) {
+        return QVT_OK;
+    }
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        QVT_TRY(check_type(cluster, qvt_slice_text(rollout->actor_types[i]->actor_type), &target, error));
+    }
+    return QVT_OK;
+}
+
 /* ---- writes ---- */
+
+static void answer_start(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                         const struct image *rollout)
+{
+    (void)command;
+    if (rollout != NULL) {
+        encode_message(encoder, ANSWER_BODY, image_value(rollout));
+        rollout_warn_of_start(encoder, WRITE_WARNINGS, replica_registry(cluster->replica), finds_demand(cluster),
+                              image_message(rollout));
+    }
+}
 
 SERVICE_HANDLER(handle_start_rollout, StartRollout)
 {
     const struct command command = {.kind = COMMAND_START_ROLLOUT, .start_rollout = request};
     qvt_error error;
-    if (rollout_check_homes(self, request, &error) != QVT_OK) {
+    if (check_homes(self, request, &error) != QVT_OK) {
         answer_fail(unary, &error);
         return;
     }
-    write_serve(self, unary, request->cluster, request->request_id, &command);
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command, .answer = answer_start, .needs_baseline = true));
+}
+
+static void answer_control(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                           const struct image *rollout)
+{
+    if (rollout != NULL) {
+        encode_message(encoder, ANSWER_BODY, image_value(rollout));
+        rollout_warn_of_control(encoder, WRITE_WARNINGS, replica_registry(cluster->replica), image_message(rollout),
+                                (int)command->control_rollout->action, *command->ends_freeze);
+    }
 }
 
 SERVICE_HANDLER(handle_control_rollout, ControlRollout)
 {
-    const struct command command = {.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = request};
-    write_serve(self, unary, request->cluster, request->request_id, &command);
-}
-
-/* ---- readiness ---- */
-
-static qvt_status check_ready_before(struct read *read, const void *message, qvt_error *error)
-{
-    const Quark__Version__V1__CheckSiloReadyRequest *request = message;
-    const struct registry_silo *silo = registry_silo(read->registry, qvt_slice_text(request->silo_id));
-    return silo == NULL ? QVT_OK : registry_check_rolled_back(read->registry, silo, error);
-}
-
-/* What the mirror knows is enough for a silo that was ready before, so its probes succeed also while the store is out of reach. */
-static bool was_ready(const struct service *service, const Quark__Version__V1__CheckSiloReadyRequest *request)
-{
-    struct cluster *cluster = NULL;
-    const char *name;
-    if (cluster_look_up(service, request->cluster, &name, &cluster, NULL) != QVT_OK || cluster == NULL ||
-        replica_ready(cluster->replica, NULL) != QVT_OK) {
-        return false;
+    struct command command = {.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = request};
+    command.ends_freeze = qvt_rpc_unary_alloc(unary, sizeof *command.ends_freeze);
+    if (command.ends_freeze == NULL) {
+        answer_fail_without_memory(unary);
+        return;
     }
-    const struct registry_silo *silo =
-        registry_silo(replica_registry(cluster->replica), qvt_slice_text(request->silo_id));
-    return silo != NULL && registry_silo_was_ready(silo);
-}
-
-SERVICE_HANDLER(handle_check_silo_ready, CheckSiloReady)
-{
-    const struct command command = {.kind = COMMAND_NOTE_READY, .note_ready = request};
-    if (was_ready(self, request)) {
-        read_serve(self, unary,
-                   &(struct read_plan){.cluster = request->cluster, .request = request, .answer = check_ready_before});
-    } else {
-        write_serve(self, unary, request->cluster, "", &command);
-    }
+    *command.ends_freeze = false;
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command, .answer = answer_control));
 }

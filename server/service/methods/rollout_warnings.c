@@ -1,11 +1,12 @@
 /* What operators should know when they start a rollout, control it, or look at it. */
+#include "server/service/methods/rollout_warnings.h"
+
 #include <inttypes.h>
 
 #include "base/utf8.h"
 #include "rules/range.h"
 #include "server/mirror/type_shares.h"
 #include "server/mirror/version_facts.h"
-#include "server/service/methods/rollout_warnings.h"
 #include "server/upgrade/questions.h"
 
 /* So many callers are named. */
@@ -19,9 +20,9 @@ typedef Quark__Version__V1__RolloutType type_message;
 
 #define WARN(encoder, field, ...)                                                                                      \
     do {                                                                                                               \
-        size_t mark_ = encode_begin(encoder);                                                                          \
+        size_t offset_ = encode_begin(encoder);                                                                        \
         encode_note(encoder, buf_printf((encoder)->out, __VA_ARGS__));                                                 \
-        encode_end(encoder, field, mark_);                                                                             \
+        encode_end(encoder, field, offset_);                                                                           \
     } while (0)
 
 /* ---- callers who do not come along ---- */

@@ -6,14 +6,6 @@
 #include "server/upgrade/demand.h"
 #include "server/upgrade/rollout.h"
 
-#define ROLLOUT_WORDS_MAX 1024u
-
-/* What the open rollout waits for. */
-void rollout_describe_wait(char out[ROLLOUT_WORDS_MAX], const rollout_message *rollout,
-                           const struct rollout_view *view);
-
-/* ---- rollout_warnings.c: each adds its warnings to the answer as texts in this field ---- */
-
 /* Of types whose current version has too few silos for its actors. */
 void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct registry *registry,
                            const rollout_message *rollout);
@@ -28,14 +20,5 @@ void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct
 /* Of what the action has led to. ends_freeze: as in the command. */
 void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct registry *registry,
                              const rollout_message *rollout, int action, bool ends_freeze);
-
-/* ---- rollout_homes.c ---- */
-
-struct service;
-
-/* FAILED_PRECONDITION, reason CALLERS_CUT_OFF: a type of the rollout has homes, and a caller of the last 10 minutes cannot use
- * the target. NO_MEMORY. A malformed request passes, because the registry refuses it. */
-QVT_MUST_CHECK qvt_status rollout_check_homes(const struct service *service,
-                                              const Quark__Version__V1__StartRolloutRequest *request, qvt_error *error);
 
 #endif

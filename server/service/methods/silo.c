@@ -1,5 +1,3 @@
-#include "server/service/handlers.h"
-
 #include <stdlib.h>
 
 #include <xxhash.h>
@@ -8,18 +6,22 @@
 #include "base/utf8.h"
 #include "rules/range.h"
 #include "server/mirror/many.h"
+#include "server/service/handlers.h"
 #include "server/service/page.h"
+#include "server/service/write.h"
 
 enum { SILO_SHARES_ADDRESS_WITH = 34 }; /* of SiloInfo */
+
+/* ---- reads ---- */
 
 /* The record and what changes with heartbeats make one SiloInfo, because concatenated encodings merge. */
 static void encode_silo(struct read *read, const struct registry_silo *silo)
 {
     struct encoder *encoder = &read->encoder;
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     encode_note(encoder, replica_append_volatile(read->cluster->replica, silo, encoder->out));
     encode_bytes(encoder, SILO_SHARES_ADDRESS_WITH, registry_shares_address(silo));
-    encode_end_with(encoder, ANSWER_BODY, mark, silo->image);
+    encode_end_with(encoder, ANSWER_BODY, offset, silo->image);
 }
 
 static qvt_status get_silo(struct read *read, const void *message, qvt_error *error)
@@ -148,9 +150,9 @@ static bool list_silo(struct read *read, const struct silo_filter *filter, struc
     if (!matches(filter, read->registry, silo)) {
         return true;
     }
-    size_t mark = encode_begin(&read->encoder);
+    size_t offset = encode_begin(&read->encoder);
     encode_silo(read, silo);
-    return page_takes(page, mark, silo->id);
+    return page_takes(page, offset, silo->id);
 }
 
 static qvt_status list_some(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
@@ -218,4 +220,71 @@ SERVICE_HANDLER(handle_get_silo, GetSilo)
 SERVICE_HANDLER(handle_list_silos, ListSilos)
 {
     read_serve(self, unary, &READ_PLAN(request, list_silos));
+}
+
+/* ---- writes ---- */
+
+/* A silo whose incarnation is refused cannot register, so its operators look for the reason in the log. */
+static void log_refused_incarnation(const struct service *service, const struct command *command,
+                                    const qvt_error *error)
+{
+    const Quark__Version__V1__RegisterSiloRequest *request = command->register_silo;
+    if (strcmp(error->field, "held.incarnation") == 0) {
+        log_write(service->options.log, LOG_WARN, "incarnation refused",
+                  log_text("cluster", request->cluster[0] == '\0' ? "default" : request->cluster),
+                  log_text("silo_id", request->silo->silo_id), log_text("why", error->message));
+    }
+}
+
+SERVICE_HANDLER(handle_register_silo, RegisterSilo)
+{
+    const struct command command = {.kind = COMMAND_REGISTER_SILO, .register_silo = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command, .on_refused = log_refused_incarnation));
+}
+
+SERVICE_HANDLER(handle_update_silo, UpdateSilo)
+{
+    const struct command command = {.kind = COMMAND_UPDATE_SILO, .update_silo = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
+}
+
+SERVICE_HANDLER(handle_unregister_silo, UnregisterSilo)
+{
+    const struct command command = {.kind = COMMAND_UNREGISTER_SILO, .unregister_silo = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
+}
+
+/* ---- readiness ---- */
+
+static qvt_status check_ready_before(struct read *read, const void *message, qvt_error *error)
+{
+    const Quark__Version__V1__CheckSiloReadyRequest *request = message;
+    const struct registry_silo *silo = registry_silo(read->registry, qvt_slice_text(request->silo_id));
+    return silo == NULL ? QVT_OK : registry_check_rolled_back(read->registry, silo, error);
+}
+
+/* What the mirror knows is enough for a silo that was ready before, so its probes succeed also while the store is out of reach. */
+static bool was_ready(const struct service *service, const Quark__Version__V1__CheckSiloReadyRequest *request)
+{
+    struct cluster *cluster = NULL;
+    const char *name;
+    if (cluster_look_up(service, request->cluster, &name, &cluster, NULL) != QVT_OK || cluster == NULL ||
+        replica_ready(cluster->replica, NULL) != QVT_OK) {
+        return false;
+    }
+    const struct registry_silo *silo =
+        registry_silo(replica_registry(cluster->replica), qvt_slice_text(request->silo_id));
+    return silo != NULL && registry_silo_was_ready(silo);
+}
+
+SERVICE_HANDLER(handle_check_silo_ready, CheckSiloReady)
+{
+    if (was_ready(self, request)) {
+        read_serve(self, unary,
+                   &(struct read_plan){.cluster = request->cluster, .request = request, .answer = check_ready_before});
+    } else {
+        const struct command command = {.kind = COMMAND_NOTE_READY, .note_ready = request};
+        write_serve(self, unary,
+                    &(struct write_plan){.cluster = request->cluster, .request_id = "", .command = command});
+    }
 }

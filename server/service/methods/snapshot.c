@@ -1,15 +1,119 @@
-#include "server/service/handlers.h"
-
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "server/record/change_fields.h"
 #include "server/mirror/homes.h"
 #include "server/mirror/many.h"
+#include "server/mirror/registry.h"
+#include "server/record/change_fields.h"
 #include "server/record/silo_view.h"
+#include "server/record/table.h"
+#include "server/service/handlers.h"
 #include "server/service/read.h"
-#include "server/service/silo_reasons.h"
+#include "server/service/write.h"
+
+/* ---- who cordoned, staged or drained a silo, and why ---- */
+
+/* Start from {0}. */
+struct silo_reasons {
+    struct table table;
+};
+
+struct reason {
+    const struct registry_silo *silo;
+    struct change *change; /* NULL: the silo was not so, or its change is not known */
+};
+
+/* Whether operators have cordoned or staged the silo, or it drains. Only such silos belong to a snapshot. */
+static bool silo_reasons_concern(const struct registry_silo *silo)
+{
+    bool drains = silo->scheduling == PLACEMENT_DRAINING && silo->status != PLACEMENT_DEAD;
+    return drains || silo->mark != PLACEMENT_SCHEDULING_UNSPECIFIED;
+}
+
+static bool is_of(const void *item, const void *key)
+{
+    return qvt_slice_equal(((const struct reason *)item)->silo->id, *(const qvt_slice *)key);
+}
+
+static struct reason *find_reason(const struct silo_reasons *reasons, qvt_slice silo_id)
+{
+    return table_find(&reasons->table, table_hash(silo_id, 0), is_of, &silo_id);
+}
+
+/* Asks for the reason of the silo, which must stay in memory until silo_reasons_deinit. NO_MEMORY. */
+static qvt_status silo_reasons_add(struct silo_reasons *reasons, const struct registry_silo *silo)
+{
+    QVT_TRY(table_reserve(&reasons->table, 1));
+    struct reason *reason = malloc(sizeof *reason);
+    if (reason == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    *reason = (struct reason){silo, NULL};
+    table_add(&reasons->table, table_hash(silo->id, 0), reason);
+    return QVT_OK;
+}
+
+/* Registrations and the tracker's own marks leave as it is what operators set. */
+static bool is_operators(const struct change *change)
+{
+    return change->event == CHANGE_SILO_UPDATED || change->event == CHANGE_SNAPSHOT_RESTORED;
+}
+
+static qvt_status note_put(struct silo_reasons *reasons, struct change *change, struct image *image)
+{
+    struct reason *reason = find_reason(reasons, image_key(image));
+    struct registry_silo room;
+    if (reason == NULL) {
+        return QVT_OK;
+    }
+    const struct registry_silo *then = silo_view_of(image, &room);
+    if (then == NULL) {
+        return QVT_DATA_LOSS;
+    }
+    if (then->scheduling != reason->silo->scheduling || then->mark != reason->silo->mark) {
+        change_unref(reason->change);
+        reason->change = NULL;
+    } else if (reason->change == NULL && is_operators(change)) {
+        reason->change = change_ref(change);
+    }
+    return QVT_OK;
+}
+
+/* Reads the history once, up to the change with the revision `last`. DATA_LOSS. */
+static qvt_status silo_reasons_read(struct silo_reasons *reasons, const struct registry *registry, uint64_t last)
+{
+    uint64_t revision = reasons->table.count == 0 ? last + 1 : registry_history_first(registry);
+    for (; revision <= last; revision++) {
+        struct change *change = registry_change(registry, revision);
+        for (size_t i = 0; change != NULL && i < change->put_count; i++) {
+            if (image_kind(change->puts[i]) == RECORD_SILO) {
+                QVT_TRY(note_put(reasons, change, change->puts[i]));
+            }
+        }
+    }
+    return QVT_OK;
+}
+
+static void silo_reasons_deinit(struct silo_reasons *reasons)
+{
+    size_t cursor = 0;
+    struct reason *reason;
+    while ((reason = table_next(&reasons->table, &cursor)) != NULL) {
+        change_unref(reason->change);
+        free(reason);
+    }
+    table_deinit(&reasons->table);
+}
+
+/* The change that gave the silo its scheduling, or NULL if the history no longer has it. Borrowed. */
+static const struct change *silo_reasons_find(const struct silo_reasons *reasons, qvt_slice silo_id)
+{
+    const struct reason *reason = find_reason(reasons, silo_id);
+    return reason == NULL ? NULL : reason->change;
+}
+
+/* ---- the records ---- */
 
 /* Of ActorTypeState (proto/quark/version/v1/upgrade.proto). */
 enum { TYPE_STATE_ROLLOUT = 3, TYPE_STATE_TARGET_VERSION, TYPE_STATE_BASIS_POINTS, TYPE_STATE_SIZE = 8 };
@@ -30,12 +134,12 @@ static void encode_silo(struct encoder *encoder, const struct registry_silo *sil
 {
     encode_uint(encoder, KEY_KIND, RECORD_SILO);
     encode_bytes(encoder, KEY_KEY, silo->id);
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     encode_bytes(encoder, SILO_SILO_ID, silo->id);
     encode_uint(encoder, SILO_INCARNATION, silo->incarnation);
     encode_uint(encoder, SILO_SCHEDULING, (uint64_t)silo->scheduling);
     encode_uint(encoder, SILO_AFTER_DRAIN, silo->scheduling == PLACEMENT_DRAINING ? (uint64_t)silo->mark : 0);
-    encode_end(encoder, RECORD_FIELD_SILO, mark);
+    encode_end(encoder, RECORD_FIELD_SILO, offset);
 }
 
 /* Without what an open rollout says: it is about the silos of this moment. */
@@ -45,24 +149,24 @@ static void encode_type(struct encoder *encoder, const struct image *image)
     struct wire_field field;
     encode_uint(encoder, KEY_KIND, RECORD_ACTOR_TYPE);
     encode_bytes(encoder, KEY_KEY, image_key(image));
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     while (wire_next(&rest, &field)) {
         if (field.number != TYPE_STATE_ROLLOUT && field.number != TYPE_STATE_TARGET_VERSION &&
             field.number != TYPE_STATE_BASIS_POINTS && field.number != TYPE_STATE_SIZE) {
             encode_note(encoder, buf_append_slice(encoder->out, field.raw));
         }
     }
-    encode_end(encoder, RECORD_FIELD_ACTOR_TYPE, mark);
+    encode_end(encoder, RECORD_FIELD_ACTOR_TYPE, offset);
 }
 
 /* change: what made the record so; NULL: nobody knows. */
-static void end_item(struct encoder *encoder, size_t mark, const struct change *change)
+static void end_item(struct encoder *encoder, size_t offset, const struct change *change)
 {
     if (change != NULL) {
         encode_bytes(encoder, ITEM_WHO, change->who);
         encode_bytes(encoder, ITEM_WHY, change->why);
     }
-    encode_end(encoder, SNAPSHOT_RECORDS, mark);
+    encode_end(encoder, SNAPSHOT_RECORDS, offset);
 }
 
 static void encode_silo_item(struct encoder *encoder, const struct silo_reasons *reasons,
@@ -70,9 +174,9 @@ static void encode_silo_item(struct encoder *encoder, const struct silo_reasons 
 {
     const struct change *change = silo_reasons_find(reasons, silo->id);
     size_t item = encode_begin(encoder);
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     encode_silo(encoder, silo);
-    encode_end(encoder, ITEM_RECORD, mark);
+    encode_end(encoder, ITEM_RECORD, offset);
     if (change != NULL) {
         encode_time_us(encoder, ITEM_TIME, change->time_us);
     }
@@ -82,13 +186,13 @@ static void encode_silo_item(struct encoder *encoder, const struct silo_reasons 
 static void encode_item(struct encoder *encoder, const struct registry *registry, const struct image *image)
 {
     size_t item = encode_begin(encoder);
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     if (image_kind(image) == RECORD_ACTOR_TYPE) {
         encode_type(encoder, image);
     } else {
         encode_note(encoder, change_encode_record(image, encoder->out));
     }
-    encode_end(encoder, ITEM_RECORD, mark);
+    encode_end(encoder, ITEM_RECORD, offset);
     encode_time_us(encoder, ITEM_TIME, image_origin(image).time_us);
     end_item(encoder, item, registry_change(registry, image_origin(image).revision));
 }
@@ -118,7 +222,7 @@ struct snapshot {
     bool is_encoding;
     struct silo_reasons reasons;
     uint64_t revision;
-    size_t mark;       /* where the answer's body begins */
+    size_t offset;     /* where the answer's body begins */
     struct buf others; /* the records that come behind the silos */
 };
 
@@ -180,7 +284,7 @@ static qvt_status encode_some(struct read_rest *rest, struct read *read, bool *i
         return QVT_OK;
     }
     encode_note(&read->encoder, buf_append_slice(read->encoder.out, buf_slice(&snapshot->others)));
-    encode_end(&read->encoder, ANSWER_BODY, snapshot->mark);
+    encode_end(&read->encoder, ANSWER_BODY, snapshot->offset);
     return check_size(read, error);
 }
 
@@ -212,7 +316,7 @@ static qvt_status get_snapshot(struct read *read, const void *message, qvt_error
     }
     snapshot->rest = (struct read_rest){encode_some, free_snapshot};
     snapshot->revision = registry_head(read->registry)->revision;
-    snapshot->mark = encode_begin(&read->encoder);
+    snapshot->offset = encode_begin(&read->encoder);
     encode_head(read);
     struct encoder others = {.out = &snapshot->others};
     encode_others(&others, read->registry);
@@ -223,4 +327,14 @@ static qvt_status get_snapshot(struct read *read, const void *message, qvt_error
 SERVICE_HANDLER(handle_get_snapshot, GetSnapshot)
 {
     read_serve(self, unary, &READ_PLAN(request, get_snapshot));
+}
+
+SERVICE_HANDLER(handle_restore_snapshot, RestoreSnapshot)
+{
+    const struct write_plan plan = {
+        .cluster = request->cluster,
+        .request_id = "",
+        .command = {.kind = COMMAND_RESTORE_SNAPSHOT, .restore_snapshot = request},
+    };
+    write_serve(self, unary, &plan);
 }

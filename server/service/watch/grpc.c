@@ -1,11 +1,10 @@
 /* Watch over gRPC. The first request says what to watch and from where on. Later ones only report counts. */
-#include "server/service/handlers.h"
-
 #include "base/check.h"
 #include "base/utf8.h"
 #include "rules/range.h"
 #include "server/service/answer.h"
 #include "server/service/find/demand.h"
+#include "server/service/handlers.h"
 #include "server/service/watch.h"
 
 typedef Quark__Version__V1__WatchRequest watch_request;

@@ -21,9 +21,9 @@ enum {
 
 void watch_message_reset(struct encoder *encoder, const struct position *position)
 {
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     answer_position(encoder, RESET_POSITION, position);
-    encode_end(encoder, RESPONSE_RESET, mark);
+    encode_end(encoder, RESPONSE_RESET, offset);
 }
 
 void watch_message_walk_end(struct encoder *encoder, const struct position *position)
@@ -35,26 +35,26 @@ void watch_message_walk_end(struct encoder *encoder, const struct position *posi
 void watch_message_progress(struct encoder *encoder, const struct position *position, uint32_t age_ms)
 {
     answer_position(encoder, RESPONSE_POSITION, position);
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     if (age_ms > 0) {
         encode_time_us(encoder, PROGRESS_AGE, (int64_t)age_ms * 1000);
     }
-    encode_end(encoder, RESPONSE_PROGRESS, mark);
+    encode_end(encoder, RESPONSE_PROGRESS, offset);
 }
 
 static void put_record(struct encoder *encoder, const struct image *image)
 {
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     encode_note(encoder, change_encode_record(image, encoder->out));
-    encode_end(encoder, RESPONSE_RECORD, mark);
+    encode_end(encoder, RESPONSE_RECORD, offset);
 }
 
 static void put_removed(struct encoder *encoder, uint32_t kind, qvt_slice key)
 {
-    size_t mark = encode_begin(encoder);
+    size_t offset = encode_begin(encoder);
     encode_uint(encoder, KEY_KIND, kind);
     encode_bytes(encoder, KEY_KEY, key);
-    encode_end(encoder, RESPONSE_REMOVED, mark);
+    encode_end(encoder, RESPONSE_REMOVED, offset);
 }
 
 /* A silo that is gone, or that changed during the walk and does not match, may have been sent before. */
@@ -115,9 +115,9 @@ static void put_part(struct encoder *encoder, const struct watch_filter *filter,
     }
     if (encoder->status == QVT_OK && (part.put_count + part.delete_count > 0 || watch_names_nothing(filter->names))) {
         answer_position(encoder, RESPONSE_POSITION, &change->position);
-        size_t mark = encode_begin(encoder);
+        size_t offset = encode_begin(encoder);
         encode_note(encoder, change_encode(&part, CHANGE_FOR_CALLERS, encoder->out));
-        encode_end(encoder, RESPONSE_CHANGE, mark);
+        encode_end(encoder, RESPONSE_CHANGE, offset);
     }
     free(part.puts);
     free(part.deletes);

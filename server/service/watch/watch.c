@@ -2,18 +2,175 @@
  *
  * From then on it is in service->ticking. The watcher that was looked at or sent something longest ago is the first there.
  * After one progress interval it is sent its position, or ended because it takes nothing. */
-#include "server/service/watcher.h"
-
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "server/identity/guard.h"
 #include "server/service/answer.h"
+#include "server/service/service_impl.h"
+#include "server/service/watch.h"
+#include "server/service/watch/filter.h"
 #include "server/service/watch/message.h"
 
 /* The steps of all watchers, and the watchers that are offered news in one turn of the loop. Then others are served, so
  * that calls do not wait for all watchers. */
 enum { PUMP_STEPS_MAX = 1000, OFFERED_MAX = 128 };
+
+struct watcher {
+    struct list in_cluster;
+    struct list in_service; /* ticking; alone until it is started */
+    struct service *service;
+    struct cluster *cluster;
+    struct watch_filter *filter;
+    struct watch_sink sink;
+    struct registry_walk *walk; /* NULL: live or waiting */
+    struct position seen;       /* where it stands; if not has_seen, it walks or will walk */
+    uint64_t caller;
+    uint64_t offered; /* the cluster's round in which it was last offered news */
+    int64_t since_us; /* when it was sent something, or ticked */
+    int64_t stuck_us; /* since when the peer takes nothing of the sink's queue */
+    int64_t given;    /* bytes, to the sink */
+    int64_t taken;    /* of them by the peer, at the last tick */
+    size_t queued;    /* in the sink at the last tick */
+    bool has_seen;
+    bool lacks_kinds; /* the client answers finds, and does not know the states or the homes of actor types */
+    bool answers_finds;
+    bool was_told_age;     /* its last progress message said that the store is out of reach */
+    uint64_t told;         /* the last change that it was sent, or the end of the last walk */
+    uint64_t acknowledged; /* the last change that it has applied */
+};
+
+static struct registry *watcher_registry(const struct watcher *watcher)
+{
+    return replica_registry(watcher->cluster->replica);
+}
+
+/* It has seen everything up to the position. */
+static void watcher_note_seen(struct watcher *watcher, const struct position *position)
+{
+    watcher->seen = *position;
+    watcher->has_seen = true;
+}
+
+/* ---- the next message ---- */
+
+static struct encoder begin_message(const struct watcher *watcher)
+{
+    struct encoder encoder = {.out = &watcher->service->scratch};
+    buf_clear(encoder.out);
+    return encoder;
+}
+
+/* Sends it in the sink's format. position NULL: within a walk. */
+static qvt_status send_message(struct watcher *watcher, const struct encoder *encoder, const struct position *position)
+{
+    const struct watch_sink *sink = &watcher->sink;
+    struct buf text = BUF_INIT;
+    qvt_status status = encoder->status;
+    if (status == QVT_OK && sink->format != NULL) {
+        status = sink->format->write(buf_slice(encoder->out), position, &text);
+    }
+    if (status == QVT_OK) {
+        qvt_slice message = buf_slice(sink->format == NULL ? encoder->out : &text);
+        watcher->given += (int64_t)message.len;
+        status = sink->send(sink->data, message);
+    }
+    buf_deinit(&text);
+    return status;
+}
+
+/* Sends the position. If the store is out of reach, the message also has the age of the records. */
+static qvt_status watcher_send_progress(struct watcher *watcher)
+{
+    uint32_t age_ms = replica_mirror_age_ms(watcher->cluster->replica);
+    struct encoder encoder = begin_message(watcher);
+    watcher->was_told_age = age_ms > 0;
+    watch_message_progress(&encoder, &watcher->seen, age_ms);
+    return send_message(watcher, &encoder, &watcher->seen);
+}
+
+static qvt_status begin_walk(struct watcher *watcher)
+{
+    QVT_TRY(registry_walk_begin(watcher_registry(watcher), &watcher->walk));
+    /* The reset makes the client forget what it saw. If the walk is broken off, it must begin again. */
+    watcher->has_seen = false;
+    watcher->acknowledged = 0; /* it may be of a store that was emptied since */
+    struct encoder encoder = begin_message(watcher);
+    watch_message_reset(&encoder, registry_walk_position(watcher->walk));
+    return send_message(watcher, &encoder, NULL);
+}
+
+/* UNIMPLEMENTED: the client answers finds, and does not know this state of an actor type that it watches. */
+static qvt_status check_known_kind(const struct watcher *watcher, const struct image *image)
+{
+    if (!watcher->lacks_kinds || watch_filter_knows(watcher->filter, image_kind(image))) {
+        return QVT_OK;
+    }
+    qvt_slice actor_type = image_key(image);
+    uint32_t block;
+    bool is_state = image_kind(image) == RECORD_ACTOR_TYPE ||
+                    (image_kind(image) == RECORD_HOMES && home_key_read(actor_type, &actor_type, &block));
+    return is_state && watch_filter_takes_type(watcher->filter, actor_type) ? QVT_UNIMPLEMENTED : QVT_OK;
+}
+
+static qvt_status send_step(struct watcher *watcher, const struct registry_step *step)
+{
+    QVT_TRY(step->image == NULL ? QVT_OK : check_known_kind(watcher, step->image));
+    struct encoder encoder = begin_message(watcher);
+    watch_message_step(&encoder, watcher->filter, step, registry_walk_position(watcher->walk)->revision);
+    return encoder.out->len > 0 ? send_message(watcher, &encoder, NULL) : encoder.status;
+}
+
+static qvt_status end_walk(struct watcher *watcher)
+{
+    registry_walk_end(watcher->walk);
+    watcher->walk = NULL;
+    watcher_note_seen(watcher, registry_head(watcher_registry(watcher)));
+    watcher->told = watcher->seen.revision;
+    struct encoder encoder = begin_message(watcher);
+    watch_message_walk_end(&encoder, &watcher->seen);
+    return send_message(watcher, &encoder, &watcher->seen);
+}
+
+static qvt_status send_change(struct watcher *watcher, struct change *change)
+{
+    qvt_blob *message = NULL;
+    for (size_t i = 0; i < change->put_count; i++) {
+        QVT_TRY(check_known_kind(watcher, change->puts[i]));
+    }
+    QVT_TRY(watch_message_change(watcher->filter, change, watcher->sink.format, &message));
+    if (message != NULL) {
+        watcher->given += (int64_t)qvt_blob_slice(message).len;
+        watcher->told = change->position.revision;
+        QVT_TRY(watcher->sink.send_blob(watcher->sink.data, message));
+    }
+    watcher_note_seen(watcher, &change->position);
+    return QVT_OK;
+}
+
+/* Whether there is more to send than the position. */
+static bool watcher_has_more(const struct watcher *watcher)
+{
+    return watcher->walk != NULL || !watcher->has_seen ||
+           watcher->seen.revision < registry_head(watcher_registry(watcher))->revision;
+}
+
+/* Sends the next record of a walk or the next change. If the history no longer has that change, a walk begins. The
+ * status is that of the sink. UNIMPLEMENTED: the client would give wrong answers with what it understands. */
+static qvt_status watcher_step(struct watcher *watcher)
+{
+    struct registry_step step;
+    if (watcher->walk != NULL) {
+        return registry_walk_next(watcher->walk, &step) ? send_step(watcher, &step) : end_walk(watcher);
+    }
+    struct change *change = NULL;
+    if (watcher->has_seen) {
+        change = registry_change(watcher_registry(watcher), watcher->seen.revision + 1);
+    }
+    return change != NULL ? send_change(watcher, change) : begin_walk(watcher);
+}
+
+/* ---- sending ---- */
 
 static int64_t now_us(const struct watcher *watcher)
 {
@@ -25,7 +182,7 @@ static bool is_started(const struct watcher *watcher)
     return !list_is_empty(&watcher->in_service);
 }
 
-static void enlist(struct watcher *watcher)
+static void restart_interval(struct watcher *watcher)
 {
     watcher->since_us = now_us(watcher);
     list_remove(&watcher->in_service);
@@ -71,8 +228,8 @@ void watcher_take_counts(struct watcher *watcher, Quark__Version__V1__DemandCoun
 {
     bool knows_states = watch_filter_knows(watcher->filter, RECORD_ACTOR_TYPE);
     bool knows_homes = watch_filter_knows(watcher->filter, RECORD_HOMES);
-    watcher->is_blind |= count > 0 && !(knows_states && knows_homes);
-    for (size_t i = 0; watcher->is_blind && i < count; i++) {
+    watcher->lacks_kinds |= count > 0 && !(knows_states && knows_homes);
+    for (size_t i = 0; watcher->lacks_kinds && i < count; i++) {
         const struct registry *registry = watcher_registry(watcher);
         qvt_slice actor_type = qvt_slice_text(counts[i]->actor_type);
         if ((!knows_states && registry_type_state(registry, actor_type) != NULL) ||
@@ -108,7 +265,7 @@ static unsigned pump(struct watcher *watcher, qvt_status status)
         return steps;
     }
     if (watcher->given > given) {
-        enlist(watcher);
+        restart_interval(watcher);
     }
     if (steps == PUMP_STEPS_MAX) {
         watcher->cluster->has_news = true;
@@ -121,11 +278,13 @@ static unsigned pump(struct watcher *watcher, qvt_status status)
 static unsigned start(struct watcher *watcher)
 {
     struct registry *registry = watcher_registry(watcher);
-    enlist(watcher);
+    restart_interval(watcher);
     registry_trim(registry, now_us(watcher));
     watcher->has_seen = watcher->has_seen && registry_resume(registry, &watcher->seen) == RESUME_LIVE;
     return pump(watcher, watcher_has_more(watcher) ? QVT_OK : watcher_send_progress(watcher));
 }
+
+/* ---- the begin and end of a watch ---- */
 
 /* Whether the caller may begin to watch the cluster, or go on. */
 static qvt_status check_caller(const struct service *service, uint64_t caller, const char *cluster, qvt_error *error)
@@ -223,6 +382,8 @@ void watch_stop_cluster(struct cluster *cluster)
     }
 }
 
+/* ---- turns ---- */
+
 /* The watcher that was offered news longest ago stands first. NULL: all were offered those of this round. */
 static struct watcher *next_to_offer(const struct cluster *cluster)
 {
@@ -267,7 +428,7 @@ static void tick(struct watcher *watcher, int64_t now)
         end_stalled(watcher);
         return;
     }
-    enlist(watcher);
+    restart_interval(watcher);
     if (takes_progress(watcher) && watcher_send_progress(watcher) != QVT_OK) {
         end(watcher, QVT_CANCELLED, "the client is gone");
     }
@@ -317,4 +478,46 @@ void service_drain(struct service *service)
 {
     service->draining = true;
     service_recheck(service);
+}
+
+/* ---- watchers that answer finds themselves ---- */
+
+struct cluster *watcher_cluster(const struct watcher *watcher)
+{
+    return watcher->cluster;
+}
+
+void watcher_answers_finds(struct watcher *watcher)
+{
+    watcher->answers_finds = true;
+}
+
+void watcher_acknowledge(struct watcher *watcher, const struct position *position)
+{
+    if (strcmp(position->store_id, registry_head(replica_registry(watcher->cluster->replica))->store_id) == 0) {
+        watcher->acknowledged = position->revision;
+    }
+}
+
+/* Changes that do not match its filter are not sent to it, so there is nothing to wait for. */
+static uint64_t known_to(const struct watcher *watcher)
+{
+    bool is_up_to_date = watcher->has_seen && watcher->acknowledged >= watcher->told;
+    return is_up_to_date ? watcher->seen.revision : watcher->acknowledged;
+}
+
+void watch_look_at_callers(void *data, struct acks_state *out)
+{
+    const struct cluster *cluster = data;
+    *out = (struct acks_state){
+        .revision = registry_head(replica_registry(cluster->replica))->revision,
+        .found_us = service_found_us(cluster->service),
+        .left_us = cluster->left_us,
+    };
+    for (struct list *node = cluster->watchers.next; node != &cluster->watchers; node = node->next) {
+        const struct watcher *watcher = LIST_ENTRY(node, struct watcher, in_cluster);
+        if (watcher->answers_finds && known_to(watcher) < out->revision) {
+            out->revision = known_to(watcher);
+        }
+    }
 }
