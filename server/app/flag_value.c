@@ -1,5 +1,3 @@
-#include "server/app/flag_table.h"
-
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -9,6 +7,7 @@
 #include "base/check.h"
 #include "base/trim.h"
 #include "rpc/net/address.h"
+#include "server/app/flag_table.h"
 #include "server/app/listening.h"
 #include "server/app/open_store.h"
 

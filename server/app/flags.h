@@ -20,6 +20,10 @@ QVT_MUST_CHECK qvt_status flags_parse(struct settings *settings, int argc, char 
                                       char *(*environment)(const char *name), enum flags_action *action,
                                       qvt_error *error);
 
+/* Puts FILE:LINE: in front of the message if the first setting that it mentions is from the file. This is for errors that
+ * come up when qvtd uses the settings. */
+void flags_locate_error(const struct settings *settings, qvt_error *error);
+
 /* Logs each QVT_… variable of the environment that no program of the project reads: somebody may have misspelt a
  * setting. */
 void flags_warn(const struct log *log);

@@ -6,7 +6,6 @@
 #include <sys/resource.h>
 
 #include "base/clock.h"
-#include "server/app/config_file.h"
 #include "server/app/flags.h"
 #include "server/app/server.h"
 #include "server/app/systemd.h"
@@ -19,7 +18,7 @@ enum {
 /* With the same settings, another start would fail too if one of them is wrong, but not for another reason. */
 static int fail(const qvt_error *error)
 {
-    fprintf(stderr, "%sqvtd: %s\n", service_manager_reads(stderr) ? "<3>" : "", error->message);
+    fprintf(stderr, "%sqvtd: %s\n", systemd_journal_reads(stderr) ? "<3>" : "", error->message);
     return error->status == QVT_INVALID_ARGUMENT ? EXIT_BAD_CONFIGURATION : EXIT_CANNOT_START;
 }
 
@@ -69,14 +68,14 @@ int main(int argc, char **argv)
         puts("qvtd " QVT_VERSION);
         return 0;
     }
-    log_sink sink = service_manager_reads(stderr) ? service_manager_sink : log_sink_file;
+    log_sink sink = systemd_journal_reads(stderr) ? systemd_journal_sink : log_sink_file;
     const struct log log = {settings.log_level, settings.log_format, sink, stderr, clock_system()};
     ignore_write_signals();
     raise_file_limit();
     tune_heap();
     int code = 0;
     if (server_run(&settings, &log, &error) != QVT_OK) {
-        config_file_locate(&settings, &error);
+        flags_locate_error(&settings, &error);
         code = fail(&error);
     }
     settings_deinit(&settings);

@@ -3,9 +3,13 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/clock.h"
+#include "base/file_stamp.h"
 #include "server/app/text_file.h"
 
-static qvt_status load(struct guard *guard, const char *path, qvt_error *error)
+/* ---- --auth-file ---- */
+
+static qvt_status load_credentials(struct guard *guard, const char *path, qvt_error *error)
 {
     char *text = NULL;
     struct credentials *credentials = NULL;
@@ -17,7 +21,8 @@ static qvt_status load(struct guard *guard, const char *path, qvt_error *error)
     return QVT_OK;
 }
 
-qvt_status auth_start(struct guard **out, const struct settings *settings, const struct log *log, qvt_error *error)
+qvt_status security_start_guard(struct guard **out, const struct settings *settings, const struct log *log,
+                                qvt_error *error)
 {
     struct guard_options options = settings->guard;
     if (settings->auth_file == NULL) {
@@ -29,13 +34,13 @@ qvt_status auth_start(struct guard **out, const struct settings *settings, const
     if (guard_new(out, &options) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
-    return load(*out, settings->auth_file, error);
+    return load_credentials(*out, settings->auth_file, error);
 }
 
-bool auth_reload(struct guard *guard, const struct settings *settings, const struct log *log)
+bool security_reload_guard(struct guard *guard, const struct settings *settings, const struct log *log)
 {
     qvt_error error;
-    bool loaded = load(guard, settings->auth_file, &error) == QVT_OK;
+    bool loaded = load_credentials(guard, settings->auth_file, &error) == QVT_OK;
     guard_count_reload(guard, loaded);
     if (loaded) {
         log_write(log, LOG_INFO, "credentials read again", log_text("file", settings->auth_file),
@@ -45,4 +50,67 @@ bool auth_reload(struct guard *guard, const struct settings *settings, const str
                   log_text("error", error.message));
     }
     return loaded;
+}
+
+/* ---- the files of TLS ---- */
+
+static qvt_status refuse_flag(qvt_error *error, const char *flag, const char *needed)
+{
+    return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "--%s needs --%s", flag, needed);
+}
+
+static qvt_status check_tls_flags(const qvt_rpc_tls_server_options *options, qvt_error *error)
+{
+    bool has_cert = options->certificate_file != NULL;
+    bool has_ca = options->client_authority_file != NULL;
+    bool wants_clients = options->client_auth != QVT_RPC_TLS_CLIENT_AUTH_OFF;
+    if (has_cert != (options->key_file != NULL)) {
+        return has_cert ? refuse_flag(error, "tls-cert", "tls-key") : refuse_flag(error, "tls-key", "tls-cert");
+    }
+    if (has_ca && !wants_clients) {
+        return refuse_flag(error, "tls-client-ca", "tls-client-auth request or require");
+    }
+    if (wants_clients && !has_ca) {
+        return refuse_flag(error, "tls-client-auth", "tls-client-ca");
+    }
+    return wants_clients && !has_cert ? refuse_flag(error, "tls-client-auth", "tls-cert") : QVT_OK;
+}
+
+qvt_status security_load_tls(qvt_rpc_tls **out, const qvt_rpc_tls_server_options *options, qvt_error *error)
+{
+    *out = NULL;
+    qvt_status status = check_tls_flags(options, error);
+    return status != QVT_OK || options->certificate_file == NULL ? status : qvt_rpc_tls_new_server(out, options, error);
+}
+
+void security_warn_of_expiry(const qvt_rpc_tls *tls, const struct log *log)
+{
+    int64_t now_s = clock_wall_us(clock_system()) / 1000000;
+    if (qvt_rpc_tls_expires_at(tls) < now_s) {
+        log_write(log, LOG_WARN, "tls certificate has expired",
+                  log_int("seconds_ago", now_s - qvt_rpc_tls_expires_at(tls)));
+    }
+}
+
+/* ---- when to read files again ---- */
+
+enum { RETRY_LOOKS = 30 };
+
+void file_watch_note_read(struct file_watch *watch)
+{
+    watch->read = watch->seen = file_stamp(watch->paths, FILE_WATCH_MAX);
+    watch->retry_in = 0;
+}
+
+void file_watch_note_failure(struct file_watch *watch)
+{
+    watch->retry_in = RETRY_LOOKS;
+}
+
+bool file_watch_is_due(struct file_watch *watch)
+{
+    uint64_t before = watch->seen;
+    watch->seen = file_stamp(watch->paths, FILE_WATCH_MAX);
+    bool retries = watch->retry_in > 0 && --watch->retry_in == 0;
+    return (retries || watch->seen != watch->read) && watch->seen == before;
 }

@@ -2,17 +2,55 @@
 #ifndef QVT_SERVER_APP_SECURITY_H
 #define QVT_SERVER_APP_SECURITY_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 #include "base/log.h"
+#include "qvt/rpc/tls.h"
 #include "server/app/settings.h"
 #include "server/identity/guard.h"
 
+/* ---- --auth-file ---- */
+
 /* Leaves *out as it is without --auth-file. The caller frees *out also after an error: UNAVAILABLE or INVALID_ARGUMENT
  * for the file, *error says where and why; NO_MEMORY. */
-QVT_MUST_CHECK qvt_status auth_start(struct guard **out, const struct settings *settings, const struct log *log,
-                                     qvt_error *error);
+QVT_MUST_CHECK qvt_status security_start_guard(struct guard **out, const struct settings *settings,
+                                               const struct log *log, qvt_error *error);
 
 /* Reads the file again. True: the guard has the new credentials. False: the file is broken, which is logged, and the
  * guard keeps the old ones. */
-bool auth_reload(struct guard *guard, const struct settings *settings, const struct log *log);
+bool security_reload_guard(struct guard *guard, const struct settings *settings, const struct log *log);
+
+/* ---- the files of TLS ---- */
+
+/* Reads the files that the flags name; *out is NULL without --tls-cert, else one reference. INVALID_ARGUMENT: a flag is
+ * missing, or a file is bad: the error says which; NO_MEMORY. */
+QVT_MUST_CHECK qvt_status security_load_tls(qvt_rpc_tls **out, const qvt_rpc_tls_server_options *options,
+                                            qvt_error *error);
+
+/* Writes a warning when the certificate has expired. */
+void security_warn_of_expiry(const qvt_rpc_tls *tls, const struct log *log);
+
+/* ---- when to read files again ---- */
+
+enum { FILE_WATCH_MAX = 3 };
+
+/* Files that belong together, such as a certificate and its key. */
+struct file_watch {
+    const char *paths[FILE_WATCH_MAX]; /* each may be NULL; they outlive the watch */
+    uint64_t read;                     /* their stamp when they were last read */
+    uint64_t seen;                     /* and at the last look */
+    unsigned retry_in;                 /* looks until a reading that failed is repeated; 0: none failed */
+};
+
+/* Call it right before each reading of the files. */
+void file_watch_note_read(struct file_watch *watch);
+
+/* The reading failed. The files become due again after some looks, because the reason may pass. */
+void file_watch_note_failure(struct file_watch *watch);
+
+/* Looks at the files. True if they have changed since they were read, but not since the last look: whoever writes them has
+ * probably finished. */
+bool file_watch_is_due(struct file_watch *watch);
 
 #endif

@@ -7,24 +7,22 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+
 #include <uv.h>
 
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/descriptors.h"
 #include "rpc/call/runtime.h"
-#include "server/app/security.h"
-#include "server/app/certificates.h"
 #include "server/app/driver.h"
 #include "server/app/entropy_pool.h"
-#include "server/app/file_watch.h"
 #include "server/app/flags.h"
-#include "server/app/health_port.h"
 #include "server/app/listening.h"
 #include "server/app/open_store.h"
+#include "server/app/security.h"
+#include "server/app/standard_services.h"
 #include "server/app/start_wait.h"
 #include "server/app/systemd.h"
-#include "server/app/standard_services.h"
 
 enum { DRAIN_LOOK_MS = 10, SIGNALS = 3 };
 
@@ -39,7 +37,7 @@ struct server {
     uv_timer_t reload_timer;
     struct file_watch auth_files;
     struct file_watch tls_files;
-    struct patience patience;
+    struct start_wait start_wait;
     struct store *store;
     struct guard *guard; /* NULL: without --auth-file */
     struct service *service;
@@ -117,8 +115,8 @@ static void on_loaded(void *data, const qvt_error *error)
     flags_warn(server->log);
     server->ready = true;
     tell_health(server);
-    service_manager_tell("READY=1", "serving gRPC on %s and HTTP on %s", qvt_rpc_server_address(server->grpc),
-                         gateway_address(server->gateway));
+    systemd_notify("READY=1", "serving gRPC on %s and HTTP on %s", qvt_rpc_server_address(server->grpc),
+                   gateway_address(server->gateway));
     printf("ready grpc=%s http=%s\n", qvt_rpc_server_address(server->grpc), gateway_address(server->gateway));
     fflush(stdout);
     log_write(server->log, LOG_INFO, "ready", log_text("grpc", qvt_rpc_server_address(server->grpc)),
@@ -192,7 +190,7 @@ static void drain(struct server *server)
         return;
     }
     server->draining = server->leaving = true;
-    service_manager_tell("STOPPING=1", "letting open calls end");
+    systemd_notify("STOPPING=1", "letting open calls end");
     server->drain_until_ms = uv_now(&server->loop) + server->settings->drain_grace_ms;
     if (server->gateway != NULL) {
         gateway_drain(server->gateway);
@@ -229,7 +227,7 @@ static void leave(struct server *server)
 {
     log_write(server->log, LOG_INFO, "leaving", log_int("signal", server->signal),
               log_uint("lame_duck_ms", server->settings->lame_duck_ms));
-    service_manager_tell("STOPPING=1", "serving on while load balancers turn to others");
+    systemd_notify("STOPPING=1", "serving on while load balancers turn to others");
     server->leaving = true;
     gateway_leave(server->gateway);
     tell_health(server);
@@ -252,7 +250,7 @@ static void use_tls(struct server *server, qvt_rpc_tls *tls)
     qvt_rpc_server_use_tls(server->grpc, tls);
     gateway_use_tls(server->gateway, tls);
     log_write(server->log, LOG_INFO, "tls files reloaded", log_int("expires_at", qvt_rpc_tls_expires_at(tls)));
-    certificates_warn(tls, server->log);
+    security_warn_of_expiry(tls, server->log);
 }
 
 static void reload_tls(struct server *server)
@@ -263,7 +261,7 @@ static void reload_tls(struct server *server)
         return;
     }
     file_watch_note_read(&server->tls_files);
-    if (certificates_load(&tls, &server->settings->tls, &error) != QVT_OK) {
+    if (security_load_tls(&tls, &server->settings->tls, &error) != QVT_OK) {
         log_write(server->log, LOG_ERROR, "tls files not reloaded", log_text("reason", error.message));
         file_watch_note_failure(&server->tls_files);
         return;
@@ -277,7 +275,7 @@ static void reload_auth(struct server *server)
         return;
     }
     file_watch_note_read(&server->auth_files);
-    if (!auth_reload(server->guard, server->settings, server->log)) {
+    if (!security_reload_guard(server->guard, server->settings, server->log)) {
         file_watch_note_failure(&server->auth_files);
     } else if (server->service != NULL) {
         service_recheck(server->service);
@@ -397,7 +395,7 @@ static void serve(struct server *server)
     entropy_pool_init(&server->entropy);
     driver_init(&server->driver, &server->loop, server->store, tell_health, server);
     init_handles(server);
-    patience_end(&server->patience);
+    start_wait_end(&server->start_wait);
     if (start_service(server, &error) != QVT_OK) {
         *server->error = error;
         on_gateway_closed(server);
@@ -408,7 +406,7 @@ static void serve(struct server *server)
         return;
     }
     driver_start(&server->driver, server->service);
-    service_manager_tell("", "loading records");
+    systemd_notify("", "loading records");
 }
 
 /* A setting is wrong, or a file that it names: the status says so. */
@@ -420,33 +418,33 @@ static qvt_status blame_settings(qvt_status status, qvt_error *error)
 }
 
 /* Opens the store once nobody else holds it, or a port. server->store is NULL if a signal ended the wait. */
-static qvt_status open_store_patiently(struct server *server, qvt_error *error)
+static qvt_status open_store_when_free(struct server *server, qvt_error *error)
 {
     const struct settings *settings = server->settings;
-    struct patience *patience = &server->patience;
+    struct start_wait *start_wait = &server->start_wait;
     qvt_status status;
-    patience_wait_for_port(patience, settings->grpc_listen);
-    patience_wait_for_port(patience, settings->http_listen);
+    start_wait_for_port(start_wait, settings->grpc_listen);
+    start_wait_for_port(start_wait, settings->http_listen);
     if (settings->health_listen != NULL) {
-        patience_wait_for_port(patience, settings->health_listen);
+        start_wait_for_port(start_wait, settings->health_listen);
     }
-    patience->told = false;
+    start_wait->told = false;
     do {
         qvt_error_clear(error);
-        status = patience->stopped
+        status = start_wait->stopped
                      ? QVT_OK
                      : open_store(&server->store, &server->loop, settings, entropy_system(), server->log, error);
-    } while (status != QVT_OK && error->retry_delay_ms > 0 && patience_wait(patience, error->message));
-    return patience->stopped ? QVT_OK : status;
+    } while (status != QVT_OK && error->retry_delay_ms > 0 && start_wait_sleep(start_wait, error->message));
+    return start_wait->stopped ? QVT_OK : status;
 }
 
 static qvt_status run(struct server *server, qvt_error *error)
 {
-    QVT_TRY(blame_settings(auth_start(&server->guard, server->settings, server->log, error), error));
-    patience_begin(&server->patience, server->log, server->settings->start_wait_ms);
-    qvt_status status = open_store_patiently(server, error);
+    QVT_TRY(blame_settings(security_start_guard(&server->guard, server->settings, server->log, error), error));
+    start_wait_begin(&server->start_wait, server->log, server->settings->start_wait_ms);
+    qvt_status status = open_store_when_free(server, error);
     if (status != QVT_OK || server->store == NULL) {
-        patience_end(&server->patience);
+        start_wait_end(&server->start_wait);
         return status;
     }
     qvt_error_clear(error);
@@ -473,9 +471,9 @@ qvt_status server_run(const struct settings *settings, const struct log *log, qv
         return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "no file descriptors are left to begin with");
     }
     QVT_TRY(blame_settings(listening_check(settings, error), error));
-    QVT_TRY(blame_settings(certificates_load(&server.tls, &settings->tls, error), error));
+    QVT_TRY(blame_settings(security_load_tls(&server.tls, &settings->tls, error), error));
     if (server.tls != NULL) {
-        certificates_warn(server.tls, log);
+        security_warn_of_expiry(server.tls, log);
     }
     if (uv_loop_init(&server.loop) != 0) {
         qvt_rpc_tls_unref(server.tls);

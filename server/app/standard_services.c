@@ -4,6 +4,7 @@
 #include "google/rpc/error_details.descriptor.h"
 #include "quark/version/v1/version_tracker.descriptor.h"
 #include "quark/version/v1/version_tracker.methods.h"
+#include "server/app/listening.h"
 
 static qvt_status set(const struct standard *standard, const char *service, bool serves)
 {
@@ -56,4 +57,44 @@ void standard_free(struct standard *standard)
 {
     qvt_rpc_health_free(standard->health);
     qvt_rpc_reflection_free(standard->reflection);
+}
+
+/* ---- --health-listen ---- */
+
+qvt_status health_port_open(struct health_port *port, qvt_rpc_runtime *runtime, qvt_rpc_health *health,
+                            const struct settings *settings, qvt_error *error)
+{
+    char address[LISTENING_ADDRESS_MAX];
+    if (settings->health_listen == NULL) {
+        return QVT_OK;
+    }
+    if (qvt_rpc_server_new(&port->server, runtime, &settings->grpc) != QVT_OK ||
+        qvt_rpc_health_serve(health, port->server) != QVT_OK) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
+    }
+    listening_address(address, settings->health_listen);
+    return qvt_rpc_server_listen(port->server, address, error);
+}
+
+static void on_closed(void *data)
+{
+    struct health_port *port = data;
+    port->closed = true;
+}
+
+void health_port_close(struct health_port *port, uint32_t grace_ms)
+{
+    if (port->server != NULL) {
+        qvt_rpc_server_shutdown(port->server, grace_ms, on_closed, port);
+    }
+}
+
+bool health_port_is_closed(const struct health_port *port)
+{
+    return port->server == NULL || port->closed;
+}
+
+void health_port_free(struct health_port *port)
+{
+    qvt_rpc_server_free(port->server);
 }

@@ -4,6 +4,7 @@
 
 #include "qvt/rpc/health.h"
 #include "qvt/rpc/reflection.h"
+#include "server/app/settings.h"
 
 /* Zeroed before standard_start. */
 struct standard {
@@ -25,5 +26,26 @@ void standard_drain(struct standard *standard);
 
 /* After the server. */
 void standard_free(struct standard *standard);
+
+/* ---- --health-listen: a port with the health service alone, without TLS and tokens ---- */
+
+/* Starts from all zero, which is a port that was never opened. */
+struct health_port {
+    qvt_rpc_server *server;
+    bool closed;
+};
+
+/* Answers on settings->health_listen; without this setting, does nothing. Has the limits of the gRPC port. The health
+ * service must outlive the port. NO_MEMORY, INVALID_ARGUMENT, UNAVAILABLE as qvt_rpc_server_listen. Free it also after an
+ * error. */
+QVT_MUST_CHECK qvt_status health_port_open(struct health_port *port, qvt_rpc_runtime *runtime, qvt_rpc_health *health,
+                                           const struct settings *settings, qvt_error *error);
+
+/* Closes the port once its open calls have ended. Call this once. */
+void health_port_close(struct health_port *port, uint32_t grace_ms);
+
+/* Whether the port is closed, or was never open: health_port_free may be called. */
+bool health_port_is_closed(const struct health_port *port);
+void health_port_free(struct health_port *port);
 
 #endif

@@ -18,39 +18,39 @@ static void list_stop_signals(sigset_t *out)
     sigaddset(out, SIGINT);
 }
 
-void patience_begin(struct patience *patience, const struct log *log, uint32_t time_ms)
+void start_wait_begin(struct start_wait *start_wait, const struct log *log, uint32_t time_ms)
 {
     sigset_t signals;
-    *patience = (struct patience){
+    *start_wait = (struct start_wait){
         .log = log,
         .until_us = clock_monotonic_us(clock_system()) + (int64_t)time_ms * 1000,
         .time_ms = time_ms,
     };
     list_stop_signals(&signals);
-    (void)pthread_sigmask(SIG_BLOCK, &signals, &patience->mask);
+    (void)pthread_sigmask(SIG_BLOCK, &signals, &start_wait->mask);
 }
 
-void patience_end(const struct patience *patience)
+void start_wait_end(const struct start_wait *start_wait)
 {
-    (void)pthread_sigmask(SIG_SETMASK, &patience->mask, NULL);
+    (void)pthread_sigmask(SIG_SETMASK, &start_wait->mask, NULL);
 }
 
-bool patience_wait(struct patience *patience, const char *why)
+bool start_wait_sleep(struct start_wait *start_wait, const char *why)
 {
     const struct timespec pause = {.tv_nsec = PAUSE_NS};
     sigset_t signals;
-    if (patience->stopped || clock_monotonic_us(clock_system()) >= patience->until_us) {
+    if (start_wait->stopped || clock_monotonic_us(clock_system()) >= start_wait->until_us) {
         return false;
     }
-    if (!patience->told) {
-        log_write(patience->log, LOG_WARN, "waiting to start", log_text("why", why),
-                  log_uint("at_most_ms", patience->time_ms));
-        service_manager_tell("", "waiting to start: %s", why);
-        patience->told = true;
+    if (!start_wait->told) {
+        log_write(start_wait->log, LOG_WARN, "waiting to start", log_text("why", why),
+                  log_uint("at_most_ms", start_wait->time_ms));
+        systemd_notify("", "waiting to start: %s", why);
+        start_wait->told = true;
     }
     list_stop_signals(&signals);
-    patience->stopped = sigtimedwait(&signals, NULL, &pause) > 0;
-    return !patience->stopped;
+    start_wait->stopped = sigtimedwait(&signals, NULL, &pause) > 0;
+    return !start_wait->stopped;
 }
 
 static bool is_taken(const char *listen)
@@ -64,12 +64,12 @@ static bool is_taken(const char *listen)
     return taken;
 }
 
-void patience_wait_for_port(struct patience *patience, const char *listen)
+void start_wait_for_port(struct start_wait *start_wait, const char *listen)
 {
     char text[LISTENING_ADDRESS_MAX];
     char why[LISTENING_ADDRESS_MAX + 32];
     listening_address(text, listen);
     snprintf(why, sizeof(why), "another process listens on %s", text);
-    patience->told = false;
-    while (is_taken(listen) && patience_wait(patience, why)) {}
+    start_wait->told = false;
+    while (is_taken(listen) && start_wait_sleep(start_wait, why)) {}
 }

@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 
-struct patience {
+struct start_wait {
     const struct log *log;
     int64_t until_us; /* clock_system, monotonic */
     uint32_t time_ms;
@@ -17,18 +17,18 @@ struct patience {
     sigset_t mask;
 };
 
-/* From now on, waiting takes time_ms altogether. Until patience_end, SIGTERM and SIGINT are blocked in this thread, so that
+/* From now on, waiting takes time_ms altogether. Until start_wait_end, SIGTERM and SIGINT are blocked in this thread, so that
  * none is lost before somebody handles them: the first process of a container ignores a signal without a handler. */
-void patience_begin(struct patience *patience, const struct log *log, uint32_t time_ms);
+void start_wait_begin(struct start_wait *start_wait, const struct log *log, uint32_t time_ms);
 
-void patience_end(const struct patience *patience);
+void start_wait_end(const struct start_wait *start_wait);
 
 /* Sleeps a moment, so that the caller can try again. `why` is for the log and the service manager, which are told once.
  * False: the time is over, or the process was told to stop. */
-bool patience_wait(struct patience *patience, const char *why);
+bool start_wait_sleep(struct start_wait *start_wait, const char *why);
 
 /* Returns when nobody listens on the address any more ("ADDR:PORT"), or when the time is over. Does not wait for an
  * address that this machine does not have, or may not use: listening will say so. */
-void patience_wait_for_port(struct patience *patience, const char *listen);
+void start_wait_for_port(struct start_wait *start_wait, const char *listen);
 
 #endif

@@ -37,7 +37,7 @@ static void send_state(const struct sockaddr_un *address, socklen_t address_len,
     }
 }
 
-void service_manager_tell(const char *state, const char *status_format, ...)
+void systemd_notify(const char *state, const char *status_format, ...)
 {
     const char *name = getenv("NOTIFY_SOCKET");
     struct sockaddr_un address;
@@ -55,7 +55,7 @@ void service_manager_tell(const char *state, const char *status_format, ...)
     send_state(&address, address_len, text);
 }
 
-bool service_manager_reads(FILE *file)
+bool systemd_journal_reads(FILE *file)
 {
     const char *stream = getenv("JOURNAL_STREAM");
     struct stat status;
@@ -68,7 +68,7 @@ bool service_manager_reads(FILE *file)
     return device == status.st_dev && *end == ':' && strtoumax(end + 1, &end, 10) == status.st_ino && *end == '\0';
 }
 
-void service_manager_sink(void *data, enum log_level level, qvt_slice line)
+void systemd_journal_sink(void *data, enum log_level level, qvt_slice line)
 {
     /* syslog(3) */
     static const int PRIORITIES[] = {[LOG_DEBUG] = 7, [LOG_INFO] = 6, [LOG_WARN] = 4, [LOG_ERROR] = 3};

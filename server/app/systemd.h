@@ -12,13 +12,13 @@
  * for people: one line, which is cut if it is long. Error messages are one line. Without this variable nobody wants to
  * know, and nothing is sent. A state that cannot be sent is dropped: the manager then acts as if this process were
  * slow. */
-void service_manager_tell(const char *state, const char *status_format, ...) QVT_PRINTF(2, 3);
+void systemd_notify(const char *state, const char *status_format, ...) QVT_PRINTF(2, 3);
 
 /* Whether what is written to the file goes straight to the journal (JOURNAL_STREAM). */
-bool service_manager_reads(FILE *file);
+bool systemd_journal_reads(FILE *file);
 
 /* A sink for the FILE in data whose lines begin with "<N>". The journal takes N for their priority and removes it, so JSON
  * lines are whole JSON there. */
-void service_manager_sink(void *data, enum log_level level, qvt_slice line);
+void systemd_journal_sink(void *data, enum log_level level, qvt_slice line);
 
 #endif

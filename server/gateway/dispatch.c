@@ -1,5 +1,3 @@
-#include "server/gateway/request.h"
-
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,10 +13,11 @@
 #include "quark/version/v1/version_tracker.methods.h"
 #include "quark/version/v1/version_tracker.routes.h"
 #include "server/gateway/browser.h"
-#include "server/gateway/watch.h"
 #include "server/gateway/message_json.h"
 #include "server/gateway/pages.h"
 #include "server/gateway/precondition.h"
+#include "server/gateway/request.h"
+#include "server/gateway/watch.h"
 
 /* ---- the carrier of unary calls ---- */
 
@@ -29,16 +28,16 @@ static qvt_status begin_long_answer(struct request *request, struct buf *joined,
         QVT_TRY(buf_append_slice(joined, message));
     }
     QVT_TRY(long_json_new(&request->long_answer, request->binding->response, joined));
-    line_join(&request->gateway->answers, &request->answer_place, LINE_BYTES_A_TURN);
+    work_queue_add(&request->gateway->long_answers, &request->answer_item, WORK_QUEUE_BYTES_A_TURN);
     return QVT_OK;
 }
 
-void dispatch_on_turn(struct line_place *place)
+void dispatch_on_turn(struct work_item *item)
 {
-    struct request *request = LIST_ENTRY(place, struct request, answer_place);
+    struct request *request = LIST_ENTRY(item, struct request, answer_item);
     struct buf body = BUF_INIT;
     if (!long_json_write(request->long_answer)) {
-        line_join(&request->gateway->answers, place, LINE_BYTES_A_TURN);
+        work_queue_add(&request->gateway->long_answers, item, WORK_QUEUE_BYTES_A_TURN);
         return;
     }
     qvt_status status = long_json_take(request->long_answer, &body);

@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "rpc/net/tls_names.h"
-#include "server/gateway/watch.h"
-#include "server/gateway/lingering_close.h"
 #include "server/gateway/intake.h"
+#include "server/gateway/lingering_close.h"
+#include "server/gateway/watch.h"
 
 enum { CONNECTION_MEMORY = 32 * 1024, NEW_CONNECTION_MS = 50 };
 
@@ -23,8 +23,8 @@ static void on_connection(void *data, struct MHD_Connection *connection, void **
         gateway->counters.connections_open++;
         gateway->counters.connections_total++;
         gateway->accepted_ms = uv_now(gateway->options.loop);
-        *context = gateway->introducing;
-        gateway->introducing = NULL;
+        *context = gateway->new_peer_names;
+        gateway->new_peer_names = NULL;
         return;
     }
     gateway->counters.connections_open--;
@@ -33,7 +33,7 @@ static void on_connection(void *data, struct MHD_Connection *connection, void **
     /* Over TLS the daemon has one end of a socket pair, and the client's socket is the relay's. */
     const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
     if (gateway->options.tls == NULL && info != NULL) {
-        farewell_begin(gateway, info->connect_fd);
+        lingering_close_begin(gateway, info->connect_fd);
     }
 }
 
@@ -79,8 +79,8 @@ static qvt_status start(struct gateway *gateway)
     gateway->keepalive.data = gateway;
     uv_timer_start(&gateway->keepalive, on_keepalive, gateway->options.keepalive_interval_ms,
                    gateway->options.keepalive_interval_ms);
-    line_init(&gateway->line, gateway->options.loop, intake_on_turn, gateway);
-    line_init(&gateway->answers, gateway->options.loop, dispatch_on_turn, gateway);
+    work_queue_init(&gateway->large_requests, gateway->options.loop, intake_on_turn, gateway);
+    work_queue_init(&gateway->long_answers, gateway->options.loop, dispatch_on_turn, gateway);
     gateway->open_parts += 1 + HTTP_LOOP_HANDLES + 2 * TURN_HANDLES;
     return QVT_OK;
 }
@@ -116,17 +116,17 @@ void gateway_take_connection(struct gateway *gateway, int fd, const struct socka
                              qvt_rpc_peer_names *names)
 {
     socklen_t len = peer->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
-    if (gateway->counters.connections_open + gateway->farewells >= gateway->options.connections_max) {
+    if (gateway->counters.connections_open + gateway->lingering_sockets >= gateway->options.connections_max) {
         complain_of_limit(gateway, peer);
         tls_names_free(names);
         close(fd);
         return;
     }
-    gateway->introducing = names;
+    gateway->new_peer_names = names;
     /* It closes the socket when it has no memory for the connection. */
     (void)MHD_add_connection(gateway->daemon, fd, (const struct sockaddr *)peer, len);
-    tls_names_free(gateway->introducing);
-    gateway->introducing = NULL;
+    tls_names_free(gateway->new_peer_names);
+    gateway->new_peer_names = NULL;
     http_loop_kick(&gateway->loop);
 }
 
@@ -233,8 +233,8 @@ void gateway_drain(struct gateway *gateway)
 void gateway_refuse(struct gateway *gateway)
 {
     gateway->refusing = true;
-    line_finish(&gateway->line);
-    line_finish(&gateway->answers);
+    work_queue_finish(&gateway->large_requests);
+    work_queue_finish(&gateway->long_answers);
 }
 
 /* A client that has just connected is about to send its request. */
@@ -260,8 +260,8 @@ void gateway_close(struct gateway *gateway, void (*on_closed)(void *data), void 
     gateway->on_closed_data = data;
     gateway_drain(gateway);
     http_loop_stop(&gateway->loop, on_handle_closed);
-    turn_close(&gateway->line.turn, on_handle_closed);
-    turn_close(&gateway->answers.turn, on_handle_closed);
+    turn_close(&gateway->large_requests.turn, on_handle_closed);
+    turn_close(&gateway->long_answers.turn, on_handle_closed);
     uv_close((uv_handle_t *)&gateway->keepalive, on_handle_closed);
     MHD_stop_daemon(gateway->daemon);
     tls_front_finish(&gateway->front);

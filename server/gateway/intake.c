@@ -7,17 +7,69 @@
  * the gateway refuses requests that hold more than an equal share, so that small requests still get through. */
 #include "server/gateway/intake.h"
 
+#include <assert.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-#include "server/gateway/caller.h"
-#include "server/gateway/watch.h"
+#include "base/secrets.h"
+#include "server/gateway/browser.h"
 #include "server/gateway/pages.h"
+#include "server/gateway/watch.h"
+#include "server/identity/guard.h"
 
 /* A body that is larger than the limit by this factor is not read to its end. */
 enum { DISCARD_FACTOR = 16, RETRY_DELAY_MS = 1000 };
+
+/* ---- who calls ---- */
+
+/* MHD keeps the header in its own memory and frees it without overwriting it, so the credential is wiped here. */
+static enum MHD_Result wipe_authorization(void *data, enum MHD_ValueKind kind, const char *name, const char *value)
+{
+    (void)data;
+    (void)kind;
+    if (value != NULL && strcasecmp(name, MHD_HTTP_HEADER_AUTHORIZATION) == 0) {
+        secrets_wipe((void *)(uintptr_t)value, strlen(value));
+    }
+    return MHD_YES;
+}
+
+/* Sets the caller, or the refusal that the request will be answered with. The headers are complete. An open page is
+ * never refused, but /readyz says more to a caller with a valid credential. */
+static void identify_caller(struct request *request)
+{
+    struct guard *guard = request->gateway->options.guard;
+    char peer[NET_ADDRESS_TEXT_MAX];
+    qvt_error error;
+    if (guard == NULL) {
+        return;
+    }
+    request_peer(request, peer);
+    const struct guard_shown shown = {
+        .authorization = qvt_slice_text(request_header(request, MHD_HTTP_HEADER_AUTHORIZATION)),
+        .names = request_peer_names(request),
+        .peer = peer,
+    };
+    if (pages_are_open(request) || browser_is_preflight(request)) {
+        request->unary.caller = guard_recognize(guard, &shown);
+    } else if (guard_identify(guard, NULL, &shown, &request->unary.caller, &error) != QVT_OK) {
+        request_keep_refusal(request, &error);
+    }
+    (void)MHD_get_connection_values(request->connection, MHD_HEADER_KIND, wipe_authorization, NULL);
+}
+
+void gateway_describe_caller(const qvt_rpc_unary *unary, struct service_caller *out)
+{
+    const struct request *request = (const struct request *)unary;
+    static_assert(sizeof(out->peer) >= NET_ADDRESS_TEXT_MAX, "an address has room");
+    request_peer(request, out->peer);
+    out->trace = trace_read(qvt_slice_text(request_header(request, TRACE_HEADER)));
+    snprintf(out->certificate, sizeof(out->certificate), "%s", request_peer_names(request)->common_name);
+}
+
+/* ---- headers and body ---- */
 
 /* RFC 9112 §3.2.2: a server accepts the absolute form, which proxies send. */
 static const char *skip_authority(const char *target)
@@ -42,8 +94,8 @@ void *intake_on_target(void *data, const char *target, struct MHD_Connection *co
     request->gateway = gateway;
     request->unary.id = ++gateway->counters.requests_total;
     gateway->counters.requests_open++;
-    line_place_init(&request->place);
-    line_place_init(&request->answer_place);
+    work_item_init(&request->body_item);
+    work_item_init(&request->answer_item);
     arena_init(&request->memory, gateway->options.request_memory_max);
     return request;
 }
@@ -87,7 +139,7 @@ static enum MHD_Result look_at_headers(struct request *request, struct MHD_Conne
 {
     request->connection = connection;
     request->method = method;
-    caller_identify(request);
+    identify_caller(request);
     const char *length = request_header(request, MHD_HTTP_HEADER_CONTENT_LENGTH);
     uint64_t max = request->gateway->options.body_bytes_max;
     if (request_header(request, MHD_HTTP_HEADER_EXPECT) == NULL) {
@@ -152,9 +204,9 @@ static void serve(struct request *request)
     }
 }
 
-void intake_on_turn(struct line_place *place)
+void intake_on_turn(struct work_item *item)
 {
-    struct request *request = LIST_ENTRY(place, struct request, place);
+    struct request *request = LIST_ENTRY(item, struct request, body_item);
     if (request->is_paused) {
         request->is_paused = false;
         request_resume(request);
@@ -162,7 +214,7 @@ void intake_on_turn(struct line_place *place)
     }
     serve(request);
     if (request->suspended) {
-        line_hold(&request->gateway->line, place, request->memory.used);
+        work_queue_hold(&request->gateway->large_requests, item, request->memory.used);
     }
 }
 
@@ -179,11 +231,11 @@ static void pace_body(struct request *request, size_t len)
     enum { RUN_BYTES = 256 * 1024 };
     struct gateway *gateway = request->gateway;
     gateway->loop.run_bytes += len;
-    if (gateway->loop.run_bytes > RUN_BYTES && len >= LINE_BYTES_MIN && !gateway->refusing &&
+    if (gateway->loop.run_bytes > RUN_BYTES && len >= WORK_QUEUE_BYTES_MIN && !gateway->refusing &&
         request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING) == NULL) {
         request->is_paused = true;
         suspend(request);
-        line_join(&gateway->line, &request->place, len);
+        work_queue_add(&gateway->large_requests, &request->body_item, len);
     }
 }
 
@@ -211,9 +263,9 @@ enum MHD_Result intake_on_request(void *data, struct MHD_Connection *connection,
         return MHD_YES;
     }
     if (!request->dispatched) {
-        if (request->body.len >= LINE_BYTES_MIN) {
+        if (request->body.len >= WORK_QUEUE_BYTES_MIN) {
             suspend(request);
-            line_join(&gateway->line, &request->place, request->body.len);
+            work_queue_add(&gateway->large_requests, &request->body_item, request->body.len);
             return MHD_YES;
         }
         serve(request);
@@ -260,8 +312,8 @@ void intake_on_completed(void *data, struct MHD_Connection *connection, void **c
     arena_deinit(&request->memory);
     buf_deinit(&request->body);
     free(request->target);
-    line_leave(&gateway->line, &request->place);
-    line_leave(&gateway->answers, &request->answer_place);
+    work_queue_remove(&gateway->large_requests, &request->body_item);
+    work_queue_remove(&gateway->long_answers, &request->answer_item);
     long_json_free(request->long_answer);
     free(request);
     *context = NULL;

@@ -14,7 +14,7 @@ enum MHD_Result intake_on_request(void *data, struct MHD_Connection *connection,
                                   const char *version, const char *upload, size_t *upload_len, void **context);
 
 /* Serves a request that waited in line. */
-void intake_on_turn(struct line_place *place);
+void intake_on_turn(struct work_item *item);
 
 /* The answer is sent, or the client has left. */
 void intake_on_completed(void *data, struct MHD_Connection *connection, void **context,

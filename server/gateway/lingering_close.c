@@ -13,7 +13,7 @@
 /* While the gateway closes, the first look comes early, because the process waits for it. */
 enum { LOOK_EVERY_MS = 1000, EARLY_LOOK_MS = 50, LOOKS_MAX = 5 };
 
-struct farewell {
+struct lingering {
     struct gateway *gateway;
     uv_poll_t poll;
     uv_timer_t timer;
@@ -25,20 +25,20 @@ struct farewell {
 
 static void on_handle_closed(uv_handle_t *handle)
 {
-    struct farewell *farewell = handle->data;
-    struct gateway *gateway = farewell->gateway;
-    if (--farewell->open_handles == 0) {
-        free(farewell);
-        gateway->farewells--;
+    struct lingering *lingering = handle->data;
+    struct gateway *gateway = lingering->gateway;
+    if (--lingering->open_handles == 0) {
+        free(lingering);
+        gateway->lingering_sockets--;
         gateway_closed_one(gateway);
     }
 }
 
-static void end_farewell(struct farewell *farewell)
+static void close_socket(struct lingering *lingering)
 {
-    uv_close((uv_handle_t *)&farewell->poll, on_handle_closed);
-    uv_close((uv_handle_t *)&farewell->timer, on_handle_closed);
-    close(farewell->fd);
+    uv_close((uv_handle_t *)&lingering->poll, on_handle_closed);
+    uv_close((uv_handle_t *)&lingering->timer, on_handle_closed);
+    close(lingering->fd);
 }
 
 /* The FIN that ends our side counts like a byte. */
@@ -56,28 +56,28 @@ static bool is_last_answer(const struct gateway *gateway, int fd)
 
 static void on_bytes(uv_poll_t *poll, int status, int events)
 {
-    struct farewell *farewell = poll->data;
+    struct lingering *lingering = poll->data;
     char unwanted[16 * 1024];
     (void)events;
-    ssize_t len = status < 0 ? 0 : recv(farewell->fd, unwanted, sizeof(unwanted), 0);
-    if (status == 0 && len == 0 && is_last_answer(farewell->gateway, farewell->fd)) {
+    ssize_t len = status < 0 ? 0 : recv(lingering->fd, unwanted, sizeof(unwanted), 0);
+    if (status == 0 && len == 0 && is_last_answer(lingering->gateway, lingering->fd)) {
         /* Nothing more comes from the client. on_look ends the farewell when the client has the whole answer. */
         uv_poll_stop(poll);
         return;
     }
     if (len == 0 || (len < 0 && errno != EAGAIN && errno != EINTR)) {
-        end_farewell(farewell);
+        close_socket(lingering);
     }
-    farewell->has_sent = true;
+    lingering->has_sent = true;
 }
 
 static void on_look(uv_timer_t *timer)
 {
-    struct farewell *farewell = timer->data;
-    if ((!farewell->has_sent && is_delivered(farewell->fd)) || ++farewell->looks == LOOKS_MAX) {
-        end_farewell(farewell);
+    struct lingering *lingering = timer->data;
+    if ((!lingering->has_sent && is_delivered(lingering->fd)) || ++lingering->looks == LOOKS_MAX) {
+        close_socket(lingering);
     }
-    farewell->has_sent = false;
+    lingering->has_sent = false;
 }
 
 /* Not when the client has closed its side. When the gateway closes, the daemon has shut both sides, which looks the
@@ -92,30 +92,30 @@ static bool is_needed(const struct gateway *gateway, int fd)
     return len > 0 || (gateway->on_closed != NULL ? is_last_answer(gateway, fd) : len < 0);
 }
 
-void farewell_begin(struct gateway *gateway, int fd)
+void lingering_close_begin(struct gateway *gateway, int fd)
 {
     if (!is_needed(gateway, fd)) {
         return;
     }
-    struct farewell *farewell = calloc(1, sizeof(*farewell));
+    struct lingering *lingering = calloc(1, sizeof(*lingering));
     int own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
-    if (farewell == NULL || own < 0 || uv_poll_init(gateway->options.loop, &farewell->poll, own) != 0) {
-        free(farewell);
+    if (lingering == NULL || own < 0 || uv_poll_init(gateway->options.loop, &lingering->poll, own) != 0) {
+        free(lingering);
         if (own >= 0) {
             close(own);
         }
         return;
     }
     (void)shutdown(own, SHUT_WR);
-    farewell->gateway = gateway;
-    farewell->fd = own;
-    farewell->open_handles = 2;
-    farewell->poll.data = farewell->timer.data = farewell;
-    gateway->farewells++;
+    lingering->gateway = gateway;
+    lingering->fd = own;
+    lingering->open_handles = 2;
+    lingering->poll.data = lingering->timer.data = lingering;
+    gateway->lingering_sockets++;
     gateway->open_parts++;
-    uv_timer_init(gateway->options.loop, &farewell->timer);
-    uv_timer_start(&farewell->timer, on_look, gateway->on_closed != NULL ? EARLY_LOOK_MS : LOOK_EVERY_MS,
+    uv_timer_init(gateway->options.loop, &lingering->timer);
+    uv_timer_start(&lingering->timer, on_look, gateway->on_closed != NULL ? EARLY_LOOK_MS : LOOK_EVERY_MS,
                    LOOK_EVERY_MS);
-    int result = uv_poll_start(&farewell->poll, UV_READABLE, on_bytes);
+    int result = uv_poll_start(&lingering->poll, UV_READABLE, on_bytes);
     QVT_ASSERT(result == 0);
 }

@@ -9,6 +9,6 @@
 
 /* To be called before the caller closes the socket, of which a duplicate is kept when it is needed, for some seconds at
  * most. Counts in gateway->farewells and gateway->open_parts meanwhile. */
-void farewell_begin(struct gateway *gateway, int fd);
+void lingering_close_begin(struct gateway *gateway, int fd);
 
 #endif

@@ -2,25 +2,13 @@
 #ifndef QVT_SERVER_GATEWAY_MESSAGE_JSON_H
 #define QVT_SERVER_GATEWAY_MESSAGE_JSON_H
 
-#include "base/arena.h"
 #include "base/buf.h"
-#include "json/writer.h"
+#include "json/type.h"
 #include "qvt/error.h"
 #include "server/service/watch.h"
 
 /* Appends the message as one line. NO_MEMORY; INVALID_ARGUMENT for a value that JSON cannot express. */
 QVT_MUST_CHECK qvt_status message_json_write(struct buf *out, const struct json_message_type *type, qvt_slice message);
-
-/* A writer of JSON as HTTP clients get it. */
-void message_json_init_writer(struct json_writer *writer, struct buf *out);
-
-/* Decodes a message that this process has encoded, into the arena. NULL: out of memory. */
-ProtobufCMessage *message_json_decode(const struct json_message_type *type, qvt_slice message, struct arena *memory);
-
-/* Writes an encoded message as the writer's next value. The arena is reset, and holds the decoded message until the next call.
- * NO_MEMORY. */
-QVT_MUST_CHECK qvt_status message_json_write_value(struct json_writer *writer, const struct json_message_type *type,
-                                                   qvt_slice message, struct arena *memory);
 
 /* Appends the error as google.rpc.Status: {"code":…,"message":…,"details":[…]}, its details as Any with @type.
  * NO_MEMORY. */
@@ -31,5 +19,25 @@ extern const struct watch_format message_json_sse;
 
 /* Each message of a watch is a line. */
 extern const struct watch_format message_json_lines;
+
+/* ---- a long message, a part at a time, so that other requests are served in between ---- */
+
+enum {
+    LONG_JSON_MIN = 64 * 1024, /* shorter messages are written at once */
+    LONG_JSON_PART = 32 * 1024 /* so many bytes of the message take about a millisecond */
+};
+
+struct long_json;
+
+/* Takes the encoded message. NO_MEMORY: it is freed. */
+QVT_MUST_CHECK qvt_status long_json_new(struct long_json **out, const struct json_message_type *type,
+                                        struct buf *message);
+void long_json_free(struct long_json *json); /* NULL is fine */
+
+/* Writes the next part. True: the text is complete, or there is no memory for it. */
+bool long_json_write(struct long_json *json);
+
+/* Once it is complete: takes the text, as message_json_write makes it. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status long_json_take(struct long_json *json, struct buf *out);
 
 #endif

@@ -2,11 +2,203 @@
 
 #include <string.h>
 
-#include "server/gateway/caller.h"
+#include "json/writer.h"
+#include "rules/validate.h"
 #include "server/gateway/console.h"
 #include "server/gateway/metrics/metrics.h"
-#include "server/gateway/readiness.h"
-#include "server/gateway/whoami.h"
+#include "server/identity/guard.h"
+
+/* ---- /readyz and /readyz/writes ---- */
+
+static const char *status_of_fault(const qvt_error *fault)
+{
+    return fault->reason != NULL && strcmp(fault->reason, "WARMING_UP") == 0 ? "warming_up" : "failed";
+}
+
+static const char *status_of_cluster(const struct service_cluster *cluster)
+{
+    if (!cluster->ready) {
+        return status_of_fault(&cluster->fault);
+    }
+    return cluster->age_ms > 0 ? "degraded" : "ready";
+}
+
+static void write_member(struct json_writer *writer, const char *quoted, const char *value)
+{
+    json_writer_name(writer, quoted);
+    json_writer_string(writer, value);
+}
+
+static void write_cluster(struct json_writer *writer, const struct service_cluster *cluster)
+{
+    json_writer_begin_object(writer);
+    write_member(writer, "\"cluster\"", cluster->name);
+    write_member(writer, "\"status\"", status_of_cluster(cluster));
+    json_writer_name(writer, "\"revision\"");
+    json_writer_uint64(writer, cluster->head->revision);
+    if (!cluster->ready) {
+        write_member(writer, "\"message\"", cluster->fault.message);
+    } else {
+        json_writer_name(writer, "\"ageMs\"");
+        json_writer_uint32(writer, cluster->age_ms);
+    }
+    json_writer_end_object(writer);
+}
+
+struct readiness {
+    const char *status;
+    const char *message; /* "" : none */
+    uint32_t age_ms;     /* of the oldest cluster */
+    size_t total;
+    size_t ready;
+};
+
+static struct readiness judge_readiness(const struct gateway *gateway, qvt_error *error)
+{
+    const struct service *service = gateway->options.service;
+    struct readiness readiness = {.status = "ready", .message = "", .total = service_cluster_count(service)};
+    for (size_t i = 0; i < readiness.total; i++) {
+        struct service_cluster cluster;
+        service_cluster_at(service, i, &cluster);
+        readiness.ready += cluster.ready ? 1 : 0;
+        readiness.age_ms = cluster.age_ms > readiness.age_ms ? cluster.age_ms : readiness.age_ms;
+    }
+    if (gateway->leaving) {
+        readiness.status = "draining";
+        readiness.message = "the server is shutting down";
+    } else if (service_ready(service, error) != QVT_OK) {
+        readiness.status = status_of_fault(error);
+        readiness.message = error->message;
+    } else if (readiness.age_ms > 0) {
+        readiness.status = "degraded";
+        readiness.message = "the store is out of reach; answers say how old they are";
+    }
+    return readiness;
+}
+
+/* Only clusters that are not simply ready are listed: there may be a thousand. */
+static void write_clusters(struct json_writer *writer, const struct service *service)
+{
+    json_writer_name(writer, "\"clusters\"");
+    json_writer_begin_array(writer);
+    for (size_t i = 0; i < service_cluster_count(service); i++) {
+        struct service_cluster cluster;
+        service_cluster_at(service, i, &cluster);
+        if (!cluster.ready || cluster.age_ms > 0) {
+            write_cluster(writer, &cluster);
+        }
+    }
+    json_writer_end_array(writer);
+}
+
+static void write_details(struct json_writer *writer, const struct readiness *readiness, const struct service *service)
+{
+    if (readiness->message[0] != '\0') {
+        write_member(writer, "\"message\"", readiness->message);
+    }
+    json_writer_name(writer, "\"ageMs\"");
+    json_writer_uint32(writer, readiness->age_ms);
+    json_writer_name(writer, "\"clustersTotal\"");
+    json_writer_uint32(writer, (uint32_t)readiness->total);
+    json_writer_name(writer, "\"clustersReady\"");
+    json_writer_uint32(writer, (uint32_t)readiness->ready);
+    write_clusters(writer, service);
+}
+
+static bool caller_reads_all(const struct request *request)
+{
+    const struct guard *guard = request->gateway->options.guard;
+    return guard == NULL || guard_reads_all(guard, request->unary.caller);
+}
+
+static qvt_status write_readiness(struct buf *out, const struct readiness *readiness, const struct request *request)
+{
+    struct json_writer writer;
+    json_writer_init(&writer, out);
+    json_writer_begin_object(&writer);
+    write_member(&writer, "\"status\"", readiness->status);
+    if (caller_reads_all(request)) {
+        write_details(&writer, readiness, request->gateway->options.service);
+    }
+    json_writer_end_object(&writer);
+    return writer.status == QVT_OK ? buf_append_byte(out, '\n') : writer.status;
+}
+
+/* The body is the same for both pages. The code says whether the tracker does what the page is about. */
+static void answer_readiness(struct request *request, bool for_writes)
+{
+    const struct gateway *gateway = request->gateway;
+    qvt_error error;
+    struct buf body = BUF_INIT;
+    struct readiness readiness = judge_readiness(gateway, &error);
+    const struct service *service = gateway->options.service;
+    bool can = for_writes ? service_is_writable(service) : service_ready(service, NULL) == QVT_OK;
+    qvt_status status = write_readiness(&body, &readiness, request);
+    request_answer(request, status, can && !gateway->leaving ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE,
+                   "application/json", &body);
+}
+
+/* 200 while every cluster can be read: the status is "ready", or "degraded" if the store is out of reach. Otherwise
+ * 503, with "warming_up", "draining" or "failed". A caller who may read all clusters also learns which of them are
+ * the reason. */
+static void serve_readiness(struct request *request)
+{
+    answer_readiness(request, false);
+}
+
+/* The same body, with 200 only while service_is_writable is true. */
+static void serve_write_readiness(struct request *request)
+{
+    answer_readiness(request, true);
+}
+
+/* ---- /whoami ---- */
+
+/* Writes nothing while the port is not open. */
+static void write_port(struct json_writer *writer, const char *quoted, const char *address)
+{
+    const char *colon = address == NULL ? NULL : strrchr(address, ':');
+    if (colon != NULL) {
+        json_writer_name(writer, quoted);
+        json_writer_string(writer, colon + 1);
+    }
+}
+
+/* Tells callers their name, and their role in the `cluster` of the query. The answer has no `name` if the caller has
+ * no credential, and no `role` if the caller may not read the cluster. An answer with a role also has the tracker's
+ * ports. */
+static void serve_whoami(struct request *request)
+{
+    const struct guard *guard = request->gateway->options.guard;
+    const char *asked = MHD_lookup_connection_value(request->connection, MHD_GET_ARGUMENT_KIND, "cluster");
+    const char *cluster = asked == NULL || asked[0] == '\0' ? "default" : asked;
+    qvt_error error;
+    if (validate_cluster(qvt_slice_text(cluster), "cluster", &error) != QVT_OK) {
+        request_fail(request, &error);
+        return;
+    }
+    const char *name = guard == NULL ? NULL : guard_name(guard, request->unary.caller);
+    enum role role = guard == NULL ? ROLE_ADMIN : guard_role(guard, request->unary.caller, cluster);
+    struct buf body = BUF_INIT;
+    struct json_writer writer;
+    json_writer_init(&writer, &body);
+    json_writer_begin_object(&writer);
+    if (name != NULL) {
+        json_writer_name(&writer, "\"name\"");
+        json_writer_string(&writer, name);
+    }
+    if (role != ROLE_NONE) {
+        json_writer_name(&writer, "\"role\"");
+        json_writer_string(&writer, role_name(role));
+        write_port(&writer, "\"grpcPort\"", qvt_rpc_server_address(request->gateway->options.grpc));
+        write_port(&writer, "\"httpPort\"", gateway_address(request->gateway));
+    }
+    json_writer_end_object(&writer);
+    qvt_status written = writer.status == QVT_OK ? buf_append_byte(&body, '\n') : writer.status;
+    request_answer(request, written, MHD_HTTP_OK, "application/json", &body);
+}
+
+/* ---- the other pages ---- */
 
 static void serve_health(struct request *request)
 {
@@ -20,10 +212,16 @@ static void serve_openapi(struct request *request)
 
 static void serve_metrics(struct request *request)
 {
-    if (caller_admit_metrics(request)) {
-        metrics_page_serve(request);
+    struct guard *guard = request->gateway->options.guard;
+    qvt_error error;
+    if (guard != NULL && guard_admit_read(guard, request->unary.caller, "GET /metrics", NULL, &error) != QVT_OK) {
+        request_fail(request, &error);
+        return;
     }
+    metrics_serve(request);
 }
+
+/* ---- which page a path names ---- */
 
 /* Probes and browsers have no credential, so some pages are open. These say nothing about clusters to callers without
  * one. */
@@ -38,11 +236,11 @@ static const struct page {
     enum access access;
     void (*serve)(struct request *request);
 } PAGES[] = {{"/healthz", ACCESS_OPEN, serve_health},
-             {"/readyz", ACCESS_OPEN, readiness_serve},
-             {"/readyz/writes", ACCESS_OPEN, readiness_serve_writes},
+             {"/readyz", ACCESS_OPEN, serve_readiness},
+             {"/readyz/writes", ACCESS_OPEN, serve_write_readiness},
              {"/metrics", ACCESS_GUARDED, serve_metrics},
              {"/openapi.json", ACCESS_OPEN, serve_openapi},
-             {"/whoami", ACCESS_OPEN_WITHOUT_TOKEN, whoami_serve}};
+             {"/whoami", ACCESS_OPEN_WITHOUT_TOKEN, serve_whoami}};
 
 static const struct page *find_page(const struct request *request)
 {

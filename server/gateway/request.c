@@ -97,9 +97,9 @@ void request_answer_with(struct request *request, unsigned http_status, struct M
     if (request->gateway->leaving && response != NULL) {
         (void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
     }
-    if (request->place.held_bytes > 0) { /* the client may take long to read the answer */
+    if (request->body_item.held_bytes > 0) { /* the client may take long to read the answer */
         arena_deinit(&request->memory);
-        line_leave(&request->gateway->line, &request->place);
+        work_queue_remove(&request->gateway->large_requests, &request->body_item);
     }
     request_resume(request);
 }

@@ -16,7 +16,7 @@
 #include "server/gateway/gateway.h"
 #include "server/gateway/http_loop.h"
 #include "server/gateway/work_queue.h"
-#include "server/gateway/long_json.h"
+#include "server/gateway/message_json.h"
 #include "server/gateway/tls_front.h"
 
 enum { GATEWAY_CODE_MIN = 100, GATEWAY_CODES = 500 };
@@ -39,18 +39,18 @@ struct gateway {
     struct gateway_counters counters;
     struct MHD_Daemon *daemon;
     struct http_loop loop;
-    struct line line;    /* of requests with large bodies */
-    struct line answers; /* that are long: each turn writes a part of one */
+    struct work_queue large_requests; /* of requests with large bodies */
+    struct work_queue long_answers;   /* that are long: each turn writes a part of one */
     struct net_listener listener;
-    struct tls_front front;          /* used only with options.tls */
-    struct log_pace refused;         /* connections that were refused for a limit */
-    qvt_rpc_peer_names *introducing; /* of the connection that is being given to the daemon */
+    struct tls_front front;             /* used only with options.tls */
+    struct log_pace refused;            /* connections that were refused for a limit */
+    qvt_rpc_peer_names *new_peer_names; /* of the connection that is being given to the daemon */
     uv_timer_t keepalive;
     struct list streams;        /* struct event_stream.in_gateway */
     uint64_t accepted_ms;       /* when the last connection came, uv_now */
     uint64_t unfinished_bytes;  /* of bodies that have not arrived whole, or wait in line */
     size_t unfinished_requests; /* that hold some of these bytes */
-    unsigned farewells;         /* sockets that still take what clients send */
+    unsigned lingering_sockets; /* sockets that still take what clients send */
     unsigned
         open_parts; /* the listener, handles of http_loop and line, keepalive, relays of TLS, farewells, polls of streams */
     bool leaving;  /* the tracker is about to stop */
@@ -84,10 +84,10 @@ struct request {
     char *target;                      /* path and query as in the request line, still percent-encoded */
     const char *method;
     struct buf body;
-    struct line_place place;        /* in gateway->line */
-    struct long_json *long_answer;  /* that is being written; NULL: none */
-    struct line_place answer_place; /* in gateway->answers meanwhile */
-    struct arena memory;            /* of the decoded request and what the handler allocates */
+    struct work_item body_item;    /* in gateway->large_requests */
+    struct long_json *long_answer; /* that is being written; NULL: none */
+    struct work_item answer_item;  /* in gateway->long_answers meanwhile */
+    struct arena memory;           /* of the decoded request and what the handler allocates */
     const struct json_binding *binding;
     const ProtobufCMessage *read;  /* the decoded request of a GET or HEAD; NULL: of another method */
     const char *if_match;          /* of a read, as a condition of rules/etag.h; NULL: none */
@@ -155,7 +155,7 @@ void request_answer_with(struct request *request, unsigned http_status, struct M
 /* Decides what serves a request whose body is complete, and starts it. */
 void request_dispatch(struct request *request);
 
-/* Writes the next part of the long answer whose answer_place this is, and gives the answer once it is complete. */
-void dispatch_on_turn(struct line_place *place);
+/* Writes the next part of the long answer whose answer_item this is, and gives the answer once it is complete. */
+void dispatch_on_turn(struct work_item *item);
 
 #endif

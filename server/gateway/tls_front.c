@@ -3,18 +3,109 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
+#include <uv.h>
+
+#include "base/buf.h"
 #include "base/check.h"
 #include "base/secrets.h"
 #include "rpc/net/socket.h"
 #include "rpc/net/tls_names.h"
 #include "server/gateway/lingering_close.h"
-#include "server/gateway/relay_end.h"
 
 enum { LINGER_MS = 5000 };
+
+/* ---- one of the two sockets of a relay ---- */
+
+/* A socket, and the bytes that wait until it takes them. */
+struct relay_end {
+    int fd; /* -1: closed, or not open yet */
+    uv_poll_t poll;
+    int events; /* what poll waits for */
+    struct buf pending;
+    bool ended; /* it has sent its last byte */
+};
+
+/* Takes the socket, whose events are for `data`. False: it cannot be polled, and is still the caller's. */
+static bool relay_end_open(struct relay_end *end, uv_loop_t *loop, int fd, void *data)
+{
+    if (uv_poll_init(loop, &end->poll, fd) != 0) {
+        return false;
+    }
+    end->fd = fd;
+    end->poll.data = data;
+    return true;
+}
+
+/* Waits until the socket takes the pending bytes, and, if `reads`, until it has bytes or its end. */
+static void relay_end_wait(struct relay_end *end, bool reads, uv_poll_cb on_ready)
+{
+    int events = (end->pending.len > 0 ? UV_WRITABLE : 0) | (reads && !end->ended ? UV_READABLE : 0);
+    if (end->fd < 0 || end->events == events) {
+        return;
+    }
+    end->events = events;
+    int result = events == 0 ? uv_poll_stop(&end->poll) : uv_poll_start(&end->poll, events, on_ready);
+    QVT_ASSERT(result == 0);
+}
+
+/* Overwrites and frees the bytes that wait. */
+static void relay_end_drop(struct relay_end *end)
+{
+    secrets_wipe(end->pending.data, end->pending.len);
+    buf_deinit(&end->pending);
+}
+
+/* Adds bytes of a request to those that wait. They may hold a token, so no copy of them stays in freed memory.
+ * NO_MEMORY. */
+static qvt_status relay_end_add(struct relay_end *end, qvt_slice bytes)
+{
+    struct buf *pending = &end->pending;
+    if (bytes.len > pending->cap - pending->len) {
+        struct buf larger = BUF_INIT;
+        QVT_TRY(buf_reserve(&larger, 2 * pending->len + bytes.len));
+        QVT_TRY(buf_append_slice(&larger, buf_slice(pending)));
+        relay_end_drop(end);
+        *pending = larger;
+    }
+    return buf_append_slice(pending, bytes);
+}
+
+/* Sends what waits, as far as the socket takes it. False: it takes no more bytes; errno says why. */
+static bool relay_end_send(struct relay_end *end)
+{
+    struct buf *pending = &end->pending;
+    if (pending->len == 0) {
+        return true;
+    }
+    ssize_t sent = send(end->fd, pending->data, pending->len, MSG_NOSIGNAL);
+    if (sent < 0) {
+        return errno == EAGAIN || errno == EINTR;
+    }
+    buf_drop_front(pending, (size_t)sent);
+    secrets_wipe(pending->data + pending->len, (size_t)sent);
+    if (pending->len == 0) {
+        buf_deinit(pending);
+    }
+    return true;
+}
+
+/* Closes the socket. on_closed is called if it was open. */
+static void relay_end_close(struct relay_end *end, uv_close_cb on_closed)
+{
+    if (end->fd >= 0) {
+        uv_close((uv_handle_t *)&end->poll, on_closed);
+        close(end->fd);
+        end->fd = -1;
+    }
+}
+
+/* ---- a relay ---- */
 
 /* Invariants: nothing is read for an end that has bytes pending; inner is open only after session->open. */
 struct tls_relay {
@@ -28,14 +119,14 @@ struct tls_relay {
      * when the relay lingers, for the client to take the last ones. */
     uv_timer_t timer;
     struct sockaddr_storage peer;
-    unsigned handles; /* open */
-    bool is_unheard;  /* the daemon reads no more: the client's bytes are thrown away */
-    bool lingers;     /* the daemon sends no more */
+    unsigned handles;    /* open */
+    bool discards_input; /* the daemon reads no more: the client's bytes are thrown away */
+    bool lingers;        /* the daemon sends no more */
 };
 
 static void update(struct tls_relay *relay);
 
-/* ---- the end of a relay ---- */
+/* ---- closing a relay ---- */
 
 static void on_handle_closed(uv_handle_t *handle)
 {
@@ -99,7 +190,7 @@ static void linger(struct tls_relay *relay)
 /* ---- from the client to the daemon ---- */
 
 /* Gives the daemon its end of a socket pair. */
-static bool introduce(struct tls_relay *relay)
+static bool connect_to_daemon(struct tls_relay *relay)
 {
     int pair[2];
     qvt_rpc_peer_names *names = NULL;
@@ -122,7 +213,7 @@ static bool introduce(struct tls_relay *relay)
     return true;
 }
 
-static bool shake(struct tls_relay *relay, qvt_slice *bytes)
+static bool continue_handshake(struct tls_relay *relay, qvt_slice *bytes)
 {
     if (tls_session_handshake(relay->session, bytes, &relay->outer.pending) != QVT_OK) {
         complain(relay, relay->session->failure);
@@ -138,7 +229,7 @@ static bool shake(struct tls_relay *relay, qvt_slice *bytes)
 static bool take_from_client(struct tls_relay *relay, qvt_slice bytes)
 {
     struct tls_front *front = &relay->gateway->front;
-    if (!relay->session->open && !shake(relay, &bytes)) {
+    if (!relay->session->open && !continue_handshake(relay, &bytes)) {
         return false;
     }
     for (size_t len = 1; len > 0 && relay->session->open;) {
@@ -148,10 +239,11 @@ static bool take_from_client(struct tls_relay *relay, qvt_slice bytes)
             relay->outer.ended = status == QVT_UNAVAILABLE;
             return relay->outer.ended;
         }
-        if (len > 0 && relay->inner.fd < 0 && !introduce(relay)) {
+        if (len > 0 && relay->inner.fd < 0 && !connect_to_daemon(relay)) {
             return false;
         }
-        bool is_kept = relay->is_unheard || relay_end_add(&relay->inner, qvt_slice_make(front->plain, len)) == QVT_OK;
+        bool is_kept =
+            relay->discards_input || relay_end_add(&relay->inner, qvt_slice_make(front->plain, len)) == QVT_OK;
         secrets_wipe(front->plain, len);
         if (!is_kept) {
             return false;
@@ -228,9 +320,9 @@ static void on_inner(uv_poll_t *poll, int status, int events)
 static bool send_to_daemon(struct tls_relay *relay)
 {
     if (!relay_end_send(&relay->inner)) {
-        relay->is_unheard = errno == EPIPE || errno == ECONNRESET;
+        relay->discards_input = errno == EPIPE || errno == ECONNRESET;
         relay_end_drop(&relay->inner);
-        return relay->is_unheard;
+        return relay->discards_input;
     }
     if (relay->outer.ended && relay->inner.fd >= 0 && relay->inner.pending.len == 0) {
         (void)shutdown(relay->inner.fd, SHUT_WR);
@@ -268,7 +360,7 @@ static void update(struct tls_relay *relay)
         return;
     }
     if (inner->ended && outer->pending.len == 0) {
-        farewell_begin(relay->gateway, outer->fd);
+        lingering_close_begin(relay->gateway, outer->fd);
         close_relay(relay);
         return;
     }

@@ -2,79 +2,79 @@
 
 #include <malloc.h>
 
-static bool may_serve(const struct line *line)
+static bool may_serve(const struct work_queue *queue)
 {
-    return !list_is_empty(&line->places) && line->held_bytes < LINE_HELD_BYTES_MAX;
+    return !list_is_empty(&queue->items) && queue->held_bytes < WORK_QUEUE_HELD_BYTES_MAX;
 }
 
 /* Returns the bytes of its body. */
-static size_t serve_first(struct line *line)
+static size_t serve_first(struct work_queue *queue)
 {
-    struct line_place *place = LIST_ENTRY(line->places.next, struct line_place, in_line);
-    list_remove(&place->in_line);
-    size_t bytes = place->body_bytes; /* serving may free the place */
-    line->used_bytes += bytes;
-    line->serve(place);
+    struct work_item *item = LIST_ENTRY(queue->items.next, struct work_item, in_queue);
+    list_remove(&item->in_queue);
+    size_t bytes = item->body_bytes; /* serving may free the place */
+    queue->used_bytes += bytes;
+    queue->serve(item);
     return bytes;
 }
 
 static void on_turn(struct turn *turn)
 {
-    struct line *line = LIST_ENTRY(turn, struct line, turn);
+    struct work_queue *queue = LIST_ENTRY(turn, struct work_queue, turn);
     size_t served = 0;
-    while (served < LINE_BYTES_A_TURN && may_serve(line)) {
-        served += serve_first(line);
+    while (served < WORK_QUEUE_BYTES_A_TURN && may_serve(queue)) {
+        served += serve_first(queue);
     }
-    if (may_serve(line)) {
+    if (may_serve(queue)) {
         turn_want(turn);
     }
 }
 
-void line_place_init(struct line_place *place)
+void work_item_init(struct work_item *item)
 {
-    *place = (struct line_place){.body_bytes = 0};
-    list_init(&place->in_line);
+    *item = (struct work_item){.body_bytes = 0};
+    list_init(&item->in_queue);
 }
 
-void line_init(struct line *line, uv_loop_t *loop, void (*serve)(struct line_place *place), void *data)
+void work_queue_init(struct work_queue *queue, uv_loop_t *loop, void (*serve)(struct work_item *item), void *data)
 {
-    *line = (struct line){.serve = serve};
-    list_init(&line->places);
-    turn_init(&line->turn, loop, on_turn, data);
+    *queue = (struct work_queue){.serve = serve};
+    list_init(&queue->items);
+    turn_init(&queue->turn, loop, on_turn, data);
 }
 
-void line_join(struct line *line, struct line_place *place, size_t body_bytes)
+void work_queue_add(struct work_queue *queue, struct work_item *item, size_t body_bytes)
 {
-    place->body_bytes = body_bytes;
-    list_push_back(&line->places, &place->in_line);
-    if (may_serve(line)) {
-        turn_want(&line->turn);
+    item->body_bytes = body_bytes;
+    list_push_back(&queue->items, &item->in_queue);
+    if (may_serve(queue)) {
+        turn_want(&queue->turn);
     }
 }
 
-void line_hold(struct line *line, struct line_place *place, size_t bytes)
+void work_queue_hold(struct work_queue *queue, struct work_item *item, size_t bytes)
 {
-    place->held_bytes = bytes;
-    line->held_bytes += bytes;
+    item->held_bytes = bytes;
+    queue->held_bytes += bytes;
 }
 
-void line_leave(struct line *line, struct line_place *place)
+void work_queue_remove(struct work_queue *queue, struct work_item *item)
 {
-    list_remove(&place->in_line);
-    line->held_bytes -= place->held_bytes;
-    place->held_bytes = 0;
-    if (line->used_bytes >= LINE_BYTES_TO_TRIM && line->held_bytes == 0 && list_is_empty(&line->places)) {
-        line->used_bytes = 0;
+    list_remove(&item->in_queue);
+    queue->held_bytes -= item->held_bytes;
+    item->held_bytes = 0;
+    if (queue->used_bytes >= WORK_QUEUE_BYTES_TO_TRIM && queue->held_bytes == 0 && list_is_empty(&queue->items)) {
+        queue->used_bytes = 0;
         (void)malloc_trim(0);
     }
-    if (may_serve(line)) {
-        turn_want(&line->turn);
+    if (may_serve(queue)) {
+        turn_want(&queue->turn);
     }
 }
 
-void line_finish(struct line *line)
+void work_queue_finish(struct work_queue *queue)
 {
-    while (!list_is_empty(&line->places)) {
-        (void)serve_first(line);
+    while (!list_is_empty(&queue->items)) {
+        (void)serve_first(queue);
     }
 }

@@ -8,43 +8,43 @@
 #include "server/gateway/turn.h"
 
 enum {
-    LINE_BYTES_TO_TRIM = 16 * 1024 * 1024, /* after so many bytes of bodies, memory is given back */
-    LINE_BYTES_MIN = 4 * 1024,             /* smaller bodies need not wait */
-    LINE_BYTES_A_TURN = 64 * 1024,         /* of bodies; at least one is served */
-    LINE_HELD_BYTES_MAX = 32 * 1024 * 1024 /* then no other one is served */
+    WORK_QUEUE_BYTES_TO_TRIM = 16 * 1024 * 1024, /* after so many bytes of bodies, memory is given back */
+    WORK_QUEUE_BYTES_MIN = 4 * 1024,             /* smaller bodies need not wait */
+    WORK_QUEUE_BYTES_A_TURN = 64 * 1024,         /* of bodies; at least one is served */
+    WORK_QUEUE_HELD_BYTES_MAX = 32 * 1024 * 1024 /* then no other one is served */
 };
 
-/* Embedded in what waits. Start with line_place_init. */
-struct line_place {
-    struct list in_line; /* alone: it does not wait */
+/* Embedded in what waits. Start with work_item_init. */
+struct work_item {
+    struct list in_queue; /* alone: it does not wait */
     size_t body_bytes;
     size_t held_bytes; /* what it takes until it is answered */
 };
 
-/* Caller's memory, in place from line_init until TURN_HANDLES handles are closed. */
-struct line {
+/* Caller's memory, in place from work_queue_init until TURN_HANDLES handles are closed. */
+struct work_queue {
     struct turn turn;
-    struct list places;                      /* struct line_place.in_line */
-    size_t used_bytes;                       /* of bodies, since memory was given back */
-    size_t held_bytes;                       /* of all that were served */
-    void (*serve)(struct line_place *place); /* may call line_hold */
+    struct list items;                     /* struct work_item.in_queue */
+    size_t used_bytes;                     /* of bodies, since memory was given back */
+    size_t held_bytes;                     /* of all that were served */
+    void (*serve)(struct work_item *item); /* may call work_queue_hold */
 };
 
-void line_place_init(struct line_place *place);
+void work_item_init(struct work_item *item);
 
 /* data is that of the turn's handles. Loop thread, like all of these. */
-void line_init(struct line *line, uv_loop_t *loop, void (*serve)(struct line_place *place), void *data);
+void work_queue_init(struct work_queue *queue, uv_loop_t *loop, void (*serve)(struct work_item *item), void *data);
 
 /* Serves it in a later turn. */
-void line_join(struct line *line, struct line_place *place, size_t body_bytes);
+void work_queue_add(struct work_queue *queue, struct work_item *item, size_t body_bytes);
 
 /* It was served, and takes so much memory until it leaves. */
-void line_hold(struct line *line, struct line_place *place, size_t bytes);
+void work_queue_hold(struct work_queue *queue, struct work_item *item, size_t bytes);
 
 /* It is answered, or gone, and its memory is free. Nothing happens if it neither waits nor holds memory. */
-void line_leave(struct line *line, struct line_place *place);
+void work_queue_remove(struct work_queue *queue, struct work_item *item);
 
 /* Serves all that wait, now. */
-void line_finish(struct line *line);
+void work_queue_finish(struct work_queue *queue);
 
 #endif

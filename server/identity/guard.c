@@ -5,7 +5,101 @@
 
 #include "base/check.h"
 #include "base/trim.h"
-#include "server/identity/guard_private.h"
+#include "base/utf8.h"
+#include "server/identity/limiter.h"
+
+struct guard {
+    struct guard_options options;
+    struct credentials *credentials; /* NULL: nobody */
+    const struct proof **callers;    /* the proofs of credentials, by their numbers */
+    uint64_t numbers;                /* given so far; none is given twice */
+    struct limiter *limiter;
+    uint64_t failures[GUARD_REASONS];
+    uint64_t reloads[2];  /* failed, loaded */
+    struct log_pace pace; /* of the lines about failures */
+};
+
+/* Who failed at what; texts may be NULL. */
+struct guard_fault {
+    enum guard_reason reason;
+    const char *credential;
+    const char *peer;
+    const char *method;
+    const char *cluster;
+    const char *cause; /* of TOO_MANY_FAILURES */
+};
+
+/* ---- counting and logging failures ---- */
+
+enum { FIELDS_MAX = 7 };
+
+static const char *const REASON_NAMES[GUARD_REASONS] = {
+    [GUARD_TOKEN_MISSING] = "TOKEN_MISSING",
+    [GUARD_TOKEN_MALFORMED] = "TOKEN_MALFORMED",
+    [GUARD_TOKEN_UNKNOWN] = "TOKEN_UNKNOWN",
+    [GUARD_CERTIFICATE_UNKNOWN] = "CERTIFICATE_UNKNOWN",
+    [GUARD_CREDENTIAL_REVOKED] = "CREDENTIAL_REVOKED",
+    [GUARD_TOO_MANY_FAILURES] = "TOO_MANY_FAILURES",
+    [GUARD_CLUSTER_NOT_ALLOWED] = "CLUSTER_NOT_ALLOWED",
+    [GUARD_ROLE_TOO_LOW] = "ROLE_TOO_LOW",
+    [GUARD_SILO_NOT_ALLOWED] = "SILO_NOT_ALLOWED",
+    [GUARD_ACTOR_TYPE_NOT_ALLOWED] = "ACTOR_TYPE_NOT_ALLOWED",
+    [GUARD_FIELD_NOT_ALLOWED] = "FIELD_NOT_ALLOWED",
+};
+
+const char *guard_reason_name(enum guard_reason reason)
+{
+    return REASON_NAMES[reason];
+}
+
+uint64_t guard_failures(const struct guard *guard, enum guard_reason reason)
+{
+    return guard->failures[reason];
+}
+
+void guard_count_reload(struct guard *guard, bool loaded)
+{
+    guard->reloads[loaded ? 1 : 0]++;
+}
+
+uint64_t guard_reloads(const struct guard *guard, bool loaded)
+{
+    return guard->reloads[loaded ? 1 : 0];
+}
+
+static unsigned add_field(struct log_field *fields, unsigned count, const char *key, const char *text)
+{
+    if (text != NULL) {
+        fields[count++] = log_text(key, text);
+    }
+    return count;
+}
+
+/* The line never has what the caller showed, because a mistyped secret is still a secret. */
+static void write_line(const struct guard *guard, const struct guard_fault *fault, uint64_t unlogged)
+{
+    struct log_field fields[FIELDS_MAX];
+    unsigned count = add_field(fields, 0, "reason", REASON_NAMES[fault->reason]);
+    count = add_field(fields, count, "cause", fault->cause);
+    count = add_field(fields, count, "credential", fault->credential);
+    count = add_field(fields, count, "peer", fault->peer);
+    count = add_field(fields, count, "method", fault->method);
+    count = add_field(fields, count, "cluster", fault->cluster);
+    fields[count++] = log_uint("unlogged", unlogged);
+    log_event(guard->options.log, LOG_WARN, "call refused", fields, count);
+}
+
+/* Counts the failure, and logs it unless one was logged within the last second. */
+static void note_fault(struct guard *guard, const struct guard_fault *fault)
+{
+    uint64_t unlogged = 0;
+    guard->failures[fault->reason]++;
+    if (log_pace_allows(&guard->pace, (uint64_t)clock_monotonic_us(guard->options.clock) / 1000, &unlogged)) {
+        write_line(guard, fault, unlogged);
+    }
+}
+
+/* ---- the guard and its credentials ---- */
 
 qvt_status guard_new(struct guard **out, const struct guard_options *options)
 {
@@ -46,7 +140,8 @@ static int compare_numbers(const void *a, const void *b)
     return (*left)->number == (*right)->number ? 0 : (*left)->number < (*right)->number ? -1 : 1;
 }
 
-const struct proof *guard_proof(const struct guard *guard, uint64_t caller)
+/* The caller's proof, or NULL. */
+static const struct proof *proof_of(const struct guard *guard, uint64_t caller)
 {
     const struct proof *wanted = &(struct proof){.number = caller};
     const struct proof **found =
@@ -58,7 +153,7 @@ const struct proof *guard_proof(const struct guard *guard, uint64_t caller)
 
 const char *guard_name(const struct guard *guard, uint64_t caller)
 {
-    const struct proof *proof = guard_proof(guard, caller);
+    const struct proof *proof = proof_of(guard, caller);
     return proof == NULL ? NULL : proof->credential->name;
 }
 
@@ -117,12 +212,12 @@ static qvt_status refuse(struct guard *guard, struct guard_fault *fault, qvt_err
     uint32_t wait_ms = limiter_fail(guard->limiter, fault->peer, clock_monotonic_us(guard->options.clock));
     const char *message = message_of(fault->reason);
     if (wait_ms == 0) {
-        guard_note(guard, fault);
+        note_fault(guard, fault);
         return qvt_error_set(error, QVT_UNAUTHENTICATED, guard_reason_name(fault->reason), "%s", message);
     }
     fault->cause = guard_reason_name(fault->reason);
     fault->reason = GUARD_TOO_MANY_FAILURES;
-    guard_note(guard, fault);
+    note_fault(guard, fault);
     (void)qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, guard_reason_name(fault->reason),
                         "%s; too many calls from this address had no valid credential", message);
     qvt_error_fact(error, "cause", "%s", fault->cause);
@@ -207,7 +302,7 @@ qvt_status guard_identify(struct guard *guard, const qvt_rpc_method *method, con
 {
     struct guard_fault fault = {.peer = shown->peer, .method = method == NULL ? NULL : method->name};
     *caller = 0;
-    if (method != NULL && rules_of(method)->kind == RULE_OPEN) {
+    if (method != NULL && permission_of(method)->kind == PERMISSION_OPEN) {
         return QVT_OK;
     }
     const struct proof *proof = find_proof(guard, shown, &fault);
@@ -223,4 +318,191 @@ uint64_t guard_recognize(const struct guard *guard, const struct guard_shown *sh
     struct guard_fault fault = {.peer = shown->peer};
     const struct proof *proof = find_proof(guard, shown, &fault);
     return proof == NULL ? 0 : proof->number;
+}
+
+/* ---- what a caller may do ---- */
+
+/* What a request asks for. */
+struct action {
+    const char *method;
+    const char *cluster; /* NULL: all of them */
+    const char *silo_id; /* NULL: none of its own */
+    enum role least;
+};
+
+static bool covers(const struct grant *grant, const struct action *action)
+{
+    return action->cluster == NULL ? grant->all_clusters : grant_covers(grant, action->cluster);
+}
+
+/* An admin may act for every silo, a silo for those that its patterns fit. */
+static bool may_act_for(const struct grant *grant, const struct action *action)
+{
+    return action->silo_id == NULL || grant->role == ROLE_ADMIN || grant_fits(grant, action->silo_id);
+}
+
+/* The highest grant that allows the wish. NULL: none does, and *reason says what is missing. */
+static const struct grant *find_grant(const struct credential *credential, const struct action *action,
+                                      enum guard_reason *reason)
+{
+    const struct grant *found = NULL;
+    *reason = GUARD_CLUSTER_NOT_ALLOWED;
+    for (size_t i = 0; i < credential->grant_count; i++) {
+        const struct grant *grant = &credential->grants[i];
+        if (!covers(grant, action)) {
+            continue;
+        }
+        if (grant->role < action->least) {
+            *reason = *reason == GUARD_CLUSTER_NOT_ALLOWED ? GUARD_ROLE_TOO_LOW : *reason;
+        } else if (!may_act_for(grant, action)) {
+            *reason = GUARD_SILO_NOT_ALLOWED;
+        } else if (found == NULL || grant->role > found->role) {
+            found = grant;
+        }
+    }
+    return found;
+}
+
+/* The first actor type of the request that no grant for its silo allows, or NULL. */
+static const char *find_foreign_type(const struct credential *credential, const struct action *action,
+                                     const struct permission *permission, const ProtobufCMessage *request)
+{
+    const char *type = NULL;
+    for (size_t i = 0; permission->actor_type != NULL && (type = permission->actor_type(request, i)) != NULL; i++) {
+        bool fits = false;
+        for (size_t j = 0; j < credential->grant_count && !fits; j++) {
+            const struct grant *grant = &credential->grants[j];
+            fits = covers(grant, action) && grant->role >= action->least && may_act_for(grant, action) &&
+                   (grant->role == ROLE_ADMIN || grant_fits_type(grant, type));
+        }
+        if (!fits) {
+            return type;
+        }
+    }
+    return NULL;
+}
+
+/* what: the actor type or the field that the reason is about; else NULL. */
+static qvt_status deny(struct guard *guard, const struct credential *credential, const struct action *action,
+                       enum guard_reason reason, const char *what, qvt_error *error)
+{
+    const struct guard_fault fault = {
+        .reason = reason, .credential = credential->name, .method = action->method, .cluster = action->cluster};
+    const char *name = guard_reason_name(reason);
+    note_fault(guard, &fault);
+    switch (reason) {
+    case GUARD_ROLE_TOO_LOW:
+        return qvt_error_set(error, QVT_PERMISSION_DENIED, name, "%s needs the role %s; \"%s\" does not have it here",
+                             action->method, role_name(action->least), credential->name);
+    case GUARD_SILO_NOT_ALLOWED:
+        return qvt_error_set(error, QVT_PERMISSION_DENIED, name, "\"%s\" may not act for silo \"%s\"", credential->name,
+                             UTF8_SHORT_TEXT(action->silo_id));
+    case GUARD_ACTOR_TYPE_NOT_ALLOWED:
+        return qvt_error_set(error, QVT_PERMISSION_DENIED, name,
+                             "\"%s\" may not serve actor type \"%s\" with silo \"%s\"", credential->name,
+                             UTF8_SHORT_TEXT(what), UTF8_SHORT_TEXT(action->silo_id));
+    case GUARD_FIELD_NOT_ALLOWED:
+        return qvt_error_set(error, QVT_PERMISSION_DENIED, name,
+                             "%s is set by operators: \"%s\", with the role silo, may set DRAINING only", what,
+                             credential->name);
+    default:
+        return qvt_error_set(error, QVT_PERMISSION_DENIED, name, "\"%s\" has no role in %s%s", credential->name,
+                             action->cluster == NULL ? "every cluster" : "cluster ",
+                             UTF8_SHORT_TEXT(action->cluster == NULL ? "" : action->cluster));
+    }
+}
+
+static qvt_status find_caller(struct guard *guard, uint64_t caller, const char *method, const struct credential **out,
+                              qvt_error *error)
+{
+    const struct proof *proof = proof_of(guard, caller);
+    if (proof != NULL) {
+        *out = proof->credential;
+        return QVT_OK;
+    }
+    const struct guard_fault fault = {.reason = GUARD_CREDENTIAL_REVOKED, .method = method};
+    note_fault(guard, &fault);
+    return qvt_error_set(error, QVT_UNAUTHENTICATED, guard_reason_name(fault.reason),
+                         "the credential is not in force any more");
+}
+
+/* The name of the cluster; NULL stays NULL. */
+static const char *cluster_named(const char *cluster)
+{
+    return cluster != NULL && cluster[0] == '\0' ? "default" : cluster;
+}
+
+static qvt_status admit_action(struct guard *guard, uint64_t caller, const struct action *action,
+                               const struct grant **grant, const struct credential **credential, qvt_error *error)
+{
+    enum guard_reason reason;
+    QVT_TRY(find_caller(guard, caller, action->method, credential, error));
+    *grant = find_grant(*credential, action, &reason);
+    return *grant != NULL ? QVT_OK : deny(guard, *credential, action, reason, NULL, error);
+}
+
+static enum role least_role(enum permission_kind kind)
+{
+    return kind == PERMISSION_READ ? ROLE_READER : kind == PERMISSION_OWN_SILO ? ROLE_SILO : ROLE_ADMIN;
+}
+
+qvt_status guard_admit(struct guard *guard, uint64_t caller, const qvt_rpc_method *method, ProtobufCMessage *request,
+                       qvt_error *error)
+{
+    const struct permission *permission = permission_of(method);
+    const struct credential *credential = NULL;
+    const struct grant *grant = NULL;
+    if (permission->kind == PERMISSION_OPEN) {
+        return QVT_OK;
+    }
+    if (permission->kind == PERMISSION_ANYONE) {
+        return find_caller(guard, caller, method->name, &credential, error);
+    }
+    if (permission->kind == PERMISSION_MISSING) {
+        return qvt_error_set(error, QVT_PERMISSION_DENIED, NULL, "%s is for nobody: no rule says who may call it",
+                             method->name);
+    }
+    const struct action action = {
+        .method = method->name,
+        .cluster = cluster_named(*permission_text_field(request, "cluster")),
+        .silo_id = permission->kind == PERMISSION_OWN_SILO ? permission_silo_id(request) : NULL,
+        .least = least_role(permission->kind),
+    };
+    QVT_TRY(admit_action(guard, caller, &action, &grant, &credential, error));
+    const char *type = find_foreign_type(credential, &action, permission, request);
+    if (type != NULL) {
+        return deny(guard, credential, &action, GUARD_ACTOR_TYPE_NOT_ALLOWED, type, error);
+    }
+    const char *field = permission->operators_field == NULL ? NULL : permission->operators_field(request);
+    return field == NULL || grant->role == ROLE_ADMIN
+               ? QVT_OK
+               : deny(guard, credential, &action, GUARD_FIELD_NOT_ALLOWED, field, error);
+}
+
+qvt_status guard_admit_read(struct guard *guard, uint64_t caller, const char *what, const char *cluster,
+                            qvt_error *error)
+{
+    const struct action action = {what, cluster_named(cluster), NULL, ROLE_READER};
+    const struct credential *credential = NULL;
+    const struct grant *grant = NULL;
+    return admit_action(guard, caller, &action, &grant, &credential, error);
+}
+
+bool guard_reads_all(const struct guard *guard, uint64_t caller)
+{
+    return guard_reads(guard, caller, NULL);
+}
+
+bool guard_reads(const struct guard *guard, uint64_t caller, const char *cluster)
+{
+    return guard_role(guard, caller, cluster) != ROLE_NONE;
+}
+
+enum role guard_role(const struct guard *guard, uint64_t caller, const char *cluster)
+{
+    const struct action action = {NULL, cluster, NULL, ROLE_READER};
+    const struct proof *proof = proof_of(guard, caller);
+    enum guard_reason reason;
+    const struct grant *grant = proof == NULL ? NULL : find_grant(proof->credential, &action, &reason);
+    return grant == NULL ? ROLE_NONE : grant->role;
 }

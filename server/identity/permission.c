@@ -12,15 +12,15 @@
 
 #define REQUEST(message) const Quark__Version__V1__##message##Request *
 
-char **rules_text(ProtobufCMessage *request, const char *name)
+char **permission_text_field(ProtobufCMessage *request, const char *name)
 {
     const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field_by_name(request->descriptor, name);
     return field == NULL ? NULL : (char **)(void *)((char *)request + field->offset);
 }
 
-const char *rules_silo_id(ProtobufCMessage *request)
+const char *permission_silo_id(ProtobufCMessage *request)
 {
-    char **silo_id = rules_text(request, "silo_id");
+    char **silo_id = permission_text_field(request, "silo_id");
     if (silo_id != NULL) {
         return *silo_id;
     }
@@ -85,49 +85,49 @@ static const char *operators_scheduling(const ProtobufCMessage *request)
 
 #define METHOD(name) [QUARK_VERSION_V1_VERSION_TRACKER_##name]
 
-static const struct rule TRACKER[QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT] = {
-    METHOD(REGISTER_SILO) = {RULE_OWN_SILO, register_silo_type, registered_scheduling},
-    METHOD(GET_SILO) = {.kind = RULE_READ},
-    METHOD(LIST_SILOS) = {.kind = RULE_READ},
-    METHOD(UPDATE_SILO) = {RULE_OWN_SILO, update_silo_type, operators_scheduling},
-    METHOD(UNREGISTER_SILO) = {.kind = RULE_OWN_SILO},
+static const struct permission TRACKER[QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT] = {
+    METHOD(REGISTER_SILO) = {PERMISSION_OWN_SILO, register_silo_type, registered_scheduling},
+    METHOD(GET_SILO) = {.kind = PERMISSION_READ},
+    METHOD(LIST_SILOS) = {.kind = PERMISSION_READ},
+    METHOD(UPDATE_SILO) = {PERMISSION_OWN_SILO, update_silo_type, operators_scheduling},
+    METHOD(UNREGISTER_SILO) = {.kind = PERMISSION_OWN_SILO},
     /* A silo that is registered keeps its actor types, so it may count the calls of types that it may not offer any
      * more. */
-    METHOD(HEARTBEAT) = {.kind = RULE_OWN_SILO},
-    METHOD(HEARTBEAT_STREAM) = {.kind = RULE_OWN_SILO},
-    METHOD(REGISTER_SILO_VERSIONS) = {RULE_OWN_SILO, register_silo_versions_type, NULL},
-    METHOD(GET_SILO_CAPABILITIES) = {.kind = RULE_READ},
-    METHOD(LIST_SILO_CAPABILITIES) = {.kind = RULE_READ},
-    METHOD(GET_ACTOR_TYPE_VERSION) = {.kind = RULE_READ},
-    METHOD(FIND_COMPATIBLE_SILOS) = {.kind = RULE_READ},
-    METHOD(SET_POLICY) = {.kind = RULE_OPERATE},
-    METHOD(GET_POLICY) = {.kind = RULE_READ},
-    METHOD(LIST_POLICIES) = {.kind = RULE_READ},
-    METHOD(DELETE_POLICY) = {.kind = RULE_OPERATE},
-    METHOD(GET_CLUSTER_STATUS) = {.kind = RULE_READ},
-    METHOD(RESUME_EXPIRY) = {.kind = RULE_OPERATE},
-    METHOD(WATCH) = {.kind = RULE_READ},
-    METHOD(LIST_CLUSTERS) = {.kind = RULE_ANYONE}, /* the answer has those that the caller may read */
-    METHOD(DELETE_CLUSTER) = {.kind = RULE_OPERATE},
-    METHOD(GET_SNAPSHOT) = {.kind = RULE_READ},
-    METHOD(RESTORE_SNAPSHOT) = {.kind = RULE_OPERATE},
-    METHOD(GET_ROLLOUT) = {.kind = RULE_READ},
-    METHOD(LIST_ROLLOUTS) = {.kind = RULE_READ},
-    METHOD(CHECK_SILO_READY) = {.kind = RULE_READ},
-    METHOD(LIST_VERSIONS) = {.kind = RULE_READ},
-    METHOD(CHECK_STOP) = {.kind = RULE_READ},
-    METHOD(GET_DRAIN) = {.kind = RULE_READ},
-    METHOD(LIST_DRAINS) = {.kind = RULE_READ},
-    METHOD(GET_ACTOR_TYPE_STATE) = {.kind = RULE_READ},
-    METHOD(LIST_AUDIT_ENTRIES) = {.kind = RULE_READ},
-    METHOD(START_ROLLOUT) = {.kind = RULE_OPERATE},
-    METHOD(CONTROL_ROLLOUT) = {.kind = RULE_OPERATE},
-    METHOD(CANCEL_DRAIN) = {.kind = RULE_OPERATE},
-    METHOD(SET_STATE_FLOOR) = {.kind = RULE_OPERATE},
-    METHOD(DRAIN_SILO) = {.kind = RULE_OWN_SILO},
-    METHOD(END_MOVES) = {.kind = RULE_OWN_SILO},
-    METHOD(GET_HOMES) = {.kind = RULE_READ},
-    METHOD(MOVE_ACTOR) = {.kind = RULE_OPERATE},
+    METHOD(HEARTBEAT) = {.kind = PERMISSION_OWN_SILO},
+    METHOD(HEARTBEAT_STREAM) = {.kind = PERMISSION_OWN_SILO},
+    METHOD(REGISTER_SILO_VERSIONS) = {PERMISSION_OWN_SILO, register_silo_versions_type, NULL},
+    METHOD(GET_SILO_CAPABILITIES) = {.kind = PERMISSION_READ},
+    METHOD(LIST_SILO_CAPABILITIES) = {.kind = PERMISSION_READ},
+    METHOD(GET_ACTOR_TYPE_VERSION) = {.kind = PERMISSION_READ},
+    METHOD(FIND_COMPATIBLE_SILOS) = {.kind = PERMISSION_READ},
+    METHOD(SET_POLICY) = {.kind = PERMISSION_OPERATE},
+    METHOD(GET_POLICY) = {.kind = PERMISSION_READ},
+    METHOD(LIST_POLICIES) = {.kind = PERMISSION_READ},
+    METHOD(DELETE_POLICY) = {.kind = PERMISSION_OPERATE},
+    METHOD(GET_CLUSTER_STATUS) = {.kind = PERMISSION_READ},
+    METHOD(RESUME_EXPIRY) = {.kind = PERMISSION_OPERATE},
+    METHOD(WATCH) = {.kind = PERMISSION_READ},
+    METHOD(LIST_CLUSTERS) = {.kind = PERMISSION_ANYONE}, /* the answer has those that the caller may read */
+    METHOD(DELETE_CLUSTER) = {.kind = PERMISSION_OPERATE},
+    METHOD(GET_SNAPSHOT) = {.kind = PERMISSION_READ},
+    METHOD(RESTORE_SNAPSHOT) = {.kind = PERMISSION_OPERATE},
+    METHOD(GET_ROLLOUT) = {.kind = PERMISSION_READ},
+    METHOD(LIST_ROLLOUTS) = {.kind = PERMISSION_READ},
+    METHOD(CHECK_SILO_READY) = {.kind = PERMISSION_READ},
+    METHOD(LIST_VERSIONS) = {.kind = PERMISSION_READ},
+    METHOD(CHECK_STOP) = {.kind = PERMISSION_READ},
+    METHOD(GET_DRAIN) = {.kind = PERMISSION_READ},
+    METHOD(LIST_DRAINS) = {.kind = PERMISSION_READ},
+    METHOD(GET_ACTOR_TYPE_STATE) = {.kind = PERMISSION_READ},
+    METHOD(LIST_AUDIT_ENTRIES) = {.kind = PERMISSION_READ},
+    METHOD(START_ROLLOUT) = {.kind = PERMISSION_OPERATE},
+    METHOD(CONTROL_ROLLOUT) = {.kind = PERMISSION_OPERATE},
+    METHOD(CANCEL_DRAIN) = {.kind = PERMISSION_OPERATE},
+    METHOD(SET_STATE_FLOOR) = {.kind = PERMISSION_OPERATE},
+    METHOD(DRAIN_SILO) = {.kind = PERMISSION_OWN_SILO},
+    METHOD(END_MOVES) = {.kind = PERMISSION_OWN_SILO},
+    METHOD(GET_HOMES) = {.kind = PERMISSION_READ},
+    METHOD(MOVE_ACTOR) = {.kind = PERMISSION_OPERATE},
 };
 
 static bool serves(const qvt_rpc_service *service, const qvt_rpc_method *method)
@@ -135,11 +135,11 @@ static bool serves(const qvt_rpc_service *service, const qvt_rpc_method *method)
     return method->index < service->method_count && &service->methods[method->index] == method;
 }
 
-const struct rule *rules_of(const qvt_rpc_method *method)
+const struct permission *permission_of(const qvt_rpc_method *method)
 {
-    static const struct rule MISSING = {.kind = RULE_MISSING};
-    static const struct rule OPEN = {.kind = RULE_OPEN};
-    static const struct rule ANYONE = {.kind = RULE_ANYONE};
+    static const struct permission MISSING = {.kind = PERMISSION_MISSING};
+    static const struct permission OPEN = {.kind = PERMISSION_OPEN};
+    static const struct permission ANYONE = {.kind = PERMISSION_ANYONE};
     if (serves(&quark_version_v1_version_tracker, method)) {
         return &TRACKER[method->index];
     }

@@ -19,7 +19,7 @@ static bool is_of_open_watch(qvt_rpc_unary *unary, const qvt_rpc_method *method)
  * because the guard may forget it before the write is done. */
 static qvt_status sign(struct service *service, qvt_rpc_unary *unary, ProtobufCMessage *request, qvt_error *error)
 {
-    char **signature = rules_text(request, "who");
+    char **signature = permission_text_field(request, "who");
     if (signature == NULL) {
         return QVT_OK;
     }

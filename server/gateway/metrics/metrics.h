@@ -6,12 +6,9 @@
 #include "server/gateway/request.h"
 
 /* Answers with everything that is counted. */
-void metrics_page_serve(struct request *request);
+void metrics_serve(struct request *request);
 
 /* ---- its parts, each some whole families ---- */
-
-/* Calls by method, protocol and code; latency; finds, heartbeats, watches. */
-void metrics_calls_write(struct prometheus *prometheus, const struct service_metrics *metrics);
 
 /* Silos, leases, watchers, revision and history of every cluster; NO_MEMORY in its status. */
 void metrics_clusters_write(struct prometheus *prometheus, const struct service *service);

@@ -45,23 +45,23 @@ static void put_value(struct prometheus *prometheus, const char *value)
 static void put_sample(struct prometheus *prometheus, const char *suffix, const struct prometheus_label *labels,
                        const char *le, const char *number)
 {
-    char mark = '{';
+    char separator = '{';
     put(prometheus, prometheus->name);
     put(prometheus, suffix);
     for (const struct prometheus_label *label = labels; label != NULL && label->name != NULL; label++) {
-        put_byte(prometheus, mark);
+        put_byte(prometheus, separator);
         put(prometheus, label->name);
         put_byte(prometheus, '=');
         put_value(prometheus, label->value);
-        mark = ',';
+        separator = ',';
     }
     if (le != NULL) {
-        put_byte(prometheus, mark);
+        put_byte(prometheus, separator);
         put(prometheus, "le=");
         put_value(prometheus, le);
-        mark = ',';
+        separator = ',';
     }
-    put(prometheus, mark == '{' ? " " : "} ");
+    put(prometheus, separator == '{' ? " " : "} ");
     put(prometheus, number);
     put_byte(prometheus, '\n');
 }

@@ -54,7 +54,7 @@ static void connect_pair(int *client, int *server)
 static void stop(struct gateway *gateway, int server)
 {
     CU_ASSERT_EQUAL(shutdown(server, SHUT_RDWR), 0);
-    farewell_begin(gateway, server);
+    lingering_close_begin(gateway, server);
     close(server);
 }
 
@@ -68,7 +68,7 @@ static void a_stop_waits_for_an_answer_that_is_on_its_way(void)
     connect_pair(&client, &server);
     CU_ASSERT_EQUAL_FATAL(send(server, answer, sizeof(answer), 0), (ssize_t)sizeof(answer));
     stop(gateway, server);
-    CU_ASSERT_EQUAL_FATAL(gateway->farewells, 1);
+    CU_ASSERT_EQUAL_FATAL(gateway->lingering_sockets, 1);
     uv_run(&loop, UV_RUN_NOWAIT);
     CU_ASSERT_FALSE_FATAL(closed);
     for (ssize_t len = 1; len > 0; received += len > 0 ? (size_t)len : 0) {
@@ -88,11 +88,11 @@ static void a_stop_does_not_wait_for_a_client_that_has_everything(void)
     struct gateway *gateway = closing_gateway();
     connect_pair(&client, &server);
     stop(gateway, server);
-    CU_ASSERT_EQUAL(gateway->farewells, 0);
+    CU_ASSERT_EQUAL(gateway->lingering_sockets, 0);
     CU_ASSERT_EQUAL(uv_loop_close(&loop), 0);
     free(gateway);
     close(client);
 }
 
-SUITE_MAIN("server/gateway/farewell", SUITE_CASE(a_stop_waits_for_an_answer_that_is_on_its_way),
+SUITE_MAIN("server/gateway/lingering_close", SUITE_CASE(a_stop_waits_for_an_answer_that_is_on_its_way),
            SUITE_CASE(a_stop_does_not_wait_for_a_client_that_has_everything))

@@ -1,4 +1,3 @@
-#include "server/gateway/long_json.h"
 
 #include <stdio.h>
 #include <stdlib.h>

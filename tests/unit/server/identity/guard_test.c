@@ -277,7 +277,7 @@ static void a_silo_serves_the_actor_types_of_its_lines(void)
     guard_free(guard);
 }
 
-static void a_method_without_rule_is_for_nobody(void)
+static void a_method_without_a_permission_is_for_nobody(void)
 {
     static const qvt_rpc_method STRANGE = {.path = "/a.B/C", .name = "C"};
     struct guard *guard = make(0);
@@ -362,7 +362,7 @@ SUITE_MAIN("server/identity/guard", SUITE_CASE(a_token_is_known_by_id_and_secret
            SUITE_CASE(a_caller_stays_who_he_is_while_his_proof_does),
            SUITE_CASE(a_new_secret_under_an_old_id_is_another_caller),
            SUITE_CASE(grants_add_up_and_the_refusal_says_how_far_one_came),
-           SUITE_CASE(a_method_without_rule_is_for_nobody),
+           SUITE_CASE(a_method_without_a_permission_is_for_nobody),
            SUITE_CASE(who_fails_too_often_is_slowed_down_and_who_is_right_is_not),
            SUITE_CASE(a_silo_serves_the_actor_types_of_its_lines),
            SUITE_CASE(nobody_is_refused_where_everybody_may_come),

@@ -33,13 +33,13 @@ static bool is_list_of_clusters(size_t method)
     return method == QUARK_VERSION_V1_VERSION_TRACKER_LIST_CLUSTERS;
 }
 
-static void every_method_has_a_rule(void)
+static void every_method_has_a_permission(void)
 {
     for (size_t i = 0; i < METHODS; i++) {
-        const struct rule *rule = rules_of(&quark_version_v1_version_tracker_methods[i]);
-        CU_ASSERT_NOT_EQUAL(rule->kind, RULE_MISSING);
-        CU_ASSERT_NOT_EQUAL(rule->kind, RULE_OPEN);
-        CU_ASSERT_EQUAL(rule->kind == RULE_ANYONE, is_list_of_clusters(i));
+        const struct permission *permission = permission_of(&quark_version_v1_version_tracker_methods[i]);
+        CU_ASSERT_NOT_EQUAL(permission->kind, PERMISSION_MISSING);
+        CU_ASSERT_NOT_EQUAL(permission->kind, PERMISSION_OPEN);
+        CU_ASSERT_EQUAL(permission->kind == PERMISSION_ANYONE, is_list_of_clusters(i));
     }
 }
 
@@ -50,7 +50,7 @@ static void what_has_no_side_effects_is_reading_and_reading_has_none(void)
         /* A readiness check only notes that it succeeded. Probes have no more than a reader's token. */
         bool reads = method->idempotency == QVT_RPC_NO_SIDE_EFFECTS || i == QUARK_VERSION_V1_VERSION_TRACKER_WATCH ||
                      i == QUARK_VERSION_V1_VERSION_TRACKER_CHECK_SILO_READY;
-        CU_ASSERT_EQUAL(rules_of(method)->kind == RULE_READ || is_list_of_clusters(i), reads);
+        CU_ASSERT_EQUAL(permission_of(method)->kind == PERMISSION_READ || is_list_of_clusters(i), reads);
     }
 }
 
@@ -63,19 +63,19 @@ static void every_request_says_what_it_is_about(void)
     char text[] = "text";
     for (size_t i = 0; i < METHODS; i++) {
         const qvt_rpc_method *method = &quark_version_v1_version_tracker_methods[i];
-        enum rule_kind kind = rules_of(method)->kind;
+        enum permission_kind kind = permission_of(method)->kind;
         if (is_list_of_clusters(i)) {
             continue;
         }
         CU_ASSERT_TRUE(fill(&message.base, i, "cluster", text));
-        CU_ASSERT_PTR_EQUAL(*rules_text(&message.base, "cluster"), text);
-        bool changes = kind != RULE_READ && strncmp(method->name, "Heartbeat", strlen("Heartbeat")) != 0;
+        CU_ASSERT_PTR_EQUAL(*permission_text_field(&message.base, "cluster"), text);
+        bool changes = kind != PERMISSION_READ && strncmp(method->name, "Heartbeat", strlen("Heartbeat")) != 0;
         CU_ASSERT_EQUAL(fill(&message.base, i, "who", text), changes);
-        CU_ASSERT_EQUAL(rules_text(&message.base, "who") != NULL, changes);
-        CU_ASSERT_TRUE(!changes || *rules_text(&message.base, "who") == text);
-        if (kind == RULE_OWN_SILO && i != QUARK_VERSION_V1_VERSION_TRACKER_REGISTER_SILO) {
+        CU_ASSERT_EQUAL(permission_text_field(&message.base, "who") != NULL, changes);
+        CU_ASSERT_TRUE(!changes || *permission_text_field(&message.base, "who") == text);
+        if (kind == PERMISSION_OWN_SILO && i != QUARK_VERSION_V1_VERSION_TRACKER_REGISTER_SILO) {
             CU_ASSERT_TRUE(fill(&message.base, i, "silo_id", text));
-            CU_ASSERT_PTR_EQUAL(rules_silo_id(&message.base), text);
+            CU_ASSERT_PTR_EQUAL(permission_silo_id(&message.base), text);
         }
     }
 }
@@ -87,10 +87,10 @@ static void a_registration_is_about_the_silo_in_it(void)
     char id[] = "orders-1";
     quark__version__v1__register_silo_request__init(&request);
     quark__version__v1__silo_info__init(&silo);
-    EXPECT_TEXT(rules_silo_id(&request.base), "");
+    EXPECT_TEXT(permission_silo_id(&request.base), "");
     silo.silo_id = id;
     request.silo = &silo;
-    EXPECT_TEXT(rules_silo_id(&request.base), "orders-1");
+    EXPECT_TEXT(permission_silo_id(&request.base), "orders-1");
 }
 
 /* Whether the message, or a message in it, has a list of actor types that a silo offers. */
@@ -107,14 +107,14 @@ static bool offers_types(const ProtobufCMessageDescriptor *type)
     return false;
 }
 
-static void a_rule_sees_the_actor_types_that_a_silo_offers(void)
+static void a_permission_sees_the_actor_types_that_a_silo_offers(void)
 {
     size_t count = 0;
     for (size_t i = 0; i < METHODS; i++) {
-        const struct rule *rule = rules_of(&quark_version_v1_version_tracker_methods[i]);
-        if (rule->kind == RULE_OWN_SILO) {
+        const struct permission *permission = permission_of(&quark_version_v1_version_tracker_methods[i]);
+        if (permission->kind == PERMISSION_OWN_SILO) {
             bool has_types = offers_types(quark_version_v1_version_tracker_bindings[i].request->descriptor);
-            CU_ASSERT_EQUAL(rule->actor_type != NULL, has_types);
+            CU_ASSERT_EQUAL(permission->actor_type != NULL, has_types);
             count += has_types ? 1 : 0;
         }
     }
@@ -123,25 +123,25 @@ static void a_rule_sees_the_actor_types_that_a_silo_offers(void)
 
 static void only_operators_keep_a_new_silo_back(void)
 {
-    const struct rule *rule =
-        rules_of(&quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_REGISTER_SILO]);
+    const struct permission *permission =
+        permission_of(&quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_REGISTER_SILO]);
     static const bool THEIRS[] = {false, false, true, true, false}; /* STAGED and CORDONED */
     Quark__Version__V1__RegisterSiloRequest request;
     Quark__Version__V1__SiloInfo silo;
     quark__version__v1__register_silo_request__init(&request);
-    CU_ASSERT_PTR_NULL(rule->operators_field(&request.base));
+    CU_ASSERT_PTR_NULL(permission->operators_field(&request.base));
     quark__version__v1__silo_info__init(&silo);
     request.silo = &silo;
     for (int scheduling = 0; scheduling < 5; scheduling++) {
         silo.scheduling = (Quark__Version__V1__Scheduling)scheduling;
-        CU_ASSERT_EQUAL(rule->operators_field(&request.base) != NULL, THEIRS[scheduling]);
+        CU_ASSERT_EQUAL(permission->operators_field(&request.base) != NULL, THEIRS[scheduling]);
     }
 }
 
 static const char *operators_field(const char *mask, int scheduling)
 {
-    const struct rule *rule =
-        rules_of(&quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_UPDATE_SILO]);
+    const struct permission *permission =
+        permission_of(&quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_UPDATE_SILO]);
     Quark__Version__V1__UpdateSiloRequest request;
     Quark__Version__V1__SiloInfo silo;
     Google__Protobuf__FieldMask paths;
@@ -159,7 +159,7 @@ static const char *operators_field(const char *mask, int scheduling)
         paths.paths = list;
         request.update_mask = &paths;
     }
-    return rule->operators_field(&request.base);
+    return permission->operators_field(&request.base);
 }
 
 static void scheduling_is_the_operators_but_for_draining(void)
@@ -179,14 +179,15 @@ static void scheduling_is_the_operators_but_for_draining(void)
 static void other_services_have_theirs_and_what_nobody_knows_has_none(void)
 {
     static const qvt_rpc_method STRANGE = {.path = "/a.B/C", .name = "C", .index = 0};
-    CU_ASSERT_EQUAL(rules_of(&grpc_health_v1_health.methods[0])->kind, RULE_OPEN);
-    CU_ASSERT_EQUAL(rules_of(&grpc_reflection_v1_server_reflection.methods[0])->kind, RULE_ANYONE);
-    CU_ASSERT_EQUAL(rules_of(&STRANGE)->kind, RULE_MISSING);
+    CU_ASSERT_EQUAL(permission_of(&grpc_health_v1_health.methods[0])->kind, PERMISSION_OPEN);
+    CU_ASSERT_EQUAL(permission_of(&grpc_reflection_v1_server_reflection.methods[0])->kind, PERMISSION_ANYONE);
+    CU_ASSERT_EQUAL(permission_of(&STRANGE)->kind, PERMISSION_MISSING);
 }
 
-SUITE_MAIN("server/identity/rules", SUITE_CASE(every_method_has_a_rule),
+SUITE_MAIN("server/identity/permission", SUITE_CASE(every_method_has_a_permission),
            SUITE_CASE(what_has_no_side_effects_is_reading_and_reading_has_none),
            SUITE_CASE(every_request_says_what_it_is_about), SUITE_CASE(a_registration_is_about_the_silo_in_it),
            SUITE_CASE(scheduling_is_the_operators_but_for_draining),
-           SUITE_CASE(a_rule_sees_the_actor_types_that_a_silo_offers), SUITE_CASE(only_operators_keep_a_new_silo_back),
+           SUITE_CASE(a_permission_sees_the_actor_types_that_a_silo_offers),
+           SUITE_CASE(only_operators_keep_a_new_silo_back),
            SUITE_CASE(other_services_have_theirs_and_what_nobody_knows_has_none))
