@@ -1,58 +1,58 @@
 # Everything but main, so that tests can link it.
 qvt_library(qvtctl_commands
     SOURCES
-        actor.c
+        commands/homes.c
         ask.c
-        audit.c
-        capabilities.c
-        cluster.c
-        commands.c
-        completion.c
+        commands/audit.c
+        commands/capabilities.c
+        commands/cluster.c
+        command.c
+        commands/completion.c
         completion_fish.c
-        drain.c
+        commands/drain.c
         expiry.c
-        find.c
+        commands/find.c
         flags.c
-        health.c
-        heartbeat.c
+        commands/health.c
+        commands/heartbeat.c
         help.c
         homes.c
         host_port.c
-        json_output.c
+        output/json.c
         nearest.c
-        output.c
-        place.c
-        policy.c
+        output/output.c
+        request.c
+        commands/policy.c
         redis_link.c
-        report.c
+        output/report.c
         rollout.c
-        rollout_show.c
+        commands/rollout.c
         session.c
-        show.c
+        output/show.c
         silo_list.c
         silo_ready.c
         silo_register.c
         silo_show.c
-        silo_unregister.c
+        commands/silo.c
         silo_update.c
         snapshot_before.c
-        snapshot_file.c
-        snapshot_restore.c
+        commands/snapshot_file.c
+        commands/snapshot.c
         snapshot_save.c
         snapshot_show.c
         status.c
-        stop.c
+        commands/stop_check.c
         store_inspect.c
-        store_redis.c
+        commands/store.c
         store_reset.c
         store_upgrade.c
         style.c
-        table.c
+        output/table.c
         table_print.c
-        token_new.c
+        commands/token.c
         value.c
         variables.c
-        watch.c
+        commands/watch.c
         watch_show.c
         what_if.c
         yaml.c

@@ -5,11 +5,11 @@
 #include <time.h>
 
 #include "base/check.h"
-#include "client/cli/json_output.h"
-#include "client/cli/output.h"
-#include "client/cli/place.h"
-#include "client/cli/report.h"
-#include "client/cli/table.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/output.h"
+#include "client/cli/request.h"
+#include "client/cli/output/report.h"
+#include "client/cli/output/table.h"
 #include "protobuf-c/quark/version/v1/change.pb-c.h"
 
 /* A list's last answer, whose position is the newest, gets the items of all. */

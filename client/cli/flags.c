@@ -7,7 +7,7 @@
 #include "base/utf8.h"
 #include "client/cli/command.h"
 #include "client/cli/nearest.h"
-#include "client/cli/place.h"
+#include "client/cli/request.h"
 #include "client/cli/value.h"
 
 static bool is_named(const char *known, const char *name, size_t len)

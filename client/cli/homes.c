@@ -1,8 +1,8 @@
 /* qvtctl homes */
 #include <inttypes.h>
 
-#include "client/cli/output.h"
-#include "client/cli/show.h"
+#include "client/cli/output/output.h"
+#include "client/cli/output/show.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 typedef Quark__Version__V1__GetHomesResponse homes_response;

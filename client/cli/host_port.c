@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/trim.h"
-#include "client/cli/place.h"
-#include "client/cli/report.h"
+#include "client/cli/request.h"
+#include "client/cli/output/report.h"
 
 bool host_port_read(struct host_port *out, const char *text)
 {

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "client/cli/ask.h"
-#include "client/cli/place.h"
-#include "client/cli/report.h"
+#include "client/cli/request.h"
+#include "client/cli/output/report.h"
 #include "client/cli/rollout_show.h"
 #include "client/cli/value.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"

@@ -2,7 +2,7 @@
 #ifndef QVT_CLIENT_CLI_ROLLOUT_SHOW_H
 #define QVT_CLIENT_CLI_ROLLOUT_SHOW_H
 
-#include "client/cli/table.h"
+#include "client/cli/output/table.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 
 /* Prints a row for each actor type of each rollout. */

@@ -8,7 +8,7 @@
 #include "base/secrets.h"
 #include "base/trace.h"
 #include "base/trim.h"
-#include "client/cli/report.h"
+#include "client/cli/output/report.h"
 #include "qvt/blob.h"
 #include "qvt/rpc/blocking.h"
 #include "qvt/rpc/message.h"

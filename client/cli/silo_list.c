@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "client/cli/ask.h"
-#include "client/cli/report.h"
-#include "client/cli/show.h"
+#include "client/cli/output/report.h"
+#include "client/cli/output/show.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 static const struct flag flags[] = {

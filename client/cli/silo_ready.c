@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "client/cli/ask.h"
-#include "client/cli/json_output.h"
-#include "client/cli/report.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/report.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 /* After an outage, a tracker may say that the silo is unknown or dead. The silo then needs some time to register again. */

@@ -4,7 +4,7 @@
 
 #include "client/cli/ask.h"
 #include "client/cli/host_port.h"
-#include "client/cli/show.h"
+#include "client/cli/output/show.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 static const struct flag flags[] = {

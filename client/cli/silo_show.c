@@ -1,9 +1,9 @@
 /* qvtctl silo get */
-#include "client/cli/silo_show.h"
+#include "client/cli/commands/silo.h"
 
 #include <inttypes.h>
 
-#include "client/cli/show.h"
+#include "client/cli/output/show.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 static void add_lease(struct table *table, const Quark__Version__V1__SiloInfo *silo)

@@ -3,9 +3,9 @@
 
 #include "client/cli/ask.h"
 #include "client/cli/host_port.h"
-#include "client/cli/place.h"
-#include "client/cli/report.h"
-#include "client/cli/silo_show.h"
+#include "client/cli/request.h"
+#include "client/cli/output/report.h"
+#include "client/cli/commands/silo.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 typedef Quark__Version__V1__SiloInfo silo_info;

@@ -3,7 +3,7 @@
 #include <time.h>
 
 #include "base/check.h"
-#include "client/cli/place.h"
+#include "client/cli/request.h"
 
 typedef Quark__Version__V1__Snapshot snapshot_message;
 

@@ -2,12 +2,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/json_output.h"
-#include "client/cli/place.h"
-#include "client/cli/report.h"
+#include "client/cli/output/json.h"
+#include "client/cli/request.h"
+#include "client/cli/output/report.h"
 #include "client/cli/session.h"
 #include "client/cli/snapshot_before.h"
-#include "client/cli/snapshot_file.h"
+#include "client/cli/commands/snapshot_file.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 struct save {

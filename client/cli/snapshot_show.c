@@ -6,9 +6,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "client/cli/json_output.h"
-#include "client/cli/show.h"
-#include "client/cli/snapshot_file.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/show.h"
+#include "client/cli/commands/snapshot_file.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 void snapshot_show_name(struct table *table, Quark__Version__V1__RecordKind kind, const char *key)

@@ -2,7 +2,7 @@
 #ifndef QVT_CLIENT_CLI_SNAPSHOT_SHOW_H
 #define QVT_CLIENT_CLI_SNAPSHOT_SHOW_H
 
-#include "client/cli/table.h"
+#include "client/cli/output/table.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 
 /* "policy Order", "default policy", "silo orders-1" as a cell. */

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "client/cli/ask.h"
-#include "client/cli/show.h"
+#include "client/cli/output/show.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/position.h"
 

@@ -1,10 +1,10 @@
 /* qvtctl store inspect */
 #include <string.h>
 
-#include "client/cli/json_output.h"
-#include "client/cli/report.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/report.h"
 #include "client/cli/store_redis.h"
-#include "client/cli/table.h"
+#include "client/cli/output/table.h"
 #include "protobuf-c/quark/version/v1/change.pb-c.h"
 #include "qvt/quark/version/v1/change.json.h"
 

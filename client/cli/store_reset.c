@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "client/cli/json_output.h"
-#include "client/cli/report.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/report.h"
 #include "client/cli/store_redis.h"
 #include "protobuf-c/quark/version/v1/change.pb-c.h"
 #include "rules/position.h"

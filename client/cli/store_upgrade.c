@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/json_output.h"
-#include "client/cli/report.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/report.h"
 #include "client/cli/store_redis.h"
 
 static const struct flag flags[] = {

@@ -8,9 +8,9 @@
 #include <wchar.h>
 
 #include "base/check.h"
-#include "client/cli/output.h"
-#include "client/cli/report.h"
-#include "client/cli/table.h"
+#include "client/cli/output/output.h"
+#include "client/cli/output/report.h"
+#include "client/cli/output/table.h"
 
 #define BETWEEN 2 /* blanks between two columns */
 #define NARROWEST 12

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "client/cli/show.h"
+#include "client/cli/output/show.h"
 #include "rules/semver.h"
 
 static const char digits[] = "0123456789";

@@ -3,7 +3,7 @@
 #define QVT_CLIENT_CLI_VALUE_H
 
 #include "client/cli/flags.h"
-#include "client/cli/place.h"
+#include "client/cli/request.h"
 #include "google/protobuf/duration.pb-c.h"
 
 /* Reads the text into the place, by its type: an enum's value by its name in any case, a Duration as value_duration, where 0

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/utf8.h"
-#include "client/cli/show.h"
+#include "client/cli/output/show.h"
 #include "rules/home.h"
 #include "rules/position.h"
 

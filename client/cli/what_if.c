@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/place.h"
-#include "client/cli/report.h"
+#include "client/cli/request.h"
+#include "client/cli/output/report.h"
 #include "client/cli/value.h"
 
 const struct flag what_if_flags[] = {

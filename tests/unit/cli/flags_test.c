@@ -5,7 +5,7 @@
 #include <CUnit/CUnit.h>
 
 #include "client/cli/command.h"
-#include "client/cli/place.h"
+#include "client/cli/request.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 #include "tests/support/suite.h"
 

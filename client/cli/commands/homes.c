@@ -1,0 +1,185 @@
+/* qvtctl actor locate and actor move */
+#include <inttypes.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/utf8.h"
+#include "client/cli/ask.h"
+#include "client/cli/output/json.h"
+#include "client/cli/request.h"
+#include "client/cli/output/report.h"
+#include "client/cli/output/show.h"
+#include "client/cli/value.h"
+#include "qvt/quark/version/v1/version_tracker.json.h"
+
+#define LOOK_EVERY_NS 50000000
+
+typedef Quark__Version__V1__FindCompatibleSilosResponse find_response;
+typedef Quark__Version__V1__MoveActorRequest move_request;
+
+struct options {
+    protobuf_c_boolean wait;
+};
+
+/* Puts the second argument into the request. */
+static enum exit_code read_actor_id(const struct invocation *invocation)
+{
+    static const struct flag id = {.name = "ID"};
+    struct flag_parse parse = {.memory = invocation->memory};
+    if (invocation->argument_count != 2 || invocation->arguments[1][0] == '\0') {
+        return report(EXIT_USAGE, "%s: give the actor type and the id of the actor", invocation->command->words);
+    }
+    struct place place = place_of(invocation->memory, invocation->request, "actor_id");
+    return value_read(&parse, &id, place, invocation->arguments[1]) ? EXIT_DONE : report(EXIT_USAGE, "%s", parse.error);
+}
+
+static void add_home(struct table *table, const Quark__Version__V1__Home *home)
+{
+    table_add(table, "slot");
+    table_add_format(table, "%" PRIu32, home->slot);
+    table_add(table, "term");
+    table_add_format(table, "%" PRIu64, home->term);
+    if (home->moving) {
+        table_add_pair(table, "moving to",
+                       home->target_silo_id[0] != '\0' ? home->target_silo_id : "a silo that has ended");
+    }
+}
+
+/* ---- locate ---- */
+
+static enum exit_code show_located(const void *message)
+{
+    const find_response *answer = message;
+    struct table table = TABLE_INIT(2);
+    char address[SHOW_ADDRESS_MAX];
+    if (answer->home == NULL) {
+        return report(EXIT_NOT_FOUND, "the actor type has no homes; `qvtctl find` shows the silos that can serve it");
+    }
+    if (answer->n_silos == 0) {
+        return report(EXIT_NOT_FOUND, "no living silo holds slot %" PRIu32 " now; `qvtctl homes TYPE` says why",
+                      answer->home->slot);
+    }
+    const Quark__Version__V1__CompatibleSilo *silo = answer->silos[0];
+    table_add_pair(&table, "silo", silo->silo_id);
+    table_add_pair(&table, "address", show_address(silo->address, silo->port, address));
+    table_add_pair(&table, "version", show_version(silo->typed_version, silo->version));
+    add_home(&table, answer->home);
+    return table_show(&table);
+}
+
+static enum exit_code locate(const struct invocation *invocation)
+{
+    enum exit_code code = read_actor_id(invocation);
+    return code != EXIT_DONE ? code : ask(invocation->settings, &invocation->command->question, invocation->request);
+}
+
+const struct command command_actor_locate = {
+    .words = "actor locate",
+    .argument = "TYPE ID",
+    .takes_more = true,
+    .summary = "Show the silo that is the home of an actor",
+    .details = "The actor need not run now: its next message starts it there.\n",
+    .question = {QUESTION(FIND_COMPATIBLE_SILOS, find_compatible_silos), NULL, show_located},
+    .argument_field = "actor_type",
+    .run = locate,
+};
+
+/* ---- move ---- */
+
+static enum exit_code show_moved(const void *message)
+{
+    const Quark__Version__V1__MoveActorResponse *answer = message;
+    struct table table = TABLE_INIT(2);
+    table_add_pair(&table, "silo", answer->silo_id);
+    if (answer->home != NULL) {
+        add_home(&table, answer->home);
+    }
+    table_add_pair(&table, "pinned", answer->pinned ? "yes" : "no");
+    table_add_pair(&table, "cancelled", answer->cancelled ? "the holder is asked to give the move up" : "");
+    return table_show(&table);
+}
+
+static enum exit_code move_and_wait(struct session *session, const move_request *request)
+{
+    const struct question *find = &command_actor_locate.question;
+    Quark__Version__V1__FindCompatibleSilosRequest where;
+    ProtobufCMessage *answer;
+    const find_response *found;
+    qvt_error error;
+    if (session_call(session, METHOD(MOVE_ACTOR), &request->base, &quark__version__v1__move_actor_response__descriptor,
+                     &answer, &error) != QVT_OK) {
+        return report_error(&error);
+    }
+    quark__version__v1__find_compatible_silos_request__init(&where);
+    where.cluster = request->cluster;
+    where.actor_type = request->actor_type;
+    where.actor_id = request->actor_id;
+    where.linearizable = true;
+    session->is_patient = true;
+    do {
+        (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_NS}, NULL);
+        arena_reset(&session->memory);
+        if (session_call(session, find->method, &where.base, find->answer->descriptor, &answer, &error) != QVT_OK) {
+            return report_error(&error);
+        }
+        found = (const find_response *)answer;
+    } while (found->home != NULL && strcmp(found->home->target_silo_id, request->to_silo_id) == 0);
+    if (found->n_silos == 0 || strcmp(found->silos[0]->silo_id, request->to_silo_id) != 0) {
+        return report(EXIT_REFUSED,
+                      "the actor did not move: its silo gave the move up (its log says why), or the target has ended. "
+                      "It is on %s",
+                      found->n_silos > 0 ? UTF8_SHORT_TEXT(found->silos[0]->silo_id) : "no silo now");
+    }
+    return session->settings->json ? json_output(find->answer, answer) : show_located(found);
+}
+
+static enum exit_code move(const struct invocation *invocation)
+{
+    const move_request *request = (const void *)invocation->request;
+    const struct options *options = invocation->options;
+    struct session session;
+    bool has_slot = request->_slot_case != QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__NOT_SET;
+    if ((request->to_silo_id[0] != '\0') == (request->cancel != 0)) {
+        return report(EXIT_USAGE, "actor move: give either --to or --cancel");
+    }
+    if (has_slot && invocation->argument_count > 1) {
+        return report(EXIT_USAGE, "actor move: give either the id of an actor or --slot");
+    }
+    if (options->wait && (has_slot || request->cancel)) {
+        return report(EXIT_USAGE, "actor move: with --wait, give the id of an actor and --to");
+    }
+    enum exit_code code = has_slot ? EXIT_DONE : read_actor_id(invocation);
+    code = code != EXIT_DONE ? code : session_open(&session, invocation->settings);
+    if (code == EXIT_DONE) {
+        code = options->wait ? move_and_wait(&session, request)
+                             : ask_on(&session, &invocation->command->question, invocation->request);
+        session_close(&session);
+    }
+    return code;
+}
+
+static const struct flag move_flags[] = {
+    {"--to", "SILO-ID", "the silo that gets the actor's slot", .field = "to_silo_id"},
+    {"--wait", NULL, "end when the move has ended; the exit code is 0 only if the actor has moved",
+     OPTION(BOOL, struct options, wait)},
+    {"--cancel", NULL, "remove the pin; if the slot is moving, ask its holder to give the move up", .field = "cancel"},
+    {"--slot", "N", "the slot as `qvtctl homes` shows it, instead of ID", .field = "slot"},
+    WHO_FLAGS,
+    REQUEST_ID_FLAG,
+    {.name = NULL},
+};
+
+const struct command command_actor_move = {
+    .words = "actor move",
+    .argument = "TYPE ID",
+    .takes_more = true,
+    .summary = "Move an actor to another silo, together with all actors of its slot",
+    .details = "Without --wait, the command ends when the move has begun. The holder may still give it up.\n"
+               "The slot is pinned, so only a drain or a rollout moves it again.\n"
+               "example: qvtctl actor move Cart alice --to silo-2\n",
+    .flags = move_flags,
+    .options_size = sizeof(struct options),
+    .question = {QUESTION(MOVE_ACTOR, move_actor), NULL, show_moved},
+    .argument_field = "actor_type",
+    .run = move,
+};

@@ -1,0 +1,82 @@
+#include "client/cli/output/output.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static FILE *caught; /* NULL: no view has begun */
+
+void output_begin(void)
+{
+    (void)signal(SIGPIPE, SIG_IGN);
+}
+
+FILE *output(void)
+{
+    return caught != NULL ? caught : stdout;
+}
+
+bool output_is_terminal(void)
+{
+    return caught == NULL && isatty(STDOUT_FILENO) == 1;
+}
+
+void output_clear(void)
+{
+    fputs("\033[H\033[2J", stdout);
+}
+
+void output_view_begin(struct output_view *view)
+{
+    caught = open_memstream(&view->text, &view->len);
+    if (caught == NULL) {
+        command_end_without_memory();
+    }
+}
+
+bool output_view_end(struct output_view *view)
+{
+    FILE *ended = caught;
+    caught = NULL;
+    if (fclose(ended) != 0) {
+        command_end_without_memory();
+    }
+    bool differs = view->last == NULL || strcmp(view->last, view->text) != 0;
+    free(view->last);
+    view->last = view->text;
+    view->text = NULL;
+    return differs;
+}
+
+void output_view_free(struct output_view *view)
+{
+    free(view->last);
+}
+
+bool output_is_unread(void)
+{
+    struct pollfd output = {.fd = STDOUT_FILENO, .events = 0};
+    return poll(&output, 1, 0) == 1 && (output.revents & (POLLERR | POLLHUP)) != 0;
+}
+
+enum exit_code output_end(enum exit_code code)
+{
+    bool is_written = ferror(stdout) == 0 && fflush(stdout) == 0;
+    if (!is_written && output_is_unread()) {
+        (void)signal(SIGPIPE, SIG_DFL);
+        (void)raise(SIGPIPE);
+    }
+    /* Some file systems tell only now. EBADF: stdout was closed from the start, and nothing was printed. */
+    if (is_written && (fclose(stdout) == 0 || errno == EBADF)) {
+        return code;
+    }
+    if (code == EXIT_DONE) {
+        fprintf(stderr, "qvtctl: the output cannot be written\n");
+        return EXIT_REFUSED;
+    }
+    return code;
+}

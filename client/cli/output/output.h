@@ -1,0 +1,41 @@
+/* Where commands print, and whether it reaches its reader. */
+#ifndef QVT_CLIENT_CLI_OUTPUT_OUTPUT_H
+#define QVT_CLIENT_CLI_OUTPUT_OUTPUT_H
+
+#include <stdbool.h>
+#include <stdio.h>
+
+#include "client/cli/command.h"
+
+/* Lets a write to a closed pipe or connection fail, instead of ending the process. Before anything is printed. */
+void output_begin(void);
+
+/* What lists are printed on: stdout, or a view that has begun. */
+FILE *output(void);
+
+/* Whether lists are printed on a terminal, so that a person reads them. */
+bool output_is_terminal(void);
+
+/* Lets what follows take the place of what the terminal shows. */
+void output_clear(void);
+
+/* The same output again and again. Start from {0}. */
+struct output_view {
+    char *last; /* the text of the view before; NULL: there was none */
+    char *text;
+    size_t len;
+};
+
+/* Catches what is printed between the two. Returns whether it differs from the view before. */
+void output_view_begin(struct output_view *view);
+bool output_view_end(struct output_view *view);
+void output_view_free(struct output_view *view);
+
+/* Whether nobody reads what stdout leads to, as after `qvtctl watch | head -1`. */
+bool output_is_unread(void);
+
+/* Closes stdout and returns the exit code of a command that ended with this one. A full disk is reported. When nobody reads
+ * any more, the process ends by SIGPIPE, without a word, as programs do in a pipe. */
+enum exit_code output_end(enum exit_code code);
+
+#endif

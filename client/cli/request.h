@@ -1,0 +1,30 @@
+/* Fields of a request by name, as the contract calls them. */
+#ifndef QVT_CLIENT_CLI_REQUEST_H
+#define QVT_CLIENT_CLI_REQUEST_H
+
+#include <stdbool.h>
+
+#include <protobuf-c/protobuf-c.h>
+
+#include "base/arena.h"
+
+/* Where a value goes, as protobuf-c stores values of the type. */
+struct place {
+    ProtobufCType type;
+    const void *descriptor; /* of an enum or a message */
+    void *member;
+    size_t index; /* of a repeated field's element; the others are in front of it */
+    bool is_repeated;
+};
+
+/* The place of the field with that path, such as "silo.port". The messages on the way are made, and a repeated field gets
+ * a new element. The field then counts as set, and is named in the request's update_mask, if it has one. */
+struct place place_of(struct arena *memory, ProtobufCMessage *message, const char *path);
+
+/* A new element of `size` bytes at the end of an array that grew only by this function. */
+void *place_append(struct arena *memory, void **items, size_t *count, size_t size);
+
+/* An empty message. */
+ProtobufCMessage *place_message(struct arena *memory, const ProtobufCMessageDescriptor *type);
+
+#endif
