@@ -20,17 +20,18 @@ qvt_status ask_pages(struct session *session, const struct question *question, P
     const ProtobufCFieldDescriptor *list = protobuf_c_message_descriptor_get_field_by_name(type, question->list);
     void *all = NULL;
     size_t count = 0;
-    char *token, **page_token = place_of(&session->memory, request, "page_token").member, *first_page = *page_token;
+    char *token, **page_token = request_field(&session->memory, request, "page_token").member,
+                 *first_page = *page_token;
     do {
         QVT_TRY(session_call(session, question->method, request, type, answer, error));
         void ***items = (void *)((char *)*answer + list->offset);
         size_t *item_count = (void *)((char *)*answer + list->quantifier_offset);
         for (size_t i = 0; i < *item_count; i++) {
-            *(void **)place_append(&session->memory, &all, &count, sizeof(void *)) = (*items)[i];
+            *(void **)request_append(&session->memory, &all, &count, sizeof(void *)) = (*items)[i];
         }
         *items = all;
         *item_count = count;
-        token = *(char **)place_of(&session->memory, *answer, "next_page_token").member;
+        token = *(char **)request_field(&session->memory, *answer, "next_page_token").member;
         *page_token = token;
     } while (token[0] != '\0');
     *page_token = first_page;

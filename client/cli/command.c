@@ -61,6 +61,12 @@ bool command_is_list(const struct command *command)
     return command->question.list != NULL && command->question.show != NULL;
 }
 
+char *command_or_empty(char *text)
+{
+    static char empty[] = "";
+    return text != NULL ? text : empty;
+}
+
 void command_end_without_memory(void)
 {
     fputs("qvtctl: out of memory\n", stderr);

@@ -123,6 +123,9 @@ bool command_is_list(const struct command *command);
         REQUEST_ID_FLAG
 extern const struct flag command_audit_flags[];
 
+/* Returns "" for an option that was not given. */
+char *command_or_empty(char *text);
+
 /* Returns zeroed memory. If memory runs out, it ends qvtctl. */
 void *command_alloc(struct arena *arena, size_t size);
 

@@ -10,6 +10,8 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "base/arena.h"
+#include "client/cli/request.h"
+#include "google/protobuf/duration.pb-c.h"
 #include "qvt/status.h"
 
 /* A flag sets a field of the request, whose type decides what values it takes, or an option: a member of a struct. */
@@ -57,5 +59,19 @@ void flags_help(const struct flag *flags, FILE *out);
 
 /* The flag with that name or short name; NULL: none. */
 const struct flag *flags_find(const struct flag *flags, const char *name, size_t len);
+
+/* ---- values as people type them ---- */
+
+/* Reads the text into the place, by its type: an enum's value by its name in any case, a Duration as value_duration, where 0
+ * leaves NULL, a map's entry as KEY=VALUE. text is NULL for a switch; the place may point into it. False: parse->error says
+ * what is allowed. */
+bool value_read(struct flag_parse *parse, const struct flag *flag, struct request_field field, char *text);
+
+/* "500ms", "30s", "2m", "1h", or "15" for seconds; a fraction is allowed ("1.5s"). At most 49 days. Returns false for any
+ * other text. */
+bool value_duration(const char *text, uint32_t *out_ms);
+
+/* "5%", "12.5%" or "5", in hundredths of a percent. Returns what follows it; NULL: it is no percentage. */
+const char *value_percentage(const char *text, uint32_t *basis_points);
 
 #endif

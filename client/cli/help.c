@@ -1,7 +1,14 @@
+/* Prints the help of qvtctl from the tables of commands and flags, and suggests a command or flag for a word that
+ * qvtctl does not know.
+ *
+ * A suggestion comes from the habits of kubectl users, or else from the edit distance. There is none if more than a
+ * third of the letters are wrong. */
 #include "client/cli/help.h"
 
 #include <stdio.h>
 #include <string.h>
+
+/* ---- help texts ---- */
 
 /* "silo get SILO-ID" */
 static void print_command(const struct command *command)
@@ -66,4 +73,151 @@ void help_one(const struct command *command)
         flags_help(command_list_flags, stdout);
     }
     print_tail();
+}
+
+/* ---- what a wrong word may have meant ---- */
+
+enum { WORD_MAX = 48 };
+
+static size_t min(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+/* How many letters must be added, removed, replaced or swapped with their neighbour. Cut to WORD_MAX letters. */
+static size_t distance(const char *a, const char *b)
+{
+    size_t rows[3][WORD_MAX + 1];
+    size_t *before = rows[0], *last = rows[1], *now = rows[2];
+    size_t a_len = min(strlen(a), WORD_MAX), b_len = min(strlen(b), WORD_MAX);
+    for (size_t j = 0; j <= b_len; j++) {
+        before[j] = last[j] = j;
+    }
+    for (size_t i = 1; i <= a_len; i++) {
+        now[0] = i;
+        for (size_t j = 1; j <= b_len; j++) {
+            now[j] = min(min(last[j], now[j - 1]) + 1, last[j - 1] + (a[i - 1] != b[j - 1] ? 1 : 0));
+            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) {
+                now[j] = min(now[j], before[j - 2] + 1);
+            }
+        }
+        size_t *free_row = before;
+        before = last;
+        last = now;
+        now = free_row;
+    }
+    return last[b_len];
+}
+
+/* How many letters of the word are wrong; WORD_MAX: too many, or the word is missing. One in three may be wrong. */
+static size_t misses(const char *typed, const char *word)
+{
+    size_t letters = typed != NULL ? distance(typed, word) : WORD_MAX;
+    return letters * 3 <= strlen(word) ? letters : WORD_MAX;
+}
+
+/* The word of qvtctl for one that people know from other programs. Other words stay as they are, and so does NULL. */
+static const char *translate(const char *word)
+{
+    static const char *const pairs[][2] = {
+        {"describe", "get"}, {"ls", "list"}, {"policies", "policy"}, {"rm", "delete"}, {"undo", "rollback"}};
+    for (size_t i = 0; word != NULL && i < sizeof pairs / sizeof pairs[0]; i++) {
+        if (strcmp(word, pairs[i][0]) == 0) {
+            return pairs[i][1];
+        }
+    }
+    return word;
+}
+
+/* Returns the command with these words, or NULL. */
+static const struct command *named(const char *group, const char *verb)
+{
+    char words[2 * WORD_MAX];
+    snprintf(words, sizeof words, "%s %s", group, verb);
+    for (size_t i = 0; i < command_count; i++) {
+        if (strcmp(commands[i]->words, words) == 0) {
+            return commands[i];
+        }
+    }
+    return NULL;
+}
+
+/* The list that a plural such as `silos` asks for; NULL: the word is no such plural. */
+static const struct command *list_for(const char *plural)
+{
+    char singular[WORD_MAX];
+    size_t len = plural == NULL ? 0 : strlen(plural);
+    if (len == 0 || plural[len - 1] != 's') {
+        return NULL;
+    }
+    snprintf(singular, sizeof singular, "%.*s", (int)len - 1, plural);
+    return named(translate(plural) != plural ? translate(plural) : singular, "list");
+}
+
+/* What users of kubectl mean: `get silos`, `silos`, `delete silo ID`. */
+static const struct command *habit(const char *first, const char *second)
+{
+    bool is_get = strcmp(first, "get") == 0;
+    if (is_get || second == NULL) {
+        return list_for(is_get ? second : first);
+    }
+    return strcmp(translate(first), "delete") == 0 && strcmp(second, "silo") == 0 ? &command_silo_unregister : NULL;
+}
+
+static const struct command *nearest_by_letters(const char *first, const char *second)
+{
+    const struct command *nearest = NULL;
+    size_t least = WORD_MAX;
+    for (size_t i = 0; i < command_count; i++) {
+        char word[2][WORD_MAX];
+        size_t letters;
+        if (sscanf(commands[i]->words, "%47s %47s", word[0], word[1]) == 2) {
+            size_t as_typed = misses(first, word[0]) + misses(second, word[1]);
+            size_t turned = misses(second, word[0]) + misses(first, word[1]);
+            letters = min(as_typed, turned);
+        } else {
+            letters = misses(first, word[0]);
+        }
+        if (letters < least) {
+            least = letters;
+            nearest = commands[i];
+        }
+    }
+    return nearest;
+}
+
+const struct command *nearest_command(const char *first, const char *second)
+{
+    const struct command *meant = habit(first, second);
+    meant = meant != NULL ? meant : nearest_by_letters(translate(first), translate(second));
+    return meant != NULL || named(first, "list") != NULL ? meant : named("silo", first);
+}
+
+static void choose_flag(const struct flag *flags, const char *name, size_t *least, const struct flag **nearest)
+{
+    for (; flags != NULL && flags->name != NULL; flags++) {
+        size_t letters = misses(name, flags->name + 2);
+        if (letters < *least) {
+            *least = letters;
+            *nearest = flags;
+        }
+    }
+}
+
+const struct flag *nearest_flag(const struct flag_parse *parse, const char *name, size_t len)
+{
+    const struct flag *nearest = NULL;
+    size_t least = WORD_MAX;
+    char typed[WORD_MAX + 1];
+    if ((len == 2 && name[1] == 'n') || (len == 11 && strncmp(name, "--namespace", len) == 0)) {
+        return flags_find(command_shared_flags, "--cluster", strlen("--cluster"));
+    }
+    if (len <= 3 || name[1] != '-') {
+        return NULL;
+    }
+    snprintf(typed, sizeof typed, "%.*s", (int)min(len - 2, WORD_MAX), name + 2);
+    for (size_t i = 0; i < FLAG_TABLES; i++) {
+        choose_flag(parse->tables[i].flags, typed, &least, &nearest);
+    }
+    return nearest;
 }

@@ -1,18 +1,52 @@
-/* qvtctl: the command line of the version tracker. Finds the command, parses its flags, runs it. */
+/* qvtctl: the command line of the version tracker.
+ *
+ * main finds the command by its first words, reads the environment, and parses the flags into the command's request.
+ * Then it runs the command. Most commands have no function of their own, and ask.c sends their request. Wrong usage
+ * ends with the exit code 2 before anything is sent. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
+#include "base/environment.h"
 #include "base/utf8.h"
 #include "client/cli/ask.h"
+#include "client/cli/command.h"
 #include "client/cli/help.h"
 #include "client/cli/output/json.h"
-#include "client/cli/nearest.h"
 #include "client/cli/output/output.h"
-#include "client/cli/request.h"
 #include "client/cli/output/report.h"
 #include "client/cli/output/table.h"
-#include "client/cli/variables.h"
+#include "client/cli/request.h"
 #include "rules/validate.h"
+
+/* ---- the environment ---- */
+
+static void warn_of_unknown(void)
+{
+    qvt_slice name;
+    for (size_t cursor = 0; environment_next_misspelt(&cursor, &name);) {
+        fprintf(stderr, "qvtctl: warning: unknown variable %.*s is ignored\n", (int)name.len, (const char *)name.data);
+    }
+}
+
+/* Reads them into the settings, which borrow from `environment`. Prints a warning for each unknown variable whose name resembles
+ * one of qvtctl's. INVALID_ARGUMENT. */
+static qvt_status variables_read(struct environment *environment, struct settings *settings, qvt_error *error)
+{
+    warn_of_unknown();
+    QVT_TRY(environment_read(environment, error));
+    settings->environment = environment;
+    settings->endpoints = environment->endpoints != NULL ? environment->endpoints : settings->endpoints;
+    settings->tls = environment->tls;
+    settings->tls_ca = environment->tls_ca;
+    settings->tls_cert = environment->tls_cert;
+    settings->tls_key = environment->tls_key;
+    settings->tls_server_name = environment->tls_server_name;
+    return QVT_OK;
+}
+
+/* ---- the command line ---- */
 
 /* The command that the first words name; *taken: how many they are. NULL: none. */
 static const struct command *find_command(char *const *words, size_t count, size_t *taken)
@@ -129,7 +163,7 @@ static enum exit_code run_command(const struct command *command, struct settings
         .command = command,
         .settings = settings,
         .memory = memory,
-        .request = type != NULL ? place_message(memory, type) : NULL,
+        .request = type != NULL ? request_new_message(memory, type) : NULL,
         .options = command_alloc(memory, command->options_size),
     };
     struct flag_parse parse = {
@@ -159,10 +193,10 @@ static enum exit_code run_command(const struct command *command, struct settings
     (void)table_set_view(view);
     warn_of_odd_ends(&invocation);
     if (type != NULL && protobuf_c_message_descriptor_get_field_by_name(type, "cluster") != NULL) {
-        *(char **)place_of(memory, invocation.request, "cluster").member = settings->cluster;
+        *(char **)request_field(memory, invocation.request, "cluster").member = settings->cluster;
     }
     if (command->argument_field != NULL && invocation.argument != NULL) {
-        *(char **)place_of(memory, invocation.request, command->argument_field).member = invocation.argument;
+        *(char **)request_field(memory, invocation.request, command->argument_field).member = invocation.argument;
     }
     return command->run != NULL ? command->run(&invocation) : ask(settings, &command->question, invocation.request);
 }

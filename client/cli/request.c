@@ -6,14 +6,14 @@
 #include "base/check.h"
 #include "client/cli/command.h"
 
-ProtobufCMessage *place_message(struct arena *memory, const ProtobufCMessageDescriptor *type)
+ProtobufCMessage *request_new_message(struct arena *memory, const ProtobufCMessageDescriptor *type)
 {
     ProtobufCMessage *message = command_alloc(memory, type->sizeof_message);
     protobuf_c_message_init(type, message);
     return message;
 }
 
-void *place_append(struct arena *memory, void **items, size_t *count, size_t size)
+void *request_append(struct arena *memory, void **items, size_t *count, size_t size)
 {
     /* There is room for the next power of two. */
     if ((*count & (*count - 1)) == 0) {
@@ -23,7 +23,7 @@ void *place_append(struct arena *memory, void **items, size_t *count, size_t siz
     return (char *)*items + (*count)++ * size;
 }
 
-struct place place_of(struct arena *memory, ProtobufCMessage *message, const char *path)
+struct request_field request_field(struct arena *memory, ProtobufCMessage *message, const char *path)
 {
     const char *dot = strchr(path, '.');
     char name[32];
@@ -33,23 +33,23 @@ struct place place_of(struct arena *memory, ProtobufCMessage *message, const cha
     void *member = (char *)message + field->offset;
     void *quantifier = (char *)message + field->quantifier_offset;
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-        member = place_append(memory, member, quantifier,
-                              field->type == PROTOBUF_C_TYPE_ENUM ? sizeof(int) : sizeof(void *));
+        member = request_append(memory, member, quantifier,
+                                field->type == PROTOBUF_C_TYPE_ENUM ? sizeof(int) : sizeof(void *));
     } else if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
         *(uint32_t *)quantifier = field->id;
     }
     if (dot == NULL) {
         bool is_repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
-        return (struct place){field->type, field->descriptor, member, is_repeated ? *(size_t *)quantifier - 1 : 0,
-                              is_repeated};
+        return (struct request_field){field->type, field->descriptor, member,
+                                      is_repeated ? *(size_t *)quantifier - 1 : 0, is_repeated};
     }
     if (strcmp(name, "update_mask") != 0 &&
         protobuf_c_message_descriptor_get_field_by_name(message->descriptor, "update_mask") != NULL) {
-        *(const char **)place_of(memory, message, "update_mask.paths").member = dot + 1;
+        *(const char **)request_field(memory, message, "update_mask.paths").member = dot + 1;
     }
     ProtobufCMessage **child = member;
     if (*child == NULL) {
-        *child = place_message(memory, field->descriptor);
+        *child = request_new_message(memory, field->descriptor);
     }
-    return place_of(memory, *child, dot + 1);
+    return request_field(memory, *child, dot + 1);
 }

@@ -9,7 +9,7 @@
 #include "base/arena.h"
 
 /* Where a value goes, as protobuf-c stores values of the type. */
-struct place {
+struct request_field {
     ProtobufCType type;
     const void *descriptor; /* of an enum or a message */
     void *member;
@@ -19,12 +19,12 @@ struct place {
 
 /* The place of the field with that path, such as "silo.port". The messages on the way are made, and a repeated field gets
  * a new element. The field then counts as set, and is named in the request's update_mask, if it has one. */
-struct place place_of(struct arena *memory, ProtobufCMessage *message, const char *path);
+struct request_field request_field(struct arena *memory, ProtobufCMessage *message, const char *path);
 
 /* A new element of `size` bytes at the end of an array that grew only by this function. */
-void *place_append(struct arena *memory, void **items, size_t *count, size_t size);
+void *request_append(struct arena *memory, void **items, size_t *count, size_t size);
 
 /* An empty message. */
-ProtobufCMessage *place_message(struct arena *memory, const ProtobufCMessageDescriptor *type);
+ProtobufCMessage *request_new_message(struct arena *memory, const ProtobufCMessageDescriptor *type);
 
 #endif

@@ -1,24 +1,31 @@
-/* qvtctl completion: one function finds the candidates in bash and zsh; fish has a list of rules. */
-#include "client/cli/completion.h"
-
+/* qvtctl completion: prints a script for bash, zsh or fish, made from the tables of commands and flags.
+ *
+ * bash and zsh share one shell function that finds the candidates. fish gets a list of rules. The scripts run qvtctl
+ * to complete the names of silos, actor types and clusters. Any other shell is wrong usage. */
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/output/report.h"
 #include "base/utf8.h"
+#include "client/cli/command.h"
+#include "client/cli/output/report.h"
 
-int completion_first_len(const struct command *command)
+/* ---- what all shells need ---- */
+
+/* How long the first word is: "silo" of "silo list". */
+static int completion_first_len(const struct command *command)
 {
     return (int)strcspn(command->words, " ");
 }
 
-const char *completion_second(const struct command *command)
+/* The second word, or NULL. */
+static const char *completion_second(const struct command *command)
 {
     const char *space = strchr(command->words, ' ');
     return space != NULL ? space + 1 : NULL;
 }
 
-bool completion_continues(size_t index)
+/* Whether the command, given by its index, has the first word of the command before it. Such commands stand together. */
+static bool completion_continues(size_t index)
 {
     return index > 0 && index < command_count &&
            completion_first_len(commands[index]) == completion_first_len(commands[index - 1]) &&
@@ -26,14 +33,16 @@ bool completion_continues(size_t index)
                0;
 }
 
-void completion_choices(const char *text)
+/* Prints the choices of "bash|zsh|fish" with spaces between them, nothing for a text that is no choice. */
+static void completion_choices(const char *text)
 {
     for (const char *at = text; strchr(text, '|') != NULL && *at != '\0'; at++) {
         putchar(*at == '|' ? ' ' : *at);
     }
 }
 
-const char *completion_source(const char *text)
+/* The command that lists what may stand for a word such as "SILO-ID"; NULL: none does. */
+static const char *completion_source(const char *text)
 {
     static const struct {
         const char *word;
@@ -48,6 +57,102 @@ const char *completion_source(const char *text)
     }
     return NULL;
 }
+
+/* ---- fish ---- */
+
+/* Ends a line with the description, within single quotes. */
+static void fish_describe(const char *text)
+{
+    fputs(" -d '", stdout);
+    for (; *text != '\0'; text++) {
+        if (*text == '\'' || *text == '\\') {
+            putchar('\\');
+        }
+        putchar(*text);
+    }
+    puts("'");
+}
+
+/* Begins a line that holds once the words of the command were typed; NULL: always. */
+static void fish_begin(const struct command *command)
+{
+    fputs("complete -c qvtctl", stdout);
+    if (command != NULL) {
+        const char *second = completion_second(command);
+        printf(" -n '__fish_seen_subcommand_from %.*s%s%s'", completion_first_len(command), command->words,
+               second != NULL ? "; and __fish_seen_subcommand_from " : "", second != NULL ? second : "");
+    }
+}
+
+static void fish_write_choices(const char *text)
+{
+    const char *source = completion_source(text);
+    if (source != NULL) {
+        printf(" -a '(qvtctl %s -o name --timeout 1s 2>/dev/null)'", source);
+    } else if (strchr(text, '|') != NULL) {
+        fputs(" -a '", stdout);
+        completion_choices(text);
+        fputc('\'', stdout);
+    }
+}
+
+static void fish_write_flags(const struct command *command, const struct flag *flag)
+{
+    for (; flag != NULL && flag->name != NULL; flag++) {
+        fish_begin(command);
+        if (flag->short_name != NULL) {
+            printf(" -s %s", flag->short_name + 1);
+        }
+        printf(" -l %s", flag->name + 2);
+        if (flag->value != NULL) {
+            fputs(" -x", stdout);
+            fish_write_choices(flag->value);
+        }
+        fish_describe(flag->help);
+    }
+}
+
+/* The second words are offered until one of them was typed. */
+static void fish_write_second_words(size_t first)
+{
+    int len = completion_first_len(commands[first]);
+    for (size_t i = first; i == first || completion_continues(i); i++) {
+        printf("complete -c qvtctl -n '__fish_seen_subcommand_from %.*s; and not __fish_seen_subcommand_from", len,
+               commands[first]->words);
+        for (size_t j = first; j == first || completion_continues(j); j++) {
+            printf(" %s", completion_second(commands[j]));
+        }
+        printf("' -a %s", completion_second(commands[i]));
+        fish_describe(commands[i]->summary);
+    }
+}
+
+static void completion_write_fish(void)
+{
+    puts("complete -c qvtctl -f");
+    fish_write_flags(NULL, command_shared_flags);
+    for (size_t i = 0; i < command_count; i++) {
+        const struct command *command = commands[i];
+        if (!completion_continues(i)) {
+            bool has_more = completion_second(command) != NULL;
+            printf("complete -c qvtctl -n __fish_use_subcommand -a %.*s", completion_first_len(command),
+                   command->words);
+            fish_describe(has_more ? "more commands" : command->summary);
+            if (has_more) {
+                fish_write_second_words(i);
+            }
+        }
+        if (strchr(command->argument, '|') != NULL || completion_source(command->argument) != NULL) {
+            fish_begin(command);
+            fish_write_choices(command->argument);
+            putchar('\n');
+        }
+        fish_write_flags(command, command->flags);
+        fish_write_flags(command, command_is_list(command) ? command_list_flags : NULL);
+    }
+}
+
+/* ---- bash and zsh ---- */
 
 /* The words before the one at hand make `line`; behind a flag that takes a value `skip` is set. `source` is the command that lists
  * more candidates, with the flags `shared` that every command has. */
@@ -207,6 +312,8 @@ static void write_script(void)
     }
     fputs(tail, stdout);
 }
+
+/* ---- the command ---- */
 
 static enum exit_code run(const struct invocation *invocation)
 {

@@ -1,4 +1,8 @@
-/* qvtctl silo drain, and drain list, status and cancel */
+/* qvtctl silo drain, and drain list, status and cancel.
+ *
+ * Without --wait, `silo drain` sets the silo DRAINING at once, and only shows what the stop check says. With --wait,
+ * it calls DrainSilo, which refuses if the check says BLOCKED. It then asks for the drain four times a second until
+ * the drain has ended. The exit code is 1 if the drain timed out or was cancelled, or if the silo died. */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -26,12 +30,6 @@ struct options {
     char *if_match;
     char *request_id;
 };
-
-static char *or_empty(char *text)
-{
-    static char empty[] = "";
-    return text != NULL ? text : empty;
-}
 
 static const char *show_phase(drain_phase phase, char *room)
 {
@@ -135,11 +133,11 @@ static enum exit_code drain_at_once(struct session *session, const struct invoca
     ProtobufCMessage *answer;
     qvt_error error;
     bool is_checked = check_stop(session, invocation, &check, &error) == QVT_OK;
-    request->who = or_empty(options->who);
-    request->why = or_empty(options->why);
-    request->if_match = or_empty(options->if_match);
-    request->request_id = or_empty(options->request_id);
-    *(int *)place_of(invocation->memory, &request->base, "silo.scheduling").member =
+    request->who = command_or_empty(options->who);
+    request->why = command_or_empty(options->why);
+    request->if_match = command_or_empty(options->if_match);
+    request->request_id = command_or_empty(options->request_id);
+    *(int *)request_field(invocation->memory, &request->base, "silo.scheduling").member =
         QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
     if (session_call(session, UPDATE.method, &request->base, UPDATE.answer->descriptor, &answer, &error) != QVT_OK) {
         return report_error(&error);
@@ -250,9 +248,9 @@ static enum exit_code drain_and_wait(struct session *session, const struct invoc
     request.careful = true;
     request.force = options->force;
     request.timeout = options->time;
-    request.who = or_empty(options->who);
-    request.why = or_empty(options->why);
-    request.request_id = or_empty(options->request_id);
+    request.who = command_or_empty(options->who);
+    request.why = command_or_empty(options->why);
+    request.request_id = command_or_empty(options->request_id);
     if (session_call(session, METHOD(DRAIN_SILO), &request.base, &quark__version__v1__drain_silo_response__descriptor,
                      &answer, &error) != QVT_OK) {
         return refuse(session, invocation, &error);

@@ -5,7 +5,7 @@
 #include "client/cli/output/report.h"
 #include "client/cli/session.h"
 #include "client/cli/output/show.h"
-#include "client/cli/style.h"
+#include "client/cli/output/output.h"
 #include "protobuf-c/grpc/health/v1/health.pb-c.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 #include "qvt/grpc/health/v1/health.methods.h"

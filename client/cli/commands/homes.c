@@ -1,4 +1,7 @@
-/* qvtctl actor locate and actor move */
+/* qvtctl homes, actor locate and actor move.
+ *
+ * `locate` is a find with an actor id. `move` only begins the move of the actor's slot. With --wait, it then repeats
+ * the find until the slot no longer moves to the target. The exit code is 1 if the actor is on another silo then. */
 #include <inttypes.h>
 #include <string.h>
 #include <time.h>
@@ -6,11 +9,95 @@
 #include "base/utf8.h"
 #include "client/cli/ask.h"
 #include "client/cli/output/json.h"
-#include "client/cli/request.h"
+#include "client/cli/output/output.h"
 #include "client/cli/output/report.h"
 #include "client/cli/output/show.h"
-#include "client/cli/value.h"
+#include "client/cli/request.h"
+#include "client/cli/flags.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
+
+/* ---- homes ---- */
+
+typedef Quark__Version__V1__GetHomesResponse homes_response;
+
+static enum exit_code show_silos(const homes_response *answer)
+{
+    static const char *const header[] = {"SILO", "VERSION", "SLOTS", "LEAVING", "ARRIVING", "PINNED", "NOTES"};
+    struct table table = TABLE_INIT(7);
+    char left[24];
+    table_add_header(&table, header);
+    for (size_t i = 0; i < answer->n_silos; i++) {
+        const Quark__Version__V1__SiloSlots *silo = answer->silos[i];
+        table_add(&table, silo->silo_id);
+        table_add(&table, silo->version);
+        table_add_format(&table, "%" PRIu32, silo->slots);
+        table_add_format(&table, "%" PRIu32, silo->leaving);
+        table_add_format(&table, "%" PRIu32, silo->arriving);
+        table_add_format(&table, "%" PRIu32, silo->pinned);
+        if (silo->lease_left != NULL) {
+            table_add_styled(&table, STYLE_WARNING, "ended; lease over in %s", show_duration(silo->lease_left, left));
+        } else {
+            table_add(&table, "");
+        }
+    }
+    return table_show(&table);
+}
+
+/* Hundreds of slots move at a time, so only the wide view lists the moves that go well. */
+static void print_moves(const homes_response *answer)
+{
+    static const char *const header[] = {"SLOT", "FROM", "TO", "NOTES"};
+    static const char *const NOTES[2][2] = {{"", "cancelled"}, {"overdue", "overdue,cancelled"}};
+    struct table table = TABLE_INIT(4);
+    for (size_t i = 0; i < answer->n_moves; i++) {
+        const Quark__Version__V1__SlotMove *move = answer->moves[i];
+        if (!move->overdue && !move->cancelled && table_columns() != TABLE_WIDE) {
+            continue;
+        }
+        if (table.cell_count == 0) {
+            table_add_header(&table, header);
+        }
+        table_add_format(&table, "%" PRIu32, move->slot);
+        table_add(&table, move->from_silo_id);
+        table_add(&table, move->to_silo_id);
+        table_add_styled(&table, STYLE_WARNING, "%s", NOTES[move->overdue != 0][move->cancelled != 0]);
+    }
+    table_print(&table, output());
+}
+
+static void print_waiting(const homes_response *answer)
+{
+    struct table table = TABLE_INIT(2);
+    char left[24];
+    if (answer->unheld_slots > 0) {
+        table_add(&table, "without holder");
+        table_add_styled(&table, STYLE_WARNING, "%" PRIu32 " slots", answer->unheld_slots);
+    }
+    table_add_pair(&table, "waits for", answer->waits_for);
+    table_add_pair(&table, "hold ends in", answer->hold_left == NULL ? "" : show_duration(answer->hold_left, left));
+    table_print(&table, output());
+}
+
+static enum exit_code show_homes(const void *message)
+{
+    enum exit_code code = show_silos(message);
+    if (code == EXIT_DONE && !table_has_names_only()) {
+        print_moves(message);
+        print_waiting(message);
+    }
+    return code;
+}
+
+const struct command command_homes = {
+    .words = "homes",
+    .argument = "TYPE",
+    .summary = "Show which silos hold the 1,024 slots of an actor type with homes",
+    .details = "Also lists the moves that are overdue or cancelled. `--output wide` lists all moves.\n",
+    .question = {QUESTION(GET_HOMES, get_homes), "silos", show_homes},
+    .argument_field = "actor_type",
+};
+
+/* ---- one actor ---- */
 
 #define LOOK_EVERY_NS 50000000
 
@@ -29,8 +116,8 @@ static enum exit_code read_actor_id(const struct invocation *invocation)
     if (invocation->argument_count != 2 || invocation->arguments[1][0] == '\0') {
         return report(EXIT_USAGE, "%s: give the actor type and the id of the actor", invocation->command->words);
     }
-    struct place place = place_of(invocation->memory, invocation->request, "actor_id");
-    return value_read(&parse, &id, place, invocation->arguments[1]) ? EXIT_DONE : report(EXIT_USAGE, "%s", parse.error);
+    struct request_field field = request_field(invocation->memory, invocation->request, "actor_id");
+    return value_read(&parse, &id, field, invocation->arguments[1]) ? EXIT_DONE : report(EXIT_USAGE, "%s", parse.error);
 }
 
 static void add_home(struct table *table, const Quark__Version__V1__Home *home)

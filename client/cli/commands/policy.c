@@ -6,8 +6,7 @@
 #include "client/cli/output/report.h"
 #include "client/cli/output/show.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
-
-#define MIN_READY_DEFAULT 2
+#include "rules/placement_rules.h"
 
 typedef Quark__Version__V1__Policy policy_message;
 
@@ -27,7 +26,7 @@ static void add_policy(struct table *table, const policy_message *policy)
         table_add(table, "");
     }
     if (has_min_ready || policy->actor_type[0] == '\0') {
-        table_add_format(table, "%u", has_min_ready ? (unsigned)policy->min_ready : MIN_READY_DEFAULT);
+        table_add_format(table, "%u", has_min_ready ? (unsigned)policy->min_ready : PLACEMENT_MIN_READY_DEFAULT);
     } else {
         table_add(table, SHOW_DEFAULT);
     }
@@ -74,7 +73,7 @@ static enum exit_code set(const struct invocation *invocation)
 {
     const Quark__Version__V1__SetPolicyRequest *request = (const void *)invocation->request;
     /* Without flags, the policy has only defaults, but it has to be there. */
-    (void)place_of(invocation->memory, invocation->request, "policy.mode");
+    (void)request_field(invocation->memory, invocation->request, "policy.mode");
     if (request->policy->ramp != NULL && request->policy->ramp->target_version[0] == '\0') {
         return report(EXIT_USAGE, "--ramp-basis-points: of which version? give --ramp-version too");
     }

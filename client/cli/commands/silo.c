@@ -1,24 +1,456 @@
-/* qvtctl silo unregister: one silo by its id, or all that match filters. Those are listed first, and each is removed only if
- * its record has not changed since. */
+/* qvtctl silo get, list, register, update, cordon, stage, uncordon and unregister. drain.c has `silo drain`, and
+ * stop_check.c has `silo can-stop` and `silo ready`.
+ *
+ * Most of these commands send one request and show its answer. Two read first, and then write with the etag that
+ * they read: an update of labels, and `silo unregister` with filters. If the silo changes in between, the tracker
+ * refuses the write, and the exit code is 1. */
+#include "client/cli/commands/silo.h"
+
+#include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/trim.h"
 #include "client/cli/ask.h"
-#include "client/cli/host_port.h"
+#include "client/cli/command.h"
 #include "client/cli/output/json.h"
-#include "client/cli/request.h"
 #include "client/cli/output/report.h"
+#include "client/cli/output/show.h"
+#include "client/cli/request.h"
+#include "protobuf-c/quark/version/v1/silo.pb-c.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
+#include "qvt/slice.h"
 #include "rules/address.h"
+
+struct host_port {
+    qvt_slice host;
+    uint32_t port; /* 0: none was typed */
+};
+
+/* ---- addresses as people type them ---- */
+
+/* "HOST", "HOST:PORT", "[::1]:PORT", or an IPv6 address alone. False: there is no such port. */
+static bool host_port_read(struct host_port *out, const char *text)
+{
+    const char *colon = strrchr(text, ':');
+    bool has_port = colon != NULL && (strchr(text, ':') == colon || (colon > text && colon[-1] == ']'));
+    *out = (struct host_port){.host = qvt_slice_text(text)};
+    if (!has_port) {
+        return true;
+    }
+    errno = 0;
+    unsigned long port = strtoul(colon + 1, NULL, 10);
+    out->host.len = (size_t)(colon - text);
+    out->port = (uint32_t)port;
+    return colon[1 + strspn(colon + 1, "0123456789")] == '\0' && errno == 0 && port >= 1 && port <= 65535;
+}
+
+/* Moves the port that was typed in the address of the request's silo to its port. Otherwise a fault was reported. */
+static enum exit_code host_port_split(const struct invocation *invocation, const Quark__Version__V1__SiloInfo *silo)
+{
+    struct host_port typed;
+    const qvt_slice address = qvt_slice_text(silo->address);
+    const bool is_bracketed = address.len > 0 && silo->address[address.len - 1] == ']';
+    if (strchr(silo->address, '/') != NULL || is_bracketed || trim_blanks(address).len < address.len) {
+        return EXIT_DONE; /* no port can be cut off, and the tracker says what is wrong */
+    }
+    if (!host_port_read(&typed, silo->address)) {
+        return report(EXIT_USAGE, "--address: the port must be a number from 1 to 65535");
+    }
+    if (typed.port != 0 && silo->port != 0 && silo->port != typed.port) {
+        return report(EXIT_USAGE, "--address says port %u, and --port %u", (unsigned)typed.port, (unsigned)silo->port);
+    }
+    if (typed.port != 0) {
+        silo->address[typed.host.len] = '\0';
+        *(uint32_t *)request_field(invocation->memory, invocation->request, "silo.port").member = typed.port;
+    }
+    return EXIT_DONE;
+}
+
+/* ---- silo get ---- */
+
+static void add_lease(struct table *table, const Quark__Version__V1__SiloInfo *silo)
+{
+    char total[24], left[24];
+    if (silo->lease_ttl == NULL) {
+        return;
+    }
+    table_add(table, "lease");
+    if (silo->_lease_remaining_ms_case != QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET) {
+        table_add_format(table, "%s, %s left", show_duration(silo->lease_ttl, total),
+                         show_milliseconds(silo->lease_remaining_ms, left));
+    } else {
+        table_add(table, show_duration(silo->lease_ttl, total));
+    }
+}
+
+static void add_health(struct table *table, const Quark__Version__V1__Health *health)
+{
+    if (health != NULL) {
+        table_add(table, "health");
+        table_add_format(table, "score %.0f: cpu %.0f%%, memory %.0f%%, latency %.0f ms", health->score,
+                         health->cpu_percent, health->memory_percent, health->latency_ms);
+    }
+}
+
+static void add_type(struct table *table, const char *actor_type, const Quark__Version__V1__AssemblyVersionInfo *info)
+{
+    char room[12];
+    table_add(table, "serves");
+    if (info == NULL || info->homed == QUARK__VERSION__V1__HOMED__HOMED_UNSPECIFIED) {
+        table_add_format(table, "%s %s", actor_type, show_type_version(info));
+    } else {
+        table_add_format(table, "%s %s, with homes (%s)", actor_type, show_type_version(info),
+                         show_enum(&quark__version__v1__homed__descriptor, (int)info->homed, room));
+    }
+}
+
+static void add_head(struct table *table, const Quark__Version__V1__SiloInfo *silo)
+{
+    char address[SHOW_ADDRESS_MAX];
+    table_add_pair(table, "silo", silo->silo_id);
+    table_add(table, "status");
+    show_status_cell(table, silo, ", ");
+    table_add(table, "scheduling");
+    show_scheduling_cell(table, silo);
+    table_add(table, "address");
+    table_add(table, show_address(silo->address, silo->port, address));
+    table_add_pair(table, "displaced by", silo->displaced_by);
+    table_add_pair(table, "shares address with", silo->shares_address_with);
+    table_add(table, "incarnation");
+    table_add_format(table, "%" PRIu64, silo->incarnation);
+    add_lease(table, silo);
+}
+
+enum exit_code silo_show(const Quark__Version__V1__SiloInfo *silo)
+{
+    struct table table = TABLE_INIT(2);
+    if (silo == NULL) {
+        return EXIT_NOT_FOUND;
+    }
+    add_head(&table, silo);
+    table_add_pair(&table, "region", silo->region_id);
+    table_add_pair(&table, "zone", silo->zone_id);
+    table_add_pair(&table, "build", silo->build_id);
+    for (size_t i = 0; i < silo->n_labels; i++) {
+        table_add(&table, "label");
+        table_add_format(&table, "%s=%s", silo->labels[i]->key, silo->labels[i]->value);
+    }
+    for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
+        add_type(&table, silo->actor_type_versions[i]->key, silo->actor_type_versions[i]->value);
+    }
+    add_health(&table, silo->health);
+    table_add_pair(&table, "etag", silo->etag);
+    return table_show(&table);
+}
+
+static enum exit_code show_got(const void *message)
+{
+    return silo_show(((const Quark__Version__V1__GetSiloResponse *)message)->silo);
+}
+
+const struct command command_silo_get = {
+    .words = "silo get",
+    .argument = "SILO-ID",
+    .summary = "Show one silo with its lease and versions",
+    .details = "",
+    .question = {QUESTION(GET_SILO, get_silo), NULL, show_got},
+    .argument_field = "silo_id",
+};
+
+/* ---- silo list ---- */
+
+static const struct flag list_flags[] = {
+    {"--status", "joining|active|shutting_down|dead", "only silos with this status; may be repeated",
+     .field = "statuses"},
+    {"--type", "TYPE", "only silos that serve this actor type", .field = "actor_type"},
+    {"--range", "RANGE", "with --type: only silos with a version in this range, such as ^2.1",
+     .field = "version_range"},
+    {"--label", "KEY[=VALUE]", "only silos with this label; may be repeated", .field = "labels", .short_name = "-l"},
+    {"--zone", "ZONE", "only silos in this zone", .field = "zone_id"},
+    {.name = NULL},
+};
+
+typedef Quark__Version__V1__SiloInfo silo_info;
+
+static void add_silo(struct table *table, const silo_info *silo)
+{
+    char address[SHOW_ADDRESS_MAX];
+    table_add(table, silo->silo_id);
+    show_status_cell(table, silo, ",");
+    show_scheduling_cell(table, silo);
+    table_add(table, show_address(silo->address, silo->port, address));
+    if (table_columns() != TABLE_PLAIN) {
+        table_add_age(table, silo->registered_at);
+        table_add_age(table, silo->last_heartbeat);
+    }
+    if (table_columns() == TABLE_WIDE) {
+        table_add(table, silo->zone_id);
+        table_add(table, silo->build_id);
+    }
+    if (table_columns() != TABLE_TERMINAL) {
+        table_add_format(table, "%" PRIu64, silo->incarnation);
+    }
+    show_versions(table, silo);
+}
+
+static void add_silos(struct table *table, const Quark__Version__V1__ListSilosResponse *answer, bool are_dead)
+{
+    for (size_t i = 0; i < answer->n_silos; i++) {
+        bool is_dead = answer->silos[i]->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
+        if (is_dead == are_dead) {
+            add_silo(table, answer->silos[i]);
+        }
+    }
+}
+
+/* People see the dead silos last. Programs may count on the order of the ids. */
+static enum exit_code show_silos(const void *message)
+{
+    static const struct {
+        size_t count;
+        const char *names[10];
+    } headers[] = {
+        [TABLE_PLAIN] = {6, {"SILO", "STATUS", "SCHEDULING", "ADDRESS", "INCARNATION", "VERSIONS"}},
+        [TABLE_TERMINAL] = {7, {"SILO", "STATUS", "SCHEDULING", "ADDRESS", "AGE", "HEARTBEAT", "VERSIONS"}},
+        [TABLE_WIDE] = {10,
+                        {"SILO", "STATUS", "SCHEDULING", "ADDRESS", "AGE", "HEARTBEAT", "ZONE", "BUILD", "INCARNATION",
+                         "VERSIONS"}},
+    };
+    const Quark__Version__V1__ListSilosResponse *answer = message;
+    struct table table = TABLE_INIT(headers[table_columns()].count);
+    table_add_header(&table, headers[table_columns()].names);
+    if (table_columns() == TABLE_PLAIN) {
+        for (size_t i = 0; i < answer->n_silos; i++) {
+            add_silo(&table, answer->silos[i]);
+        }
+    } else {
+        add_silos(&table, answer, false);
+        add_silos(&table, answer, true);
+    }
+    return table_show(&table);
+}
+
+/* A label may hold any character, so a selector of Kubernetes is a valid label, which no silo has. */
+static enum exit_code run_list(const struct invocation *invocation)
+{
+    const Quark__Version__V1__ListSilosRequest *request = (const void *)invocation->request;
+    for (size_t i = 0; i < request->n_labels; i++) {
+        const char *label = request->labels[i], *comma = strchr(label, ',');
+        if (strstr(label, "!=") != NULL || strstr(label, "==") != NULL ||
+            (comma != NULL && strchr(comma, '=') != NULL)) {
+            (void)report(EXIT_DONE,
+                         "warning: --label takes one KEY or KEY=VALUE, and no selector; repeat it for several");
+        }
+    }
+    return ask(invocation->settings, &invocation->command->question, invocation->request);
+}
+
+const struct command command_silo_list = {
+    .words = "silo list",
+    .argument = "",
+    .summary = "List the silos of a cluster",
+    .details = "Lists the silos that match every flag, in the order of their ids. Without --status, dead silos are "
+               "listed too.\nA terminal shows them last.\n",
+    .flags = list_flags,
+    .question = {QUESTION(LIST_SILOS, list_silos), "silos", show_silos},
+    .run = run_list,
+};
+
+/* ---- silo register ---- */
+
+static const struct flag register_flags[] = {
+    {"--type", "TYPE=VERSION", "an actor type and its version; may be repeated", .field = "silo.actor_type_versions",
+     .takes_types = true},
+    {"--address", "ADDR[:PORT]", "where callers reach the silo", .field = "silo.address"},
+    {"--port", "PORT", "the port, if --address has none", .field = "silo.port", .max = 65535},
+    {"--ttl", "DURATION",
+     "the lease time: how long the silo lives without a heartbeat (15s); qvtd --max-lease-ttl limits it",
+     .field = "silo.lease_ttl"},
+    {"--label", "KEY=VALUE", "a label; may be repeated", .field = "silo.labels"},
+    {"--region", "REGION", "the silo's region", .field = "silo.region_id"},
+    {"--zone", "ZONE", "the silo's zone", .field = "silo.zone_id"},
+    {"--build", "ID", "the silo's build", .field = "silo.build_id"},
+    AUDIT_FLAGS,
+    {.name = NULL},
+};
+
+static enum exit_code show_registered(const void *message)
+{
+    const Quark__Version__V1__SiloInfo *silo = ((const Quark__Version__V1__RegisterSiloResponse *)message)->silo;
+    char room[24];
+    if (silo != NULL && silo->lease_ttl != NULL) {
+        printf("registered, incarnation %" PRIu64 ", alive for %s without a heartbeat\n", silo->incarnation,
+               show_duration(silo->lease_ttl, room));
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code run_register(const struct invocation *invocation)
+{
+    const Quark__Version__V1__RegisterSiloRequest *request = (const void *)invocation->request;
+    enum exit_code code = host_port_split(invocation, request->silo);
+    return code == EXIT_DONE ? ask(invocation->settings, &invocation->command->question, invocation->request) : code;
+}
+
+const struct command command_silo_register = {
+    .words = "silo register",
+    .argument = "SILO-ID",
+    .summary = "Register a silo with the versions it serves",
+    .details = "If the silo is already registered, this replaces its address, port, versions and labels. qvtctl does "
+               "not renew the\n"
+               "lease. The silo becomes DEAD after --ttl unless something sends heartbeats (qvtctl heartbeat).\n"
+               "example: qvtctl silo register orders-1 --address 10.0.0.5:11111 --type Order=2.1.0 --ttl 10m\n",
+    .flags = register_flags,
+    .question = {QUESTION(REGISTER_SILO, register_silo), NULL, show_registered},
+    .argument_field = "silo.silo_id",
+    .run = run_register,
+};
+
+/* ---- silo update, cordon, stage and uncordon ---- */
+
+typedef Quark__Version__V1__SiloInfo__LabelsEntry label_entry;
+typedef Quark__Version__V1__UpdateSiloRequest update_request;
+
+static const struct flag update_flags[] = {
+    {"--status", "joining|active|shutting_down|dead", "the new status; it only moves forward", .field = "silo.status"},
+    {"--scheduling", "schedulable|staged|cordoned|draining", "which callers get the silo", .field = "silo.scheduling"},
+    {"--label", "KEY=VALUE", "set a label; may be repeated", .field = "silo.labels"},
+    {"--remove-label", "KEY", "remove a label; may be repeated", .field = "silo.labels"},
+    {"--address", "ADDR[:PORT]", "where callers reach the silo", .field = "silo.address"},
+    {"--port", "PORT", "the port where callers reach the silo", .field = "silo.port", .max = 65535},
+    AUDIT_FLAGS,
+    {.name = NULL},
+};
+
+/* A label of --remove-label has no value. */
+static bool is_removed(const silo_info *flags, const char *key)
+{
+    for (size_t i = 0; i < flags->n_labels; i++) {
+        if (flags->labels[i]->value == NULL && strcmp(flags->labels[i]->key, key) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An update replaces all labels. Those that the silo has come first, because the last one of a key counts. */
+static void merge_labels(struct arena *memory, update_request *request, const silo_info *before)
+{
+    silo_info *flags = request->silo;
+    label_entry **merged = command_alloc(memory, (before->n_labels + flags->n_labels) * sizeof *merged);
+    size_t count = 0;
+    for (size_t i = 0; i < before->n_labels + flags->n_labels; i++) {
+        label_entry *label = i < before->n_labels ? before->labels[i] : flags->labels[i - before->n_labels];
+        if (!is_removed(flags, label->key)) {
+            merged[count++] = label;
+        }
+    }
+    flags->labels = merged;
+    flags->n_labels = count;
+    if (request->if_match[0] == '\0') {
+        request->if_match = before->etag;
+    }
+}
+
+static enum exit_code update_on(struct session *session, const struct invocation *invocation)
+{
+    update_request *request = (update_request *)invocation->request;
+    if (request->silo->n_labels > 0) {
+        Quark__Version__V1__GetSiloRequest get;
+        ProtobufCMessage *answer;
+        qvt_error error;
+        quark__version__v1__get_silo_request__init(&get);
+        get.cluster = request->cluster;
+        get.silo_id = request->silo_id;
+        if (session_call(session, METHOD(GET_SILO), &get.base, &quark__version__v1__get_silo_response__descriptor,
+                         &answer, &error) != QVT_OK) {
+            return report_error(&error);
+        }
+        merge_labels(invocation->memory, request, ((Quark__Version__V1__GetSiloResponse *)answer)->silo);
+    }
+    return ask_on(session, &invocation->command->question, invocation->request);
+}
+
+static enum exit_code update(const struct invocation *invocation)
+{
+    struct session session;
+    if (((const update_request *)invocation->request)->silo == NULL) {
+        return report(EXIT_USAGE, "nothing to update: give --scheduling, --status, --label, --address or --port");
+    }
+    enum exit_code code = host_port_split(invocation, ((const update_request *)invocation->request)->silo);
+    code = code == EXIT_DONE ? session_open(&session, invocation->settings) : code;
+    if (code == EXIT_DONE) {
+        code = update_on(&session, invocation);
+        session_close(&session);
+    }
+    return code;
+}
+
+static enum exit_code schedule(const struct invocation *invocation)
+{
+    *(int *)request_field(invocation->memory, invocation->request, "silo.scheduling").member =
+        invocation->command->preset;
+    return update(invocation);
+}
+
+static enum exit_code show_updated(const void *message)
+{
+    return silo_show(((const Quark__Version__V1__UpdateSiloResponse *)message)->silo);
+}
+
+const struct command command_silo_update = {
+    .words = "silo update",
+    .argument = "SILO-ID",
+    .summary = "Change status, scheduling, labels or address of a silo",
+    .details =
+        "Changes only what you name with a flag. If somebody else changes the silo while you change its labels, the\n"
+        "command fails and changes nothing.\n"
+        "example: qvtctl silo update orders-1 --scheduling cordoned --label rack=7 --why 'disk is failing'\n",
+    .flags = update_flags,
+    .question = {QUESTION(UPDATE_SILO, update_silo), NULL, show_updated},
+    .argument_field = "silo_id",
+    .run = update,
+};
+
+/* What the commands by name have in common. */
+#define SCHEDULES(value)                                                                                               \
+    .argument = "SILO-ID", .flags = command_audit_flags,                                                               \
+    .question = {QUESTION(UPDATE_SILO, update_silo), NULL, show_updated}, .argument_field = "silo_id",                 \
+    .preset = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_##value, .run = schedule
+
+const struct command command_silo_cordon = {
+    .words = "silo cordon",
+    .summary = "Keep new actors away from a silo; it keeps its own",
+    .details = "This holds until `qvtctl silo uncordon`, even if the silo registers again.\n",
+    SCHEDULES(CORDONED),
+};
+
+const struct command command_silo_stage = {
+    .words = "silo stage",
+    .summary = "Offer a silo only to callers that ask for exactly its version",
+    .details = "This holds until `qvtctl silo uncordon`, even if the silo registers again.\n",
+    SCHEDULES(STAGED),
+};
+
+const struct command command_silo_uncordon = {
+    .words = "silo uncordon",
+    .summary = "Offer a silo to all compatible callers again",
+    .details = "Ends cordon, stage and drain.\n",
+    SCHEDULES(SCHEDULABLE),
+};
+
+/* ---- silo unregister ---- */
 
 typedef Quark__Version__V1__ListSilosRequest list_request;
 typedef Quark__Version__V1__ListSilosResponse silo_list;
 typedef Quark__Version__V1__UnregisterSiloRequest unregister_request;
 
-struct options {
+struct unregister_options {
     char *address;
     char *zone;
     char *who;
@@ -28,34 +460,28 @@ struct options {
     protobuf_c_boolean yes;
 };
 
-static const struct flag flags[] = {
+static const struct flag unregister_flags[] = {
     {"--address", "ADDR[:PORT]", "instead of SILO-ID: the silos at this address",
-     OPTION(STRING, struct options, address)},
-    {"--zone", "ZONE", "instead of SILO-ID: the silos in this zone", OPTION(STRING, struct options, zone)},
+     OPTION(STRING, struct unregister_options, address)},
+    {"--zone", "ZONE", "instead of SILO-ID: the silos in this zone", OPTION(STRING, struct unregister_options, zone)},
     {"--label", "KEY[=VALUE]", "instead of SILO-ID: the silos with this label; may be repeated", .field = "labels"},
-    {"--yes", NULL, "unregister the listed silos without asking", OPTION(BOOL, struct options, yes)},
-    {"--who", "NAME", "who makes this change; kept in the audit log", OPTION(STRING, struct options, who)},
-    {"--why", "TEXT", "why; kept in the audit log", OPTION(STRING, struct options, why)},
+    {"--yes", NULL, "unregister the listed silos without asking", OPTION(BOOL, struct unregister_options, yes)},
+    {"--who", "NAME", "who makes this change; kept in the audit log", OPTION(STRING, struct unregister_options, who)},
+    {"--why", "TEXT", "why; kept in the audit log", OPTION(STRING, struct unregister_options, why)},
     {"--if-match", "ETAG", "with SILO-ID: write only if the record still has this etag, as get prints it",
-     OPTION(STRING, struct options, if_match)},
+     OPTION(STRING, struct unregister_options, if_match)},
     {"--request-id", "ID", "with SILO-ID: makes it safe to repeat the command with the same id",
-     OPTION(STRING, struct options, request_id)},
+     OPTION(STRING, struct unregister_options, request_id)},
     {.name = NULL},
 };
 
-static char *or_empty(char *text)
-{
-    static char empty[] = "";
-    return text != NULL ? text : empty;
-}
-
 static void fill_request(unregister_request *request, const struct invocation *invocation)
 {
-    const struct options *options = invocation->options;
+    const struct unregister_options *options = invocation->options;
     quark__version__v1__unregister_silo_request__init(request);
     request->cluster = invocation->settings->cluster;
-    request->who = or_empty(options->who);
-    request->why = or_empty(options->why);
+    request->who = command_or_empty(options->who);
+    request->why = command_or_empty(options->why);
 }
 
 /* ---- one silo ---- */
@@ -71,12 +497,12 @@ static const struct question UNREGISTER = {QUESTION(UNREGISTER_SILO, unregister_
 
 static enum exit_code unregister_one(const struct invocation *invocation)
 {
-    const struct options *options = invocation->options;
+    const struct unregister_options *options = invocation->options;
     unregister_request request;
     fill_request(&request, invocation);
     request.silo_id = invocation->argument;
-    request.if_match = or_empty(options->if_match);
-    request.request_id = or_empty(options->request_id);
+    request.if_match = command_or_empty(options->if_match);
+    request.request_id = command_or_empty(options->request_id);
     return ask(invocation->settings, &UNREGISTER, &request.base);
 }
 
@@ -161,7 +587,7 @@ static enum exit_code unregister_all(struct session *session, const struct invoc
 static enum exit_code unregister_matching(struct session *session, const struct invocation *invocation,
                                           const struct host_port *target)
 {
-    const struct options *options = invocation->options;
+    const struct unregister_options *options = invocation->options;
     ProtobufCMessage *answer;
     qvt_error error;
     if (ask_pages(session, &command_silo_list.question, invocation->request, &answer, &error) != QVT_OK) {
@@ -194,7 +620,7 @@ static enum exit_code unregister_matching(struct session *session, const struct 
 /* NULL: the filters can be used. An empty value is most likely a variable that is not set. */
 static const char *find_fault(const struct invocation *invocation, struct host_port *target)
 {
-    const struct options *options = invocation->options;
+    const struct unregister_options *options = invocation->options;
     const list_request *request = (const list_request *)invocation->request;
     bool has_filter = options->address != NULL || options->zone != NULL || request->n_labels > 0;
     if (invocation->argument != NULL) {
@@ -215,12 +641,12 @@ static const char *find_fault(const struct invocation *invocation, struct host_p
     return NULL;
 }
 
-static enum exit_code run(const struct invocation *invocation)
+static enum exit_code run_unregister(const struct invocation *invocation)
 {
     static Quark__Version__V1__SiloStatus living[] = {QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING,
                                                       QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE,
                                                       QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_SHUTTING_DOWN};
-    const struct options *options = invocation->options;
+    const struct unregister_options *options = invocation->options;
     list_request *request = (list_request *)invocation->request;
     struct host_port target;
     struct session session;
@@ -233,7 +659,7 @@ static enum exit_code run(const struct invocation *invocation)
     }
     request->statuses = living;
     request->n_statuses = sizeof living / sizeof living[0];
-    request->zone_id = or_empty(options->zone);
+    request->zone_id = command_or_empty(options->zone);
     request->linearizable = true;
     enum exit_code code = session_open(&session, invocation->settings);
     if (code == EXIT_DONE) {
@@ -255,8 +681,8 @@ const struct command command_silo_unregister = {
                "silo that\n"
                "changes after it was listed stays, and the exit code is 1.\n"
                "example: qvtctl silo unregister --address 10.0.0.7 --why 'the machine is gone'\n",
-    .flags = flags,
-    .options_size = sizeof(struct options),
+    .flags = unregister_flags,
+    .options_size = sizeof(struct unregister_options),
     .question = {QUESTION(LIST_SILOS, list_silos), "silos", NULL},
-    .run = run,
+    .run = run_unregister,
 };

@@ -1,20 +1,337 @@
-/* qvtctl snapshot restore: asks first what would change, for all clusters, and then restores them one by one. */
+/* qvtctl snapshot save, show and restore. snapshot_file.h has the format of the files.
+ *
+ * `save` asks for the snapshot of each cluster, and writes the file only if it got all of them. If the tracker lacks
+ * GetSnapshot, qvtctl builds the snapshot from the lists of policies and silos.
+ *
+ * `restore` first makes a dry run for every cluster. If a record is newer than the snapshot, it changes nothing
+ * without --force. Then it restores the clusters one by one. If one fails, those before it stay restored, and the
+ * error says how many they are. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
-#include "client/cli/output/json.h"
-#include "client/cli/request.h"
-#include "client/cli/output/report.h"
-#include "client/cli/session.h"
+#include "base/check.h"
 #include "client/cli/commands/snapshot_file.h"
-#include "client/cli/snapshot_show.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/report.h"
+#include "client/cli/output/show.h"
+#include "client/cli/output/table.h"
+#include "client/cli/request.h"
+#include "client/cli/session.h"
+#include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
+
+/* ---- snapshots of trackers that lack GetSnapshot ---- */
+
+typedef Quark__Version__V1__Snapshot snapshot_message;
+
+/* A new record, without a value. */
+static Quark__Version__V1__Record *add_record(struct session *session, snapshot_message *snapshot,
+                                              Quark__Version__V1__RecordKind kind, char *key)
+{
+    struct arena *memory = &session->memory;
+    void *items = snapshot->records;
+    Quark__Version__V1__SnapshotRecord *item =
+        (void *)request_new_message(memory, &quark__version__v1__snapshot_record__descriptor);
+    item->record = (void *)request_new_message(memory, &quark__version__v1__record__descriptor);
+    item->record->kind = kind;
+    item->record->key = key;
+    *(void **)request_append(memory, &items, &snapshot->n_records, sizeof(void *)) = item;
+    snapshot->records = items;
+    return item->record;
+}
+
+static qvt_status add_policies(struct session *session, snapshot_message *snapshot, qvt_error *error)
+{
+    Quark__Version__V1__ListPoliciesRequest request;
+    const Quark__Version__V1__ListPoliciesResponse *page;
+    quark__version__v1__list_policies_request__init(&request);
+    request.cluster = snapshot->cluster;
+    request.linearizable = true;
+    do {
+        ProtobufCMessage *answer;
+        QVT_TRY(session_call(session, METHOD(LIST_POLICIES), &request.base,
+                             &quark__version__v1__list_policies_response__descriptor, &answer, error));
+        page = (const void *)answer;
+        for (size_t i = 0; i < page->n_policies; i++) {
+            Quark__Version__V1__Record *record = add_record(
+                session, snapshot, QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_POLICY, page->policies[i]->actor_type);
+            record->value_case = QUARK__VERSION__V1__RECORD__VALUE_POLICY;
+            record->policy = page->policies[i];
+        }
+        snapshot->position = page->position;
+        request.page_token = page->next_page_token;
+    } while (page->next_page_token[0] != '\0');
+    return QVT_OK;
+}
+
+/* What GetSnapshot says of a silo, if operators set something. */
+static void add_silo(struct session *session, snapshot_message *snapshot, const Quark__Version__V1__SiloInfo *silo)
+{
+    bool drains = silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
+    bool is_dead = silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
+    if (silo->scheduling <= QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE || (drains && is_dead)) {
+        return;
+    }
+    Quark__Version__V1__Record *record =
+        add_record(session, snapshot, QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_SILO, silo->silo_id);
+    record->value_case = QUARK__VERSION__V1__RECORD__VALUE_SILO;
+    record->silo = (void *)request_new_message(&session->memory, &quark__version__v1__silo_info__descriptor);
+    record->silo->silo_id = silo->silo_id;
+    record->silo->incarnation = silo->incarnation;
+    record->silo->scheduling = silo->scheduling;
+    record->silo->scheduling_after_drain = silo->scheduling_after_drain;
+}
+
+static qvt_status add_silos(struct session *session, snapshot_message *snapshot, qvt_error *error)
+{
+    Quark__Version__V1__ListSilosRequest request;
+    const Quark__Version__V1__ListSilosResponse *page;
+    quark__version__v1__list_silos_request__init(&request);
+    request.cluster = snapshot->cluster;
+    request.linearizable = true;
+    do {
+        ProtobufCMessage *answer;
+        QVT_TRY(session_call(session, METHOD(LIST_SILOS), &request.base,
+                             &quark__version__v1__list_silos_response__descriptor, &answer, error));
+        page = (const void *)answer;
+        for (size_t i = 0; i < page->n_silos; i++) {
+            add_silo(session, snapshot, page->silos[i]);
+        }
+        request.page_token = page->next_page_token;
+    } while (page->next_page_token[0] != '\0');
+    return QVT_OK;
+}
+
+/* Makes the snapshot from the cluster's lists of policies and silos. It has no settings, and does not say who set the records.
+ * It lives in the session's memory. */
+static qvt_status snapshot_from_lists(struct session *session, char *cluster, snapshot_message **out, qvt_error *error)
+{
+    snapshot_message *snapshot =
+        (void *)request_new_message(&session->memory, &quark__version__v1__snapshot__descriptor);
+    snapshot->cluster = cluster;
+    snapshot->time = (void *)request_new_message(&session->memory, &google__protobuf__timestamp__descriptor);
+    snapshot->time->seconds = (int64_t)time(NULL);
+    QVT_TRY(add_silos(session, snapshot, error));
+    *out = snapshot;
+    return add_policies(session, snapshot, error);
+}
+
+/* ---- snapshot save ---- */
+
+struct save {
+    struct session session;
+    Quark__Version__V1__SnapshotFile file;
+    size_t records;
+};
+
+/* Linearizable: what was acknowledged before is in the snapshot, whichever tracker acknowledged it. */
+static qvt_status add_cluster(struct save *save, char *cluster, qvt_error *error)
+{
+    Quark__Version__V1__GetSnapshotRequest request;
+    ProtobufCMessage *message;
+    quark__version__v1__get_snapshot_request__init(&request);
+    request.cluster = cluster;
+    request.linearizable = true;
+    Quark__Version__V1__Snapshot *snapshot = NULL;
+    qvt_status status = session_call(&save->session, METHOD(GET_SNAPSHOT), &request.base,
+                                     &quark__version__v1__get_snapshot_response__descriptor, &message, error);
+    if (status == QVT_OK) {
+        snapshot = ((Quark__Version__V1__GetSnapshotResponse *)message)->snapshot;
+    } else if (status == QVT_UNIMPLEMENTED) {
+        status = snapshot_from_lists(&save->session, cluster, &snapshot, error);
+    }
+    if (status != QVT_OK) {
+        return status;
+    }
+    if (snapshot != NULL && snapshot->position != NULL && snapshot->position->revision > 0) {
+        void **slot = request_append(&save->session.memory, (void **)&save->file.snapshots, &save->file.n_snapshots,
+                                     sizeof(void *));
+        *slot = snapshot;
+        save->records += snapshot->n_records;
+    }
+    return QVT_OK;
+}
+
+static qvt_status add_all(struct save *save, qvt_error *error)
+{
+    Quark__Version__V1__ListClustersRequest request;
+    const Quark__Version__V1__ListClustersResponse *page;
+    quark__version__v1__list_clusters_request__init(&request);
+    request.linearizable = true;
+    do {
+        ProtobufCMessage *message;
+        qvt_status status = session_call(&save->session, METHOD(LIST_CLUSTERS), &request.base,
+                                         &quark__version__v1__list_clusters_response__descriptor, &message, error);
+        if (status != QVT_OK) {
+            return status;
+        }
+        page = (const Quark__Version__V1__ListClustersResponse *)message;
+        for (size_t i = 0; i < page->n_clusters; i++) {
+            status = add_cluster(save, page->clusters[i]->cluster, error);
+            if (status != QVT_OK) {
+                return status;
+            }
+        }
+        request.page_token = page->next_page_token;
+    } while (page->next_page_token[0] != '\0');
+    return QVT_OK;
+}
+
+static enum exit_code save_to(struct save *save, const struct invocation *invocation)
+{
+    char *cluster = invocation->settings->cluster;
+    const char *path = invocation->argument;
+    qvt_error error;
+    qvt_status status = cluster[0] != '\0' ? add_cluster(save, cluster, &error) : add_all(save, &error);
+    if (status == QVT_UNIMPLEMENTED) {
+        return report(EXIT_REFUSED, "this tracker cannot list its clusters: name each one with --cluster");
+    }
+    if (status != QVT_OK) {
+        return report_error(&error);
+    }
+    if (save->file.n_snapshots == 0) {
+        return report(EXIT_NOT_FOUND, "nothing is saved: there is no cluster%s%s", cluster[0] != '\0' ? " " : "",
+                      cluster);
+    }
+    enum exit_code code = snapshot_file_write(path, &save->file);
+    if (code != EXIT_DONE || strcmp(path, "-") == 0) {
+        return code;
+    }
+    if (invocation->settings->json) {
+        char records[24], clusters[24];
+        (void)snprintf(records, sizeof records, "%zu", save->records);
+        (void)snprintf(clusters, sizeof clusters, "%zu", save->file.n_snapshots);
+        const char *pairs[] = {"file", path, "records", records, "clusters", clusters, NULL};
+        return json_output_texts(pairs);
+    }
+    printf("saved %zu records of %zu cluster%s\n", save->records, save->file.n_snapshots,
+           save->file.n_snapshots == 1 ? "" : "s");
+    return EXIT_DONE;
+}
+
+static enum exit_code run_save(const struct invocation *invocation)
+{
+    struct save save = {.file = QUARK__VERSION__V1__SNAPSHOT_FILE__INIT};
+    enum exit_code code = session_open(&save.session, invocation->settings);
+    if (code == EXIT_DONE) {
+        code = save_to(&save, invocation);
+        session_close(&save.session);
+    }
+    return code;
+}
+
+const struct command command_snapshot_save = {
+    .words = "snapshot save",
+    .argument = "FILE",
+    .summary = "Save what operators set: policies, settings, cordons, drains",
+    .details =
+        "Saves every cluster that you may read, or the one of --cluster. The tracker goes on working. Silos are "
+        "not saved,\n"
+        "because they register again by themselves. The file is replaced as a whole, with mode 0600; - writes to "
+        "stdout.\n",
+    .run = run_save,
+};
+
+/* ---- snapshot show ---- */
+
+/* "policy Order", "default policy", "silo orders-1" as a cell. */
+static void snapshot_show_name(struct table *table, Quark__Version__V1__RecordKind kind, const char *key)
+{
+    if (kind == QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_POLICY && key[0] == '\0') {
+        table_add(table, "default policy");
+        return;
+    }
+    switch (kind) {
+    case QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_SILO: table_add_format(table, "silo %s", key); break;
+    case QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_POLICY: table_add_format(table, "policy %s", key); break;
+    case QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_SETTING: table_add_format(table, "setting %s", key); break;
+    case QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_ACTOR_TYPE: table_add_format(table, "type %s", key); break;
+    default: table_add_format(table, "kind %d %s", (int)kind, key); break;
+    }
+}
+
+static void add_policy(struct table *table, const Quark__Version__V1__Policy *policy)
+{
+    char mode[12];
+    char selector[12];
+    bool all = policy->selector == QUARK__VERSION__V1__SELECTOR__SELECTOR_UNSPECIFIED ||
+               policy->selector == QUARK__VERSION__V1__SELECTOR__SELECTOR_ALL;
+    table_add_format(table, "%s%s%s%s%s%s", show_mode(policy, mode), show_no_older(policy),
+                     policy->range[0] != '\0' ? " " : "", policy->range, all ? "" : ", ",
+                     all ? "" : show_selector(policy, selector));
+}
+
+static void add_value(struct table *table, const Quark__Version__V1__Record *record)
+{
+    char room[12];
+    switch (record->value_case) {
+    case QUARK__VERSION__V1__RECORD__VALUE_SILO:
+        table_add(table, show_scheduling((int)record->silo->scheduling, room));
+        break;
+    case QUARK__VERSION__V1__RECORD__VALUE_POLICY: add_policy(table, record->policy); break;
+    case QUARK__VERSION__V1__RECORD__VALUE_SETTING: table_add_format(table, "%" PRIu64, record->setting->number); break;
+    case QUARK__VERSION__V1__RECORD__VALUE_ACTOR_TYPE:
+        table_add_format(table, "current %s, floor %" PRIu32,
+                         record->actor_type->current_version[0] == '\0' ? "-" : record->actor_type->current_version,
+                         record->actor_type->state_floor);
+        break;
+    default: table_add(table, ""); break;
+    }
+}
+
+static enum exit_code show_snapshot(const Quark__Version__V1__Snapshot *snapshot)
+{
+    static const char *const header[] = {"RECORD", "VALUE", "SET", "WHO", "WHY"};
+    struct table table = TABLE_INIT(5);
+    char time[SHOW_TIME_MAX];
+    table_add_header(&table, header);
+    for (size_t i = 0; i < snapshot->n_records; i++) {
+        const Quark__Version__V1__SnapshotRecord *item = snapshot->records[i];
+        if (item->record != NULL) {
+            snapshot_show_name(&table, item->record->kind, item->record->key);
+            add_value(&table, item->record);
+            table_add(&table, show_time(item->time, time));
+            table_add(&table, item->who);
+            table_add(&table, item->why);
+        }
+    }
+    printf("cluster %s at revision %" PRIu64 ", saved %s\n", snapshot->cluster,
+           snapshot->position != NULL ? snapshot->position->revision : 0, show_time(snapshot->time, time));
+    return table_show(&table);
+}
+
+static enum exit_code run_show(const struct invocation *invocation)
+{
+    Quark__Version__V1__SnapshotFile *file;
+    enum exit_code code = snapshot_file_read(invocation->argument, invocation->memory, &file);
+    if (code == EXIT_DONE && invocation->settings->json) {
+        return json_output(&quark_version_v1_snapshot_file_json_type, &file->base);
+    }
+    for (size_t i = 0; code == EXIT_DONE && i < file->n_snapshots; i++) {
+        if (i > 0) {
+            putchar('\n');
+        }
+        code = show_snapshot(file->snapshots[i]);
+    }
+    return code;
+}
+
+const struct command command_snapshot_show = {
+    .words = "snapshot show",
+    .argument = "FILE",
+    .summary = "Show what a file of `qvtctl snapshot save` holds",
+    .details = "Reads stdin if FILE is -. The tracker is not asked.\n",
+    .run = run_show,
+};
+
+/* ---- snapshot restore ---- */
 
 typedef Quark__Version__V1__RestoreSnapshotRequest restore_request;
 typedef Quark__Version__V1__RestoreSnapshotResponse restore_response;
 
-static const struct flag flags[] = {
+static const struct flag restore_flags[] = {
     {"--force", NULL, "also replace what was set after the snapshot was saved", .field = "force"},
     {"--dry-run", NULL, "only show what would change", .field = "dry_run"},
     {"--who", "NAME", "who restores it; kept in the audit log", .field = "who"},
@@ -35,8 +352,8 @@ static enum exit_code ask_one(struct restore *restore, Quark__Version__V1__Snaps
     restore_request request = *(const restore_request *)(const void *)restore->invocation->request;
     ProtobufCMessage *message;
     qvt_error error;
-    char time[32], why[96];
-    (void)snprintf(why, sizeof why, "snapshot of %s", snapshot_show_time(snapshot->time, time));
+    char time[SHOW_TIME_MAX], why[96];
+    (void)snprintf(why, sizeof why, "snapshot of %s", show_time(snapshot->time, time));
     request.cluster = snapshot->cluster;
     request.snapshot = snapshot;
     request.dry_run = dry_run;
@@ -72,7 +389,7 @@ static size_t count(const Quark__Version__V1__RestoreReport *report, Quark__Vers
     return found;
 }
 
-static enum exit_code show(const restore_response *answer)
+static enum exit_code show_report(const restore_response *answer)
 {
     const Quark__Version__V1__RestoreReport *report = answer->report;
     struct table table = TABLE_INIT(2);
@@ -100,7 +417,7 @@ static enum exit_code preview(struct restore *restore, size_t *newer)
         code = ask_one(restore, restore->snapshots[i], true, &answer);
         if (code == EXIT_DONE) {
             *newer += count(answer->report, QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_NEWER);
-            code = !settings->json ? show(answer)
+            code = !settings->json ? show_report(answer)
                    : is_all        ? json_output(&quark_version_v1_restore_snapshot_response_json_type, &answer->base)
                                    : EXIT_DONE;
         }
@@ -162,7 +479,7 @@ static enum exit_code choose(struct restore *restore, const Quark__Version__V1__
                               : report(EXIT_NOT_FOUND, "%s has no cluster %s", restore->invocation->argument, cluster);
 }
 
-static enum exit_code run(const struct invocation *invocation)
+static enum exit_code run_restore(const struct invocation *invocation)
 {
     struct restore restore = {.invocation = invocation};
     Quark__Version__V1__SnapshotFile *file;
@@ -186,7 +503,7 @@ const struct command command_snapshot_restore = {
         "changes. If something was set after the snapshot was saved, nothing changes without --force. Each cluster "
         "changes in\n"
         "one step. What the snapshot does not have stays as it is. Needs the role admin. Reads stdin if FILE is -.\n",
-    .flags = flags,
+    .flags = restore_flags,
     .question = {.request = &quark__version__v1__restore_snapshot_request__descriptor},
-    .run = run,
+    .run = run_restore,
 };

@@ -1,3 +1,8 @@
+/* Writes and reads the files of `qvtctl snapshot`.
+ *
+ * Writing fills a temporary file, syncs it and renames it, so a failure leaves the old file whole. Reading checks
+ * the first line, the length and the checksum before it decodes. It refuses a file that is cut, damaged or of
+ * another format. */
 #define _XOPEN_SOURCE 700 /* realpath */
 #include "client/cli/commands/snapshot_file.h"
 

@@ -1,41 +1,128 @@
-/* qvtctl silo can-stop and versions */
+/* qvtctl silo can-stop and silo ready: the questions that a deployment asks before it stops a silo.
+ *
+ * `can-stop` sends one CheckStop with the assumptions of its flags. Its exit code is the result: 0, 10 or 11.
+ *
+ * `ready` sends one CheckSiloReady. With --remember, a silo that was ready stays ready while no tracker answers, and
+ * for some refusals. The file of --remember exists while the silo counts as ready. It has one byte for each refusal
+ * since the last success. */
 #include "client/cli/commands/stop_check.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include "base/utf8.h"
+#include "client/cli/ask.h"
+#include "client/cli/command.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/output.h"
-#include "client/cli/request.h"
 #include "client/cli/output/report.h"
-#include "client/cli/session.h"
 #include "client/cli/output/show.h"
-#include "client/cli/what_if.h"
+#include "client/cli/request.h"
+#include "client/cli/session.h"
+#include "client/cli/flags.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
-#include "base/utf8.h"
 
-#define CALLERS_SHOWN 5
+/* As typed, with commas between the entries; NULL: not given. */
+struct what_if {
+    char *added;  /* TYPE=VERSION */
+    char *modes;  /* TYPE=MODE */
+    char *shares; /* TYPE=SHARE */
+};
 
-/* ---- callers ---- */
+/* ---- the flags that ask "what if" ---- */
 
-/* "checkout-1 (120), web (3) and 4 more" */
-static void add_callers(struct table *table, Quark__Version__V1__Caller *const *callers, size_t count)
+static const struct flag what_if_flags[] = {
+    {"--assume-silo", "TYPE=VERSION,...", "what if there were one more silo with each of these",
+     OPTION(STRING, struct what_if, added)},
+    {"--assume-mode", "TYPE=MODE,...", "what if the policies of these types had these compatibility modes",
+     OPTION(STRING, struct what_if, modes)},
+    {"--assume-share", "TYPE=SHARE,...", "what if the rollouts of these types had these shares, such as 50%",
+     OPTION(STRING, struct what_if, shares)},
+    {.name = NULL},
+};
+
+/* Reads one entry, TYPE=VALUE, into the request. False: parse->error says why not. */
+typedef bool read_entry(struct flag_parse *parse, const struct flag *flag, char *entry);
+
+/* Cuts "TYPE=VALUE" in two. An actor type may contain '='. NULL: there is no value. */
+static char *cut_value(struct flag_parse *parse, const struct flag *flag, char *entry)
 {
-    char text[CALLERS_SHOWN * (sizeof(struct utf8_short) + 32)] = "";
-    size_t len = 0;
-    for (size_t i = 0; i < count && i < CALLERS_SHOWN; i++) {
-        const char *name = callers[i]->name[0] != '\0' ? callers[i]->name : "unnamed";
-        int added = snprintf(text + len, sizeof text - len, "%s%s (%" PRIu64 ")", i > 0 ? ", " : "",
-                             UTF8_SHORT_TEXT(name), callers[i]->finds);
-        len += (size_t)added;
+    char *equals = strrchr(entry, '=');
+    if (equals == NULL || equals == entry || equals[1] == '\0') {
+        (void)flags_fail(parse, "%s: '%.64s' is not %.*s", flag->name, entry, (int)strcspn(flag->value, ","),
+                         flag->value);
+        return NULL;
     }
-    if (count > CALLERS_SHOWN) {
-        (void)snprintf(text + len, sizeof text - len, " and %zu more", count - CALLERS_SHOWN);
-    }
-    table_add(table, text);
+    *equals = '\0';
+    return equals + 1;
 }
 
-/* ---- may these silos stop? ---- */
+static bool add_silo(struct flag_parse *parse, const struct flag *flag, char *entry)
+{
+    struct request_field field = request_field(parse->memory, parse->request, "added_silos");
+    ProtobufCMessage *silo = request_new_message(parse->memory, field.descriptor);
+    char *silo_id = command_alloc(parse->memory, 32);
+    (void)snprintf(silo_id, 32, "what-if-%zu", field.index + 1);
+    *(char **)request_field(parse->memory, silo, "silo_id").member = silo_id;
+    *(ProtobufCMessage **)field.member = silo;
+    return value_read(parse, flag, request_field(parse->memory, silo, "actor_type_versions"), entry);
+}
+
+static bool set_mode(struct flag_parse *parse, const struct flag *flag, char *entry)
+{
+    struct request_field field = request_field(parse->memory, parse->request, "policies");
+    ProtobufCMessage *policy = request_new_message(parse->memory, field.descriptor);
+    char *mode = cut_value(parse, flag, entry);
+    *(ProtobufCMessage **)field.member = policy;
+    *(char **)request_field(parse->memory, policy, "actor_type").member = entry;
+    return mode != NULL && value_read(parse, flag, request_field(parse->memory, policy, "mode"), mode);
+}
+
+static bool set_share(struct flag_parse *parse, const struct flag *flag, char *entry)
+{
+    struct request_field field = request_field(parse->memory, parse->request, "shares");
+    ProtobufCMessage *assumed = request_new_message(parse->memory, field.descriptor);
+    char *share = cut_value(parse, flag, entry);
+    uint32_t *basis_points = request_field(parse->memory, assumed, "basis_points").member;
+    *(ProtobufCMessage **)field.member = assumed;
+    *(char **)request_field(parse->memory, assumed, "actor_type").member = entry;
+    if (share == NULL) {
+        return false;
+    }
+    const char *end = value_percentage(share, basis_points);
+    return (end != NULL && *end == '\0') ||
+           flags_fail(parse, "%s: '%.64s' is not a share such as 50%%", flag->name, share);
+}
+
+static bool read_list(struct flag_parse *parse, const struct flag *flag, char *list, read_entry *read)
+{
+    char *rest = NULL;
+    for (char *entry = list != NULL ? strtok_r(list, ",", &rest) : NULL; entry != NULL;
+         entry = strtok_r(NULL, ",", &rest)) {
+        if (!read(parse, flag, entry)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Puts the options of the invocation into its request, a CheckStopRequest. EXIT_USAGE: the fault was reported. */
+static enum exit_code what_if_read(const struct invocation *invocation)
+{
+    const struct what_if *options = invocation->options;
+    struct flag_parse parse = {.memory = invocation->memory, .request = invocation->request};
+    bool is_read = read_list(&parse, &what_if_flags[0], options->added, add_silo) &&
+                   read_list(&parse, &what_if_flags[1], options->modes, set_mode) &&
+                   read_list(&parse, &what_if_flags[2], options->shares, set_share);
+    return is_read ? EXIT_DONE : report(EXIT_USAGE, "%s", parse.error);
+}
+
+/* ---- silo can-stop ---- */
 
 static enum style style_of(int result)
 {
@@ -83,7 +170,7 @@ void stop_show(int result, Quark__Version__V1__StopCheckRow *const *rows, size_t
         if (row->assumed) {
             table_add(&table, "nobody yet");
         } else {
-            add_callers(&table, row->callers, row->n_callers);
+            show_callers(&table, row->callers, row->n_callers);
         }
     }
     table_print(&table, stdout);
@@ -95,7 +182,8 @@ void stop_show(int result, Quark__Version__V1__StopCheckRow *const *rows, size_t
     table_print(&reasons, stdout);
 }
 
-enum exit_code stop_code(int result)
+/* The exit code of `silo can-stop`. */
+static enum exit_code stop_code(int result)
 {
     return result == QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_SAFE       ? EXIT_DONE
            : result == QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_DEGRADED ? EXIT_DEGRADED
@@ -124,7 +212,7 @@ static enum exit_code can_stop(const struct invocation *invocation)
 {
     struct session session;
     for (size_t i = 0; i < invocation->argument_count; i++) {
-        *(char **)place_of(invocation->memory, invocation->request, "silo_ids").member = invocation->arguments[i];
+        *(char **)request_field(invocation->memory, invocation->request, "silo_ids").member = invocation->arguments[i];
     }
     enum exit_code code = what_if_read(invocation);
     if (code == EXIT_DONE) {
@@ -160,52 +248,117 @@ const struct command command_silo_can_stop = {
     .run = can_stop,
 };
 
-/* ---- versions ---- */
+/* ---- silo ready ---- */
 
-static enum style style_of_state(int state)
+/* After an outage, a tracker may say that the silo is unknown or dead. The silo then needs some time to register again. */
+enum { REFUSALS_MAX = 12 };
+
+struct ready_options {
+    char *file;
+};
+
+static enum exit_code show_ready(const void *message)
 {
-    return state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_CURRENT     ? STYLE_GOOD
-           : state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_RETIRABLE ? STYLE_WARNING
-                                                                                 : STYLE_PLAIN;
+    (void)message;
+    puts("ready");
+    return EXIT_DONE;
 }
 
-static enum exit_code show_versions_of_types(const void *message)
+static enum exit_code report_file(const char *file)
 {
-    static const char *const header[] = {"TYPE", "VERSION", "STATE", "SILOS", "ELIGIBLE", "FINDS", "ASKED-BY"};
-    const Quark__Version__V1__ListVersionsResponse *answer = message;
-    struct table table = TABLE_INIT(7);
-    char room[12], since[SHOW_TIME_MAX];
-    bool is_unknown = false;
-    table_add_header(&table, header);
-    for (size_t i = 0; i < answer->n_versions; i++) {
-        const Quark__Version__V1__ActorTypeVersion *version = answer->versions[i];
-        table_add(&table, version->actor_type);
-        table_add(&table, version->version);
-        table_add_styled(&table, style_of_state((int)version->state), "%s",
-                         show_enum(&quark__version__v1__version_state__descriptor, (int)version->state, room));
-        table_add_format(&table, "%u", (unsigned)version->silos);
-        table_add_format(&table, "%u", (unsigned)version->eligible_silos);
-        table_add_format(&table, "%" PRIu64, version->finds);
-        add_callers(&table, version->callers, version->n_callers);
-        is_unknown = is_unknown || version->state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_UNKNOWN;
+    return report(EXIT_REFUSED, "--remember: cannot change %s: %s", file, strerror(errno));
+}
+
+static enum exit_code note_success(const char *file)
+{
+    FILE *stream = fopen(file, "w");
+    return stream != NULL && fclose(stream) == 0 ? EXIT_DONE : report_file(file);
+}
+
+static bool was_rolled_back(const qvt_error *error)
+{
+    for (size_t i = 0; i < error->fact_count; i++) {
+        if (strcmp(error->facts[i].name, "rolled_back") == 0) {
+            return true;
+        }
     }
-    enum exit_code code = table_show(&table);
-    if (is_unknown && answer->counted_since != NULL && !table_has_names_only()) {
-        fprintf(output(), "UNKNOWN: the tracker has counted finds since %s, and needs 10 minutes\n",
-                show_time(answer->counted_since, since));
+    return false;
+}
+
+/* Decides about a silo that was ready, and whose check has failed now. */
+static enum exit_code note_failure(const char *file, off_t refusals, const qvt_error *error)
+{
+    enum exit_code code = report_error(error);
+    if (code == EXIT_UNREACHABLE) {
+        return report(EXIT_DONE, "the silo was ready before, and stays ready while no tracker answers");
     }
+    if (was_rolled_back(error) || refusals == REFUSALS_MAX) {
+        return unlink(file) == 0 ? code : report_file(file);
+    }
+    if (truncate(file, refusals + 1) != 0) {
+        return report_file(file);
+    }
+    return report(EXIT_DONE, "the silo was ready before, and stays ready: this is refusal %d of %d", (int)refusals + 1,
+                  REFUSALS_MAX);
+}
+
+static enum exit_code ask_and_remember(const struct invocation *invocation, const char *file)
+{
+    const struct question *question = &invocation->command->question;
+    struct session session;
+    struct stat memory;
+    ProtobufCMessage *answer;
+    qvt_error error;
+    bool was_ready = stat(file, &memory) == 0;
+    if (was_ready && (!S_ISREG(memory.st_mode) || memory.st_size > REFUSALS_MAX)) {
+        return report(EXIT_USAGE, "--remember: %s exists, and qvtctl has not written it; name a new file", file);
+    }
+    enum exit_code code = session_open(&session, invocation->settings);
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    if (session_call(&session, question->method, invocation->request, question->answer->descriptor, &answer, &error) !=
+        QVT_OK) {
+        code = was_ready ? note_failure(file, memory.st_size, &error) : report_error(&error);
+        /* An orderly end waits for a name server that hangs. The probe would then run out of time, and fail. */
+        _Exit((int)code);
+    }
+    code = note_success(file);
+    if (code == EXIT_DONE) {
+        code = invocation->settings->json ? json_output(question->answer, answer) : show_ready(answer);
+    }
+    session_close(&session);
     return code;
 }
 
-const struct command command_versions = {
-    .words = "versions",
-    .argument = "[TYPE]",
-    .summary = "List the versions of actor types, who asks for them, and which may be retired",
-    .details = "  CURRENT    what actors get, unless an open rollout gives them its target\n"
-               "  RAMPING    the target of an open rollout\n"
-               "  IN_USE     somebody asked for it in the last 10 minutes, or it takes an overflow\n"
-               "  RETIRABLE  nobody did\n"
-               "  UNKNOWN    the tracker has not counted for 10 minutes yet\n",
-    .question = {QUESTION(LIST_VERSIONS, list_versions), "versions", show_versions_of_types},
-    .argument_field = "actor_type",
+static enum exit_code check_ready(const struct invocation *invocation)
+{
+    const struct ready_options *options = invocation->options;
+    return options->file != NULL ? ask_and_remember(invocation, options->file)
+                                 : ask(invocation->settings, &invocation->command->question, invocation->request);
+}
+
+static const struct flag ready_flags[] = {
+    {"--remember", "FILE", "note success in this file, so that the silo stays ready while the trackers are away",
+     OPTION(STRING, struct ready_options, file)},
+    {.name = NULL},
+};
+
+const struct command command_silo_ready = {
+    .words = "silo ready",
+    .argument = "SILO-ID",
+    .summary = "For readiness probes: whether the deployment may replace the next silo",
+    .details =
+        "Succeeds for an active silo. While a rollout is open, a silo of its target succeeds only if the rollout needs "
+        "more\nsilos, and a silo of a third version fails. A silo that was ready stays ready, unless its version is "
+        "rolled back.\n"
+        "With --remember, a silo that was ready also succeeds while no tracker answers. It also succeeds for 12 "
+        "refusals in a\nrow, so that it can register again after an outage. A rollback makes it fail at once.\n"
+        "Each silo needs a file of its own, which must not outlive its pod.\n"
+        "example: qvtctl silo ready orders-1 --remember /dev/shm/qvt-ready --timeout 3s\n",
+    .flags = ready_flags,
+    .options_size = sizeof(struct ready_options),
+    .question = {QUESTION(CHECK_SILO_READY, check_silo_ready), NULL, show_ready},
+    .argument_field = "silo_id",
+    .run = check_ready,
 };

@@ -8,7 +8,4 @@
 /* Prints the result, and who would miss the silos. */
 void stop_show(int result, Quark__Version__V1__StopCheckRow *const *rows, size_t count);
 
-/* The exit code of `silo can-stop`. */
-enum exit_code stop_code(int result);
-
 #endif

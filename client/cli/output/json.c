@@ -1,12 +1,161 @@
+/* Prints messages for programs. Each message is first written as JSON. For YAML, that text is then printed in block
+ * style, token by token. If a message cannot be written as JSON, nothing is printed and the error is reported. */
 #include "client/cli/output/json.h"
 
+#include <ctype.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <string.h>
+#include <strings.h>
 
 #include "base/buf.h"
 #include "client/cli/output/report.h"
-#include "client/cli/yaml.h"
 #include "json/message.h"
+#include "qvt/slice.h"
+
+/* ---- YAML ---- */
+
+struct reader {
+    const char *at;
+    FILE *out;
+};
+
+static void print_value(struct reader *reader, int indent);
+
+/* The length of a character that JSON may have in a text and YAML may not; *code: its number. 0: YAML may have it. */
+static size_t find_forbidden(const char *at, unsigned *code)
+{
+    const unsigned char *bytes = (const unsigned char *)at;
+    size_t len = bytes[0] == 0x7f ? 1 : bytes[0] == 0xc2 && bytes[1] < 0xa0 ? 2 : 0;
+    *code = len == 2 ? bytes[1] : bytes[0];
+    if (memcmp(at, "\xe2\x80\xa8", 3) == 0 || memcmp(at, "\xe2\x80\xa9", 3) == 0) {
+        *code = 0x2028u + bytes[2] - 0xa8u; /* the end of a line or paragraph */
+        len = 3;
+    } else if (memcmp(at, "\xef\xbb\xbf", 3) == 0) {
+        *code = 0xfeff;
+        len = 3;
+    }
+    return len;
+}
+
+/* Copies up to the end of the token. Texts keep their quotes and escapes, which mean the same in YAML. */
+static void print_token(struct reader *reader)
+{
+    bool is_text = *reader->at == '"';
+    const char *at = reader->at;
+    do {
+        unsigned code;
+        size_t len = is_text ? find_forbidden(at, &code) : 0;
+        if (len > 0) {
+            fprintf(reader->out, "\\u%04x", code);
+        } else {
+            len = *at == '\\' ? 2 : 1;
+            fwrite(at, 1, len, reader->out);
+        }
+        at += len;
+    } while (is_text ? *at != '"' : strchr(",]}", *at) == NULL);
+    if (is_text) {
+        fputc(*at++, reader->out);
+    }
+    reader->at = at;
+}
+
+/* Whether YAML reads the word as a text also without quotes. "on" and "y" are truth values in YAML 1.1. */
+static bool is_plain(const char *word, size_t len)
+{
+    static const char *const others[] = {"true", "false", "yes", "no", "on", "off", "null", "y", "n"};
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        if (strlen(others[i]) == len && strncasecmp(others[i], word, len) == 0) {
+            return false;
+        }
+    }
+    size_t letters = 0;
+    while (letters < len && isalnum((unsigned char)word[letters]) != 0) {
+        letters++;
+    }
+    return len > 0 && letters == len && isalpha((unsigned char)word[0]) != 0;
+}
+
+static void print_key(struct reader *reader)
+{
+    size_t len = 0;
+    while (reader->at[1 + len] != '"') { /* the text has no NUL at its end */
+        len++;
+    }
+    if (is_plain(reader->at + 1, len)) {
+        fwrite(reader->at + 1, 1, len, reader->out);
+        reader->at += len + 2;
+    } else {
+        print_token(reader);
+    }
+    reader->at++; /* the colon */
+    fputc(':', reader->out);
+}
+
+/* The members of an object, the first where the output stands. Stops behind the brace. */
+static void print_members(struct reader *reader, int indent)
+{
+    for (bool is_first = true; *reader->at != '}'; is_first = false) {
+        if (!is_first) {
+            reader->at++; /* the comma */
+            fprintf(reader->out, "%*s", indent, "");
+        }
+        print_key(reader);
+        print_value(reader, indent);
+    }
+    reader->at++;
+}
+
+static void print_items(struct reader *reader, int indent)
+{
+    while (*reader->at != ']') {
+        reader->at += *reader->at == ',' ? 1 : 0;
+        fprintf(reader->out, "%*s-", indent, "");
+        if (reader->at[0] == '{' && reader->at[1] != '}') {
+            reader->at++;
+            fputc(' ', reader->out);
+            print_members(reader, indent + 2);
+        } else {
+            print_value(reader, indent + 2);
+        }
+    }
+    reader->at++;
+}
+
+/* What stands behind a key or a dash, up to the end of the line. indent: that of the key */
+static void print_value(struct reader *reader, int indent)
+{
+    char opening = reader->at[0], next = reader->at[1];
+    if ((opening == '{' && next == '}') || (opening == '[' && next == ']')) {
+        fprintf(reader->out, " %c%c\n", opening, next);
+        reader->at += 2;
+    } else if (opening == '{') {
+        reader->at++;
+        fprintf(reader->out, "\n%*s", indent + 2, "");
+        print_members(reader, indent + 2);
+    } else if (opening == '[') {
+        reader->at++;
+        fputc('\n', reader->out);
+        print_items(reader, indent);
+    } else {
+        fputc(' ', reader->out);
+        print_token(reader);
+        fputc('\n', reader->out);
+    }
+}
+
+/* Prints an object as json/writer.h writes it, without blanks between the tokens. */
+static void yaml_print(qvt_slice json, FILE *out)
+{
+    struct reader reader = {(const char *)json.data + 1, out};
+    if (*reader.at == '}') {
+        fputs("{}\n", out);
+    } else {
+        print_members(&reader, 0);
+    }
+}
+
+/* ---- JSON ---- */
 
 static bool is_yaml;
 

@@ -1,3 +1,4 @@
+/* Where qvtctl prints, and in which colours. */
 #include "client/cli/output/output.h"
 
 #include <errno.h>
@@ -7,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+/* ---- stdout ---- */
 
 static FILE *caught; /* NULL: no view has begun */
 
@@ -79,4 +82,32 @@ enum exit_code output_end(enum exit_code code)
         return EXIT_REFUSED;
     }
     return code;
+}
+
+/* ---- colours ---- */
+
+bool style_is_on(FILE *out)
+{
+    const char *no_color = getenv("NO_COLOR");
+    const char *terminal = getenv("TERM");
+    int descriptor = fileno(out);
+    return (no_color == NULL || no_color[0] == '\0') && (terminal == NULL || strcmp(terminal, "dumb") != 0) &&
+           descriptor >= 0 && isatty(descriptor) == 1;
+}
+
+const char *style_begin(enum style style)
+{
+    switch (style) {
+    case STYLE_PLAIN: break;
+    case STYLE_HEADER: return "\x1b[1m";
+    case STYLE_GOOD: return "\x1b[32m";
+    case STYLE_WARNING: return "\x1b[33m";
+    case STYLE_BAD: return "\x1b[31m";
+    }
+    return "";
+}
+
+const char *style_end(enum style style)
+{
+    return style == STYLE_PLAIN ? "" : "\x1b[0m";
 }

@@ -38,4 +38,15 @@ bool output_is_unread(void);
  * any more, the process ends by SIGPIPE, without a word, as programs do in a pipe. */
 enum exit_code output_end(enum exit_code code);
 
+/* ---- colours of a terminal ---- */
+
+enum style { STYLE_PLAIN, STYLE_HEADER, STYLE_GOOD, STYLE_WARNING, STYLE_BAD };
+
+/* Whether what is written there may be coloured: a terminal that is not dumb, and $NO_COLOR is unset or empty. */
+bool style_is_on(FILE *out);
+
+/* What begins the style, and what ends every one; static, "" for PLAIN. */
+const char *style_begin(enum style style);
+const char *style_end(enum style style);
+
 #endif

@@ -1,10 +1,12 @@
 #include "client/cli/output/show.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "base/utf8.h"
 #include "protobuf-c/quark/version/v1/policy.pb-c.h"
 
 const char *show_enum(const ProtobufCEnumDescriptor *type, int value, char *room)
@@ -144,6 +146,24 @@ const char *show_time(const Google__Protobuf__Timestamp *time, char *room)
     bool is_known = time != NULL && gmtime_r(&seconds, &parts) != NULL;
     room[is_known ? strftime(room, SHOW_TIME_MAX, "%Y-%m-%dT%H:%M:%SZ", &parts) : 0] = '\0';
     return room;
+}
+
+#define CALLERS_SHOWN 5
+
+void show_callers(struct table *table, Quark__Version__V1__Caller *const *callers, size_t count)
+{
+    char text[CALLERS_SHOWN * (sizeof(struct utf8_short) + 32)] = "";
+    size_t len = 0;
+    for (size_t i = 0; i < count && i < CALLERS_SHOWN; i++) {
+        const char *name = callers[i]->name[0] != '\0' ? callers[i]->name : "unnamed";
+        int added = snprintf(text + len, sizeof text - len, "%s%s (%" PRIu64 ")", i > 0 ? ", " : "",
+                             UTF8_SHORT_TEXT(name), callers[i]->finds);
+        len += (size_t)added;
+    }
+    if (count > CALLERS_SHOWN) {
+        (void)snprintf(text + len, sizeof text - len, " and %zu more", count - CALLERS_SHOWN);
+    }
+    table_add(table, text);
 }
 
 void show_add_warnings(struct table *table, char *const *warnings, size_t count)

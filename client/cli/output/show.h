@@ -8,6 +8,7 @@
 #include "client/cli/output/table.h"
 #include "protobuf-c/quark/version/v1/policy.pb-c.h"
 #include "protobuf-c/quark/version/v1/silo.pb-c.h"
+#include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 
 /* The value's name without the prefix of its type ("ACTIVE"); "7" for one without a name, in room of at least 12 bytes. */
 const char *show_enum(const ProtobufCEnumDescriptor *type, int value, char *room);
@@ -34,6 +35,9 @@ const char *show_type_version(const Quark__Version__V1__AssemblyVersionInfo *inf
 
 /* "Cart=1.0.0,Order=2.1.0" as a cell. */
 void show_versions(struct table *table, const Quark__Version__V1__SiloInfo *silo);
+
+/* "checkout-1 (120), web (3) and 4 more" as a cell. */
+void show_callers(struct table *table, Quark__Version__V1__Caller *const *callers, size_t count);
 
 #define SHOW_ADDRESS_MAX 512
 #define SHOW_TIME_MAX 32

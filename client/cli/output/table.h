@@ -8,7 +8,7 @@
 #include "qvt/status.h"
 #include "base/buf.h"
 #include "client/cli/command.h"
-#include "client/cli/style.h"
+#include "client/cli/output/output.h"
 #include "google/protobuf/timestamp.pb-c.h"
 
 #define TABLE_COLUMNS_MAX 12

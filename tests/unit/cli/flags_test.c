@@ -52,7 +52,7 @@ static bool parse(struct parsed *parsed, const char *const *words)
     }
     parsed->parse = (struct flag_parse){
         .memory = &parsed->memory,
-        .request = place_message(&parsed->memory, &quark__version__v1__update_silo_request__descriptor),
+        .request = request_new_message(&parsed->memory, &quark__version__v1__update_silo_request__descriptor),
         .tables = {{NULL, NULL}, {flags, &parsed->values}},
         .arguments = parsed->arguments,
     };

@@ -1,4 +1,4 @@
-#include "client/cli/value.h"
+#include "client/cli/flags.h"
 
 #include <string.h>
 
@@ -44,14 +44,14 @@ static void begin(struct filled *filled, const ProtobufCMessageDescriptor *type)
     memset(filled, 0, sizeof *filled);
     arena_init(&filled->memory, SIZE_MAX);
     filled->parse.memory = &filled->memory;
-    filled->parse.request = place_message(&filled->memory, type);
+    filled->parse.request = request_new_message(&filled->memory, type);
 }
 
 static bool fill(struct filled *filled, const char *field, const char *value, const char *text)
 {
     const struct flag flag = {"--flag", value, "help", .field = field};
     char *copy = arena_alloc(&filled->memory, strlen(text) + 1);
-    return value_read(&filled->parse, &flag, place_of(&filled->memory, filled->parse.request, field),
+    return value_read(&filled->parse, &flag, request_field(&filled->memory, filled->parse.request, field),
                       strcpy(copy, text));
 }
 
