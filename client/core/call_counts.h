@@ -84,7 +84,7 @@ void call_type_note(struct call_type *type, uint64_t latency_us, bool failed);
 void call_counts_note(struct call_counts *counts, const char *actor_type, uint64_t latency_us, bool failed);
 
 /* The moment at which a call begins, for call_clock_latency_us. 0: its latency is not measured. Reading the clock costs more
- * than counting. So a thread that begins many calls measures some of them, chosen at random. now_ms: activity_now_ms. */
+ * than counting. So a thread that begins many calls measures some of them, chosen at random. now_ms: coarse_now_ms. */
 int64_t call_clock_begin(int64_t now_ms);
 uint64_t call_clock_latency_us(int64_t began_us);
 

@@ -1,7 +1,6 @@
 #include "client/core/call_report.h"
 
 #include "base/check.h"
-#include "client/host/activity.h"
 #include "client/codec/encode.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 
@@ -19,7 +18,7 @@ void call_report_take(struct call_counts *counts, struct call_counts *from, int6
     }
 }
 
-static void note_hanging(void *counts, const char *actor_type, uint32_t calls)
+void call_report_add_hanging(struct call_counts *counts, const char *actor_type, uint32_t calls)
 {
     struct call_type *own = call_counts_own_type(counts, actor_type);
     if (own != NULL) {
@@ -38,15 +37,10 @@ static void count_hung_once(struct call_type *type)
     type->hanging = type->sums.overdue = 0;
 }
 
-/* The ended calls are taken first. Otherwise a call that ends meanwhile would be seen twice in one report. */
-static void gather(const struct call_sources *sources)
+static void gather(struct call_counts *counts, int64_t now_ms)
 {
-    call_report_take(sources->counts, sources->counts, sources->now_ms);
-    if (sources->activity != NULL) {
-        call_report_take(sources->counts, &sources->activity->counts, sources->now_ms);
-        activity_find_hanging(sources->activity, sources->now_ms, note_hanging, sources->counts);
-    }
-    for (struct call_type *type = NULL; (type = call_counts_next(sources->counts, type)) != NULL;) {
+    call_report_take(counts, counts, now_ms);
+    for (struct call_type *type = NULL; (type = call_counts_next(counts, type)) != NULL;) {
         count_hung_once(type);
     }
 }
@@ -87,18 +81,18 @@ static qvt_status encode_type(struct call_report *report, struct call_type *type
                         &count);
 }
 
-qvt_status call_report_open(struct call_report *report, const struct call_sources *sources)
+qvt_status call_report_open(struct call_report *report, struct call_counts *counts, const struct version_set *versions,
+                            int64_t now_ms)
 {
-    const struct version_set *versions = sources->versions;
     QVT_ASSERT(!report->is_open);
-    gather(sources);
+    gather(counts, now_ms);
     buf_clear(&report->calls);
     report->has_calls = false;
-    for (struct call_type *type = NULL; (type = call_counts_next(sources->counts, type)) != NULL;) {
+    for (struct call_type *type = NULL; (type = call_counts_next(counts, type)) != NULL;) {
         const qvt_actor_version *served = version_find(versions->versions, versions->count, type->name);
         QVT_TRY(served == NULL ? QVT_OK : encode_type(report, type, served->version));
     }
-    for (struct call_type *type = NULL; (type = call_counts_next(sources->counts, type)) != NULL;) {
+    for (struct call_type *type = NULL; (type = call_counts_next(counts, type)) != NULL;) {
         type->sums = (struct call_sums){.ok = 0};
     }
     report->number++;

@@ -6,7 +6,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "qvt/activity.h"
 #include "base/buf.h"
 #include "client/core/call_counts.h"
 #include "client/codec/silo_copy.h"
@@ -19,20 +18,17 @@ struct call_report {
     bool is_open;     /* no tracker has answered it */
 };
 
-/* Where the calls of a report come from. */
-struct call_sources {
-    struct call_counts *counts; /* of the client */
-    qvt_activity *activity;     /* may be NULL */
-    const struct version_set *versions;
-    int64_t now_ms; /* activity_now_ms */
-};
-
 /* Makes the next report from the calls since the last one, and from those that hang. Leaves out the types that the silo does
- * not serve. The last report must not be open. NO_MEMORY: the calls stay for the next attempt. */
-QVT_MUST_CHECK qvt_status call_report_open(struct call_report *report, const struct call_sources *sources);
+ * not serve. The last report must not be open. now_ms: coarse_now_ms. NO_MEMORY: the calls stay for the next
+ * attempt. */
+QVT_MUST_CHECK qvt_status call_report_open(struct call_report *report, struct call_counts *counts,
+                                           const struct version_set *versions, int64_t now_ms);
 
 /* Keeps what `from` has counted in the client's counts, for the next report. Any thread, but not beside call_report_open. */
 void call_report_take(struct call_counts *counts, struct call_counts *from, int64_t now_ms);
+
+/* Tells the next report that so many calls of the type hang now. It counts each of them as failed only once. */
+void call_report_add_hanging(struct call_counts *counts, const char *actor_type, uint32_t calls);
 
 /* A tracker has answered a heartbeat with the report of this number. */
 void call_report_answered(struct call_report *report, uint64_t number);

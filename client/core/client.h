@@ -4,7 +4,6 @@
 
 #include <stdint.h>
 
-#include "qvt/activity.h"
 #include "qvt/client.h"
 #include "qvt/rpc/client.h"
 #include "client/cache/cache.h"
@@ -16,6 +15,7 @@
 #include "client/core/registration.h"
 #include "client/cache/silence.h"
 #include "base/list.h"
+#include "base/log.h"
 
 /* What was printed on stderr, because the application takes no log. Each line is printed once, until something changes. */
 enum { SAID_MAX = 16 };
@@ -42,7 +42,7 @@ struct qvt_client {
     struct list watches;  /* qvt_watch.node */
     struct list pursuits; /* that pause */
     struct cache cache;
-    struct homes *homes; /* NULL: its silo has no homed types */
+    struct hooks *homes; /* NULL: its silo has no homed types */
     struct job beginning;
     uint32_t forks; /* fork_count when it was made */
     struct silences silences;
@@ -69,6 +69,9 @@ qvt_status client_foreign_error(qvt_error *error);
 /* Keeps an error as the client's last; OK, or a client that is foreign: nothing. Any thread. */
 void client_note_error(qvt_client *client, const qvt_error *error);
 
+/* The client's log, for log_write. Any thread; on_log is called on the loop thread. */
+struct log log_of(qvt_client *client);
+
 /* Logs an error of an attempt that the library makes by itself: a warning when it tries again after retry_ms, an error when
  * it gives up (retry_ms is 0). The line is lost when memory is out. Any thread; on_log is called on the loop thread. */
 void log_attempt(qvt_client *client, const char *event, const qvt_error *error, uint32_t retry_ms);
@@ -92,18 +95,6 @@ void log_lease_lost(qvt_client *client, const char *silo_id);
 
 /* Logs that another process took the silo id, and what to do about it. taken_by may be "". Loop thread. */
 void log_silo_taken(qvt_client *client, const char *silo_id, const char *address, const char *taken_by);
-
-/* Logs that the silo waits until another process with its id has stopped. Any thread. */
-void log_predecessor(qvt_client *client, const char *silo_id, uint32_t wait_ms);
-
-/* Logs that the program declares no actor type, that its silo ends without a tracker, and how many actors ended without a save.
- * Any thread. */
-void log_no_types(qvt_client *client);
-void log_end_unheard(qvt_client *client, const char *silo_id);
-void log_unsaved(qvt_client *client, uint32_t actors);
-
-/* Logs that a slot stays with this silo. Loop thread. */
-void log_move_given_up(qvt_client *client, const char *actor_type, uint32_t slot, const char *why);
 
 /* The notice of who took the silo id is written: a client that is being freed has waited for it. Loop thread. */
 void client_on_notice(qvt_client *client);

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "client/host/activity.h"
 #include "client/codec/silo_copy.h"
+#include "client/core/loop.h"
 
 void facts_init(struct facts *facts)
 {
@@ -92,7 +92,7 @@ bool facts_read_health(struct facts *facts, qvt_health *out)
 static void share_hang_time(struct facts *facts)
 {
     if (facts->activity != NULL) {
-        atomic_store(&facts->activity->counts.hang_ms, atomic_load(&facts->counts.hang_ms));
+        atomic_store(&facts->activity->counts->hang_ms, atomic_load(&facts->counts.hang_ms));
     }
 }
 
@@ -104,23 +104,23 @@ void facts_set_hang_time(struct facts *facts, uint64_t hang_ms)
     uv_mutex_unlock(&facts->activity_lock);
 }
 
-void facts_set_activity(struct facts *facts, qvt_activity *activity)
+void facts_set_activity(struct facts *facts, struct hooks *activity)
 {
     uv_mutex_lock(&facts->activity_lock);
     if (facts->activity != NULL) {
-        call_report_take(&facts->counts, &facts->activity->counts, activity_now_ms());
+        call_report_take(&facts->counts, facts->activity->counts, coarse_now_ms());
     }
     facts->activity = activity;
     share_hang_time(facts);
     uv_mutex_unlock(&facts->activity_lock);
 }
 
-bool facts_read_activity(struct facts *facts, qvt_activity_totals *out)
+bool facts_add_activity(struct facts *facts, struct silo_load *load)
 {
     uv_mutex_lock(&facts->activity_lock);
     bool has_activity = facts->activity != NULL;
     if (has_activity) {
-        qvt_activity_read_totals(facts->activity, out);
+        facts->activity->add_to_heartbeat(facts->activity, load);
     }
     uv_mutex_unlock(&facts->activity_lock);
     return has_activity;
@@ -129,7 +129,7 @@ bool facts_read_activity(struct facts *facts, qvt_activity_totals *out)
 void facts_begin_save(struct facts *facts, struct running_save *save, const char *actor_type)
 {
     uv_mutex_lock(&facts->lock);
-    *save = (struct running_save){.actor_type = actor_type, .began_ms = activity_now_ms()};
+    *save = (struct running_save){.actor_type = actor_type, .began_ms = coarse_now_ms()};
     list_push_back(&facts->saves, &save->node);
     uv_mutex_unlock(&facts->lock);
 }
@@ -149,7 +149,7 @@ static void fail_save(struct facts *facts, struct running_save *save)
 void facts_end_save(struct facts *facts, struct running_save *save, bool failed)
 {
     uv_mutex_lock(&facts->lock);
-    if (!list_is_empty(&save->node) && (failed || save_hangs(facts, save, activity_now_ms()))) {
+    if (!list_is_empty(&save->node) && (failed || save_hangs(facts, save, coarse_now_ms()))) {
         fail_save(facts, save);
     }
     list_remove(&save->node);
@@ -174,8 +174,10 @@ qvt_status facts_open_report(struct facts *facts, const struct version_set *vers
 {
     fail_hanging_saves(facts, now_ms);
     uv_mutex_lock(&facts->activity_lock);
-    const struct call_sources sources = {&facts->counts, facts->activity, versions, now_ms};
-    const qvt_status status = call_report_open(report, &sources);
+    if (facts->activity != NULL) {
+        facts->activity->add_to_report(facts->activity, &facts->counts, now_ms);
+    }
+    const qvt_status status = call_report_open(report, &facts->counts, versions, now_ms);
     uv_mutex_unlock(&facts->activity_lock);
     return status;
 }

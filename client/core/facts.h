@@ -7,11 +7,11 @@
 
 #include <uv.h>
 
-#include "qvt/activity.h"
 #include "qvt/error.h"
 #include "qvt/silo.h"
 #include "base/list.h"
 #include "client/core/call_report.h"
+#include "client/core/hooks.h"
 
 #define FACTS_SILO_ID_MAX 128u
 
@@ -22,14 +22,14 @@ struct version_set;
 struct running_save {
     struct list node;       /* in facts.saves until it is counted as failed or ends */
     const char *actor_type; /* borrowed */
-    int64_t began_ms;       /* activity_now_ms */
+    int64_t began_ms;       /* coarse_now_ms */
 };
 
 /* Written by the loop thread (last_error, health and activity: by any thread), read by all, under a lock. */
 struct facts {
     struct call_counts counts; /* of qvt_client_note_call; locks itself */
-    uv_mutex_t activity_lock;  /* guards activity; held while its sums are read or a report is made */
-    qvt_activity *activity;    /* whose sums are reported; NULL: none */
+    uv_mutex_t activity_lock;  /* guards activity; held while its hooks run or a report is made */
+    struct hooks *activity;    /* of the activity that is reported; NULL: none */
     uv_mutex_t lock;           /* guards what follows; held for a few instructions */
     qvt_registration registration;
     const struct version_set *versions; /* of the registered silo; NULL: none is registered */
@@ -70,11 +70,11 @@ static inline bool facts_is_empty(const struct facts *facts)
     return atomic_load(&facts->is_empty);
 }
 
-/* Returns when nobody reads the activity before any more. Its calls are kept for the next report. NULL: none. */
-void facts_set_activity(struct facts *facts, qvt_activity *activity);
+/* When this returns, nobody reads the previous activity any more. Its calls are kept for the next report. NULL: none. */
+void facts_set_activity(struct facts *facts, struct hooks *activity);
 
-/* False: there is nothing to report. */
-bool facts_read_activity(struct facts *facts, qvt_activity_totals *out);
+/* Adds the actors of the activity to the load. False: there is no activity. */
+bool facts_add_activity(struct facts *facts, struct silo_load *load);
 
 /* The silo's hang time; 0: the default. */
 void facts_set_hang_time(struct facts *facts, uint64_t hang_ms);

@@ -1,17 +1,16 @@
 #include "client/core/heartbeat.h"
 
 #include "base/check.h"
-#include "client/host/activity.h"
 #include "client/core/client.h"
-#include "client/host/homes/homes.h"
 
 static qvt_status open_report(qvt_client *client)
 {
     struct registration *registration = &client->registration;
+    const int64_t now_ms = coarse_now_ms();
     if (client->homes != NULL) {
-        host_survey(client->homes->host, &client->facts.counts);
+        client->homes->add_to_report(client->homes, &client->facts.counts, now_ms);
     }
-    return facts_open_report(&client->facts, registration->silo->versions, activity_now_ms(), &registration->report);
+    return facts_open_report(&client->facts, registration->silo->versions, now_ms, &registration->report);
 }
 
 qvt_status heartbeat_encode(qvt_client *client, struct buf *out)
@@ -24,18 +23,13 @@ qvt_status heartbeat_encode(qvt_client *client, struct buf *out)
                              .incarnation = registration->held.incarnation};
     qvt_health health;
     bool has_health = facts_read_health(&client->facts, &health);
-    qvt_activity_totals totals = {.actors = 0};
-    bool has_activity = facts_read_activity(&client->facts, &totals);
-    bool is_empty = facts_is_empty(&client->facts);
+    struct silo_load load = {.is_empty = facts_is_empty(&client->facts)};
+    bool has_load = facts_add_activity(&client->facts, &load);
     if (client->homes != NULL) {
-        const struct host_counts homed = host_count(client->homes->host);
-        totals.actors += homed.report.actors;
-        totals.queue_depth += homed.waiting;
-        totals.calls_in_flight += homed.busy;
-        has_activity = true;
-        is_empty = is_empty && homed.report.slots == 0 && homed.report.moving_slots == 0;
+        client->homes->add_to_heartbeat(client->homes, &load);
+        has_load = true;
     }
-    const struct silo_pulse pulse = {has_health ? &health : NULL, has_activity ? &totals : NULL, is_empty,
+    const struct silo_pulse pulse = {has_health ? &health : NULL, has_load ? &load.totals : NULL, load.is_empty,
                                      report->number};
     QVT_TRY(silo_encode_heartbeat(out, &name, &pulse));
     return buf_append_slice(out, buf_slice(&report->calls));

@@ -5,7 +5,6 @@
 #include "base/list.h"
 #include "client/core/client.h"
 #include "client/core/heartbeat.h"
-#include "client/host/homes/homes.h"
 
 #define RETRY_MIN_MS 100
 #define RETRY_MAX_MS 5000
@@ -215,7 +214,7 @@ static void on_answer(struct stream *stream, qvt_slice wire)
 {
     struct lease *lease = LIST_ENTRY(stream, struct lease, stream);
     struct registration *registration = lease->registration;
-    struct homes *homes = client_of(lease)->homes;
+    struct hooks *homes = client_of(lease)->homes;
     struct silo_pulse_answer answer;
     qvt_error error;
     if (!lease->is_asking) {
@@ -228,7 +227,7 @@ static void on_answer(struct stream *stream, qvt_slice wire)
     }
     lease->is_asking = false;
     call_report_answered(&registration->report, lease->report);
-    if (homes != NULL && homes_renewed(homes, &answer, lease->sent_us, &error) != QVT_OK) {
+    if (homes != NULL && homes->renewed(homes, &answer, lease->sent_us, &error) != QVT_OK) {
         registration_refused(registration, &error);
         return;
     }

@@ -76,7 +76,7 @@ static void post_line(void *data, enum log_level level, qvt_slice text)
     }
 }
 
-static struct log log_of(qvt_client *client)
+struct log log_of(qvt_client *client)
 {
     return (struct log){.level = LOG_DEBUG, .format = LOG_TEXT, .sink = post_line, .data = client};
 }
@@ -130,42 +130,6 @@ void log_silo_taken(qvt_client *client, const char *silo_id, const char *address
               log_text("taken_by", taken_by[0] == '\0' ? "unknown" : taken_by),
               log_text("message", "another process registered this silo id, so this silo ends; give each process an id "
                                   "of its own, and start a successor only after its predecessor has left"));
-}
-
-void log_predecessor(qvt_client *client, const char *silo_id, uint32_t wait_ms)
-{
-    const struct log log = log_of(client);
-    log_write(
-        &log, LOG_INFO, "predecessor awaited", log_text("silo_id", silo_id), log_uint("wait_ms", wait_ms),
-        log_text("message", "another process may have this silo id; this one delivers when the other's lease is over"));
-}
-
-void log_no_types(qvt_client *client)
-{
-    const struct log log = log_of(client);
-    log_write(&log, LOG_WARN, "no actor types",
-              log_text("message", "nobody will find this silo: no QVT_ACTOR_TYPE is linked into the program"));
-}
-
-void log_end_unheard(qvt_client *client, const char *silo_id)
-{
-    const struct log log = log_of(client);
-    log_write(&log, LOG_WARN, "silo ends without a tracker", log_text("silo_id", silo_id),
-              log_text("message", "it tries to unregister for some seconds more; a second signal ends it sooner"));
-}
-
-void log_unsaved(qvt_client *client, uint32_t actors)
-{
-    const struct log log = log_of(client);
-    log_write(&log, LOG_ERROR, "actors not saved", log_uint("actors", actors),
-              log_text("message", "their last save failed, so they start again from what the storage has"));
-}
-
-void log_move_given_up(qvt_client *client, const char *actor_type, uint32_t slot, const char *why)
-{
-    const struct log log = log_of(client);
-    log_write(&log, LOG_WARN, "move given up", log_text("actor_type", actor_type), log_uint("slot", slot),
-              log_text("message", why));
 }
 
 void log_attempt(qvt_client *client, const char *event, const qvt_error *error, uint32_t retry_ms)

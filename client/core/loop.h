@@ -6,6 +6,7 @@
 #define QVT_CLIENT_CORE_LOOP_H
 
 #include <stdbool.h>
+#include <time.h>
 
 #include <uv.h>
 
@@ -17,6 +18,14 @@
 static inline int64_t monotonic_us(void)
 {
     return clock_monotonic_us(clock_system());
+}
+
+/* Milliseconds by a monotonic clock that is cheap to read. It advances in steps of a few milliseconds. */
+static inline int64_t coarse_now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
 /* Embedded in what waits for it; run is called once, on the loop thread. */

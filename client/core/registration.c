@@ -3,7 +3,6 @@
 #include "base/check.h"
 #include "base/entropy.h"
 #include "client/core/client.h"
-#include "client/host/homes/homes.h"
 #include "client/core/tracker_error.h"
 
 static void pump(struct registration *registration);
@@ -162,7 +161,7 @@ static void on_recovered(struct write *write, const qvt_error *error)
 static qvt_status on_write_answer(struct unary *unary, qvt_slice answer, qvt_error *error)
 {
     struct registration *registration = LIST_ENTRY(unary, struct registration, write_call);
-    struct homes *homes = registration->client->homes;
+    struct hooks *homes = registration->client->homes;
     if (registration->current->kind != WRITE_REGISTER) {
         return QVT_OK;
     }
@@ -170,9 +169,9 @@ static qvt_status on_write_answer(struct unary *unary, qvt_slice answer, qvt_err
     if (homes == NULL) {
         return QVT_OK;
     }
-    /* The host acts on this incarnation from now on, even if the call still fails. */
+    /* The homes act on this incarnation from now on, even if the call still fails. */
     registration->held = registration->granted;
-    return homes_registered(homes, &registration->granted, registration->write_sent_us, error);
+    return homes->registered(homes, &registration->granted, registration->write_sent_us, error);
 }
 
 /* A silo that fails to unregister counts as crashed. So it goes once round the trackers, while it has time. */

@@ -2,8 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "client/host/homes/homes.h"
-#include "nanopb/quark/version/v1/version_tracker.pb.h"
+#include "client/core/client.h"
 
 static bool is_other_silo(const struct silo_copy *known, const struct silo_copy *given)
 {
@@ -14,7 +13,8 @@ static bool is_other_silo(const struct silo_copy *known, const struct silo_copy 
 bool registration_is_due(const struct registration *registration, const struct write *write, qvt_error *error)
 {
     const struct version_set *versions = write->silo != NULL ? write->silo->versions : write->versions;
-    if (homes_check_versions(registration->client->homes, versions, error) != QVT_OK) {
+    struct hooks *homes = registration->client->homes;
+    if (homes != NULL && versions != NULL && homes->check_versions(homes, versions, error) != QVT_OK) {
         return false;
     }
     switch (write->kind) {
@@ -41,26 +41,17 @@ bool registration_is_due(const struct registration *registration, const struct w
     return registration->silo != NULL && registration->shown.state != QVT_SILO_SUPERSEDED;
 }
 
-static struct silo_homes describe_homes(const struct homes *homes)
-{
-    if (homes == NULL) {
-        return (struct silo_homes){.options = NULL};
-    }
-    return (struct silo_homes){
-        .options = &homes->options,
-        .peer_port = homes->peer_port,
-        .peer_certificate = homes->identity == NULL ? NULL : identity_certificate(homes->identity),
-        .has_ended = host_count(homes->host).is_closed,
-    };
-}
-
 qvt_status registration_encode(struct registration *registration, const struct write *write, struct buf *out,
                                const qvt_rpc_method **method)
 {
     const char *cluster = registration->client->cluster;
-    const struct homes *homes = registration->client->homes;
+    struct hooks *homes = registration->client->homes;
     const struct silo_copy *silo = write->silo != NULL ? write->silo : registration->silo;
-    struct silo_name name = {cluster, silo->options.silo_id, registration->held.incarnation, describe_homes(homes)};
+    struct silo_name name = {
+        .cluster = cluster, .silo_id = silo->options.silo_id, .incarnation = registration->held.incarnation};
+    if (homes != NULL) {
+        homes->add_to_write(homes, &name.homes);
+    }
     switch (write->kind) {
     case WRITE_VERSIONS:
         *method = METHOD(REGISTER_SILO_VERSIONS);
@@ -71,8 +62,7 @@ qvt_status registration_encode(struct registration *registration, const struct w
     }
     *method = METHOD(REGISTER_SILO);
     if (homes != NULL) {
-        name.homes.has_lapsed = host_registers(homes->host);
-        QVT_TRY(host_write_claims(homes->host, quark_version_v1_RegisterSiloRequest_homes_tag, out));
+        QVT_TRY(homes->add_to_registration(homes, &name.homes, out));
     }
     return silo_encode_register(out, &name, silo, registration->instance_id, &registration->held);
 }

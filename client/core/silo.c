@@ -165,13 +165,6 @@ qvt_status qvt_client_unregister_async(qvt_client *client, const qvt_call_option
     return unregister(client, call, on_done, data);
 }
 
-void qvt_client_set_activity(qvt_client *client, qvt_activity *activity)
-{
-    if (!client_is_foreign(client)) {
-        facts_set_activity(&client->facts, activity);
-    }
-}
-
 void qvt_client_set_empty(qvt_client *client, bool is_empty)
 {
     facts_set_empty(&client->facts, is_empty);

@@ -1,9 +1,7 @@
-#define _DEFAULT_SOURCE /* CLOCK_MONOTONIC_COARSE */
 #include "client/host/activity.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/check.h"
 #include "client/core/options.h"
@@ -11,13 +9,6 @@
 
 #define LINE_BYTES 64u
 #define BUCKETS_MAX ((size_t)1 << 24)
-
-int64_t activity_now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 qvt_status qvt_activity_new(qvt_activity **out, const qvt_activity_options *given)
 {
@@ -32,6 +23,7 @@ qvt_status qvt_activity_new(qvt_activity **out, const qvt_activity_options *give
         return QVT_NO_MEMORY;
     }
     activity->bucket_count = buckets;
+    activity_init_hooks(activity);
     *out = activity;
     return QVT_OK;
 }
@@ -97,7 +89,7 @@ static qvt_actor *new_actor(const struct actor_key *key)
     }
     memset(actor, 0, sizeof *actor);
     atomic_init(&actor->handles, ACTOR_TAKEN);
-    atomic_init(&actor->active_ms, activity_now_ms());
+    atomic_init(&actor->active_ms, coarse_now_ms());
     actor->counts = key->counts;
     actor->hash = key->hash;
     actor->activity = key->activity;
@@ -191,17 +183,17 @@ void *qvt_actor_data(const qvt_actor *actor)
 
 static inline int64_t touch(qvt_actor *actor)
 {
-    const int64_t now_ms = activity_now_ms();
+    const int64_t now_ms = coarse_now_ms();
     atomic_store_explicit(&actor->active_ms, now_ms, memory_order_relaxed);
     return now_ms;
 }
 
-static inline void raise(_Atomic(uint32_t) *counter)
+static inline void increment(_Atomic(uint32_t) *counter)
 {
     atomic_fetch_add_explicit(counter, 1, memory_order_relaxed);
 }
 
-static inline void lower(_Atomic(uint32_t) *counter)
+static inline void decrement(_Atomic(uint32_t) *counter)
 {
     uint32_t value = atomic_load_explicit(counter, memory_order_relaxed);
     while (value > 0 && !atomic_compare_exchange_weak_explicit(counter, &value, value - 1, memory_order_relaxed,
@@ -217,10 +209,10 @@ static inline void lower(_Atomic(uint32_t) *counter)
         }                                                                                                              \
     }
 
-DEFINE_EVENT(enqueued, raise, queue)
-DEFINE_EVENT(dequeued, lower, queue)
-DEFINE_EVENT(stream_opened, raise, streams)
-DEFINE_EVENT(stream_closed, lower, streams)
+DEFINE_EVENT(enqueued, increment, queue)
+DEFINE_EVENT(dequeued, decrement, queue)
+DEFINE_EVENT(stream_opened, increment, streams)
+DEFINE_EVENT(stream_closed, decrement, streams)
 
 /* The moments are set before the counter, so that nobody sees a new call with the moments of an old one. */
 void qvt_actor_call_began(qvt_actor *actor)
@@ -241,7 +233,7 @@ static inline int64_t end_call(qvt_actor *actor)
 {
     const int64_t now_ms = touch(actor);
     atomic_store_explicit(&actor->waiting_ms, (uint32_t)now_ms, memory_order_relaxed);
-    lower(&actor->calls);
+    decrement(&actor->calls);
     return now_ms;
 }
 

@@ -6,8 +6,9 @@
 #include <stdatomic.h>
 
 #include "qvt/activity.h"
-#include "client/core/call_counts.h"
 #include "client/cache/readers.h"
+#include "client/core/hooks.h"
+#include "client/core/loop.h"
 
 /* The low half of qvt_actor.handles counts the handles that are out, the high half how often one was taken. If the word is
  * unchanged, nobody had a handle in between. */
@@ -45,6 +46,7 @@ static inline const char *actor_id(const struct qvt_actor *actor)
 
 struct qvt_activity {
     struct call_counts counts;
+    struct hooks hooks;
     size_t bucket_count;             /* a power of two */
     _Atomic(uint32_t) cleaner;       /* 0: nobody cleans; else 1 + fork_count of the process where somebody does */
     struct retire_list retired;      /* the cleaner's, and so is the next one */
@@ -52,9 +54,6 @@ struct qvt_activity {
     _Atomic(struct retired *) ended; /* actors that have ended and have no handle, but are still in their chains */
     _Atomic(struct qvt_actor *) buckets[];
 };
-
-/* Milliseconds of a clock that costs little and steps a few at a time. */
-int64_t activity_now_ms(void);
 
 /* As qvt_actor_call_began. Returns the moment for activity_call_over; 0: the latency of this call is not measured. */
 int64_t activity_call_began(qvt_actor *actor);
@@ -69,9 +68,8 @@ static inline uint64_t activity_since_ms(const _Atomic(uint32_t) *moment_ms, int
     return since_ms > INT32_MAX ? 0 : since_ms;
 }
 
-/* Calls back for each actor with calls that have certainly run for longer than the hang time. Finds none if memory is out. */
-void activity_find_hanging(qvt_activity *activity, int64_t now_ms,
-                           void (*found)(void *data, const char *actor_type, uint32_t calls), void *data);
+/* Sets activity->hooks. */
+void activity_init_hooks(qvt_activity *activity);
 
 /* Nobody has a handle of the actor, nothing of it is open, and its last event was not after before_ms. *seen is for
  * activity_end. */

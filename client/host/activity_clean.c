@@ -113,7 +113,7 @@ size_t qvt_activity_clean(qvt_activity *activity, uint64_t idle_ms)
     if (activity == NULL || !begin_cleaning(activity)) {
         return 0;
     }
-    int64_t before_ms = activity_now_ms() - (int64_t)(idle_ms > INT64_MAX ? INT64_MAX : idle_ms);
+    int64_t before_ms = coarse_now_ms() - (int64_t)(idle_ms > INT64_MAX ? INT64_MAX : idle_ms);
     for (size_t i = 0; i < activity->bucket_count; i++) {
         count += clean_bucket(activity, i, before_ms);
     }

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "client/host/activity.h"
 #include "client/codec/silo_copy.h"
+#include "client/core/client.h"
 
 struct qvt_activity_list {
     struct arena arena; /* texts */
@@ -76,7 +77,7 @@ static void visit_if_active(void *data, const qvt_actor *actor)
 /* Visits every actor that is not gone; texts are borrowed. False: out of memory. */
 static bool visit_all(qvt_activity *activity, visit_actor *visit, void *data)
 {
-    return visit_table(activity, visit_if_active, &(struct visitor){visit, data, activity_now_ms()});
+    return visit_table(activity, visit_if_active, &(struct visitor){visit, data, coarse_now_ms()});
 }
 
 static void keep(void *data, const qvt_actor_activity *actor)
@@ -158,31 +159,57 @@ void qvt_activity_read_totals(qvt_activity *activity, qvt_activity_totals *out)
     (void)visit_all(activity, add, out);
 }
 
-/* The application measures a call with another clock, and a little later. With this margin, it finds each call too long
- * that was seen hanging. */
+/* --- what the client reports of it --- */
+
+/* The application measures a call with another clock, and starts a little later. This margin makes sure that a call that was
+ * seen hanging is also too long by the application's measure. */
 #define HANG_MARGIN_MS 50
 
 struct hang_search {
-    void (*found)(void *data, const char *actor_type, uint32_t calls);
-    void *data;
+    struct call_counts *counts; /* of the client */
     int64_t before_ms;
     uint64_t hang_ms;
 };
 
+/* Counts only the calls that have certainly run for longer than the hang time. */
 static void check_hanging(void *data, const qvt_actor *actor)
 {
     const struct hang_search *search = data;
     const uint32_t calls = atomic_load_explicit(&actor->calls, memory_order_acquire);
     if (calls > 0 && activity_since_ms(&actor->called_ms, search->before_ms) >= search->hang_ms) {
-        search->found(search->data, actor->type, calls);
+        call_report_add_hanging(search->counts, actor->type, calls);
     } else if (calls > 0 && activity_since_ms(&actor->waiting_ms, search->before_ms) >= search->hang_ms) {
-        search->found(search->data, actor->type, 1);
+        call_report_add_hanging(search->counts, actor->type, 1);
     }
 }
 
-void activity_find_hanging(qvt_activity *activity, int64_t now_ms,
-                           void (*found)(void *data, const char *actor_type, uint32_t calls), void *data)
+/* The ended calls are taken first. Otherwise a call that ends meanwhile would be seen twice in one report. If memory is out,
+ * no call is seen hanging. */
+static void add_to_report(struct hooks *hooks, struct call_counts *counts, int64_t now_ms)
 {
-    struct hang_search search = {found, data, now_ms - HANG_MARGIN_MS, call_counts_hang_ms(&activity->counts)};
+    qvt_activity *activity = LIST_ENTRY(hooks, qvt_activity, hooks);
+    struct hang_search search = {counts, now_ms - HANG_MARGIN_MS, call_counts_hang_ms(&activity->counts)};
+    call_report_take(counts, &activity->counts, now_ms);
     (void)visit_table(activity, check_hanging, &search);
+}
+
+static void add_to_heartbeat(struct hooks *hooks, struct silo_load *load)
+{
+    (void)visit_all(LIST_ENTRY(hooks, qvt_activity, hooks), add, &load->totals);
+}
+
+void activity_init_hooks(qvt_activity *activity)
+{
+    activity->hooks = (struct hooks){
+        .add_to_report = add_to_report,
+        .add_to_heartbeat = add_to_heartbeat,
+        .counts = &activity->counts,
+    };
+}
+
+void qvt_client_set_activity(qvt_client *client, qvt_activity *activity)
+{
+    if (!client_is_foreign(client)) {
+        facts_set_activity(&client->facts, activity == NULL ? NULL : &activity->hooks);
+    }
 }

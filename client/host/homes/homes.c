@@ -64,7 +64,8 @@ static void on_open(struct job *job)
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &homes->timer) == 0);
     homes->wake.data = homes->timer.data = homes;
     homes->open = 2;
-    client->homes = homes;
+    homes->hooks = homes_hooks;
+    client->homes = &homes->hooks;
     if (client->link.local != NULL) {
         (void)!local_homes_take(client->link.local, &homes->options, &error);
     } else if (identity_new(&homes->identity, &error) == QVT_OK) {

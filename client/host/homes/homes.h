@@ -26,6 +26,7 @@ struct peer {
 
 /* Everything that is not constant belongs to the loop thread. */
 struct homes {
+    struct hooks hooks;
     qvt_client *client;
     qvt_homes_options options; /* its types are in the arena */
     struct arena arena;
@@ -72,20 +73,9 @@ void homes_on_closed(void *homes);
 QVT_MUST_CHECK qvt_status homes_read_options(struct homes *homes, const qvt_homes_options *given,
                                              const struct version_set *versions, qvt_error *error);
 
-/* Checks new versions of the silo. Both may be NULL. INVALID_ARGUMENT: they lack a homed type. */
-QVT_MUST_CHECK qvt_status homes_check_versions(const struct homes *homes, const struct version_set *versions,
-                                               qvt_error *error);
-
 /* --- tracker.c; loop thread --- */
 
-/* The tracker answered a registration that was sent then. NOT_FOUND: the silo must register again. FAILED_PRECONDITION: the
- * tracker does not know homes. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status homes_registered(struct homes *homes, const struct silo_grant *grant, int64_t sent_us,
-                                           qvt_error *error);
-
-/* The tracker answered a heartbeat that was sent then. NOT_FOUND: the silo must register again. */
-QVT_MUST_CHECK qvt_status homes_renewed(struct homes *homes, const struct silo_pulse_answer *answer, int64_t sent_us,
-                                        qvt_error *error);
+extern const struct hooks homes_hooks;
 
 /* host_driver.end_move: collects what homes_send_ends sends. */
 void homes_end_move(void *homes, const struct move_name *move, bool is_given_up);

@@ -86,10 +86,62 @@ static qvt_status open_watch(struct homes *homes)
     return status;
 }
 
-/* --- the lease --- */
+/* --- the hooks --- */
 
-qvt_status homes_registered(struct homes *homes, const struct silo_grant *grant, int64_t sent_us, qvt_error *error)
+static struct homes *homes_of(struct hooks *hooks)
 {
+    return LIST_ENTRY(hooks, struct homes, hooks);
+}
+
+static void add_to_report(struct hooks *hooks, struct call_counts *counts, int64_t now_ms)
+{
+    (void)now_ms;
+    host_survey(homes_of(hooks)->host, counts);
+}
+
+static void add_to_heartbeat(struct hooks *hooks, struct silo_load *load)
+{
+    const struct host_counts homed = host_count(homes_of(hooks)->host);
+    load->totals.actors += homed.report.actors;
+    load->totals.queue_depth += homed.waiting;
+    load->totals.calls_in_flight += homed.busy;
+    load->is_empty = load->is_empty && homed.report.slots == 0 && homed.report.moving_slots == 0;
+}
+
+static qvt_status check_versions(struct hooks *hooks, const struct version_set *versions, qvt_error *error)
+{
+    const qvt_homes_options *options = &homes_of(hooks)->options;
+    for (size_t i = 0; i < options->type_count; i++) {
+        const char *name = options->types[i].actor_type;
+        if (version_find(versions->versions, versions->count, name) == NULL) {
+            return qvt_error_field(error, "versions", "\"%s\" is missing; a silo keeps its homed types until it ends",
+                                   name);
+        }
+    }
+    return QVT_OK;
+}
+
+static void add_to_write(struct hooks *hooks, struct silo_homes *out)
+{
+    const struct homes *homes = homes_of(hooks);
+    *out = (struct silo_homes){
+        .options = &homes->options,
+        .peer_port = homes->peer_port,
+        .peer_certificate = homes->identity == NULL ? NULL : identity_certificate(homes->identity),
+        .has_ended = host_count(homes->host).is_closed,
+    };
+}
+
+static qvt_status add_to_registration(struct hooks *hooks, struct silo_homes *out, struct buf *request)
+{
+    struct host *host = homes_of(hooks)->host;
+    out->has_lapsed = host_registers(host);
+    return host_write_claims(host, quark_version_v1_RegisterSiloRequest_homes_tag, request);
+}
+
+static qvt_status on_registered(struct hooks *hooks, const struct silo_grant *grant, int64_t sent_us, qvt_error *error)
+{
+    struct homes *homes = homes_of(hooks);
     struct local_cluster *local = homes->client->link.local;
     const int64_t until_us = local != NULL ? INT64_MAX : sent_us + (int64_t)grant->lease_ttl_ms * 1000;
     if (local == NULL && !grant->has_homes) {
@@ -110,8 +162,10 @@ qvt_status homes_registered(struct homes *homes, const struct silo_grant *grant,
     return open_watch(homes);
 }
 
-qvt_status homes_renewed(struct homes *homes, const struct silo_pulse_answer *answer, int64_t sent_us, qvt_error *error)
+static qvt_status on_renewed(struct hooks *hooks, const struct silo_pulse_answer *answer, int64_t sent_us,
+                             qvt_error *error)
 {
+    struct homes *homes = homes_of(hooks);
     if (host_renewed(homes->host, answer->store_id, sent_us + (int64_t)answer->lease_remaining_ms * 1000) &&
         (homes->watch != NULL || uv_is_closing((uv_handle_t *)&homes->wake))) {
         return QVT_OK;
@@ -119,12 +173,29 @@ qvt_status homes_renewed(struct homes *homes, const struct silo_pulse_answer *an
     return qvt_error_set(error, QVT_NOT_FOUND, "HISTORY_LOST", "the tracker may have lost who holds which slots");
 }
 
+const struct hooks homes_hooks = {
+    .add_to_report = add_to_report,
+    .add_to_heartbeat = add_to_heartbeat,
+    .check_versions = check_versions,
+    .add_to_write = add_to_write,
+    .add_to_registration = add_to_registration,
+    .registered = on_registered,
+    .renewed = on_renewed,
+};
+
 /* --- the ends of moves --- */
 
 struct end_call {
     struct unary unary;
     qvt_client *client;
 };
+
+static void log_move_given_up(qvt_client *client, const char *actor_type, uint32_t slot, const char *why)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_WARN, "move given up", log_text("actor_type", actor_type), log_uint("slot", slot),
+              log_text("message", why));
+}
 
 void homes_end_move(void *data, const struct move_name *move, bool is_given_up)
 {

@@ -55,18 +55,6 @@ static qvt_status copy_declared_types(struct homes *homes, const struct version_
     return status;
 }
 
-qvt_status homes_check_versions(const struct homes *homes, const struct version_set *versions, qvt_error *error)
-{
-    for (size_t i = 0; homes != NULL && versions != NULL && i < homes->options.type_count; i++) {
-        const char *name = homes->options.types[i].actor_type;
-        if (version_find(versions->versions, versions->count, name) == NULL) {
-            return qvt_error_field(error, "versions", "\"%s\" is missing; a silo keeps its homed types until it ends",
-                                   name);
-        }
-    }
-    return QVT_OK;
-}
-
 qvt_status homes_read_options(struct homes *homes, const qvt_homes_options *given, const struct version_set *versions,
                               qvt_error *error)
 {

@@ -46,6 +46,14 @@ static uint32_t time_to_wait_ms(const struct qvt_silo *silo)
     return own.lease_ttl_ms;
 }
 
+static void log_predecessor(qvt_client *client, const char *silo_id, uint32_t wait_ms)
+{
+    const struct log log = log_of(client);
+    log_write(
+        &log, LOG_INFO, "predecessor awaited", log_text("silo_id", silo_id), log_uint("wait_ms", wait_ms),
+        log_text("message", "another process may have this silo id; this one delivers when the other's lease is over"));
+}
+
 bool life_await_predecessor(struct qvt_silo *silo)
 {
     if (atomic_load(&silo->is_alone)) {

@@ -85,6 +85,13 @@ static qvt_status register_with(qvt_silo *silo, const qvt_actor_version *version
     return qvt_client_register(silo->client, &options, &call);
 }
 
+static void log_no_types(qvt_client *client)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_WARN, "no actor types",
+              log_text("message", "nobody will find this silo: no QVT_ACTOR_TYPE is linked into the program"));
+}
+
 static bool join_cluster(qvt_silo *silo)
 {
     const struct version_set *versions = silo->copy->versions;
@@ -267,6 +274,13 @@ static bool drain(qvt_silo *silo, int64_t until_us)
     return is_empty;
 }
 
+static void log_end_unheard(qvt_client *client, const char *silo_id)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_WARN, "silo ends without a tracker", log_text("silo_id", silo_id),
+              log_text("message", "it tries to unregister for some seconds more; a second signal ends it sooner"));
+}
+
 static bool is_unanswered(qvt_status status)
 {
     return status == QVT_UNAVAILABLE || status == QVT_DEADLINE_EXCEEDED;
@@ -306,6 +320,13 @@ static void leave(qvt_silo *silo)
     silo->report.is_unregistered = is_unregistered;
     silo->report.is_late = !is_empty || atomic_load(&silo->is_hurried) || monotonic_us() > silo->deadline_us;
     pthread_mutex_unlock(&silo->lock);
+}
+
+static void log_unsaved(qvt_client *client, uint32_t actors)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_ERROR, "actors not saved", log_uint("actors", actors),
+              log_text("message", "their last save failed, so they start again from what the storage has"));
 }
 
 static void end(qvt_silo *silo)

@@ -76,7 +76,7 @@ static void actors_move_by_score_queue_and_calls_ascending(void)
     qvt_actor *actors[7];
     for (size_t i = 0; i < 7; i++) {
         actors[i] = actor_of(activity, "Order", order[6 - i]);
-        atomic_store(&actors[i]->active_ms, activity_now_ms() - 120000);
+        atomic_store(&actors[i]->active_ms, coarse_now_ms() - 120000);
     }
     for (unsigned i = 0; i < 4; i++) {
         atomic_fetch_add(&actors[1]->queue, 1);             /* queue-4 */
@@ -146,12 +146,12 @@ static void actor_used_since_it_was_seen_idle_stays(void)
     qvt_actor *actor = actor_of(activity, "Order", "1");
     qvt_activity_totals totals;
     qvt_actor_release(actor);
-    CU_ASSERT_TRUE_FATAL(activity_is_idle(actor, activity_now_ms(), &seen));
+    CU_ASSERT_TRUE_FATAL(activity_is_idle(actor, coarse_now_ms(), &seen));
     CU_ASSERT_PTR_EQUAL(actor_of(activity, "Order", "1"), actor);
     qvt_actor_enqueued(actor);
     qvt_actor_release(actor);
     CU_ASSERT_FALSE(activity_end(actor, seen));
-    CU_ASSERT_FALSE(activity_is_idle(actor, activity_now_ms(), &seen));
+    CU_ASSERT_FALSE(activity_is_idle(actor, coarse_now_ms(), &seen));
     qvt_activity_read_totals(activity, &totals);
     CU_ASSERT(totals.actors == 1 && totals.queue_depth == 1);
     qvt_activity_free(activity);

@@ -69,7 +69,7 @@ static void begin(void)
     facts_init(&facts);
     sent = (struct call_report){.number = 0};
     CU_ASSERT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
-    facts_set_activity(&facts, activity);
+    facts_set_activity(&facts, &activity->hooks);
 }
 
 static void end(void)
@@ -98,7 +98,7 @@ static struct heard report_in(int64_t ms)
     arena_init(&arena, DECODE_MEMORY_MAX);
     request.calls = decode_each(read_count, &heard);
     call_report_answered(&sent, sent.number);
-    CU_ASSERT_EQUAL_FATAL(facts_open_report(&facts, &versions, activity_now_ms() + ms, &sent), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(facts_open_report(&facts, &versions, coarse_now_ms() + ms, &sent), QVT_OK);
     CU_ASSERT_EQUAL_FATAL(
         decode_message(buf_slice(&sent.calls), &arena, quark_version_v1_HeartbeatRequest_fields, &request, NULL),
         QVT_OK);

@@ -6,6 +6,7 @@
 
 #include <CUnit/CUnit.h>
 
+#include "client/host/activity.h"
 #include "tests/support/suite.h"
 
 #define ACTORS 500
@@ -20,9 +21,9 @@ static void *read_again_and_again(void *data)
 {
     (void)data;
     while (!atomic_load(&is_over)) {
-        qvt_activity_totals totals;
-        if (facts_read_activity(&facts, &totals)) {
-            CU_ASSERT_EQUAL(totals.actors, ACTORS);
+        struct silo_load load = {.is_empty = false};
+        if (facts_add_activity(&facts, &load)) {
+            CU_ASSERT_EQUAL(load.totals.actors, ACTORS);
             atomic_fetch_add(&reads, 1);
         }
     }
@@ -52,7 +53,7 @@ static void activity_that_was_replaced_may_be_freed_at_once(void)
     for (int i = 0; i < ROUNDS; i++) {
         qvt_activity *activity = new_activity();
         unsigned before = atomic_load(&reads);
-        facts_set_activity(&facts, activity);
+        facts_set_activity(&facts, &activity->hooks);
         while (atomic_load(&reads) == before) {}
         facts_set_activity(&facts, NULL);
         qvt_activity_free(activity);
