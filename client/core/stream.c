@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "client/local/stream.h"
+#include "client/local/transport.h"
 #include "client/core/tracker_error.h"
 
 /* Over the network, it lives until the runtime has ended the call, which may be after the stream was dropped. */

@@ -1,7 +1,7 @@
 /* Reads and checks what the application says of its homed types. */
 #include "base/check.h"
 #include "client/host/homes/homes.h"
-#include "client/host/life/modules.h"
+#include "client/host/modules.h"
 #include "client/core/options.h"
 
 static const char *fault_of(const qvt_homed_type *type, const struct version_set *versions)

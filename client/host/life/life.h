@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "qvt/life.h"
-#include "client/host/life/modules.h"
+#include "client/host/modules.h"
 #include "client/codec/silo_copy.h"
 #include "client/core/text_map.h"
 

@@ -11,7 +11,7 @@
 #include <CUnit/CUnit.h>
 
 #include "qvt/actor_type.h"
-#include "client/host/life/modules.h"
+#include "client/host/modules.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/tracker.h"
 

@@ -1,4 +1,4 @@
-#include "client/local/stream.h"
+#include "client/local/transport.h"
 
 #include <stdlib.h>
 

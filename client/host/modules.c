@@ -1,4 +1,4 @@
-#include "client/host/life/modules.h"
+#include "client/host/modules.h"
 
 #include <pthread.h>
 #include <stdlib.h>

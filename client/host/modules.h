@@ -1,6 +1,6 @@
 /* Tells listeners that a module with actor types was loaded or unloaded. */
-#ifndef QVT_CLIENT_HOST_LIFE_MODULES_H
-#define QVT_CLIENT_HOST_LIFE_MODULES_H
+#ifndef QVT_CLIENT_HOST_MODULES_H
+#define QVT_CLIENT_HOST_MODULES_H
 
 #include "base/buf.h"
 #include "base/list.h"
