@@ -1,6 +1,6 @@
 qvt_require(gnutls nanopb uv zlib)
 
-file(GLOB_RECURSE client_sources CONFIGURE_DEPENDS core/*.c codec/*.c cache/*.c local/*.c host/*.c)
+file(GLOB_RECURSE client_sources CONFIGURE_DEPENDS client_new.c core/*.c codec/*.c cache/*.c local/*.c host/*.c)
 qvt_library(qvt_client
     SOURCES ${client_sources}
     INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/include"

@@ -1,17 +1,159 @@
-#include "client/core/link.h"
+/* The transport to the trackers of a cluster: calls and streams over one gRPC channel, with the client's TLS and token.
+ *
+ * The channel connects by itself, and again after each failure. A call waits for the connection until its deadline, unless it
+ * is to fail fast. A stream waits without a limit. If an endpoint is silent, refuses, or is cut from its store, the callers ask
+ * this file to leave it. The channel then goes to the next endpoint, and the watches go along. */
+#include "client/core/channel.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
-#include "base/entropy.h"
-#include "base/environment.h"
-#include "base/trim.h"
 #include "client/core/client.h"
-#include "client/local/cluster.h"
+#include "client/core/tracker_error.h"
+#include "client/core/watch.h"
 
 #define RECONNECT_FIRST_MS 1000
+
+/* If a call gets no answer for so long, the client leaves the endpoint; if there is only one, its connection. Both are a
+ * little less than usual timeouts, because some time passes before a call is sent. */
+#define PATIENCE_MS 900
+#define LONG_PATIENCE_MS 4500
+
+/* The time between two moves away from a cut tracker, after a first quick round through all trackers. */
+#define HOP_US INT64_C(3000000)
+
+/* --- unary calls --- */
+
+static void on_answer(qvt_rpc_client_call *call, qvt_slice message, void *data)
+{
+    (void)call;
+    unary_decode(data, message);
+}
+
+/* If a call waited for a connection until its deadline, its error says why there was none. */
+static void explain_deadline(const struct unary *unary, qvt_error *error)
+{
+    if (error->status != QVT_DEADLINE_EXCEEDED || link_is_connected(unary->link)) {
+        return;
+    }
+    const qvt_rpc_channel *channel = unary->link->channel;
+    const char *failure = qvt_rpc_channel_failure(channel);
+    qvt_error_set(error, QVT_DEADLINE_EXCEEDED, NULL, "no connection to the tracker in time%s%s",
+                  failure[0] == '\0' ? "; tried last: " : ": ",
+                  failure[0] == '\0' ? qvt_rpc_channel_endpoint(channel) : failure);
+}
+
+static void on_call_end(qvt_rpc_client_call *call, const qvt_rpc_result *result, void *data)
+{
+    struct unary *unary = data;
+    (void)call;
+    qvt_error error = unary->error;
+    if (result->error->status != QVT_OK) {
+        tracker_error_keep(&error, result->error);
+        explain_deadline(unary, &error);
+    }
+    /* Passed as a copy, because on_done may free or restart what the unary is embedded in. */
+    unary->on_done(unary, &error);
+}
+
+static void start_call(struct unary *unary, const qvt_rpc_method *method, qvt_slice request, uint32_t timeout_ms,
+                       bool fail_fast)
+{
+    static const qvt_rpc_client_callbacks callbacks = {.on_message = on_answer, .on_end = on_call_end};
+    const struct link *link = unary->link;
+    qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
+    options.metadata = headers_for_call(link->headers, &unary->trace);
+    options.timeout_ms = timeout_ms;
+    options.wait_for_ready = !fail_fast;
+    qvt_status status =
+        qvt_rpc_client_call_unary(&unary->call, link->channel, method, request, &options, &callbacks, unary);
+    if (status != QVT_OK) {
+        qvt_error error;
+        qvt_error_set(&error, status, NULL, "%s was not sent: %s", method->name, qvt_status_text(status));
+        unary->on_done(unary, &error);
+    }
+}
+
+/* --- streams --- */
+
+/* Lives until the runtime has ended the call, which may be after the stream was dropped. */
+struct stream_call {
+    struct stream *stream; /* NULL: dropped */
+    qvt_rpc_client_call *rpc;
+};
+
+static void on_message(qvt_rpc_client_call *rpc, qvt_slice message, void *data)
+{
+    struct stream_call *call = data;
+    (void)rpc;
+    if (call->stream != NULL) {
+        call->stream->on_message(call->stream, message);
+    }
+}
+
+static void on_stream_end(qvt_rpc_client_call *rpc, const qvt_rpc_result *result, void *data)
+{
+    struct stream_call *call = data;
+    struct stream *stream = call->stream;
+    (void)rpc;
+    free(call);
+    if (stream != NULL) {
+        stream_end(stream, result->error);
+    }
+}
+
+static qvt_status open_stream(struct stream *stream, const qvt_rpc_method *method)
+{
+    static const qvt_rpc_client_callbacks callbacks = {.on_message = on_message, .on_end = on_stream_end};
+    qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
+    struct stream_call *call = calloc(1, sizeof *call);
+    if (call == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    options.wait_for_ready = true;
+    options.metadata = headers_for_call(stream->link->headers, NULL);
+    qvt_status status =
+        qvt_rpc_client_call_start(&call->rpc, stream->link->channel, method, &options, &callbacks, call);
+    if (status != QVT_OK) {
+        free(call);
+        return status;
+    }
+    call->stream = stream;
+    stream->call = call;
+    return QVT_OK;
+}
+
+static qvt_status send_message(void *data, qvt_slice message)
+{
+    const struct stream_call *call = data;
+    qvt_status status = qvt_rpc_client_call_send(call->rpc, message);
+    /* If the call is over, on_stream_end reports that. */
+    return status == QVT_CANCELLED ? QVT_OK : status;
+}
+
+static void drop_stream(void *data)
+{
+    struct stream_call *call = data;
+    call->stream = NULL;
+    qvt_rpc_client_call_cancel(call->rpc);
+}
+
+/* --- opening and closing --- */
+
+static void close_channel(struct link *link, void (*on_closed)(void *data), void *data)
+{
+    qvt_rpc_channel_close(link->channel, on_closed, data);
+}
+
+static const struct transport transport = {
+    .call = start_call,
+    .open = open_stream,
+    .send = send_message,
+    .drop = drop_stream,
+    .close = close_channel,
+};
 
 static void forward_log(void *data, qvt_rpc_log_level level, qvt_slice line)
 {
@@ -53,8 +195,8 @@ static qvt_status read_tls(qvt_rpc_tls **out, const qvt_client_options *options,
     return is_wanted ? qvt_rpc_tls_new_client(out, &tls, error) : QVT_OK;
 }
 
-static qvt_status open_channel(qvt_client *client, const char *const *endpoints, size_t count,
-                               const struct environment *environment, qvt_error *error)
+qvt_status channel_open(qvt_client *client, const char *const *endpoints, size_t count,
+                        const struct environment *environment, qvt_error *error)
 {
     const qvt_client_options *options = &client->options;
     qvt_rpc_runtime_options runtime = QVT_RPC_RUNTIME_OPTIONS_INIT;
@@ -79,59 +221,52 @@ static qvt_status open_channel(qvt_client *client, const char *const *endpoints,
         status = qvt_rpc_channel_new(&client->link.channel, client->runtime, endpoints, count, &channel, error);
     }
     qvt_rpc_tls_unref(channel.tls);
-    client->link.has_many_trackers = status == QVT_OK && (count > 1 || strncmp(endpoints[0], "dns:", 4) == 0);
-    return status;
-}
-
-/* Silos with the same list spread over its trackers. */
-static void shuffle(const char **endpoints, size_t count)
-{
-    for (size_t i = count; i > 1; i--) {
-        size_t other = (size_t)(entropy_u64(entropy_system()) % i);
-        const char *last = endpoints[i - 1];
-        endpoints[i - 1] = endpoints[other];
-        endpoints[other] = last;
-    }
-}
-
-/* The options name no endpoint. */
-static qvt_status open_by_environment(qvt_client *client, const struct environment *environment, qvt_error *error)
-{
-    const char *cluster = client->cluster[0] != '\0' ? client->cluster : "default";
-    char *text = environment->endpoints; /* cut in place */
-    size_t most = text == NULL ? 1 : strlen(text) / 2 + 1;
-    const char **endpoints = malloc(most * sizeof *endpoints);
-    qvt_status status = QVT_NO_MEMORY;
-    if (endpoints != NULL) {
-        size_t count = text == NULL ? 0 : trim_list(text, endpoints, most);
-        client->options.endpoint_count = count;
-        log_misspelt_variables(client);
-        shuffle(endpoints, count);
-        status = count > 0                               ? open_channel(client, endpoints, count, environment, error)
-                 : client->options.without_local_tracker ? qvt_error_field(error, "endpoints",
-                                                                           "no tracker is named: set QVT_ENDPOINTS to "
-                                                                           "HOST:PORT")
-                                                         : local_cluster_open(&client->link.local, cluster);
-    }
-    free(endpoints);
-    return status == QVT_NO_MEMORY ? qvt_error_set(error, status, NULL, "no memory for a client") : status;
-}
-
-qvt_status link_open(qvt_client *client, qvt_error *error)
-{
-    const qvt_client_options *options = &client->options;
-    struct environment environment = {.tls = false};
-    qvt_status status = QVT_OK;
+    QVT_TRY(status);
+    client->link.transport = &transport;
     client->link.headers = &client->headers;
-    client->link.loop = &client->loop;
-    if (options->endpoint_count > 0 && options->endpoints != NULL) {
-        /* The variables may be meant for another tracker. */
-        status = open_channel(client, options->endpoints, options->endpoint_count, &environment, error);
-    } else {
-        QVT_TRY(environment_read(&environment, error));
-        status = open_by_environment(client, &environment, error);
-        environment_free(&environment);
+    client->link.has_many_trackers = count > 1 || strncmp(endpoints[0], "dns:", 4) == 0;
+    return QVT_OK;
+}
+
+/* --- leaving an endpoint --- */
+
+void client_leave_endpoint(qvt_client *client)
+{
+    if (client->link.channel == NULL) {
+        return;
     }
-    client->options.token = NULL;
-    return status;
+    qvt_rpc_channel_state state = qvt_rpc_channel_get_state(client->link.channel);
+    bool is_trying = state == QVT_RPC_CHANNEL_CONNECTING && client->options.endpoint_count > 1;
+    if (state == QVT_RPC_CHANNEL_READY || is_trying) {
+        qvt_rpc_channel_try_next(client->link.channel);
+        watch_restart_all(client);
+    }
+}
+
+void client_leave_cut_tracker(qvt_client *client)
+{
+    const int64_t now_us = monotonic_us();
+    /* A name with many addresses is one endpoint, and chance picks the address. So the round has two more moves. */
+    const int64_t round_us = ((int64_t)client->options.endpoint_count + 1) * HOP_US;
+    if (!client->link.has_many_trackers || client->is_leaving || client->hops_until_us > now_us + round_us) {
+        return;
+    }
+    client->hops_until_us = (client->hops_until_us > now_us ? client->hops_until_us : now_us) + HOP_US;
+    client_leave_endpoint(client);
+    lease_follow_channel(&client->registration.lease);
+}
+
+void client_connect(qvt_client *client)
+{
+    if (link_is_failing(&client->link)) {
+        qvt_rpc_channel_connect(client->link.channel);
+    }
+}
+
+void client_blame_endpoint(qvt_client *client, uint32_t timeout_ms, unsigned moves)
+{
+    uint32_t patience_ms = client->options.endpoint_count > 1 ? PATIENCE_MS : LONG_PATIENCE_MS;
+    if (timeout_ms >= patience_ms && moves == client->channel_moves) {
+        client_leave_endpoint(client);
+    }
 }

@@ -4,24 +4,15 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "client/local/cluster.h"
 #include "client/core/options.h"
 #include "client/cache/pursuit.h"
 #include "client/core/watch.h"
 #include "rules/validate.h"
 
-/* If a call gets no answer for so long, the client leaves the endpoint; if there is only one, its connection. Both are a
- * little less than usual timeouts, because some time passes before a call is sent. */
-#define PATIENCE_MS 900
-#define LONG_PATIENCE_MS 4500
-
-/* The time between two moves away from a cut tracker, after a first quick round through all trackers. */
-#define HOP_US INT64_C(3000000)
-
 static void on_begin(struct job *job)
 {
     qvt_client *client = LIST_ENTRY(job, struct qvt_client, beginning);
-    if (client->link.local != NULL) {
+    if (link_is_local(&client->link)) {
         log_local_tracker(client);
     }
     cache_start(&client->cache);
@@ -39,14 +30,14 @@ static qvt_status want_types(qvt_client *client, qvt_error *error)
         }
     }
     client->beginning.run = on_begin;
-    if (options->cached_type_count > 0 || client->link.local != NULL) {
+    if (options->cached_type_count > 0 || link_is_local(&client->link)) {
         loop_post(&client->loop, &client->beginning);
     }
     return QVT_OK;
 }
 
 /* The last step of the loop: nothing of ours is left on it afterwards. */
-static void on_channel_closed(void *data)
+static void on_link_closed(void *data)
 {
     qvt_client *client = data;
     registration_close(&client->registration);
@@ -56,13 +47,10 @@ static void on_channel_closed(void *data)
 
 static void leave(qvt_client *client)
 {
-    if (client->link.channel != NULL) {
-        qvt_rpc_channel_close(client->link.channel, on_channel_closed, client);
+    if (client->link.transport != NULL) {
+        client->link.transport->close(&client->link, on_link_closed, client);
     } else {
-        if (client->link.local != NULL) {
-            local_cluster_close(client->link.local);
-        }
-        on_channel_closed(client);
+        on_link_closed(client);
     }
 }
 
@@ -98,7 +86,7 @@ static qvt_status check_options(const qvt_client_options *options, qvt_error *er
     return QVT_OK;
 }
 
-static qvt_status make(qvt_client **out, const qvt_client_options *given, qvt_error *error)
+qvt_status client_new(qvt_client **out, const qvt_client_options *given, link_opener *open_link, qvt_error *error)
 {
     qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
     QVT_TRY(options_read(&options, sizeof options, given, "qvt_client_options", error));
@@ -121,7 +109,9 @@ static qvt_status make(qvt_client **out, const qvt_client_options *given, qvt_er
     facts_init(&client->facts);
     registration_init(&client->registration, client);
     cache_init(&client->cache, client, !options.without_cache);
-    status = link_open(client, error);
+    client->link.loop = &client->loop;
+    status = open_link(client, error);
+    client->options.token = NULL;
     if (status == QVT_OK) {
         status = want_types(client, error);
     }
@@ -138,14 +128,6 @@ static qvt_status make(qvt_client **out, const qvt_client_options *given, qvt_er
     }
     *out = client;
     return QVT_OK;
-}
-
-qvt_status qvt_client_new(qvt_client **out, const qvt_client_options *options, qvt_error *error)
-{
-    if (error != NULL) {
-        qvt_error_clear(error);
-    }
-    return make(out, options, error);
 }
 
 /* If the tracker did not get the farewell, the lease ends by itself. The answer may say that another process took the silo
@@ -226,7 +208,7 @@ void client_free_within(qvt_client *client, uint32_t farewell_ms)
 
 bool qvt_client_is_local(const qvt_client *client)
 {
-    return client->link.local != NULL;
+    return link_is_local(&client->link);
 }
 
 void qvt_client_last_error(const qvt_client *client, qvt_error *out)
@@ -248,46 +230,5 @@ void client_note_error(qvt_client *client, const qvt_error *error)
 {
     if (error->status != QVT_OK && !client_is_foreign(client)) {
         facts_set_error(&client->facts, error);
-    }
-}
-
-void client_leave_endpoint(qvt_client *client)
-{
-    if (client->link.channel == NULL) {
-        return;
-    }
-    qvt_rpc_channel_state state = qvt_rpc_channel_get_state(client->link.channel);
-    bool is_trying = state == QVT_RPC_CHANNEL_CONNECTING && client->options.endpoint_count > 1;
-    if (state == QVT_RPC_CHANNEL_READY || is_trying) {
-        qvt_rpc_channel_try_next(client->link.channel);
-        watch_restart_all(client);
-    }
-}
-
-void client_leave_cut_tracker(qvt_client *client)
-{
-    const int64_t now_us = monotonic_us();
-    /* A name with many addresses is one endpoint, and chance picks the address. So the round has two more moves. */
-    const int64_t round_us = ((int64_t)client->options.endpoint_count + 1) * HOP_US;
-    if (!client->link.has_many_trackers || client->is_leaving || client->hops_until_us > now_us + round_us) {
-        return;
-    }
-    client->hops_until_us = (client->hops_until_us > now_us ? client->hops_until_us : now_us) + HOP_US;
-    client_leave_endpoint(client);
-    lease_follow_channel(&client->registration.lease);
-}
-
-void client_connect(qvt_client *client)
-{
-    if (link_is_failing(&client->link)) {
-        qvt_rpc_channel_connect(client->link.channel);
-    }
-}
-
-void client_blame_endpoint(qvt_client *client, uint32_t timeout_ms, unsigned moves)
-{
-    uint32_t patience_ms = client->options.endpoint_count > 1 ? PATIENCE_MS : LONG_PATIENCE_MS;
-    if (timeout_ms >= patience_ms && moves == client->channel_moves) {
-        client_leave_endpoint(client);
     }
 }

@@ -60,6 +60,13 @@ static inline bool client_is_foreign(const qvt_client *client)
     return client->forks != fork_count();
 }
 
+/* Opens client->link by client->options, before the loop's thread runs. */
+typedef qvt_status link_opener(qvt_client *client, qvt_error *error);
+
+/* As qvt_client_new. */
+QVT_MUST_CHECK qvt_status client_new(qvt_client **out, const qvt_client_options *options, link_opener *open_link,
+                                     qvt_error *error);
+
 /* As qvt_client_free, but unregisters the silo in that time or not at all. */
 void client_free_within(qvt_client *client, uint32_t farewell_ms);
 

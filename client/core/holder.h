@@ -7,7 +7,7 @@
 
 #include "qvt/client.h"
 #include "client/codec/silo_messages.h"
-#include "client/core/unary.h"
+#include "client/core/link.h"
 
 /* Asks the tracker and waits for the answer, at most timeout_ms. *out says who holds the id; if lives is false, nobody
  * does. Any thread but the client's. UNAVAILABLE, DEADLINE_EXCEEDED, PERMISSION_DENIED and others of the tracker. */

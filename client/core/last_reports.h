@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#include "client/core/unary.h"
+#include "client/core/link.h"
 
 struct registration;
 

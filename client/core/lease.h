@@ -19,7 +19,7 @@
 #include "qvt/client.h"
 #include "qvt/error.h"
 #include "qvt/record.h"
-#include "client/core/stream.h"
+#include "client/core/link.h"
 
 struct registration;
 

@@ -1,4 +1,5 @@
-/* Where a client's calls go: over a channel to the trackers of the cluster, or to the local tracker. */
+/* The client's calls to its tracker. A transport carries them: a gRPC channel to the trackers of the cluster (channel.c), or
+ * the tracker in this process (local/transport.c). client/client_new.c chooses one. Loop thread. */
 #ifndef QVT_CLIENT_CORE_LINK_H
 #define QVT_CLIENT_CORE_LINK_H
 
@@ -12,19 +13,36 @@
 /* A method of the tracker by its name: METHOD(HEARTBEAT). */
 #define METHOD(name) (&quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_##name])
 
-/* One of the first two is set, or none while the client is made or unmade. */
-struct link {
-    qvt_rpc_channel *channel;
-    struct local_cluster *local;
-    struct headers *headers; /* of calls over the channel */
-    struct loop *loop;       /* where answers arrive */
-    bool has_many_trackers;  /* there are several endpoints, or a name that stands for several trackers */
+struct link;
+struct stream;
+struct unary;
+
+/* The functions behind unary_start, stream_open, stream_send and stream_drop, with the same rules. */
+struct transport {
+    bool is_local; /* the tracker is in this process */
+    void (*call)(struct unary *unary, const qvt_rpc_method *method, qvt_slice request, uint32_t timeout_ms,
+                 bool fail_fast);
+    /* Sets stream->call. Calls back only later: stream->on_message, and at last stream_end. */
+    qvt_status (*open)(struct stream *stream, const qvt_rpc_method *method);
+    qvt_status (*send)(void *call, qvt_slice message);
+    void (*drop)(void *call);
+    /* Ends the link. Calls on_closed when it has nothing left on the loop, possibly before it returns. */
+    void (*close)(struct link *link, void (*on_closed)(void *data), void *data);
 };
 
-/* Opens the client's link by its options: to the endpoints in them, else to those in QVT_ENDPOINTS, else to the local
- * tracker. If the endpoints come from the environment, so does what the options leave out of TLS and the token. Forgets
- * the token. Before the loop's thread runs. */
-QVT_MUST_CHECK qvt_status link_open(qvt_client *client, qvt_error *error);
+struct link {
+    const struct transport *transport; /* NULL: it is not open yet */
+    struct loop *loop;                 /* where answers arrive */
+    void *tracker;                     /* of a local transport, which alone knows its type */
+    qvt_rpc_channel *channel;          /* NULL with a local transport */
+    struct headers *headers;           /* of calls over the channel */
+    bool has_many_trackers;            /* there are several endpoints, or a name that stands for several trackers */
+};
+
+static inline bool link_is_local(const struct link *link)
+{
+    return link->transport->is_local;
+}
 
 /* Whether there is a connection, that is, one that could be left for a better one. */
 static inline bool link_is_connected(const struct link *link)
@@ -37,5 +55,58 @@ static inline bool link_is_failing(const struct link *link)
 {
     return link->channel != NULL && qvt_rpc_channel_get_state(link->channel) == QVT_RPC_CHANNEL_TRANSIENT_FAILURE;
 }
+
+/* --- unary calls --- */
+
+/* One call whose answer is decoded while it is borrowed. Embedded in what waits for it.
+ * It may be started again once on_done was called. */
+struct unary {
+    /* Set by the owner before unary_start. */
+    qvt_status (*decode)(struct unary *unary, qvt_slice answer, qvt_error *error);
+    /* Exactly once per start, last, possibly before unary_start returns; error->status OK when the answer was decoded. */
+    void (*on_done)(struct unary *unary, const qvt_error *error);
+    struct trace trace; /* all zero: none */
+
+    const struct link *link;
+    qvt_rpc_client_call *call; /* under way; the local tracker answers at once */
+    qvt_error error;           /* of decode, or of the local tracker */
+};
+
+/* Calls the method with the encoded request, copied. timeout_ms > 0. fail_fast: not waiting for a connection. */
+void unary_start(struct unary *unary, const struct link *link, const qvt_rpc_method *method, qvt_slice request,
+                 uint32_t timeout_ms, bool fail_fast);
+
+/* For transports: passes the answer to unary->decode. An error goes to unary->error. */
+void unary_decode(struct unary *unary, qvt_slice answer);
+
+/* --- streams --- */
+
+/* A long bidirectional call that its owner may drop and open again at any time. Embedded in its owner; starts zeroed. */
+struct stream {
+    /* Set by the owner before stream_open. The message is borrowed. Both may drop the stream and open it again. */
+    void (*on_message)(struct stream *stream, qvt_slice message);
+    /* The stream has ended, but not by stream_drop. error->status is OK if the tracker ended it. */
+    void (*on_end)(struct stream *stream, const qvt_error *error);
+
+    const struct link *link;
+    void *call; /* the transport's; NULL: not open */
+};
+
+/* Begins the call; it waits for a connection and has no deadline. NO_MEMORY: not open. */
+QVT_MUST_CHECK qvt_status stream_open(struct stream *stream, const struct link *link, const qvt_rpc_method *method);
+
+/* Queues a message on the open stream, copied. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status stream_send(struct stream *stream, qvt_slice message);
+
+/* Ends the call without any callback. Does nothing if the stream is not open. */
+void stream_drop(struct stream *stream);
+
+static inline bool stream_is_open(const struct stream *stream)
+{
+    return stream->call != NULL;
+}
+
+/* For transports: the tracker or the connection has ended the stream. */
+void stream_end(struct stream *stream, const qvt_error *error);
 
 #endif

@@ -107,7 +107,7 @@ void log_local_tracker(qvt_client *client)
 void log_registered(qvt_client *client, const char *silo_id)
 {
     const struct log log = log_of(client);
-    const bool is_local = client->link.local != NULL;
+    const bool is_local = link_is_local(&client->link);
     log_forget(client);
     if (!is_local || client->options.on_log != NULL) {
         log_write(&log, LOG_INFO, "silo registered", log_text("silo_id", silo_id),

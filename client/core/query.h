@@ -5,7 +5,7 @@
 #include "base/buf.h"
 #include "client/core/call.h"
 #include "client/core/client.h"
-#include "client/core/unary.h"
+#include "client/core/link.h"
 
 /* Embedded in what knows the question and its answer, on the heap. */
 struct query {

@@ -20,7 +20,7 @@
 #include "client/core/lease.h"
 #include "client/codec/silo_copy.h"
 #include "client/codec/silo_messages.h"
-#include "client/core/unary.h"
+#include "client/core/link.h"
 #include "client/core/write_queue.h"
 
 /* Invariants: silo is NULL exactly in UNREGISTERED; at most one write is under way. */

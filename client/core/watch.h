@@ -16,7 +16,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "client/core/loop.h"
-#include "client/core/stream.h"
+#include "client/core/link.h"
 #include "client/codec/rollout_state.h"
 
 /* Gets what a record or a change says of an actor type, before the callback for that record or change. */

@@ -1,3 +1,6 @@
+/* Carries a client's calls to the local tracker, on the loop thread. A unary call is answered at once. A stream delivers its
+ * messages from a job of the loop, one at a time, so no callback runs inside the function that sent the request. If the tracker
+ * refuses a request, or if memory is out, the stream ends with that error. */
 #include "client/local/transport.h"
 
 #include <stdlib.h>
@@ -14,10 +17,9 @@
 struct local_stream {
     const struct link *link;
     const qvt_rpc_method *method;
-    const qvt_rpc_client_callbacks *callbacks;
-    void *data;
-    struct job speaking;
-    bool is_speaking;          /* the job waits; under the lock of cluster.h */
+    struct stream *owner;
+    struct job delivery;
+    bool is_delivering;        /* the job waits; under the lock of cluster.h */
     struct local_watch *watch; /* NULL: none yet, or the stream has heartbeats */
     struct local_listener listener;
     uv_timer_t tick;   /* runs while there is a watch; when it has closed, the stream is freed */
@@ -26,17 +28,17 @@ struct local_stream {
 };
 
 /* With the lock held. The job runs before the timer has closed, because the loop empties its inbox first. */
-static void speak_soon(struct local_stream *stream)
+static void deliver_soon(struct local_stream *stream)
 {
-    if (!stream->is_speaking) {
-        stream->is_speaking = true;
-        loop_post(stream->link->loop, &stream->speaking);
+    if (!stream->is_delivering) {
+        stream->is_delivering = true;
+        loop_post(stream->link->loop, &stream->delivery);
     }
 }
 
 static void on_change(struct local_listener *listener)
 {
-    speak_soon(LIST_ENTRY(listener, struct local_stream, listener));
+    deliver_soon(LIST_ENTRY(listener, struct local_stream, listener));
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -44,7 +46,7 @@ static void on_tick(uv_timer_t *timer)
     struct local_stream *stream = timer->data;
     local_lock();
     local_watch_tick(stream->watch);
-    speak_soon(stream);
+    deliver_soon(stream);
     local_unlock();
 }
 
@@ -54,60 +56,74 @@ static struct buf take_message(struct local_stream *stream)
     struct buf message = stream->answer;
     stream->answer = (struct buf)BUF_INIT;
     local_lock();
-    stream->is_speaking = false;
+    stream->is_delivering = false;
     if (stream->watch != NULL && local_watch_next(stream->watch, &message) != QVT_OK) {
         buf_clear(&message);
         qvt_error_set(&stream->end, QVT_UNAVAILABLE, NULL, "no memory for a message");
     }
     if (message.len > 0) {
-        speak_soon(stream);
+        deliver_soon(stream);
     }
     local_unlock();
     return message;
 }
 
-/* Delivers one message, or the end. The callbacks may drop the stream. */
-static void on_speaking(struct job *job)
+static void on_tick_closed(uv_handle_t *timer)
 {
-    struct local_stream *stream = LIST_ENTRY(job, struct local_stream, speaking);
+    free(timer->data);
+}
+
+static void drop_stream(void *call)
+{
+    struct local_stream *stream = call;
+    local_lock();
+    list_remove(&stream->listener.node);
+    local_watch_free(stream->watch);
+    local_unlock();
+    buf_deinit(&stream->answer);
+    uv_close((uv_handle_t *)&stream->tick, on_tick_closed);
+}
+
+/* Delivers one message, or the end. The callbacks may drop the stream. */
+static void on_delivery(struct job *job)
+{
+    struct local_stream *stream = LIST_ENTRY(job, struct local_stream, delivery);
     if (uv_is_closing((uv_handle_t *)&stream->tick)) {
         return;
     }
     struct buf message = take_message(stream);
     if (message.len > 0) {
-        stream->callbacks->on_message(NULL, buf_slice(&message), stream->data);
+        stream->owner->on_message(stream->owner, buf_slice(&message));
     } else if (stream->end.status != QVT_OK) {
-        local_stream_drop(stream);
-        stream->callbacks->on_end(NULL, &(qvt_rpc_result){.error = &stream->end}, stream->data);
+        drop_stream(stream);
+        stream_end(stream->owner, &stream->end);
     }
     buf_deinit(&message);
 }
 
-qvt_status local_stream_open(struct local_stream **out, const struct link *link, const qvt_rpc_method *method,
-                             const qvt_rpc_client_callbacks *callbacks, void *data)
+static qvt_status open_stream(struct stream *owner, const qvt_rpc_method *method)
 {
     struct local_stream *stream = malloc(sizeof *stream);
     if (stream == NULL) {
         return QVT_NO_MEMORY;
     }
     *stream = (struct local_stream){
-        .link = link,
+        .link = owner->link,
         .method = method,
-        .callbacks = callbacks,
-        .data = data,
-        .speaking.run = on_speaking,
+        .owner = owner,
+        .delivery.run = on_delivery,
         .listener.on_change = on_change,
     };
     list_init(&stream->listener.node);
-    QVT_ASSERT(uv_timer_init(&link->loop->uv, &stream->tick) == 0);
+    QVT_ASSERT(uv_timer_init(&owner->link->loop->uv, &stream->tick) == 0);
     stream->tick.data = stream;
-    *out = stream;
+    owner->call = stream;
     return QVT_OK;
 }
 
 static void begin_watch(struct local_stream *stream, qvt_slice request)
 {
-    struct local_cluster *cluster = stream->link->local;
+    struct local_cluster *cluster = local_cluster_of(stream->link);
     if (validate_cluster(qvt_slice_text(cluster->name), "cluster", &stream->end) != QVT_OK) {
         return;
     }
@@ -119,31 +135,54 @@ static void begin_watch(struct local_stream *stream, qvt_slice request)
     local_unlock();
 }
 
-/* After its first request, a watch sends acknowledgements and counts, for which there is no use here. */
-void local_stream_send(struct local_stream *stream, qvt_slice request)
+/* After its first request, a watch sends acknowledgements and counts; the local tracker ignores them. */
+static qvt_status send_request(void *call, qvt_slice request)
 {
+    struct local_stream *stream = call;
     if (stream->end.status == QVT_OK && stream->method != METHOD(WATCH)) {
         buf_clear(&stream->answer);
-        (void)!local_call(stream->link->local, stream->method, request, &stream->answer, &stream->end);
+        (void)!local_call(local_cluster_of(stream->link), stream->method, request, &stream->answer, &stream->end);
     } else if (stream->end.status == QVT_OK && stream->watch == NULL) {
         begin_watch(stream, request);
     }
     local_lock();
-    speak_soon(stream);
+    deliver_soon(stream);
     local_unlock();
+    return QVT_OK;
 }
 
-static void on_closed(uv_handle_t *timer)
+static void answer_call(struct unary *unary, const qvt_rpc_method *method, qvt_slice request, uint32_t timeout_ms,
+                        bool fail_fast)
 {
-    free(timer->data);
+    struct buf answer = BUF_INIT;
+    (void)timeout_ms, (void)fail_fast;
+    if (local_call(local_cluster_of(unary->link), method, request, &answer, &unary->error) == QVT_OK) {
+        unary_decode(unary, buf_slice(&answer));
+    }
+    buf_deinit(&answer);
+    qvt_error error = unary->error;
+    unary->on_done(unary, &error);
 }
 
-void local_stream_drop(struct local_stream *stream)
+static void close_link(struct link *link, void (*on_closed)(void *data), void *data)
 {
-    local_lock();
-    list_remove(&stream->listener.node);
-    local_watch_free(stream->watch);
-    local_unlock();
-    buf_deinit(&stream->answer);
-    uv_close((uv_handle_t *)&stream->tick, on_closed);
+    local_cluster_close(local_cluster_of(link));
+    on_closed(data);
+}
+
+qvt_status local_transport_open(struct link *link, const char *cluster)
+{
+    static const struct transport transport = {
+        .is_local = true,
+        .call = answer_call,
+        .open = open_stream,
+        .send = send_request,
+        .drop = drop_stream,
+        .close = close_link,
+    };
+    struct local_cluster *opened;
+    QVT_TRY(local_cluster_open(&opened, cluster));
+    link->transport = &transport;
+    link->tracker = opened;
+    return QVT_OK;
 }

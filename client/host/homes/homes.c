@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "client/core/call.h"
 #include "client/local/homes.h"
+#include "client/local/transport.h"
 
 static void on_timer(uv_timer_t *timer)
 {
@@ -66,8 +67,8 @@ static void on_open(struct job *job)
     homes->open = 2;
     homes->hooks = homes_hooks;
     client->homes = &homes->hooks;
-    if (client->link.local != NULL) {
-        (void)!local_homes_take(client->link.local, &homes->options, &error);
+    if (local_cluster_of(&client->link) != NULL) {
+        (void)!local_homes_take(local_cluster_of(&client->link), &homes->options, &error);
     } else if (identity_new(&homes->identity, &error) == QVT_OK) {
         (void)!chunks_listen(homes, opening->silo_address, &error);
     }
@@ -143,8 +144,8 @@ static void on_stop(struct job *job)
     homes->watch = NULL;
     peers_unlist(homes);
     peers_sweep(homes);
-    if (homes->client->link.local != NULL) {
-        local_homes_give(homes->client->link.local, &homes->options);
+    if (local_cluster_of(&homes->client->link) != NULL) {
+        local_homes_give(local_cluster_of(&homes->client->link), &homes->options);
     }
     if (homes->server != NULL) {
         qvt_rpc_server_shutdown(homes->server, 0, homes_on_closed, homes);

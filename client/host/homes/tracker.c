@@ -5,6 +5,7 @@
 #include "client/codec/encode.h"
 #include "client/host/homes/homes.h"
 #include "client/local/homes.h"
+#include "client/local/transport.h"
 #include "client/core/watch.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 
@@ -142,7 +143,7 @@ static qvt_status add_to_registration(struct hooks *hooks, struct silo_homes *ou
 static qvt_status on_registered(struct hooks *hooks, const struct silo_grant *grant, int64_t sent_us, qvt_error *error)
 {
     struct homes *homes = homes_of(hooks);
-    struct local_cluster *local = homes->client->link.local;
+    struct local_cluster *local = local_cluster_of(&homes->client->link);
     const int64_t until_us = local != NULL ? INT64_MAX : sent_us + (int64_t)grant->lease_ttl_ms * 1000;
     if (local == NULL && !grant->has_homes) {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, "TRACKER_WITHOUT_HOMES",
