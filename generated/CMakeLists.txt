@@ -33,6 +33,11 @@ qvt_library(qvt_messages_nanopb GENERATED
     INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/nanopb" "${CMAKE_CURRENT_SOURCE_DIR}/qvt"
     LINK dep::nanopb)
 
+# The encoder of the silos' records.
+qvt_library(qvt_silo_encoder GENERATED
+    SOURCES qvt/quark/version/v1/silo.encode.c
+    LINK qvt_base qvt_messages)
+
 # The protoc plugin protocol, for protoc-gen-qvt.
 qvt_library(qvt_messages_plugin GENERATED
     SOURCES

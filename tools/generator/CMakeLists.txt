@@ -7,6 +7,7 @@ qvt_library(qvt_generator
         emit_client.c
         emit_contract.c
         emit_descriptor.c
+        emit_encode.c
         emit_fields.c
         emit_json.c
         emit_methods.c

@@ -18,6 +18,7 @@ struct emit {
     struct emit_file *files; /* EMIT_FILES_MAX of them */
     size_t file_count;
     unsigned kinds;        /* bits of the table in generate.c */
+    const char *encode;    /* the full name of the message to write an encoder for; NULL: none */
     const char *openapi;   /* where to write it; NULL: not */
     const char *reference; /* where to write it; NULL: not */
 };
@@ -50,10 +51,12 @@ void emit_contract(struct emit *emit, const struct model_file *file);
 void emit_fields(struct emit *emit, const struct model_file *file);
 void emit_json(struct emit *emit, const struct model_file *file);
 void emit_routes(struct emit *emit, const struct model_file *file);
+void emit_encode(struct emit *emit);
 void emit_openapi(struct emit *emit);
 void emit_reference(struct emit *emit);
 
-/* Reports through model_error what emit_fields cannot write. */
+/* These report what emit_fields and emit_encode cannot write, and count it in model.error_count. */
 void emit_check_fields(struct model *model);
+void emit_check_encode(struct model *model, const char *full_name);
 
 #endif

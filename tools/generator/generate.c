@@ -59,6 +59,8 @@ static bool read_parameters(struct emit *emit, const char *text)
             if (!read_kinds(emit, word + 5)) {
                 return false;
             }
+        } else if (strncmp(word, "encode=", 7) == 0) {
+            emit->encode = word + 7;
         } else if (strncmp(word, "openapi=", 8) == 0) {
             emit->openapi = word + 8;
         } else if (strncmp(word, "reference=", 10) == 0) {
@@ -66,7 +68,7 @@ static bool read_parameters(struct emit *emit, const char *text)
         } else {
             fprintf(stderr,
                     "protoc-gen-qvt: unknown option \"%s\"; known: emit=KIND+KIND, openapi=FILE, "
-                    "reference=FILE\n",
+                    "reference=FILE, encode=MESSAGE\n",
                     word);
             return false;
         }
@@ -84,6 +86,7 @@ static void run_emitters(struct emit *emit)
             }
         }
     }
+    emit_encode(emit);
     emit_openapi(emit);
     emit_reference(emit);
 }
@@ -118,6 +121,9 @@ static bool run(struct emit *emit, struct model *model, const Google__Protobuf__
     model_build(model, emit->arena, request);
     if ((emit->kinds & FIELDS) != 0) {
         emit_check_fields(model);
+    }
+    if (emit->encode != NULL) {
+        emit_check_encode(model, emit->encode);
     }
     if (model->error_count > 0) {
         return false;

@@ -50,7 +50,7 @@ protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_ou
 protoc -I. --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" --qvt_opt=emit=methods quark/peer/v1/silo_peer.proto
 
 # shellcheck disable=SC2086
-protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" --qvt_opt=emit=fields \
+protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" --qvt_opt=emit=fields,encode=quark.version.v1.SiloInfo \
     $(find quark -name '*.proto' | LC_ALL=C sort) $carried $well_known google/protobuf/descriptor.proto
 
 mv "$out/qvt/openapi.json" "$out/qvt/reference.md" "$out"

@@ -140,16 +140,19 @@ typedef struct _quark_version_v1_SiloInfo {
     pb_callback_t peer_certificate;
     /* Output only, for a DEAD silo with homed types: its lease expired, or it has ended its actors. Its slots need not wait. */
     bool lease_over;
-    /* Output only: the last heartbeat with its health and activity, the rest of the lease, and the id of another living
- silo with the same address and port. Only GetSilo and ListSilos have these five fields. */
+    /* Output only: when the last heartbeat came. Only GetSilo and ListSilos have this field and the next four. */
     bool has_last_heartbeat;
     google_protobuf_Timestamp last_heartbeat;
+    /* Output only: as of the last heartbeat. */
     bool has_health;
     quark_version_v1_Health health;
+    /* Output only: as of the last heartbeat. */
     bool has_activity;
     quark_version_v1_Activity activity;
+    /* Output only: the rest of the lease. */
     bool has_lease_remaining_ms;
     uint32_t lease_remaining_ms;
+    /* Output only: the id of another living silo with the same address and port. */
     pb_callback_t shares_address_with;
 } quark_version_v1_SiloInfo;
 

@@ -302,12 +302,20 @@ struct  Quark__Version__V1__SiloInfo
    */
   protobuf_c_boolean lease_over;
   /*
-   * Output only: the last heartbeat with its health and activity, the rest of the lease, and the id of another living
-   * silo with the same address and port. Only GetSilo and ListSilos have these five fields.
+   * Output only: when the last heartbeat came. Only GetSilo and ListSilos have this field and the next four.
    */
   Google__Protobuf__Timestamp *last_heartbeat;
+  /*
+   * Output only: as of the last heartbeat.
+   */
   Quark__Version__V1__Health *health;
+  /*
+   * Output only: as of the last heartbeat.
+   */
   Quark__Version__V1__Activity *activity;
+  /*
+   * Output only: the id of another living silo with the same address and port.
+   */
   char *shares_address_with;
   Quark__Version__V1__SiloInfo__ShardGroupIdCase _shard_group_id_case;
   union {
@@ -315,6 +323,9 @@ struct  Quark__Version__V1__SiloInfo
   };
   Quark__Version__V1__SiloInfo__LeaseRemainingMsCase _lease_remaining_ms_case;
   union {
+    /*
+     * Output only: the rest of the lease.
+     */
     uint32_t lease_remaining_ms;
   };
 };
