@@ -122,10 +122,16 @@ void emit_check_encode(struct model *model, const char *full_name)
 
 /* ---- scalar fields ---- */
 
+/* Mostly the room is there and many texts are empty. These macros save a call in both cases. */
+static const char shared_code[] =
+    "#define RESERVE(out, size) ((size) <= (out)->cap - (out)->len ? QVT_OK : buf_reserve((out), (size)))\n"
+    "#define TEXT(text) ((text) == NULL || *(text) == '\\0' ? qvt_slice_make(NULL, 0) : qvt_slice_text(text))\n\n"
+    "union double_bits {\n    double value;\n    uint64_t bits;\n};\n\n";
+
 /* `member` is a C expression for one value of the field. */
 static const char *slice_of(struct encoder *encoder, const struct model_field *field, const char *member)
 {
-    return field->type == TYPE_STRING ? text_format(encoder->arena, "qvt_slice_text(%s)", member)
+    return field->type == TYPE_STRING ? text_format(encoder->arena, "TEXT(%s)", member)
                                       : text_format(encoder->arena, "qvt_slice_make(%s.data, %s.len)", member, member);
 }
 
@@ -183,7 +189,7 @@ static void write_run(struct encoder *encoder, const struct model_field **fields
         text_add(out, "        qvt_slice text_%d = %s;\n", (int)field->number, text);
         room = text_format(encoder->arena, "%s + text_%d.len", room, (int)field->number);
     }
-    text_add(out, "        QVT_TRY(buf_reserve(out, %s));\n        uint8_t *at = out->data + out->len;\n", room);
+    text_add(out, "        QVT_TRY(RESERVE(out, %s));\n        uint8_t *at = out->data + out->len;\n", room);
     for (size_t i = 0; i < count; i++) {
         const char *call = scalar_call(encoder, fields[i]);
         if (fields[i]->oneof != NULL) {
@@ -227,7 +233,7 @@ static void define_entry(struct encoder *encoder, const struct model_field *map)
     struct buf *out = encoder->out;
     const struct model_message *value = map_value(map)->message;
     text_add(out,
-             "%s%s\n{\n    QVT_TRY(buf_reserve(out, 3 * WIRE_HEAD_MAX + key.len%s));\n"
+             "%s%s\n{\n    QVT_TRY(RESERVE(out, 3 * WIRE_HEAD_MAX + key.len%s));\n"
              "    uint8_t *begin = wire_begin_message(out->data + out->len, %d);\n"
              "    uint8_t *at = wire_write_text(begin, 1, key);\n",
              map->parent == encoder->root ? "" : "static ", entry_signature(encoder, map),
@@ -241,7 +247,7 @@ static void define_entry(struct encoder *encoder, const struct model_field *map)
                  "        size_t value_offset = (size_t)(wire_begin_message(at, 2) - out->data);\n"
                  "        out->len = value_offset;\n"
                  "        QVT_TRY(put_%s(out, value));\n"
-                 "        QVT_TRY(buf_reserve(out, 2 * WIRE_VARINT_MAX));\n"
+                 "        QVT_TRY(RESERVE(out, 2 * WIRE_VARINT_MAX));\n"
                  "        begin = out->data + entry_offset;\n"
                  "        at = wire_end_message(out->data + value_offset, out->data + out->len);\n    }\n",
                  value->snake);
@@ -347,8 +353,8 @@ static const char *encode_signature(struct encoder *encoder)
 
 static const char *put_signature(struct encoder *encoder, const struct model_message *message)
 {
-    return text_format(encoder->arena, "static qvt_status put_%s(struct buf *out, const %s *message)", message->snake,
-                       message->c_type);
+    return text_format(encoder->arena, "static inline qvt_status put_%s(struct buf *out, const %s *message)",
+                       message->snake, message->c_type);
 }
 
 static const char *input_signature(struct encoder *encoder)
@@ -394,7 +400,7 @@ static void define_encoder(struct encoder *encoder)
             text_add(out, "%s;\n", put_signature(encoder, messages.items[i]));
         }
     }
-    text_add(out, "\nunion double_bits {\n    double value;\n    uint64_t bits;\n};\n\n%s", sorts ? sort_code : "");
+    text_add(out, "\n%s%s", shared_code, sorts ? sort_code : "");
     for (size_t i = 0; i < messages.count; i++) {
         const struct model_message *message = messages.items[i];
         for (size_t j = 0; j < message->field_count; j++) {

@@ -6,12 +6,15 @@
 #include "base/check.h"
 #include "base/wire_write.h"
 
-static qvt_status put_google_protobuf_duration(struct buf *out, const Google__Protobuf__Duration *message);
-static qvt_status put_quark_version_v1_assembly_version_info(struct buf *out, const Quark__Version__V1__AssemblyVersionInfo *message);
-static qvt_status put_quark_version_v1_state_schema(struct buf *out, const Quark__Version__V1__StateSchema *message);
-static qvt_status put_google_protobuf_timestamp(struct buf *out, const Google__Protobuf__Timestamp *message);
-static qvt_status put_quark_version_v1_health(struct buf *out, const Quark__Version__V1__Health *message);
-static qvt_status put_quark_version_v1_activity(struct buf *out, const Quark__Version__V1__Activity *message);
+static inline qvt_status put_google_protobuf_duration(struct buf *out, const Google__Protobuf__Duration *message);
+static inline qvt_status put_quark_version_v1_assembly_version_info(struct buf *out, const Quark__Version__V1__AssemblyVersionInfo *message);
+static inline qvt_status put_quark_version_v1_state_schema(struct buf *out, const Quark__Version__V1__StateSchema *message);
+static inline qvt_status put_google_protobuf_timestamp(struct buf *out, const Google__Protobuf__Timestamp *message);
+static inline qvt_status put_quark_version_v1_health(struct buf *out, const Quark__Version__V1__Health *message);
+static inline qvt_status put_quark_version_v1_activity(struct buf *out, const Quark__Version__V1__Activity *message);
+
+#define RESERVE(out, size) ((size) <= (out)->cap - (out)->len ? QVT_OK : buf_reserve((out), (size)))
+#define TEXT(text) ((text) == NULL || *(text) == '\0' ? qvt_slice_make(NULL, 0) : qvt_slice_text(text))
 
 union double_bits {
     double value;
@@ -32,7 +35,7 @@ static int compare_keys(const void *left, const void *right)
 
 qvt_status silo_info_put_labels(struct buf *out, qvt_slice key, qvt_slice value)
 {
-    QVT_TRY(buf_reserve(out, 3 * WIRE_HEAD_MAX + key.len + value.len));
+    QVT_TRY(RESERVE(out, 3 * WIRE_HEAD_MAX + key.len + value.len));
     uint8_t *begin = wire_begin_message(out->data + out->len, 14);
     uint8_t *at = wire_write_text(begin, 1, key);
     at = wire_write_text(at, 2, value);
@@ -57,7 +60,7 @@ static qvt_status sort_quark_version_v1_silo_info_labels_entry(struct buf *out, 
     qvt_status status = QVT_OK;
     for (size_t i = 0; i < count && status == QVT_OK; i++) {
         if (i + 1 == count || !qvt_slice_equal(keys[i].text, keys[i + 1].text)) {
-            status = silo_info_put_labels(out, keys[i].text, qvt_slice_text(message->labels[keys[i].index]->value));
+            status = silo_info_put_labels(out, keys[i].text, TEXT(message->labels[keys[i].index]->value));
         }
     }
     free(keys);
@@ -66,7 +69,7 @@ static qvt_status sort_quark_version_v1_silo_info_labels_entry(struct buf *out, 
 
 qvt_status silo_info_put_actor_type_versions(struct buf *out, qvt_slice key, const Quark__Version__V1__AssemblyVersionInfo *value)
 {
-    QVT_TRY(buf_reserve(out, 3 * WIRE_HEAD_MAX + key.len));
+    QVT_TRY(RESERVE(out, 3 * WIRE_HEAD_MAX + key.len));
     uint8_t *begin = wire_begin_message(out->data + out->len, 15);
     uint8_t *at = wire_write_text(begin, 1, key);
     if (value != NULL) {
@@ -74,7 +77,7 @@ qvt_status silo_info_put_actor_type_versions(struct buf *out, qvt_slice key, con
         size_t value_offset = (size_t)(wire_begin_message(at, 2) - out->data);
         out->len = value_offset;
         QVT_TRY(put_quark_version_v1_assembly_version_info(out, value));
-        QVT_TRY(buf_reserve(out, 2 * WIRE_VARINT_MAX));
+        QVT_TRY(RESERVE(out, 2 * WIRE_VARINT_MAX));
         begin = out->data + entry_offset;
         at = wire_end_message(out->data + value_offset, out->data + out->len);
     }
@@ -109,10 +112,10 @@ static qvt_status sort_quark_version_v1_silo_info_actor_type_versions_entry(stru
 qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo *message, const struct silo_info_maps *maps)
 {
     {
-        qvt_slice text_1 = qvt_slice_text(message->silo_id);
+        qvt_slice text_1 = TEXT(message->silo_id);
         qvt_slice text_2 = qvt_slice_make(message->instance_id.data, message->instance_id.len);
-        qvt_slice text_4 = qvt_slice_text(message->address);
-        QVT_TRY(buf_reserve(out, 9 * WIRE_HEAD_MAX + text_1.len + text_2.len + text_4.len));
+        qvt_slice text_4 = TEXT(message->address);
+        QVT_TRY(RESERVE(out, 9 * WIRE_HEAD_MAX + text_1.len + text_2.len + text_4.len));
         uint8_t *at = out->data + out->len;
         at = wire_write_text(at, 1, text_1);
         at = wire_write_text(at, 2, text_2);
@@ -132,10 +135,10 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
         QVT_TRY(wire_close(out, offset));
     }
     {
-        qvt_slice text_11 = qvt_slice_text(message->region_id);
-        qvt_slice text_12 = qvt_slice_text(message->zone_id);
-        qvt_slice text_13 = message->_shard_group_id_case == 13 ? qvt_slice_text(message->shard_group_id) : qvt_slice_make(NULL, 0);
-        QVT_TRY(buf_reserve(out, 3 * WIRE_HEAD_MAX + text_11.len + text_12.len + text_13.len));
+        qvt_slice text_11 = TEXT(message->region_id);
+        qvt_slice text_12 = TEXT(message->zone_id);
+        qvt_slice text_13 = message->_shard_group_id_case == 13 ? TEXT(message->shard_group_id) : qvt_slice_make(NULL, 0);
+        QVT_TRY(RESERVE(out, 3 * WIRE_HEAD_MAX + text_11.len + text_12.len + text_13.len));
         uint8_t *at = out->data + out->len;
         at = wire_write_text(at, 11, text_11);
         at = wire_write_text(at, 12, text_12);
@@ -147,8 +150,8 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
     QVT_TRY(maps->actor_type_versions.put != NULL ? maps->actor_type_versions.put(out, maps->actor_type_versions.context)
             : sort_quark_version_v1_silo_info_actor_type_versions_entry(out, message));
     {
-        qvt_slice text_16 = qvt_slice_text(message->build_id);
-        QVT_TRY(buf_reserve(out, 2 * WIRE_HEAD_MAX + text_16.len));
+        qvt_slice text_16 = TEXT(message->build_id);
+        QVT_TRY(RESERVE(out, 2 * WIRE_HEAD_MAX + text_16.len));
         uint8_t *at = out->data + out->len;
         at = wire_write_text(at, 16, text_16);
         at = wire_write_uint(at, 17, message->deploy_epoch);
@@ -161,8 +164,8 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
         QVT_TRY(wire_close(out, offset));
     }
     {
-        qvt_slice text_20 = qvt_slice_text(message->etag);
-        QVT_TRY(buf_reserve(out, 2 * WIRE_HEAD_MAX + text_20.len));
+        qvt_slice text_20 = TEXT(message->etag);
+        QVT_TRY(RESERVE(out, 2 * WIRE_HEAD_MAX + text_20.len));
         uint8_t *at = out->data + out->len;
         at = wire_write_uint(at, 19, message->mod_revision);
         at = wire_write_text(at, 20, text_20);
@@ -175,9 +178,9 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
         QVT_TRY(wire_close(out, offset));
     }
     {
-        qvt_slice text_23 = qvt_slice_text(message->displaced_by);
-        qvt_slice text_26 = qvt_slice_text(message->peer_certificate);
-        QVT_TRY(buf_reserve(out, 6 * WIRE_HEAD_MAX + text_23.len + text_26.len));
+        qvt_slice text_23 = TEXT(message->displaced_by);
+        qvt_slice text_26 = TEXT(message->peer_certificate);
+        QVT_TRY(RESERVE(out, 6 * WIRE_HEAD_MAX + text_23.len + text_26.len));
         uint8_t *at = out->data + out->len;
         at = wire_write_uint(at, 22, (uint64_t)(int32_t)message->scheduling_after_drain);
         at = wire_write_text(at, 23, text_23);
@@ -206,8 +209,8 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
         QVT_TRY(wire_close(out, offset));
     }
     {
-        qvt_slice text_34 = qvt_slice_text(message->shares_address_with);
-        QVT_TRY(buf_reserve(out, 2 * WIRE_HEAD_MAX + text_34.len));
+        qvt_slice text_34 = TEXT(message->shares_address_with);
+        QVT_TRY(RESERVE(out, 2 * WIRE_HEAD_MAX + text_34.len));
         uint8_t *at = out->data + out->len;
         at = message->_lease_remaining_ms_case == 33 ? wire_write_varint(wire_write_tag(at, 33, WIRE_VARINT), message->lease_remaining_ms) : at;
         at = wire_write_text(at, 34, text_34);
@@ -216,10 +219,10 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
     return QVT_OK;
 }
 
-static qvt_status put_google_protobuf_duration(struct buf *out, const Google__Protobuf__Duration *message)
+static inline qvt_status put_google_protobuf_duration(struct buf *out, const Google__Protobuf__Duration *message)
 {
     {
-        QVT_TRY(buf_reserve(out, 2 * WIRE_HEAD_MAX));
+        QVT_TRY(RESERVE(out, 2 * WIRE_HEAD_MAX));
         uint8_t *at = out->data + out->len;
         at = wire_write_uint(at, 1, (uint64_t)message->seconds);
         at = wire_write_uint(at, 2, (uint64_t)message->nanos);
@@ -228,13 +231,13 @@ static qvt_status put_google_protobuf_duration(struct buf *out, const Google__Pr
     return QVT_OK;
 }
 
-static qvt_status put_quark_version_v1_assembly_version_info(struct buf *out, const Quark__Version__V1__AssemblyVersionInfo *message)
+static inline qvt_status put_quark_version_v1_assembly_version_info(struct buf *out, const Quark__Version__V1__AssemblyVersionInfo *message)
 {
     {
-        qvt_slice text_1 = qvt_slice_text(message->version);
-        qvt_slice text_2 = qvt_slice_text(message->assembly_name);
-        qvt_slice text_3 = qvt_slice_text(message->build_id);
-        QVT_TRY(buf_reserve(out, 4 * WIRE_HEAD_MAX + text_1.len + text_2.len + text_3.len));
+        qvt_slice text_1 = TEXT(message->version);
+        qvt_slice text_2 = TEXT(message->assembly_name);
+        qvt_slice text_3 = TEXT(message->build_id);
+        QVT_TRY(RESERVE(out, 4 * WIRE_HEAD_MAX + text_1.len + text_2.len + text_3.len));
         uint8_t *at = out->data + out->len;
         at = wire_write_text(at, 1, text_1);
         at = wire_write_text(at, 2, text_2);
@@ -249,8 +252,8 @@ static qvt_status put_quark_version_v1_assembly_version_info(struct buf *out, co
         QVT_TRY(wire_close(out, offset));
     }
     {
-        qvt_slice text_6 = qvt_slice_text(message->typed_version);
-        QVT_TRY(buf_reserve(out, 2 * WIRE_HEAD_MAX + text_6.len));
+        qvt_slice text_6 = TEXT(message->typed_version);
+        QVT_TRY(RESERVE(out, 2 * WIRE_HEAD_MAX + text_6.len));
         uint8_t *at = out->data + out->len;
         at = wire_write_text(at, 6, text_6);
         at = wire_write_uint(at, 7, (uint64_t)(int32_t)message->homed);
@@ -259,10 +262,10 @@ static qvt_status put_quark_version_v1_assembly_version_info(struct buf *out, co
     return QVT_OK;
 }
 
-static qvt_status put_quark_version_v1_state_schema(struct buf *out, const Quark__Version__V1__StateSchema *message)
+static inline qvt_status put_quark_version_v1_state_schema(struct buf *out, const Quark__Version__V1__StateSchema *message)
 {
     {
-        QVT_TRY(buf_reserve(out, 3 * WIRE_HEAD_MAX));
+        QVT_TRY(RESERVE(out, 3 * WIRE_HEAD_MAX));
         uint8_t *at = out->data + out->len;
         at = wire_write_uint(at, 1, message->reads_min);
         at = wire_write_uint(at, 2, message->reads_max);
@@ -272,10 +275,10 @@ static qvt_status put_quark_version_v1_state_schema(struct buf *out, const Quark
     return QVT_OK;
 }
 
-static qvt_status put_google_protobuf_timestamp(struct buf *out, const Google__Protobuf__Timestamp *message)
+static inline qvt_status put_google_protobuf_timestamp(struct buf *out, const Google__Protobuf__Timestamp *message)
 {
     {
-        QVT_TRY(buf_reserve(out, 2 * WIRE_HEAD_MAX));
+        QVT_TRY(RESERVE(out, 2 * WIRE_HEAD_MAX));
         uint8_t *at = out->data + out->len;
         at = wire_write_uint(at, 1, (uint64_t)message->seconds);
         at = wire_write_uint(at, 2, (uint64_t)message->nanos);
@@ -284,10 +287,10 @@ static qvt_status put_google_protobuf_timestamp(struct buf *out, const Google__P
     return QVT_OK;
 }
 
-static qvt_status put_quark_version_v1_health(struct buf *out, const Quark__Version__V1__Health *message)
+static inline qvt_status put_quark_version_v1_health(struct buf *out, const Quark__Version__V1__Health *message)
 {
     {
-        QVT_TRY(buf_reserve(out, 4 * WIRE_HEAD_MAX));
+        QVT_TRY(RESERVE(out, 4 * WIRE_HEAD_MAX));
         uint8_t *at = out->data + out->len;
         at = (union double_bits){message->cpu_percent}.bits != 0 ? wire_write_fixed64(at, 1, (union double_bits){message->cpu_percent}.bits) : at;
         at = (union double_bits){message->memory_percent}.bits != 0 ? wire_write_fixed64(at, 2, (union double_bits){message->memory_percent}.bits) : at;
@@ -298,10 +301,10 @@ static qvt_status put_quark_version_v1_health(struct buf *out, const Quark__Vers
     return QVT_OK;
 }
 
-static qvt_status put_quark_version_v1_activity(struct buf *out, const Quark__Version__V1__Activity *message)
+static inline qvt_status put_quark_version_v1_activity(struct buf *out, const Quark__Version__V1__Activity *message)
 {
     {
-        QVT_TRY(buf_reserve(out, 5 * WIRE_HEAD_MAX));
+        QVT_TRY(RESERVE(out, 5 * WIRE_HEAD_MAX));
         uint8_t *at = out->data + out->len;
         at = wire_write_uint(at, 1, message->actors);
         at = wire_write_uint(at, 2, message->hot_actors);
