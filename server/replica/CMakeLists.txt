@@ -3,17 +3,17 @@ qvt_library(qvt_replica
         commit.c
         expiry.c
         flight.c
-        gather.c
+        append_delay.c
         heartbeat.c
         last_leases.c
         liveness.c
         look.c
-        marks.c
+        condition.c
         move_times.c
-        own_command.c
-        planner.c
-        preserve.c
-        pulse.c
+        bulk_command.c
+        homes.c
+        expiry_delay.c
+        live_silo.c
         put_back.c
         remains.c
         replica.c

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "server/mirror/version_facts.h"
-#include "server/replica/own_command.h"
+#include "server/replica/bulk_command.h"
 
 #define STRAYS_PAUSE_US INT64_C(10000)
 

@@ -7,11 +7,11 @@
 #define QVT_SERVER_REPLICA_REPLICA_STATE_H
 
 #include "base/list.h"
-#include "server/replica/gather.h"
+#include "server/replica/append_delay.h"
 #include "server/replica/last_leases.h"
-#include "server/replica/planner.h"
-#include "server/replica/preserve.h"
-#include "server/replica/pulse.h"
+#include "server/replica/homes.h"
+#include "server/replica/expiry_delay.h"
+#include "server/replica/live_silo.h"
 #include "server/replica/replica.h"
 
 #define REPLICA_BATCH_CHANGES 100u

@@ -1,5 +1,5 @@
 /* What time asks for: marks, expiry, purge, homes. */
-#include "server/replica/own_command.h"
+#include "server/replica/bulk_command.h"
 
 #define PURGE_EVERY_US INT64_C(60000000)
 

@@ -1,6 +1,6 @@
 qvt_library(replica_world SOURCES held_store.c world.c LINK registry_scene qvt_replica test_support dep::cunit)
 
-foreach(module IN ITEMS commit deletion gather liveness memory preserve pulse restore)
+foreach(module IN ITEMS append_delay commit deletion expiry_delay live_silo liveness memory restore)
     qvt_test(server_replica_${module}_test SOURCES ${module}_test.c LINK replica_world test_support)
 endforeach()
 

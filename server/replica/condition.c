@@ -1,6 +1,6 @@
 /* When a silo is marked suspect or unhealthy in its record, and when no longer. Marks are wanted here first; one
  * command then changes many records. */
-#include "server/replica/own_command.h"
+#include "server/replica/bulk_command.h"
 
 static bool is_marked(const struct registry_silo *silo, enum mark kind)
 {

@@ -1,7 +1,7 @@
 /* Runs the plan of homes (rules/home_plan.h) for an actor type when a change or the time concerns it. Every replica does so,
  * and the log takes the first result. Private to this folder. */
-#ifndef QVT_SERVER_REPLICA_PLANNER_H
-#define QVT_SERVER_REPLICA_PLANNER_H
+#ifndef QVT_SERVER_REPLICA_HOMES_H
+#define QVT_SERVER_REPLICA_HOMES_H
 
 #include "server/mirror/homes.h"
 #include "server/record/table.h"

@@ -1,7 +1,7 @@
 /* When a silo that is not heard becomes suspect. */
 #include <CUnit/CUnit.h>
 
-#include "server/replica/pulse.h"
+#include "server/replica/live_silo.h"
 #include "tests/support/suite.h"
 
 /* The replica looks up what others heard when half of the lease has passed. One missed heartbeat would be less than that. */
@@ -21,5 +21,5 @@ static void a_silo_that_another_replica_hears_is_not_suspect_before_its_lease_wa
     pulses_deinit(&pulses);
 }
 
-SUITE_MAIN("server/replica/pulse",
+SUITE_MAIN("server/replica/live_silo",
            SUITE_CASE(a_silo_that_another_replica_hears_is_not_suspect_before_its_lease_was_looked_up))

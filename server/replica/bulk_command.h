@@ -1,6 +1,6 @@
 /* Bulk commands that a replica gives itself: expiry, suspicion, health, purge. Private to this folder. */
-#ifndef QVT_SERVER_REPLICA_OWN_COMMAND_H
-#define QVT_SERVER_REPLICA_OWN_COMMAND_H
+#ifndef QVT_SERVER_REPLICA_BULK_COMMAND_H
+#define QVT_SERVER_REPLICA_BULK_COMMAND_H
 
 #include "server/replica/replica_state.h"
 

@@ -11,8 +11,8 @@
  *
  * Other replicas hear silos too. What they heard is learned from what is left of the lease in the store (pulse_learn).
  * While a replica could not hear or learn anything, it assumes that silos were heard (pulse_assume). */
-#ifndef QVT_SERVER_REPLICA_PULSE_H
-#define QVT_SERVER_REPLICA_PULSE_H
+#ifndef QVT_SERVER_REPLICA_LIVE_SILO_H
+#define QVT_SERVER_REPLICA_LIVE_SILO_H
 
 #include "base/list.h"
 #include "quark/version/v1/silo.pb-c.h"

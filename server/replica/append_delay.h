@@ -3,8 +3,8 @@
  * next append would leave without them, and half as full as it could be, from then on.
  *
  * Pure; for a store of one process. Where replicas share one, whose turn it is decides. */
-#ifndef QVT_SERVER_REPLICA_GATHER_H
-#define QVT_SERVER_REPLICA_GATHER_H
+#ifndef QVT_SERVER_REPLICA_APPEND_DELAY_H
+#define QVT_SERVER_REPLICA_APPEND_DELAY_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-#include "server/replica/preserve.h"
+#include "server/replica/expiry_delay.h"
 
 #include <stdlib.h>
 

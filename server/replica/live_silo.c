@@ -1,4 +1,4 @@
-#include "server/replica/pulse.h"
+#include "server/replica/live_silo.h"
 
 #include <stdlib.h>
 

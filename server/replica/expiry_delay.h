@@ -6,8 +6,8 @@
  *
  * Silos also expire later without such a pause: while a shared store is silent (replica_tick), and if all leases began
  * anew (store_renewed_us). rest.c tells of all three. */
-#ifndef QVT_SERVER_REPLICA_PRESERVE_H
-#define QVT_SERVER_REPLICA_PRESERVE_H
+#ifndef QVT_SERVER_REPLICA_EXPIRY_DELAY_H
+#define QVT_SERVER_REPLICA_EXPIRY_DELAY_H
 
 #include <stdbool.h>
 

@@ -4,7 +4,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/replica/preserve.h"
+#include "server/replica/expiry_delay.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/replica/world.h"
 
@@ -400,7 +400,7 @@ static void a_pause_that_another_began_holds_while_the_others_are_late(void)
     CU_ASSERT_EQUAL(preserve_decide(&limits, &scene), PRESERVE_RESUME);
 }
 
-SUITE_MAIN("server/replica/preserve", SUITE_CASE(a_replica_that_has_just_loaded_does_not_expire_the_first_of_many),
+SUITE_MAIN("server/replica/expiry_delay", SUITE_CASE(a_replica_that_has_just_loaded_does_not_expire_the_first_of_many),
            SUITE_CASE(a_replica_that_has_just_loaded_sees_more_lapsed_than_one_change_takes),
            SUITE_CASE(silos_that_came_within_the_window_are_not_expected_after_a_restart_either),
            SUITE_CASE(a_pause_that_another_began_holds_while_the_others_are_late),

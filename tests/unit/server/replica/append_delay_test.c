@@ -1,4 +1,4 @@
-#include "server/replica/gather.h"
+#include "server/replica/append_delay.h"
 
 #include <CUnit/CUnit.h>
 
@@ -76,7 +76,7 @@ static void wait_for_which_some_came_is_tried_again(void)
     CU_ASSERT_TRUE(gather_waits(&gather, NOW_US));
 }
 
-SUITE_MAIN("server/replica/gather", SUITE_CASE(lone_caller_never_waits),
+SUITE_MAIN("server/replica/append_delay", SUITE_CASE(lone_caller_never_waits),
            SUITE_CASE(those_who_were_answered_are_waited_for), SUITE_CASE(no_more_are_waited_for_than_fit),
            SUITE_CASE(quick_append_is_not_waited_for),
            SUITE_CASE(wait_for_which_nobody_came_costs_the_next_appends_theirs),

@@ -1,4 +1,4 @@
-#include "server/replica/own_command.h"
+#include "server/replica/bulk_command.h"
 
 #include <stdlib.h>
 

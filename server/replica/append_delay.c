@@ -1,4 +1,4 @@
-#include "server/replica/gather.h"
+#include "server/replica/append_delay.h"
 
 void gather_append_ended(struct gather *gather, size_t answered, size_t waiting, size_t most, int64_t took_us,
                          int64_t now_us)

@@ -1,6 +1,6 @@
 /* A plan is made from the mirror, so it must not follow changes that the mirror lacks. Therefore the planner waits until no
  * append is in flight, and puts its commands in front of the queue. A change of another replica makes them outdated. */
-#include "server/replica/planner.h"
+#include "server/replica/homes.h"
 
 #include <stdlib.h>
 
