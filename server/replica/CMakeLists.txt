@@ -1,29 +1,16 @@
 qvt_library(qvt_replica
     SOURCES
-        commit.c
-        expiry.c
-        flight.c
         append_delay.c
-        heartbeat.c
-        last_leases.c
-        liveness.c
-        look.c
-        condition.c
-        move_times.c
         bulk_command.c
-        homes.c
+        commit.c
+        condition.c
+        deletion.c
+        expiry.c
         expiry_delay.c
+        head_check.c
+        heartbeat.c
+        homes.c
         live_silo.c
-        put_back.c
-        remains.c
+        recovery.c
         replica.c
-        rest.c
-        restore.c
-        soft.c
-        steps.c
-        sync.c
-        terms.c
-        tick.c
-        view.c
-        volatile.c
     LINK qvt_store qvt_propose qvt_base)

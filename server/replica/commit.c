@@ -5,6 +5,236 @@
 #include "server/record/table.h"
 #include "server/replica/replica_state.h"
 
+/* ---- answering commands ---- */
+
+const qvt_error replica_no_memory = {.status = QVT_NO_MEMORY, .message = "out of memory"};
+
+void replica_refusal(qvt_error *error, const char *reason, const char *why)
+{
+    (void)qvt_error_set(error, QVT_UNAVAILABLE, reason, "%s", why);
+    error->retry_delay_ms = RETRY_DELAY_MS;
+}
+
+size_t list_count(const struct list *list, size_t most)
+{
+    size_t count = 0;
+    for (struct list *node = list->next; node != list && count < most; node = node->next) {
+        count++;
+    }
+    return count;
+}
+
+/* Calls back and frees; error NULL: OK with the proposal's record. */
+static void flight_answer(struct replica *replica, struct flight *flight, const qvt_error *error)
+{
+    struct replica_outcome outcome = {
+        .status = error == NULL ? QVT_OK : error->status,
+        .error = error,
+        .position = *registry_head(replica->registry),
+        .image = NULL,
+    };
+    if (error == NULL) {
+        outcome.position = flight->proposal.position;
+        outcome.image = flight->proposal.image;
+        outcome.changed = flight->proposal.change != NULL;
+    }
+    if (error == NULL && flight->command.kind == COMMAND_REGISTER_SILO) {
+        replica_note_origin(replica, flight->command.register_silo);
+    }
+    flight->on_outcome(flight->data, &outcome);
+    proposal_deinit(&flight->proposal);
+    free(flight->refusal);
+    free(flight);
+}
+
+/* Calls back and frees; error NULL: OK with the proposal's record. */
+static struct flight *flight_take_first(struct list *list)
+{
+    struct flight *flight = LIST_ENTRY(list->next, struct flight, link);
+    list_remove(&flight->link);
+    return flight;
+}
+
+/* Registering again without a change is a sign of life as well. */
+static void renew_unchanged(struct replica *replica, const struct flight *flight)
+{
+    struct registry_silo room;
+    bool unchanged = flight->refusal == NULL && flight->proposal.change == NULL && flight->proposal.image != NULL;
+    if (flight->command.kind != COMMAND_REGISTER_SILO || !unchanged) {
+        return;
+    }
+    const struct registry_silo *asked = silo_view_of(flight->proposal.image, &room);
+    const struct registry_silo *silo = asked == NULL ? NULL : registry_silo(replica->registry, asked->id);
+    if (silo != NULL && silo->incarnation == asked->incarnation && silo->status != PLACEMENT_DEAD) {
+        replica_hear_again(replica, silo);
+    }
+}
+
+/* In front of the queue, in their order; what was proposed is dropped. */
+static void put_back(struct replica *replica, struct list *flights)
+{
+    while (!list_is_empty(flights)) {
+        struct flight *flight = LIST_ENTRY(flights->prev, struct flight, link);
+        list_remove(&flight->link);
+        proposal_deinit(&flight->proposal);
+        free(flight->refusal);
+        flight->refusal = NULL;
+        list_push_front(&replica->queue, &flight->link);
+    }
+}
+
+/* All that fly back in front of the queue. */
+static void replica_requeue(struct replica *replica)
+{
+    put_back(replica, &replica->flying);
+}
+
+/* Answers all that fly. With `error` set, what depends on the failed append gets it; refusals and no-ops that did not
+ * depend keep their own answer, or are proposed again where the head they speak of was not checked. */
+static void replica_settle(struct replica *replica, const qvt_error *error)
+{
+    struct list done;
+    struct list again;
+    bool unchecked = error != NULL && store_is_shared(replica->store);
+    list_init(&done);
+    list_init(&again);
+    while (!list_is_empty(&replica->flying)) {
+        struct flight *flight = flight_take_first(&replica->flying);
+        bool failed = error != NULL && (flight->depends || flight->proposal.change != NULL);
+        list_push_back(unchecked && !failed ? &again : &done, &flight->link);
+    }
+    put_back(replica, &again);
+    while (!list_is_empty(&done)) {
+        struct flight *flight = flight_take_first(&done);
+        bool failed = error != NULL && (flight->depends || flight->proposal.change != NULL);
+        if (!failed) {
+            renew_unchanged(replica, flight);
+        }
+        flight_answer(replica, flight, failed ? error : flight->refusal);
+    }
+}
+
+void replica_refuse_all(struct replica *replica, const qvt_error *error)
+{
+    struct list all;
+    list_init(&all);
+    while (!list_is_empty(&replica->queue)) {
+        list_push_back(&all, &flight_take_first(&replica->queue)->link);
+    }
+    while (!list_is_empty(&all)) {
+        flight_answer(replica, flight_take_first(&all), error);
+    }
+}
+
+void replica_refuse_closing(struct replica *replica)
+{
+    qvt_error error;
+    replica_refusal(&error, "SHUTTING_DOWN", "the tracker is stopping");
+    replica_refuse_all(replica, &error);
+}
+
+/* ---- what an append does to leases ---- */
+
+/* What an append does to leases: which it grants, which end with it, and which must be over. */
+
+/* Whoever registers gets a full lease with the commit; the incarnation before loses its own. last: the silo as the batch
+ * leaves it, or NULL. */
+static void add_registered(struct replica *replica, const struct registry_silo *silo, const struct registry_silo *last)
+{
+    const struct registry_silo *old = registry_silo(replica->registry, silo->id);
+    if (old != NULL && old->status != PLACEMENT_DEAD && old->incarnation != silo->incarnation) {
+        replica->ends[replica->append.end_count++] = old->incarnation;
+    }
+    /* A later change of the batch may have superseded or deleted the silo. */
+    if (last != NULL && last->incarnation == silo->incarnation) {
+        replica->grants[replica->append.grant_count++] = (struct store_lease){silo->incarnation, silo->lease_ttl_ms};
+    }
+}
+
+static void add_put(struct replica *replica, const struct change *change, struct image *image)
+{
+    const struct registry_silo *silo = image_silo(image);
+    if (silo == NULL) { /* a record of another kind */
+        return;
+    }
+    if (silo->status == PLACEMENT_DEAD) {
+        replica->ends[replica->append.end_count++] = silo->incarnation;
+    }
+    if (change->event == CHANGE_SILO_EXPIRED) {
+        replica->conditions[replica->append.lapsed_count++] = silo->incarnation;
+    } else if (change->event == CHANGE_SILO_REGISTERED && image == change->puts[0] && silo->status != PLACEMENT_DEAD) {
+        /* The other puts are silos that it displaced. */
+        add_registered(replica, silo, batch_silo(replica->batch, silo->id));
+    }
+}
+
+/* The silo may be alive, if its cluster is deleted. Where the store is not shared, replica_end_lease ends the lease. */
+static void add_deleted(struct replica *replica, qvt_slice silo_id)
+{
+    const struct registry_silo *silo = registry_silo(replica->registry, silo_id);
+    if (silo != NULL && silo->status != PLACEMENT_DEAD) {
+        replica->ends[replica->append.end_count++] = silo->incarnation;
+    }
+}
+
+/* A put or a deletion may end the lease of its own incarnation, and a registration that of the one before. */
+static bool allocate_terms(struct replica *replica, size_t changes, size_t records)
+{
+    replica->grants = malloc((changes + 1) * sizeof *replica->grants);
+    replica->conditions = malloc((records + 1) * sizeof *replica->conditions);
+    replica->ends = malloc((records + changes + 1) * sizeof *replica->ends);
+    return replica->grants != NULL && replica->conditions != NULL && replica->ends != NULL;
+}
+
+/* Makes replica->append from the batch. NO_MEMORY. */
+static qvt_status replica_prepare_append(struct replica *replica)
+{
+    size_t count;
+    size_t records = 0;
+    struct change *const *changes = batch_changes(replica->batch, &count);
+    for (size_t i = 0; i < count; i++) {
+        records += changes[i]->put_count + changes[i]->delete_count;
+    }
+    if (!allocate_terms(replica, count, records)) {
+        return QVT_NO_MEMORY;
+    }
+    replica->expected = *registry_head(replica->registry);
+    replica->append = (struct store_append){
+        .expected = &replica->expected,
+        .changes = changes,
+        .change_count = count,
+        .grants = replica->grants,
+        .ends = replica->ends,
+        .lapsed = replica->conditions,
+        .keep_from = replica_keep_from(replica),
+    };
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < changes[i]->put_count; k++) {
+            add_put(replica, changes[i], changes[i]->puts[k]);
+        }
+        for (size_t k = 0; store_is_shared(replica->store) && k < changes[i]->delete_count; k++) {
+            if (changes[i]->deletes[k].kind == RECORD_SILO) {
+                add_deleted(replica, changes[i]->deletes[k].key);
+            }
+        }
+    }
+    return QVT_OK;
+}
+
+/* Frees the batch and its append. */
+static void replica_end_batch(struct replica *replica)
+{
+    batch_free(replica->batch);
+    free(replica->grants);
+    free(replica->conditions);
+    free(replica->ends);
+    replica->batch = NULL;
+    replica->grants = NULL;
+    replica->conditions = replica->ends = NULL;
+}
+
+/* ---- applying a change ---- */
+
 bool replica_follow(struct replica *replica, struct change *change)
 {
     int64_t now_us = replica_now_us(replica);
@@ -316,4 +546,38 @@ void replica_flush(struct replica *replica)
     } else {
         fail_all(replica);
     }
+}
+
+/* ---- the queue ---- */
+
+/* While the mirror is loaded anew commands wait for it, but not for a store that is away. */
+static bool may_wait(const struct replica *replica, qvt_error *error)
+{
+    if (replica->phase == REPLICA_READY || !replica_is_degraded(replica)) {
+        return true;
+    }
+    replica_refusal(error, "STORE_UNAVAILABLE", "the store does not answer");
+    return false;
+}
+
+void replica_submit(struct replica *replica, const struct command *command, replica_on_outcome on_outcome, void *data)
+{
+    qvt_error refusal;
+    bool refused = replica_ready(replica, &refusal) != QVT_OK || !may_wait(replica, &refusal);
+    struct flight *flight = refused ? NULL : malloc(sizeof *flight);
+    if (flight == NULL) {
+        const qvt_error *error = refused ? &refusal : &replica_no_memory;
+        struct replica_outcome outcome = {
+            .status = error->status, .error = error, .position = *registry_head(replica->registry)};
+        on_outcome(data, &outcome);
+        return;
+    }
+    *flight = (struct flight){.command = *command, .on_outcome = on_outcome, .data = data};
+    if (command->kind == COMMAND_PLAN_HOMES || command->kind == COMMAND_PUT_BACK) {
+        list_push_front(&replica->queue, &flight->link);
+    } else {
+        list_push_back(&replica->queue, &flight->link);
+    }
+    gather_came(&replica->gather);
+    replica_wake(replica);
 }

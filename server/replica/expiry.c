@@ -230,3 +230,40 @@ void replica_check_expiry(struct replica *replica)
         store_lapsed(replica->log, replica->lapsed_most, on_lapsed, replica);
     }
 }
+
+/* ---- purging dead silos ---- */
+
+/* What time asks for: marks, expiry, purge, homes. */
+
+#define PURGE_EVERY_US INT64_C(60000000)
+
+void replica_recheck_at(struct replica *replica, int64_t when_us)
+{
+    replica->recheck_us = earlier_us(when_us, replica->recheck_us);
+}
+
+void replica_arm_purge(struct replica *replica)
+{
+    if (registry_counts(replica->registry)->silos_by_status[PLACEMENT_DEAD] == 0) {
+        return;
+    }
+    if (registry_must_purge(replica->registry, store_wall_us(replica->store))) {
+        replica->purge_us = replica_now_us(replica);
+    } else if (replica->purge_us == INT64_MAX) {
+        replica->purge_us = replica_now_us(replica) + PURGE_EVERY_US;
+    }
+}
+
+void replica_check_purge(struct replica *replica)
+{
+    if (replica->purging || replica->purge_us > replica_now_us(replica)) {
+        return;
+    }
+    bool any_dead = registry_counts(replica->registry)->silos_by_status[PLACEMENT_DEAD] > 0;
+    replica->purge_us = any_dead ? replica_now_us(replica) + PURGE_EVERY_US : INT64_MAX;
+    bool must_purge = registry_must_purge(replica->registry, store_wall_us(replica->store));
+    struct own_command *own = must_purge ? own_command_new(replica, &replica->purging, 0) : NULL;
+    if (own != NULL) {
+        own_command_submit(own, COMMAND_PURGE);
+    }
+}

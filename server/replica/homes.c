@@ -6,8 +6,179 @@
 
 #include "base/check.h"
 #include "server/record/silo_versions.h"
-#include "server/replica/move_times.h"
 #include "server/replica/replica_state.h"
+
+/* ---- how long moves and rests last ---- */
+
+/* The rest doubles with each move in a row that the holder gives up. After an operator's cancel it is the longest. */
+#define REST_FIRST_US INT64_C(1000000)
+#define REST_LONGEST_US INT64_C(32000000)
+
+struct move_time {
+    struct home_slot seen;
+    int64_t since_us; /* when the move or the rest began */
+    int64_t rest_us;  /* the length of the last rest; 0: none */
+};
+
+static void move_times_deinit(struct move_times *times)
+{
+    free(times->slots);
+    times->slots = NULL;
+}
+
+static int64_t next_rest_us(const struct move_time *timed, const struct home_scene *scene)
+{
+    const struct home_silo *target = home_scene_find(scene, timed->seen.target);
+    if (target == NULL || target->role >= HOME_ENDED) {
+        return 0;
+    }
+    if (timed->seen.is_cancelled || timed->rest_us == REST_LONGEST_US) {
+        return REST_LONGEST_US;
+    }
+    return timed->rest_us == 0 ? REST_FIRST_US : 2 * timed->rest_us;
+}
+
+static void note_slot(struct move_time *timed, const struct home_slot *slot, const struct home_scene *scene,
+                      int64_t now_us)
+{
+    if (slot->holder != timed->seen.holder) {
+        timed->rest_us = 0;
+    } else if (slot->term != timed->seen.term) {
+        timed->rest_us = next_rest_us(timed, scene);
+    }
+    if (slot->term != timed->seen.term || slot->target_term != timed->seen.target_term) {
+        timed->since_us = now_us;
+    }
+    timed->seen = *slot;
+}
+
+static bool has_moves(const struct registry_homes *homes)
+{
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        if (homes->slots[i].target != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Compares the slots with those of the last call. Marks moves as overdue, and fills homes->scene.rests. Lowers *due_us to the
+ * moment when time alone changes the result. NO_MEMORY. */
+static qvt_status move_times_follow(struct move_times *times, struct registry_homes *homes, int64_t overdue_us,
+                                    int64_t now_us, int64_t *due_us)
+{
+    bool is_needed = has_moves(homes);
+    if (times->slots == NULL && is_needed) {
+        times->slots = calloc(HOME_SLOTS, sizeof *times->slots);
+    }
+    if (times->slots == NULL) {
+        return is_needed ? QVT_NO_MEMORY : QVT_OK;
+    }
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        struct move_time *timed = &times->slots[i];
+        struct home_slot *slot = &homes->slots[i];
+        note_slot(timed, slot, &homes->scene, now_us);
+        int64_t end_us = timed->since_us + (slot->target != 0 ? overdue_us : timed->rest_us);
+        slot->is_overdue |= slot->target != 0 && end_us <= now_us;
+        homes->scene.rests[i] = slot->target == 0 && end_us > now_us;
+        *due_us = end_us > now_us && end_us < *due_us ? end_us : *due_us;
+        is_needed |= timed->rest_us > 0 && end_us + REST_LONGEST_US > now_us;
+    }
+    if (!is_needed) {
+        move_times_deinit(times);
+    }
+    return QVT_OK;
+}
+
+/* ---- the last leases of ended silos ---- */
+
+static void wait_at_least(struct last_leases *leases, int64_t over_us)
+{
+    leases->others_over_us = over_us > leases->others_over_us ? over_us : leases->others_over_us;
+}
+
+/* The mirror was loaded, or a history begins: nothing is known of earlier leases.
+ * Silos on record have longer leases than the limit if an operator has lowered it. */
+static void last_leases_begin(struct replica *replica)
+{
+    const struct registry *registry = replica->registry;
+    uint32_t longest_ms = replica->limits.home_lease_ms;
+    const struct registry_silo *silo =
+        registry_has_homes(registry) ? registry_silo_after(registry, qvt_slice_make(NULL, 0)) : NULL;
+    for (; silo != NULL; silo = registry_silo_next(silo)) {
+        if (silo->lease_ttl_ms > longest_ms && !silo->is_lease_over && registry_silo_homed(silo) != HOMED_NOT) {
+            longest_ms = silo->lease_ttl_ms;
+        }
+    }
+    buf_clear(&replica->last_leases.seen);
+    wait_at_least(&replica->last_leases, replica_now_us(replica) + (int64_t)longest_ms * 1000);
+}
+
+static void forget_past(struct last_leases *leases, int64_t now_us)
+{
+    struct last_lease *seen = (void *)leases->seen.data;
+    size_t kept = 0;
+    for (size_t i = 0; i < leases->seen.len / sizeof *seen; i++) {
+        if (seen[i].over_us > now_us || leases->others_over_us > now_us) {
+            seen[kept++] = seen[i];
+        }
+    }
+    leases->seen.len = kept * sizeof *seen;
+}
+
+/* If nobody shares the store, every renewal came here, and the pulse knows the end. */
+static int64_t lease_end_us(const struct replica *replica, const struct registry_silo *silo)
+{
+    const struct pulse *pulse =
+        store_is_shared(replica->store) ? NULL : pulses_find(&replica->pulses, silo->incarnation);
+    return pulse != NULL ? pulse_end_us(pulse) : replica_now_us(replica) + (int64_t)silo->lease_ttl_ms * 1000;
+}
+
+/* A change replaces or deletes the record of a silo with homed types. The silo still has its pulse. now may be NULL. */
+static void last_leases_note(struct replica *replica, const struct registry_silo *before,
+                             const struct registry_silo *now)
+{
+    struct last_leases *leases = &replica->last_leases;
+    bool is_same = now != NULL && now->incarnation == before->incarnation;
+    bool is_over = is_same ? now->is_lease_over : before->is_lease_over;
+    bool ends = before->status != PLACEMENT_DEAD && (!is_same || now->status == PLACEMENT_DEAD);
+    if (!ends && !is_over) {
+        return;
+    }
+    int64_t now_us = replica_now_us(replica);
+    const struct last_lease lease = {before->incarnation, is_over ? now_us : lease_end_us(replica, before)};
+    forget_past(leases, now_us);
+    if (buf_append_slice(&leases->seen, qvt_slice_make(&lease, sizeof lease)) != QVT_OK) {
+        wait_at_least(leases, lease.over_us);
+    }
+}
+
+static int64_t left_us(const struct replica *replica, int64_t over_us)
+{
+    int64_t now_us = replica_now_us(replica);
+    return over_us > now_us ? over_us - now_us : 0;
+}
+
+int64_t replica_last_lease_left_us(const struct replica *replica, uint64_t incarnation)
+{
+    const struct last_leases *leases = &replica->last_leases;
+    const struct last_lease *seen = (const void *)leases->seen.data;
+    const struct registry_silo *silo = registry_silo_with(replica->registry, incarnation);
+    if (silo != NULL && silo->is_lease_over) {
+        return 0;
+    }
+    for (size_t i = leases->seen.len / sizeof *seen; i-- > 0;) {
+        if (seen[i].incarnation == incarnation) {
+            return left_us(replica, seen[i].over_us);
+        }
+    }
+    return left_us(replica, leases->others_over_us);
+}
+
+int64_t replica_hold_left_us(const struct replica *replica)
+{
+    return left_us(replica, replica->last_leases.others_over_us);
+}
 
 /* Other requests are served after so many plans. */
 #define PLANS_A_TURN 16u

@@ -8,6 +8,31 @@
 
 struct replica;
 
+/* How long the slots of one actor type have been moving, and how long they rest after a move that was given up. Each replica
+ * measures this for itself, from when it sees a move. Private to this folder. */
+
+/* Start from {0}. */
+struct move_times {
+    struct move_time *slots; /* NULL while no slot moves or rests */
+};
+
+/* When the last leases of ended incarnations with homed types are over. Private to this folder.
+ *
+ * The store renews no lease after the change that ends its incarnation. So the lease is over one lease time after a replica
+ * sees that change, whichever replica renewed it last. For what ended before the mirror was loaded, the time counts from the
+ * load. Only the monotonic clock is used. */
+
+struct last_lease {
+    uint64_t incarnation;
+    int64_t over_us;
+};
+
+/* Start from {0}. */
+struct last_leases {
+    struct buf seen;        /* struct last_lease: ends that this replica saw, oldest first */
+    int64_t others_over_us; /* for all other incarnations, also those of a lost history; the hold ends then */
+};
+
 /* Start from {0}. */
 struct planner {
     struct table types; /* struct planned_type, by name */

@@ -77,11 +77,6 @@ struct pulse *pulses_find(const struct pulses *pulses, uint64_t incarnation);
  * is 0. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status pulses_add(struct pulses *pulses, uint64_t incarnation, qvt_slice silo_id, uint32_t ttl_ms,
                                      int64_t now_us, struct pulse **out);
-void pulses_remove(struct pulses *pulses, struct pulse *pulse);
-
-/* The silo's next incarnation takes the place of the pulse's: as pulses_remove and pulses_add, but it cannot fail. */
-void pulses_renew(struct pulses *pulses, struct pulse *pulse, uint64_t incarnation, qvt_slice silo_id, uint32_t ttl_ms,
-                  int64_t now_us);
 
 /* A sign of life: counts renewals in time and sets the moment of the next suspicion. */
 void pulse_hear(struct pulses *pulses, struct pulse *pulse, int64_t now_us, int64_t wall_us);
@@ -94,9 +89,6 @@ bool pulse_is_silent(const struct pulses *pulses, const struct pulse *pulse, int
 
 /* It was heard by another replica at heard_us, if that is later than known here. */
 void pulse_learn(struct pulses *pulses, struct pulse *pulse, int64_t heard_us);
-
-/* Nothing could be heard until now: it gets the time to be. */
-void pulse_assume(struct pulses *pulses, struct pulse *pulse, int64_t now_us);
 
 /* Its lease is over, as the store says: nothing is assumed any more. */
 void pulse_end(struct pulse *pulse, int64_t now_us);

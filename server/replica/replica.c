@@ -5,6 +5,13 @@
 #include "base/check.h"
 #include "server/replica/replica_state.h"
 
+/* ---- waking and staying alive ---- */
+
+int64_t replica_now_us(const struct replica *replica)
+{
+    return store_monotonic_us(replica->store);
+}
+
 #define RELOAD_DELAY_US INT64_C(1000000)
 
 static void load(struct replica *replica);
@@ -307,6 +314,29 @@ struct registry *replica_view(struct replica *replica)
     return replica->view != NULL ? replica->view : replica->registry;
 }
 
+/* Does what is due: expiry, suspicion, purge. */
+static void replica_tick(struct replica *replica)
+{
+    if (!replica_is_degraded(replica)) {
+        replica_check_marks(replica);
+        replica_check_expiry(replica);
+        replica_check_purge(replica);
+        planner_turn(replica);
+    }
+}
+
+/* Does what is due: expiry, suspicion, purge. */
+static int64_t replica_next_tick_us(const struct replica *replica)
+{
+    if (replica_is_degraded(replica)) {
+        return INT64_MAX;
+    }
+    int64_t next_us = earlier_us(replica_next_marks_us(replica), replica_next_expiry_us(replica));
+    next_us = earlier_us(next_us, planner_next_us(replica));
+    next_us = replica->behind.revision > 0 ? earlier_us(replica->behind_us, next_us) : next_us;
+    return replica->purging ? next_us : earlier_us(replica->purge_us, next_us);
+}
+
 /* The mirror is not replaced under an append or a check. */
 static bool may_load(const struct replica *replica)
 {
@@ -344,4 +374,44 @@ int64_t replica_deadline_us(const struct replica *replica)
         return earlier_us(next_us, replica->flush_us);
     }
     return may_load(replica) ? earlier_us(next_us, replica->reload_us) : next_us;
+}
+
+/* ---- values that trackers publish ---- */
+
+/* What replicas of a cluster tell each other, beside the log. */
+
+struct collection {
+    struct replica *replica;
+    store_on_collect on_collect;
+    void *data;
+};
+
+static void on_collect(void *data, qvt_status status, const struct store_soft *values, size_t count)
+{
+    struct collection *collection = data;
+    struct replica *replica = collection->replica;
+    replica_enter(replica);
+    replica->asked--;
+    collection->on_collect(collection->data, status, values, count);
+    free(collection);
+    replica_wake(replica); /* what it told may change what is due */
+    replica_leave(replica);
+}
+
+void replica_collect(struct replica *replica, const char *key, store_on_collect callback, void *data)
+{
+    struct collection *collection = malloc(sizeof *collection);
+    if (collection == NULL) {
+        callback(data, QVT_NO_MEMORY, NULL, 0);
+        return;
+    }
+    *collection = (struct collection){replica, callback, data};
+    replica->asked++;
+    store_collect(replica->log, key, on_collect, collection);
+}
+
+qvt_status replica_publish(struct replica *replica, const char *tracker, const char *key, qvt_slice value,
+                           uint32_t ttl_ms)
+{
+    return store_publish(replica->log, tracker, key, value, ttl_ms);
 }

@@ -8,7 +8,6 @@
 
 #include "base/list.h"
 #include "server/replica/append_delay.h"
-#include "server/replica/last_leases.h"
 #include "server/replica/homes.h"
 #include "server/replica/expiry_delay.h"
 #include "server/replica/live_silo.h"
@@ -179,9 +178,6 @@ void replica_refill(struct replica *replica);
  * else NULL. */
 const struct change *replica_find_anew(const struct replica *replica, const struct store_snapshot *snapshot);
 
-/* Whether the change is that of `qvtctl store reset`. */
-bool replica_is_reset(const struct change *change);
-
 /* `next`, which was made from the snapshot, is about to take the mirror's place: keeps what it lacks. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status replica_note_lost(struct replica *replica, const struct store_snapshot *snapshot,
                                             const struct registry *next);
@@ -203,10 +199,6 @@ void replica_restore(struct replica *replica);
 int64_t replica_next_restore_us(const struct replica *replica);
 
 /* ---- put_back.c: the store lost decisions ---- */
-
-/* As replica_note_lost. was_emptied: the snapshot's history began in an empty store, in place of ours. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status replica_keep_decisions(struct replica *replica, const struct store_snapshot *snapshot,
-                                                 const struct registry *next, bool was_emptied);
 
 /* The mirror has followed the change. */
 void replica_follow_decisions(struct replica *replica, const struct change *change);
@@ -239,11 +231,7 @@ QVT_MUST_CHECK qvt_status replica_check_step(const struct replica *replica, cons
 /* ---- sync.c ---- */
 
 void replica_sync_settle(struct replica *replica);
-void replica_sync_asked(struct replica *replica);                                 /* a look begins */
-void replica_sync_answered(struct replica *replica, const struct position *head); /* NULL: it failed */
 void replica_sync_refuse_all(struct replica *replica);
-bool replica_sync_wants_look(const struct replica *replica);
-int64_t replica_sync_due_us(const struct replica *replica);
 
 /* ---- commit.c: commands to answers ---- */
 
@@ -271,29 +259,12 @@ void replica_free_remains(struct replica *replica);
 
 /* ---- terms.c: what an append does to leases ---- */
 
-/* Makes replica->append from the batch. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status replica_prepare_append(struct replica *replica);
-
-/* Frees the batch and its append. */
-void replica_end_batch(struct replica *replica);
-
 /* ---- flight.c: answers ---- */
 
 extern const qvt_error replica_no_memory;
 
 /* UNAVAILABLE, with the advice to ask again soon. */
 void replica_refusal(qvt_error *error, const char *reason, const char *why);
-
-/* Calls back and frees; error NULL: OK with the proposal's record. */
-void flight_answer(struct replica *replica, struct flight *flight, const qvt_error *error);
-struct flight *flight_take_first(struct list *list);
-
-/* All that fly back in front of the queue. */
-void replica_requeue(struct replica *replica);
-
-/* Answers all that fly. With `error` set, what depends on the failed append gets it; refusals and no-ops that did not
- * depend keep their own answer, or are proposed again where the head they speak of was not checked. */
-void replica_settle(struct replica *replica, const qvt_error *error);
 
 /* Answers all that waits. */
 void replica_refuse_all(struct replica *replica, const qvt_error *error);
@@ -354,10 +325,7 @@ void replica_recheck_at(struct replica *replica, int64_t when_us);
 
 /* The mirror changed: there may be dead silos to purge. */
 void replica_arm_purge(struct replica *replica);
-
-/* Does what is due: expiry, suspicion, purge. */
-void replica_tick(struct replica *replica);
-int64_t replica_next_tick_us(const struct replica *replica);
+void replica_check_purge(struct replica *replica);
 
 /* ---- marks.c: suspect and unhealthy ---- */
 
@@ -399,9 +367,6 @@ void replica_begin_pause(struct replica *replica);
 /* The pause has ended, by the tracker's rule or by an operator's word. The silos that are silent now may expire: they do
  * not count as a reason for the next pause. */
 void replica_end_pause(struct replica *replica);
-
-/* All leases began anew, and the silo was not heard since: it may be dead for long. */
-bool replica_has_new_lease(const struct replica *replica, const struct pulse *pulse);
 
 /* The mirror was loaded. If it says that expiry is paused, this replica goes on timing that pause. */
 void replica_resume_pause(struct replica *replica);

@@ -1,10 +1,13 @@
-/* A deleted cluster has no silos any more from one moment to the next. Their memory is freed in several turns, because there
- * may be 100,000 of them. */
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "server/mirror/many.h"
 #include "server/replica/replica_state.h"
+
+/* ---- freeing the memory ---- */
+
+/* A deleted cluster has no silos any more from one moment to the next. Their memory is freed in several turns, because there
+ * may be 100,000 of them. */
 
 enum { SILOS_A_TURN = 1000 };
 
@@ -71,5 +74,31 @@ void replica_free_remains(struct replica *replica)
         table_deinit(&replica->remains.pulses);
         registry_free(replica->remains.registry);
         replica->remains.registry = NULL;
+    }
+}
+
+/* ---- removing the log ---- */
+
+/* Replicas look at the head each second. One that still had the records when the log is gone would bring them back. */
+#define DELETED_KEPT_US INT64_C(10000000)
+
+int64_t replica_next_forget_us(const struct replica *replica)
+{
+    bool is_busy = replica->batch != NULL || replica->checking || !list_is_empty(&replica->queue);
+    if (replica->deleted_us == 0 || is_busy || replica_is_degraded(replica)) {
+        return INT64_MAX;
+    }
+    return replica->deleted_us + (store_is_shared(replica->store) ? DELETED_KEPT_US : 0);
+}
+
+void replica_check_deleted(struct replica *replica)
+{
+    bool is_deleted = registry_is_deleted(replica->registry);
+    if (is_deleted != (replica->deleted_us != 0)) {
+        replica->deleted_us = is_deleted ? replica_now_us(replica) : 0;
+    }
+    if (replica_next_forget_us(replica) <= replica_now_us(replica) && !replica->repairing) {
+        replica_begin_repair(replica);
+        store_forget(replica->log, registry_head(replica->registry), on_reset, replica);
     }
 }

@@ -1,0 +1,325 @@
+#include <stdlib.h>
+
+#include "server/replica/replica_state.h"
+
+/* ---- waiting until the mirror is up to date ---- */
+
+/* Waiting until the mirror shows what is committed: reads that must be linearisable or not older than a position, and
+ * refusals that may only be due to a mirror that is behind. */
+
+#define SYNC_MAX_US INT64_C(2000000)
+
+struct sync_wait {
+    struct list link;
+    struct position target; /* once known */
+    enum {
+        WAIT_UNASKED,
+        WAIT_ASKED,
+        WAIT_EMPTIED, /* the store had no head: the next look asks again */
+        WAIT_KNOWN
+    } state;
+    int64_t due_us;
+    replica_on_synced on_synced;
+    void *data;
+};
+
+static void end_wait(struct sync_wait *wait, qvt_status status, const qvt_error *error)
+{
+    replica_on_synced on_synced = wait->on_synced;
+    void *data = wait->data;
+    list_remove(&wait->link);
+    free(wait);
+    on_synced(data, status, error);
+}
+
+static void fail_wait(struct sync_wait *wait, const char *reason, const char *why)
+{
+    qvt_error error;
+    replica_refusal(&error, reason, why);
+    end_wait(wait, QVT_UNAVAILABLE, &error);
+}
+
+/* The callers go through this list, because callbacks may add to the other one. */
+static void take_all(struct replica *replica, struct list *out)
+{
+    list_init(out);
+    while (!list_is_empty(&replica->waits)) {
+        struct list *node = replica->waits.next;
+        list_remove(node);
+        list_push_back(out, node);
+    }
+}
+
+static struct sync_wait *take_first(struct list *list)
+{
+    struct sync_wait *wait = LIST_ENTRY(list->next, struct sync_wait, link);
+    list_remove(&wait->link);
+    return wait;
+}
+
+/* Another history is news as well: whoever asks again is told. */
+static bool is_there(struct replica *replica, const struct position *target)
+{
+    if (replica->phase != REPLICA_READY) {
+        return false;
+    }
+    bool created = registry_head(replica->registry)->revision > 0 || target->revision == 0;
+    return created && registry_resume(replica->registry, target) != RESUME_AHEAD;
+}
+
+void replica_sync_settle(struct replica *replica)
+{
+    struct list all;
+    take_all(replica, &all);
+    while (!list_is_empty(&all)) {
+        struct sync_wait *wait = take_first(&all);
+        if (wait->state == WAIT_KNOWN && is_there(replica, &wait->target)) {
+            end_wait(wait, QVT_OK, NULL);
+        } else if (wait->due_us <= replica_now_us(replica)) {
+            fail_wait(wait, "BEHIND", "this replica could not catch up in time");
+        } else {
+            list_push_back(&replica->waits, &wait->link);
+        }
+    }
+}
+
+/* a look begins */
+static void replica_sync_asked(struct replica *replica)
+{
+    for (struct list *node = replica->waits.next; node != &replica->waits; node = node->next) {
+        struct sync_wait *wait = LIST_ENTRY(node, struct sync_wait, link);
+        wait->state = wait->state == WAIT_KNOWN ? WAIT_KNOWN : WAIT_ASKED;
+    }
+}
+
+/* NULL: it failed */
+static void replica_sync_answered(struct replica *replica, const struct position *head)
+{
+    struct list all;
+    take_all(replica, &all);
+    while (!list_is_empty(&all)) {
+        struct sync_wait *wait = take_first(&all);
+        if (wait->state == WAIT_ASKED && head == NULL) {
+            fail_wait(wait, "STORE_UNAVAILABLE", "the store does not answer");
+            continue;
+        }
+        if (wait->state == WAIT_ASKED) {
+            /* An emptied store has no truth to catch up with: asked again until a replica has made it anew. */
+            bool emptied = head->revision == 0 && registry_head(replica->registry)->revision > 0;
+            wait->target = *head;
+            wait->state = emptied ? WAIT_EMPTIED : WAIT_KNOWN;
+        }
+        list_push_back(&replica->waits, &wait->link);
+    }
+    replica_sync_settle(replica);
+}
+
+void replica_sync_refuse_all(struct replica *replica)
+{
+    struct list all;
+    take_all(replica, &all);
+    while (!list_is_empty(&all)) {
+        fail_wait(take_first(&all), "SHUTTING_DOWN", "the tracker is stopping");
+    }
+}
+
+static bool replica_sync_wants_look(const struct replica *replica)
+{
+    for (struct list *node = replica->waits.next; node != &replica->waits; node = node->next) {
+        if (LIST_ENTRY(node, struct sync_wait, link)->state == WAIT_UNASKED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int64_t replica_sync_due_us(const struct replica *replica)
+{
+    int64_t due_us = INT64_MAX;
+    for (struct list *node = replica->waits.next; node != &replica->waits; node = node->next) {
+        due_us = earlier_us(due_us, LIST_ENTRY(node, struct sync_wait, link)->due_us);
+    }
+    return due_us;
+}
+
+static bool is_known(struct replica *replica, const struct position *least)
+{
+    return !store_is_shared(replica->store) || (least != NULL && is_there(replica, least));
+}
+
+void replica_sync(struct replica *replica, const struct position *least, replica_on_synced on_synced, void *data)
+{
+    if (is_known(replica, least)) {
+        on_synced(data, QVT_OK, NULL);
+        return;
+    }
+    struct sync_wait *wait = calloc(1, sizeof *wait);
+    if (wait == NULL) {
+        on_synced(data, QVT_NO_MEMORY, &replica_no_memory);
+        return;
+    }
+    wait->state = least == NULL ? WAIT_UNASKED : WAIT_KNOWN;
+    wait->target = least == NULL ? wait->target : *least;
+    wait->due_us = replica_now_us(replica) + SYNC_MAX_US;
+    wait->on_synced = on_synced;
+    wait->data = data;
+    list_push_back(&replica->waits, &wait->link);
+    if (replica->phase == REPLICA_CLOSING) {
+        replica_sync_refuse_all(replica);
+    }
+    replica_wake(replica);
+}
+
+/* ---- whether the store answers ---- */
+
+/* A store that others share: a look at its head each second says whether it answers, what was missed, and whether what
+ * this replica knows was lost (a fail-over, an emptied Redis). docs/operate/redis.md says what is promised then. */
+
+#define LOOK_EVERY_US INT64_C(1000000)
+
+/* ---- age ---- */
+
+static uint32_t age_ms(int64_t age_us)
+{
+    int64_t ms = age_us / 1000;
+    return ms <= 0 ? 1 : ms >= UINT32_MAX ? UINT32_MAX : (uint32_t)ms;
+}
+
+uint32_t replica_mirror_age_ms(const struct replica *replica)
+{
+    return replica_is_degraded(replica) ? age_ms(replica_now_us(replica) - replica->answered_us) : 0;
+}
+
+uint32_t replica_age_ms(const struct replica *replica)
+{
+    return replica->view != NULL ? age_ms(replica_now_us(replica) - replica->view_began_us)
+                                 : replica_mirror_age_ms(replica);
+}
+
+bool replica_is_degraded(const struct replica *replica)
+{
+    return store_is_shared(replica->store) && replica->loaded &&
+           store_monotonic_us(replica->store) - replica->answered_us > REPLICA_SILENCE_US;
+}
+
+void replica_answered(struct replica *replica)
+{
+    if (replica_is_degraded(replica)) {
+        replica_assume_heard(replica);
+        replica_hold_steps(replica);
+        replica->deleted_us = 0; /* other replicas may not have seen the deletion either */
+    }
+    replica->answered_us = replica_now_us(replica);
+}
+
+/* ---- another history ---- */
+
+static void on_reset(void *data, qvt_status status, const struct position *head)
+{
+    struct replica *replica = data;
+    (void)head;
+    replica_enter(replica);
+    replica->asked--;
+    replica->repairing = false;
+    replica_reload(replica);
+    replica->reload_us += status == QVT_OK ? 0 : RECHECK_US;
+    replica_leave(replica);
+}
+
+void replica_begin_repair(struct replica *replica)
+{
+    replica->repairing = true;
+    replica->phase = REPLICA_LOADING;
+    replica->reload_us = INT64_MAX;
+    replica->asked++;
+}
+
+/* Whoever is first gives the store another store_id; everyone loads it then. */
+void replica_disown(struct replica *replica, const struct position *seen)
+{
+    char store_id[STORE_ID_LEN + 1];
+    if (replica->repairing) {
+        return;
+    }
+    position_make_store_id(store_id, replica->entropy);
+    replica_begin_repair(replica);
+    store_reset(replica->log, seen, store_id, on_reset, replica);
+}
+
+/* ---- looking ---- */
+
+void replica_judge_head(struct replica *replica, const struct position *asked, const struct position *head)
+{
+    const struct position *mine = registry_head(replica->registry);
+    if (position_equal(asked, head) || position_equal(mine, head)) {
+        return;
+    }
+    if (head->revision == 0 && registry_is_deleted(replica->registry)) {
+        replica_reload(replica);
+    } else if (head->revision == 0) {
+        replica_refill(replica);
+    } else if (asked->revision > 0 && strcmp(asked->store_id, head->store_id) != 0) {
+        if (strcmp(mine->store_id, head->store_id) != 0) {
+            replica_reload(replica);
+        }
+    } else if (head->revision < asked->revision || (head->revision == asked->revision && head->token != asked->token)) {
+        replica_disown(replica, head);
+    } else if (head->revision > mine->revision && replica->behind.revision == 0) {
+        replica->behind = *head;
+        replica->behind_us = replica_now_us(replica) + BEHIND_MAX_US;
+    }
+}
+
+static void on_look(void *data, qvt_status status, const struct position *head)
+{
+    struct replica *replica = data;
+    replica_enter(replica);
+    replica->asked--;
+    replica->looking = false;
+    if (status == QVT_OK) {
+        replica_answered(replica);
+    }
+    if (status == QVT_OK && replica->phase == REPLICA_READY) {
+        replica_judge_head(replica, &replica->looked_from, head);
+    }
+    replica_sync_answered(replica, status == QVT_OK ? head : NULL);
+    replica_wake(replica);
+    replica_leave(replica);
+}
+
+static void look(struct replica *replica)
+{
+    replica->looking = true;
+    replica->asked++;
+    replica->look_us = replica_now_us(replica) + LOOK_EVERY_US;
+    replica->looked_from = *registry_head(replica->registry);
+    replica_sync_asked(replica);
+    store_head(replica->log, on_look, replica);
+}
+
+void replica_check_store(struct replica *replica)
+{
+    if (!store_is_shared(replica->store)) {
+        return;
+    }
+    replica_check_view(replica);
+    (void)(replica->phase == REPLICA_READY && replica_is_behind(replica));
+    replica_sync_settle(replica);
+    bool wanted = replica->look_us <= replica_now_us(replica) || replica_sync_wants_look(replica);
+    if (wanted && !replica->looking && replica->loaded) {
+        look(replica);
+    }
+}
+
+int64_t replica_next_look_us(const struct replica *replica)
+{
+    if (!store_is_shared(replica->store)) {
+        return INT64_MAX;
+    }
+    /* The driver has to see the moment from which on answers carry their age. */
+    bool ages = replica->loaded && !replica_is_degraded(replica);
+    int64_t next_us = ages ? replica->answered_us + REPLICA_SILENCE_US + 1 : INT64_MAX;
+    next_us = earlier_us(next_us, replica_sync_due_us(replica));
+    next_us = replica->looking ? next_us : earlier_us(next_us, replica->look_us);
+    return earlier_us(next_us, replica_view_due_us(replica));
+}
