@@ -1,30 +1,30 @@
 #include "server/replica/append_delay.h"
 
-void gather_append_ended(struct gather *gather, size_t answered, size_t waiting, size_t most, int64_t took_us,
-                         int64_t now_us)
+void append_delay_begin(struct append_delay *delay, size_t answered, size_t waiting, size_t most, int64_t took_us,
+                        int64_t now_us)
 {
-    gather->wanted = 0;
-    gather->waiting = gather->waited = waiting;
-    if (gather->rest > 0) {
-        gather->rest--;
+    delay->wanted = 0;
+    delay->waiting = delay->waited = waiting;
+    if (delay->skips > 0) {
+        delay->skips--;
         return;
     }
-    if (took_us >= GATHER_TOOK_US) {
-        gather->wanted = answered + waiting < most ? answered + waiting : most;
-        gather->until_us = now_us + GATHER_WAIT_US;
+    if (took_us >= APPEND_DELAY_SLOW_US) {
+        delay->wanted = answered + waiting < most ? answered + waiting : most;
+        delay->until_us = now_us + APPEND_DELAY_MAX_US;
     }
 }
 
-bool gather_waits(struct gather *gather, int64_t now_us)
+bool append_delay_lasts(struct append_delay *delay, int64_t now_us)
 {
-    if (gather->waiting >= gather->wanted) {
-        gather->wanted = 0;
+    if (delay->waiting >= delay->wanted) {
+        delay->wanted = 0;
         return false;
     }
-    if (now_us < gather->until_us) {
+    if (now_us < delay->until_us) {
         return true;
     }
-    gather->wanted = 0;
-    gather->rest = gather->waiting == gather->waited ? GATHER_REST : 0;
+    delay->wanted = 0;
+    delay->skips = delay->waiting == delay->waited ? APPEND_DELAY_SKIPS : 0;
     return false;
 }

@@ -11,31 +11,31 @@
 #include <stdint.h>
 
 enum {
-    GATHER_WAIT_US = 1000, /* the longest wait */
-    GATHER_TOOK_US = 200,  /* an append that is quicker is not worth waiting for */
-    GATHER_REST = 64       /* appends that do not wait, after a wait for which nobody came */
+    APPEND_DELAY_MAX_US = 1000, /* the longest wait */
+    APPEND_DELAY_SLOW_US = 200, /* an append that is quicker is not worth waiting for */
+    APPEND_DELAY_SKIPS = 64     /* appends that do not wait, after a wait for which nobody came */
 };
 
 /* Start from {0}. Times are a monotonic clock's, in microseconds. */
-struct gather {
+struct append_delay {
     size_t wanted;    /* commands to wait for; 0: none */
     size_t waiting;   /* while that is not 0: those that wait */
     size_t waited;    /* the same when the append ended */
     int64_t until_us; /* the end of the wait */
-    unsigned rest;    /* appends that still do not wait */
+    unsigned skips;   /* appends that still do not wait */
 };
 
 /* An append of `answered` commands has ended after took_us; `waiting` others came meanwhile; `most` fit into one. */
-void gather_append_ended(struct gather *gather, size_t answered, size_t waiting, size_t most, int64_t took_us,
-                         int64_t now_us);
+void append_delay_begin(struct append_delay *delay, size_t answered, size_t waiting, size_t most, int64_t took_us,
+                        int64_t now_us);
 
 /* Another command has come. */
-static inline void gather_came(struct gather *gather)
+static inline void append_delay_count_command(struct append_delay *delay)
 {
-    gather->waiting++;
+    delay->waiting++;
 }
 
 /* Whether they should wait on, until gather->until_us at the latest. */
-bool gather_waits(struct gather *gather, int64_t now_us);
+bool append_delay_lasts(struct append_delay *delay, int64_t now_us);
 
 #endif

@@ -2,65 +2,65 @@
 
 #include <stdlib.h>
 
-void own_command_free(struct own_command *own)
+void bulk_command_free(struct bulk_command *bulk)
 {
-    for (size_t i = 0; i < own->count; i++) {
-        image_unref(own->images[i]);
+    for (size_t i = 0; i < bulk->count; i++) {
+        image_unref(bulk->images[i]);
     }
-    free(own->marks);
-    free(own->images);
-    free(own);
+    free(bulk->marks);
+    free(bulk->images);
+    free(bulk);
 }
 
 /* A command that failed is tried again a moment later. One that went well may not have had room for all silos. */
 static void on_outcome(void *data, const struct replica_outcome *outcome)
 {
-    struct own_command *own = data;
-    struct replica *replica = own->replica;
+    struct bulk_command *bulk = data;
+    struct replica *replica = bulk->replica;
     int64_t again_us = replica_now_us(replica) + (outcome->status == QVT_OK ? 0 : RECHECK_US);
-    *own->running = false;
-    if (own->running == &replica->purging) {
+    *bulk->running = false;
+    if (bulk->running == &replica->purging) {
         replica->purge_us = again_us;
-    } else if (own->running == &replica->expiring) {
+    } else if (bulk->running == &replica->expiring) {
         replica_recheck_at(replica, again_us);
     } else {
-        replica->marks_us = again_us;
-        marks_list_again(own);
+        replica->conditions_us = again_us;
+        replica_retry_conditions(bulk);
     }
-    own_command_free(own);
+    bulk_command_free(bulk);
     replica_wake(replica);
 }
 
-struct own_command *own_command_new(struct replica *replica, bool *running, size_t capacity)
+struct bulk_command *bulk_command_new(struct replica *replica, bool *running, size_t capacity)
 {
-    struct own_command *own = calloc(1, sizeof *own);
-    if (own == NULL) {
+    struct bulk_command *bulk = calloc(1, sizeof *bulk);
+    if (bulk == NULL) {
         return NULL;
     }
-    own->marks = malloc((capacity + 1) * sizeof *own->marks);
-    own->images = malloc((capacity + 1) * sizeof *own->images);
-    if (own->marks == NULL || own->images == NULL) {
-        own_command_free(own);
+    bulk->marks = malloc((capacity + 1) * sizeof *bulk->marks);
+    bulk->images = malloc((capacity + 1) * sizeof *bulk->images);
+    if (bulk->marks == NULL || bulk->images == NULL) {
+        bulk_command_free(bulk);
         return NULL;
     }
-    own->replica = replica;
-    own->running = running;
-    return own;
+    bulk->replica = replica;
+    bulk->running = running;
+    return bulk;
 }
 
-void own_command_add(struct own_command *own, const struct pulse *pulse, bool value)
+void bulk_command_add(struct bulk_command *bulk, const struct live_silo *live, bool value)
 {
-    const struct registry_silo *silo = replica_find_silo(own->replica, pulse);
+    const struct registry_silo *silo = replica_find_silo(bulk->replica, live);
     if (silo != NULL) {
-        own->images[own->count] = image_ref(silo->image);
-        own->marks[own->count] = (struct silo_mark){image_key(silo->image), pulse->incarnation, value};
-        own->count++;
+        bulk->images[bulk->count] = image_ref(silo->image);
+        bulk->marks[bulk->count] = (struct silo_mark){image_key(silo->image), live->incarnation, value};
+        bulk->count++;
     }
 }
 
-void own_command_submit(struct own_command *own, enum command_kind kind)
+void bulk_command_submit(struct bulk_command *bulk, enum command_kind kind)
 {
-    struct command command = {.kind = kind, .marks = {own->marks, own->count}};
-    *own->running = true;
-    replica_submit(own->replica, &command, on_outcome, own);
+    struct command command = {.kind = kind, .marks = {bulk->marks, bulk->count}};
+    *bulk->running = true;
+    replica_submit(bulk->replica, &command, on_outcome, bulk);
 }

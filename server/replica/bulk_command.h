@@ -5,7 +5,7 @@
 #include "server/replica/replica_state.h"
 
 /* A bulk command with what its marks borrow from. */
-struct own_command {
+struct bulk_command {
     struct replica *replica;
     bool *running; /* in the replica; cleared with the outcome */
     struct silo_mark *marks;
@@ -14,13 +14,13 @@ struct own_command {
 };
 
 /* Room for `capacity` marks. `running` is the replica's flag for this kind of command. NULL: out of memory. */
-struct own_command *own_command_new(struct replica *replica, bool *running, size_t capacity);
-void own_command_free(struct own_command *own);
+struct bulk_command *bulk_command_new(struct replica *replica, bool *running, size_t capacity);
+void bulk_command_free(struct bulk_command *bulk);
 
 /* A silo that is gone is left out. */
-void own_command_add(struct own_command *own, const struct pulse *pulse, bool value);
+void bulk_command_add(struct bulk_command *bulk, const struct live_silo *live, bool value);
 
 /* Hands the command over: it frees itself with its outcome, and what failed or did not fit is tried again. */
-void own_command_submit(struct own_command *own, enum command_kind kind);
+void bulk_command_submit(struct bulk_command *bulk, enum command_kind kind);
 
 #endif

@@ -25,7 +25,7 @@ size_t list_count(const struct list *list, size_t most)
 }
 
 /* Calls back and frees; error NULL: OK with the proposal's record. */
-static void flight_answer(struct replica *replica, struct flight *flight, const qvt_error *error)
+static void answer_pending(struct replica *replica, struct pending *pending, const qvt_error *error)
 {
     struct replica_outcome outcome = {
         .status = error == NULL ? QVT_OK : error->status,
@@ -34,36 +34,36 @@ static void flight_answer(struct replica *replica, struct flight *flight, const 
         .image = NULL,
     };
     if (error == NULL) {
-        outcome.position = flight->proposal.position;
-        outcome.image = flight->proposal.image;
-        outcome.changed = flight->proposal.change != NULL;
+        outcome.position = pending->proposal.position;
+        outcome.image = pending->proposal.image;
+        outcome.changed = pending->proposal.change != NULL;
     }
-    if (error == NULL && flight->command.kind == COMMAND_REGISTER_SILO) {
-        replica_note_origin(replica, flight->command.register_silo);
+    if (error == NULL && pending->command.kind == COMMAND_REGISTER_SILO) {
+        replica_note_origin(replica, pending->command.register_silo);
     }
-    flight->on_outcome(flight->data, &outcome);
-    proposal_deinit(&flight->proposal);
-    free(flight->refusal);
-    free(flight);
+    pending->on_outcome(pending->data, &outcome);
+    proposal_deinit(&pending->proposal);
+    free(pending->refusal);
+    free(pending);
 }
 
 /* Calls back and frees; error NULL: OK with the proposal's record. */
-static struct flight *flight_take_first(struct list *list)
+static struct pending *take_first_pending(struct list *list)
 {
-    struct flight *flight = LIST_ENTRY(list->next, struct flight, link);
-    list_remove(&flight->link);
-    return flight;
+    struct pending *pending = LIST_ENTRY(list->next, struct pending, link);
+    list_remove(&pending->link);
+    return pending;
 }
 
 /* Registering again without a change is a sign of life as well. */
-static void renew_unchanged(struct replica *replica, const struct flight *flight)
+static void renew_unchanged(struct replica *replica, const struct pending *pending)
 {
     struct registry_silo room;
-    bool unchanged = flight->refusal == NULL && flight->proposal.change == NULL && flight->proposal.image != NULL;
-    if (flight->command.kind != COMMAND_REGISTER_SILO || !unchanged) {
+    bool unchanged = pending->refusal == NULL && pending->proposal.change == NULL && pending->proposal.image != NULL;
+    if (pending->command.kind != COMMAND_REGISTER_SILO || !unchanged) {
         return;
     }
-    const struct registry_silo *asked = silo_view_of(flight->proposal.image, &room);
+    const struct registry_silo *asked = silo_view_of(pending->proposal.image, &room);
     const struct registry_silo *silo = asked == NULL ? NULL : registry_silo(replica->registry, asked->id);
     if (silo != NULL && silo->incarnation == asked->incarnation && silo->status != PLACEMENT_DEAD) {
         replica_hear_again(replica, silo);
@@ -71,46 +71,46 @@ static void renew_unchanged(struct replica *replica, const struct flight *flight
 }
 
 /* In front of the queue, in their order; what was proposed is dropped. */
-static void put_back(struct replica *replica, struct list *flights)
+static void requeue(struct replica *replica, struct list *commands)
 {
-    while (!list_is_empty(flights)) {
-        struct flight *flight = LIST_ENTRY(flights->prev, struct flight, link);
-        list_remove(&flight->link);
-        proposal_deinit(&flight->proposal);
-        free(flight->refusal);
-        flight->refusal = NULL;
-        list_push_front(&replica->queue, &flight->link);
+    while (!list_is_empty(commands)) {
+        struct pending *pending = LIST_ENTRY(commands->prev, struct pending, link);
+        list_remove(&pending->link);
+        proposal_deinit(&pending->proposal);
+        free(pending->refusal);
+        pending->refusal = NULL;
+        list_push_front(&replica->queue, &pending->link);
     }
 }
 
 /* All that fly back in front of the queue. */
-static void replica_requeue(struct replica *replica)
+static void requeue_proposed(struct replica *replica)
 {
-    put_back(replica, &replica->flying);
+    requeue(replica, &replica->proposed);
 }
 
 /* Answers all that fly. With `error` set, what depends on the failed append gets it; refusals and no-ops that did not
  * depend keep their own answer, or are proposed again where the head they speak of was not checked. */
-static void replica_settle(struct replica *replica, const qvt_error *error)
+static void answer_proposed(struct replica *replica, const qvt_error *error)
 {
     struct list done;
     struct list again;
     bool unchecked = error != NULL && store_is_shared(replica->store);
     list_init(&done);
     list_init(&again);
-    while (!list_is_empty(&replica->flying)) {
-        struct flight *flight = flight_take_first(&replica->flying);
-        bool failed = error != NULL && (flight->depends || flight->proposal.change != NULL);
-        list_push_back(unchecked && !failed ? &again : &done, &flight->link);
+    while (!list_is_empty(&replica->proposed)) {
+        struct pending *pending = take_first_pending(&replica->proposed);
+        bool failed = error != NULL && (pending->depends || pending->proposal.change != NULL);
+        list_push_back(unchecked && !failed ? &again : &done, &pending->link);
     }
-    put_back(replica, &again);
+    requeue(replica, &again);
     while (!list_is_empty(&done)) {
-        struct flight *flight = flight_take_first(&done);
-        bool failed = error != NULL && (flight->depends || flight->proposal.change != NULL);
+        struct pending *pending = take_first_pending(&done);
+        bool failed = error != NULL && (pending->depends || pending->proposal.change != NULL);
         if (!failed) {
-            renew_unchanged(replica, flight);
+            renew_unchanged(replica, pending);
         }
-        flight_answer(replica, flight, failed ? error : flight->refusal);
+        answer_pending(replica, pending, failed ? error : pending->refusal);
     }
 }
 
@@ -119,10 +119,10 @@ void replica_refuse_all(struct replica *replica, const qvt_error *error)
     struct list all;
     list_init(&all);
     while (!list_is_empty(&replica->queue)) {
-        list_push_back(&all, &flight_take_first(&replica->queue)->link);
+        list_push_back(&all, &take_first_pending(&replica->queue)->link);
     }
     while (!list_is_empty(&all)) {
-        flight_answer(replica, flight_take_first(&all), error);
+        answer_pending(replica, take_first_pending(&all), error);
     }
 }
 
@@ -161,7 +161,7 @@ static void add_put(struct replica *replica, const struct change *change, struct
         replica->ends[replica->append.end_count++] = silo->incarnation;
     }
     if (change->event == CHANGE_SILO_EXPIRED) {
-        replica->conditions[replica->append.lapsed_count++] = silo->incarnation;
+        replica->lapsed[replica->append.lapsed_count++] = silo->incarnation;
     } else if (change->event == CHANGE_SILO_REGISTERED && image == change->puts[0] && silo->status != PLACEMENT_DEAD) {
         /* The other puts are silos that it displaced. */
         add_registered(replica, silo, batch_silo(replica->batch, silo->id));
@@ -178,16 +178,16 @@ static void add_deleted(struct replica *replica, qvt_slice silo_id)
 }
 
 /* A put or a deletion may end the lease of its own incarnation, and a registration that of the one before. */
-static bool allocate_terms(struct replica *replica, size_t changes, size_t records)
+static bool allocate_leases(struct replica *replica, size_t changes, size_t records)
 {
     replica->grants = malloc((changes + 1) * sizeof *replica->grants);
-    replica->conditions = malloc((records + 1) * sizeof *replica->conditions);
+    replica->lapsed = malloc((records + 1) * sizeof *replica->lapsed);
     replica->ends = malloc((records + changes + 1) * sizeof *replica->ends);
-    return replica->grants != NULL && replica->conditions != NULL && replica->ends != NULL;
+    return replica->grants != NULL && replica->lapsed != NULL && replica->ends != NULL;
 }
 
 /* Makes replica->append from the batch. NO_MEMORY. */
-static qvt_status replica_prepare_append(struct replica *replica)
+static qvt_status prepare_append(struct replica *replica)
 {
     size_t count;
     size_t records = 0;
@@ -195,7 +195,7 @@ static qvt_status replica_prepare_append(struct replica *replica)
     for (size_t i = 0; i < count; i++) {
         records += changes[i]->put_count + changes[i]->delete_count;
     }
-    if (!allocate_terms(replica, count, records)) {
+    if (!allocate_leases(replica, count, records)) {
         return QVT_NO_MEMORY;
     }
     replica->expected = *registry_head(replica->registry);
@@ -205,7 +205,7 @@ static qvt_status replica_prepare_append(struct replica *replica)
         .change_count = count,
         .grants = replica->grants,
         .ends = replica->ends,
-        .lapsed = replica->conditions,
+        .lapsed = replica->lapsed,
         .keep_from = replica_keep_from(replica),
     };
     for (size_t i = 0; i < count; i++) {
@@ -222,15 +222,15 @@ static qvt_status replica_prepare_append(struct replica *replica)
 }
 
 /* Frees the batch and its append. */
-static void replica_end_batch(struct replica *replica)
+static void end_batch(struct replica *replica)
 {
     batch_free(replica->batch);
     free(replica->grants);
-    free(replica->conditions);
+    free(replica->lapsed);
     free(replica->ends);
     replica->batch = NULL;
     replica->grants = NULL;
-    replica->conditions = replica->ends = NULL;
+    replica->lapsed = replica->ends = NULL;
 }
 
 /* ---- applying a change ---- */
@@ -260,23 +260,23 @@ bool replica_follow(struct replica *replica, struct change *change)
 /* ---- proposing ---- */
 
 /* A refusal that cannot even be stored is answered at once. */
-static void propose(struct replica *replica, struct flight *flight)
+static void propose(struct replica *replica, struct pending *pending)
 {
     qvt_error error;
     size_t before;
     (void)batch_changes(replica->batch, &before);
-    flight->depends = before > 0;
-    if (replica_check_step(replica, &flight->command, &error) != QVT_OK ||
-        batch_propose(replica->batch, &flight->command, store_wall_us(replica->store), replica->entropy,
-                      &flight->proposal, &error) != QVT_OK) {
-        flight->refusal = malloc(sizeof *flight->refusal);
-        if (flight->refusal == NULL) {
-            flight_answer(replica, flight, &replica_no_memory);
+    pending->depends = before > 0;
+    if (replica_check_step(replica, &pending->command, &error) != QVT_OK ||
+        batch_propose(replica->batch, &pending->command, store_wall_us(replica->store), replica->entropy,
+                      &pending->proposal, &error) != QVT_OK) {
+        pending->refusal = malloc(sizeof *pending->refusal);
+        if (pending->refusal == NULL) {
+            answer_pending(replica, pending, &replica_no_memory);
             return;
         }
-        *flight->refusal = error;
+        *pending->refusal = error;
     }
-    list_push_back(&replica->flying, &flight->link);
+    list_push_back(&replica->proposed, &pending->link);
 }
 
 static bool has_room(const struct replica *replica)
@@ -286,14 +286,14 @@ static bool has_room(const struct replica *replica)
     return count < REPLICA_BATCH_CHANGES && batch_size_bytes(replica->batch) < REPLICA_BATCH_BYTES;
 }
 
-static enum command_kind kind_of(struct list *flight)
+static enum command_kind kind_of(struct list *pending)
 {
-    return LIST_ENTRY(flight, struct flight, link)->command.kind;
+    return LIST_ENTRY(pending, struct pending, link)->command.kind;
 }
 
 static bool has_registration(const struct replica *replica)
 {
-    for (struct list *node = replica->flying.next; node != &replica->flying; node = node->next) {
+    for (struct list *node = replica->proposed.next; node != &replica->proposed; node = node->next) {
         if (kind_of(node) == COMMAND_REGISTER_SILO) {
             return true;
         }
@@ -306,27 +306,27 @@ static bool has_registration(const struct replica *replica)
  * so they come first. Lost decisions are put back alone. */
 static bool needs_next_batch(const struct replica *replica)
 {
-    const struct list *flying = &replica->flying;
+    const struct list *proposed = &replica->proposed;
     enum command_kind next = kind_of(replica->queue.next);
-    if (list_is_empty(flying)) {
+    if (list_is_empty(proposed)) {
         return false;
     }
-    if (next == COMMAND_PUT_BACK || kind_of(flying->next) == COMMAND_PUT_BACK) {
+    if (next == COMMAND_PUT_BACK || kind_of(proposed->next) == COMMAND_PUT_BACK) {
         return true;
     }
     return next == COMMAND_MOVE_ACTOR || next == COMMAND_END_HOLD || next == COMMAND_DELETE_CLUSTER ||
-           kind_of(flying->next) == COMMAND_DELETE_CLUSTER || (next == COMMAND_EXPIRE && has_registration(replica));
+           kind_of(proposed->next) == COMMAND_DELETE_CLUSTER || (next == COMMAND_EXPIRE && has_registration(replica));
 }
 
 /* ---- the append's outcomes ---- */
 
-static void note_company(struct replica *replica)
+static void begin_append_delay(struct replica *replica)
 {
     if (!store_is_shared(replica->store)) {
         int64_t now_us = replica_now_us(replica);
-        gather_append_ended(&replica->gather, list_count(&replica->flying, REPLICA_BATCH_CHANGES),
-                            list_count(&replica->queue, REPLICA_BATCH_CHANGES), REPLICA_BATCH_CHANGES,
-                            now_us - replica->append_us, now_us);
+        append_delay_begin(&replica->append_delay, list_count(&replica->proposed, REPLICA_BATCH_CHANGES),
+                           list_count(&replica->queue, REPLICA_BATCH_CHANGES), REPLICA_BATCH_CHANGES,
+                           now_us - replica->append_us, now_us);
     }
 }
 
@@ -335,14 +335,14 @@ static void on_appended(struct replica *replica, const qvt_error *error)
 {
     size_t count;
     struct change *const *changes = batch_changes(replica->batch, &count);
-    note_company(replica);
+    begin_append_delay(replica);
     for (size_t i = 0; i < count; i++) {
         if (!replica_follow(replica, changes[i])) {
             break;
         }
     }
-    replica_end_batch(replica);
-    replica_settle(replica, error);
+    end_batch(replica);
+    answer_proposed(replica, error);
 }
 
 static void on_conflict(struct replica *replica, struct change *const *missed, size_t count)
@@ -352,8 +352,8 @@ static void on_conflict(struct replica *replica, struct change *const *missed, s
         bool new = missed[i]->position.revision > registry_head(replica->registry)->revision;
         follows = !new || replica_follow(replica, missed[i]);
     }
-    replica_end_batch(replica);
-    replica_requeue(replica);
+    end_batch(replica);
+    requeue_proposed(replica);
     if (!follows) {
         replica_reload(replica);
     }
@@ -364,21 +364,21 @@ static void on_unmet(struct replica *replica)
 {
     struct list expiries;
     list_init(&expiries);
-    replica_end_batch(replica);
-    for (struct list *node = replica->flying.next; node != &replica->flying;) {
-        struct flight *flight = LIST_ENTRY(node, struct flight, link);
+    end_batch(replica);
+    for (struct list *node = replica->proposed.next; node != &replica->proposed;) {
+        struct pending *pending = LIST_ENTRY(node, struct pending, link);
         node = node->next;
-        if (flight->command.kind == COMMAND_EXPIRE) {
-            list_remove(&flight->link);
-            list_push_back(&expiries, &flight->link);
+        if (pending->command.kind == COMMAND_EXPIRE) {
+            list_remove(&pending->link);
+            list_push_back(&expiries, &pending->link);
         }
     }
-    replica_requeue(replica);
+    requeue_proposed(replica);
     while (!list_is_empty(&expiries)) {
-        struct flight *flight = flight_take_first(&expiries);
-        proposal_deinit(&flight->proposal);
-        flight->proposal.position = *registry_head(replica->registry);
-        flight_answer(replica, flight, NULL);
+        struct pending *pending = take_first_pending(&expiries);
+        proposal_deinit(&pending->proposal);
+        pending->proposal.position = *registry_head(replica->registry);
+        answer_pending(replica, pending, NULL);
     }
 }
 
@@ -387,13 +387,13 @@ static void on_uncertain(struct replica *replica)
     qvt_error error;
     (void)qvt_error_set(&error, QVT_UNAVAILABLE, "UNCERTAIN",
                         "whether the write was committed cannot be known; repeating it with its request_id is safe");
-    replica_end_batch(replica);
-    replica_settle(replica, &error);
+    end_batch(replica);
+    answer_proposed(replica, &error);
     replica_reload(replica);
 }
 
 /* The last thing that the answer to an append or a check does. */
-static void go_on(struct replica *replica)
+static void finish_callback(struct replica *replica)
 {
     if (replica->phase == REPLICA_CLOSING) {
         /* What a conflict put back into the queue is not flushed any more. */
@@ -418,19 +418,19 @@ static void on_append(void *data, enum store_append_outcome outcome, struct chan
     case STORE_CONFLICT: on_conflict(replica, missed, missed_count); break;
     case STORE_UNMET: on_unmet(replica); break;
     case STORE_FAILED:
-        replica_end_batch(replica);
-        replica_settle(replica, error);
+        end_batch(replica);
+        answer_proposed(replica, error);
         break;
     case STORE_UNCERTAIN: on_uncertain(replica); break;
     }
     replica_sync_settle(replica);
-    go_on(replica);
+    finish_callback(replica);
 }
 
 static void fail_all(struct replica *replica)
 {
-    replica_end_batch(replica);
-    replica_settle(replica, &replica_no_memory);
+    end_batch(replica);
+    answer_proposed(replica, &replica_no_memory);
     replica_refuse_all(replica, &replica_no_memory);
 }
 
@@ -441,39 +441,39 @@ static void on_head(void *data, qvt_status status, const struct position *head)
     struct replica *replica = data;
     replica_enter(replica);
     replica->asked--;
-    replica->checking = false;
+    replica->confirming = false;
     if (status != QVT_OK) {
         qvt_error error;
         replica_refusal(&error, "STORE_UNAVAILABLE", "the store does not answer");
-        replica_requeue(replica);
+        requeue_proposed(replica);
         replica_refuse_all(replica, &error);
     } else if (position_equal(head, &replica->expected)) {
         replica_answered(replica);
         if (replica->lacked_upgrades == store_lacks_upgrades(replica->log)) {
-            replica_settle(replica, NULL);
+            answer_proposed(replica, NULL);
         } else {
-            replica_requeue(replica);
+            requeue_proposed(replica);
         }
     } else {
         replica_answered(replica);
-        replica_requeue(replica);
+        requeue_proposed(replica);
         if (replica->phase == REPLICA_READY) {
             replica_judge_head(replica, &replica->expected, head);
         }
     }
-    go_on(replica);
+    finish_callback(replica);
 }
 
 static void answer_unchanged(struct replica *replica)
 {
-    replica_end_batch(replica);
+    end_batch(replica);
     if (!store_is_shared(replica->store)) {
-        replica_settle(replica, NULL);
+        answer_proposed(replica, NULL);
         replica_wake_for_queue(replica);
         return;
     }
     replica->expected = *registry_head(replica->registry);
-    replica->checking = true;
+    replica->confirming = true;
     replica->asked++;
     store_head(replica->log, on_head, replica);
 }
@@ -497,8 +497,8 @@ static bool must_wait(struct replica *replica)
     int64_t now_us = replica_now_us(replica);
     if (store_turn_us(replica->log) > now_us) {
         replica->flush_us = store_turn_us(replica->log);
-    } else if (gather_waits(&replica->gather, now_us)) {
-        replica->flush_us = replica->gather.until_us;
+    } else if (append_delay_lasts(&replica->append_delay, now_us)) {
+        replica->flush_us = replica->append_delay.until_us;
     }
     return replica->flush_us != INT64_MAX;
 }
@@ -507,7 +507,7 @@ static bool must_wait(struct replica *replica)
 static bool prepares_deletion(struct replica *replica)
 {
     enum { KEYS_A_TURN = 4000 };
-    const struct command *next = &LIST_ENTRY(replica->queue.next, struct flight, link)->command;
+    const struct command *next = &LIST_ENTRY(replica->queue.next, struct pending, link)->command;
     const bool prepares = next->kind == COMMAND_DELETE_CLUSTER && next->delete_cluster->force &&
                           registry_list_some_keys(replica->registry, KEYS_A_TURN);
     if (prepares) {
@@ -520,7 +520,7 @@ static bool prepares_deletion(struct replica *replica)
 void replica_flush(struct replica *replica)
 {
     replica->flush_us = INT64_MAX;
-    if (replica->batch != NULL || replica->checking || list_is_empty(&replica->queue) || replica_is_behind(replica) ||
+    if (replica->batch != NULL || replica->confirming || list_is_empty(&replica->queue) || replica_is_behind(replica) ||
         must_wait(replica) || prepares_deletion(replica)) {
         return;
     }
@@ -533,13 +533,13 @@ void replica_flush(struct replica *replica)
         batch_leave_out_upgrades(replica->batch);
     }
     while (!list_is_empty(&replica->queue) && has_room(replica) && !needs_next_batch(replica)) {
-        propose(replica, flight_take_first(&replica->queue));
+        propose(replica, take_first_pending(&replica->queue));
     }
     size_t count;
     (void)batch_changes(replica->batch, &count);
     if (count == 0) {
         answer_unchanged(replica);
-    } else if (replica_prepare_append(replica) == QVT_OK) {
+    } else if (prepare_append(replica) == QVT_OK) {
         replica->append_us = replica_now_us(replica);
         replica->asked++;
         store_append(replica->log, &replica->append, on_append, replica);
@@ -564,20 +564,20 @@ void replica_submit(struct replica *replica, const struct command *command, repl
 {
     qvt_error refusal;
     bool refused = replica_ready(replica, &refusal) != QVT_OK || !may_wait(replica, &refusal);
-    struct flight *flight = refused ? NULL : malloc(sizeof *flight);
-    if (flight == NULL) {
+    struct pending *pending = refused ? NULL : malloc(sizeof *pending);
+    if (pending == NULL) {
         const qvt_error *error = refused ? &refusal : &replica_no_memory;
         struct replica_outcome outcome = {
             .status = error->status, .error = error, .position = *registry_head(replica->registry)};
         on_outcome(data, &outcome);
         return;
     }
-    *flight = (struct flight){.command = *command, .on_outcome = on_outcome, .data = data};
+    *pending = (struct pending){.command = *command, .on_outcome = on_outcome, .data = data};
     if (command->kind == COMMAND_PLAN_HOMES || command->kind == COMMAND_PUT_BACK) {
-        list_push_front(&replica->queue, &flight->link);
+        list_push_front(&replica->queue, &pending->link);
     } else {
-        list_push_back(&replica->queue, &flight->link);
+        list_push_back(&replica->queue, &pending->link);
     }
-    gather_came(&replica->gather);
+    append_delay_count_command(&replica->append_delay);
     replica_wake(replica);
 }

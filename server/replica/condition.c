@@ -2,33 +2,34 @@
  * command then changes many records. */
 #include "server/replica/bulk_command.h"
 
-static bool is_marked(const struct registry_silo *silo, enum mark kind)
+static bool has_condition(const struct registry_silo *silo, enum condition kind)
 {
-    return kind == MARK_SUSPECT ? silo->suspect : silo->unhealthy;
+    return kind == CONDITION_SUSPECT ? silo->suspect : silo->unhealthy;
 }
 
 /* Returns whether the record must change for that. */
-static bool want_mark(struct replica *replica, struct pulse *pulse, enum mark kind, bool wanted, bool marked)
+static bool want_condition(struct replica *replica, struct live_silo *live, enum condition kind, bool wanted,
+                           bool recorded)
 {
-    struct pulse_mark *mark = &pulse->marks[kind];
-    mark->wanted = wanted;
-    list_remove(&mark->link);
-    if (wanted != marked) {
-        list_push_back(&replica->pulses.marks[kind], &mark->link);
+    struct wanted_condition *condition = &live->conditions[kind];
+    condition->wanted = wanted;
+    list_remove(&condition->link);
+    if (wanted != recorded) {
+        list_push_back(&replica->live_silos.conditions[kind], &condition->link);
     }
-    return wanted != marked;
+    return wanted != recorded;
 }
 
-void replica_judge_heard(struct replica *replica, struct pulse *pulse, const struct registry_silo *silo)
+void replica_judge_heard(struct replica *replica, struct live_silo *live, const struct registry_silo *silo)
 {
     bool changes = false;
-    if (pulse->in_time >= replica->limits.recover_renewals || !silo->suspect) {
-        changes = want_mark(replica, pulse, MARK_SUSPECT, false, silo->suspect);
+    if (live->in_time >= replica->limits.recover_renewals || !silo->suspect) {
+        changes = want_condition(replica, live, CONDITION_SUSPECT, false, silo->suspect);
     }
-    enum health_verdict verdict =
-        health_judge(&pulse->report.health, &replica->limits, pulse->in_time > 1, &pulse->fit);
+    enum health_verdict verdict = health_judge(&live->report.health, &replica->limits, live->in_time > 1, &live->fit);
     if (verdict != HEALTH_UNCHANGED) {
-        changes = want_mark(replica, pulse, MARK_UNHEALTHY, verdict == HEALTH_UNHEALTHY, silo->unhealthy) || changes;
+        changes =
+            want_condition(replica, live, CONDITION_UNHEALTHY, verdict == HEALTH_UNHEALTHY, silo->unhealthy) || changes;
     }
     if (changes) {
         replica_wake(replica);
@@ -37,82 +38,84 @@ void replica_judge_heard(struct replica *replica, struct pulse *pulse, const str
 
 static void suspect_silent(struct replica *replica)
 {
-    struct pulse *pulse;
-    while ((pulse = pulses_take_late(&replica->pulses, replica_now_us(replica))) != NULL) {
-        replica_refresh(replica, pulse);
-        if (pulse_is_silent(&replica->pulses, pulse, replica_now_us(replica))) {
-            pulse->in_time = 0;
-            (void)want_mark(replica, pulse, MARK_SUSPECT, true, false);
+    struct live_silo *live;
+    while ((live = live_silos_take_late(&replica->live_silos, replica_now_us(replica))) != NULL) {
+        replica_refresh(replica, live);
+        if (live_silo_is_silent(&replica->live_silos, live, replica_now_us(replica))) {
+            live->in_time = 0;
+            (void)want_condition(replica, live, CONDITION_SUSPECT, true, false);
         }
     }
 }
 
-void marks_list_again(struct own_command *own)
+void replica_retry_conditions(struct bulk_command *bulk)
 {
-    struct replica *replica = own->replica;
-    for (size_t i = 0; i < own->count; i++) {
-        struct pulse *pulse = replica_find_living(replica, own->marks[i].incarnation);
-        for (enum mark kind = 0; pulse != NULL && kind < MARK_COUNT; kind++) {
-            struct pulse_mark *mark = &pulse->marks[kind];
-            if (is_marked(replica_find_silo(replica, pulse), kind) != mark->wanted && list_is_empty(&mark->link)) {
-                list_push_back(&replica->pulses.marks[kind], &mark->link);
+    struct replica *replica = bulk->replica;
+    for (size_t i = 0; i < bulk->count; i++) {
+        struct live_silo *live = replica_find_living(replica, bulk->marks[i].incarnation);
+        for (enum condition kind = 0; live != NULL && kind < CONDITION_COUNT; kind++) {
+            struct wanted_condition *condition = &live->conditions[kind];
+            if (has_condition(replica_find_silo(replica, live), kind) != condition->wanted &&
+                list_is_empty(&condition->link)) {
+                list_push_back(&replica->live_silos.conditions[kind], &condition->link);
             }
         }
     }
 }
 
-static void collect_marks(struct own_command *own, enum mark kind, size_t most)
+static void collect_conditions(struct bulk_command *bulk, enum condition kind, size_t most)
 {
-    struct replica *replica = own->replica;
-    struct list *list = &replica->pulses.marks[kind];
-    while (!list_is_empty(list) && own->count < most) {
-        struct pulse_mark *mark = LIST_ENTRY(list->next, struct pulse_mark, link);
-        const struct registry_silo *silo = replica_find_silo(replica, mark->pulse);
-        list_remove(&mark->link);
-        if (kind == MARK_SUSPECT) {
+    struct replica *replica = bulk->replica;
+    struct list *list = &replica->live_silos.conditions[kind];
+    while (!list_is_empty(list) && bulk->count < most) {
+        struct wanted_condition *condition = LIST_ENTRY(list->next, struct wanted_condition, link);
+        const struct registry_silo *silo = replica_find_silo(replica, condition->live);
+        list_remove(&condition->link);
+        if (kind == CONDITION_SUSPECT) {
             /* Another replica may have heard it meanwhile. */
-            replica_refresh(replica, mark->pulse);
-            mark->wanted = mark->wanted && pulse_is_silent(&replica->pulses, mark->pulse, replica_now_us(replica));
+            replica_refresh(replica, condition->live);
+            condition->wanted = condition->wanted &&
+                                live_silo_is_silent(&replica->live_silos, condition->live, replica_now_us(replica));
         }
-        if (silo != NULL && is_marked(silo, kind) != mark->wanted) {
-            own_command_add(own, mark->pulse, mark->wanted);
+        if (silo != NULL && has_condition(silo, kind) != condition->wanted) {
+            bulk_command_add(bulk, condition->live, condition->wanted);
         }
     }
 }
 
-static void send_marks(struct replica *replica, enum mark kind)
+static void send_conditions(struct replica *replica, enum condition kind)
 {
-    size_t most = list_count(&replica->pulses.marks[kind], replica->limits.bulk_silos);
-    if (replica->marking[kind] || most == 0 || replica->marks_us > replica_now_us(replica)) {
+    size_t most = list_count(&replica->live_silos.conditions[kind], replica->limits.bulk_silos);
+    if (replica->sending_conditions[kind] || most == 0 || replica->conditions_us > replica_now_us(replica)) {
         return;
     }
-    struct own_command *own = own_command_new(replica, &replica->marking[kind], most);
-    if (own == NULL) {
-        replica->marks_us = replica_now_us(replica) + RECHECK_US;
+    struct bulk_command *bulk = bulk_command_new(replica, &replica->sending_conditions[kind], most);
+    if (bulk == NULL) {
+        replica->conditions_us = replica_now_us(replica) + RECHECK_US;
         return;
     }
-    collect_marks(own, kind, most);
-    if (own->count == 0) {
-        own_command_free(own);
+    collect_conditions(bulk, kind, most);
+    if (bulk->count == 0) {
+        bulk_command_free(bulk);
     } else {
-        own_command_submit(own, kind == MARK_SUSPECT ? COMMAND_MARK_SUSPECT : COMMAND_MARK_HEALTH);
+        bulk_command_submit(bulk, kind == CONDITION_SUSPECT ? COMMAND_MARK_SUSPECT : COMMAND_MARK_HEALTH);
     }
 }
 
-void replica_check_marks(struct replica *replica)
+void replica_check_conditions(struct replica *replica)
 {
     suspect_silent(replica);
-    send_marks(replica, MARK_SUSPECT);
-    send_marks(replica, MARK_UNHEALTHY);
+    send_conditions(replica, CONDITION_SUSPECT);
+    send_conditions(replica, CONDITION_UNHEALTHY);
 }
 
-int64_t replica_next_marks_us(const struct replica *replica)
+int64_t replica_next_conditions_us(const struct replica *replica)
 {
-    const struct deadline *late = deadlines_first(&replica->pulses.late);
+    const struct deadline *late = deadlines_first(&replica->live_silos.late);
     int64_t next_us = late == NULL ? INT64_MAX : late->due_us;
-    for (enum mark kind = 0; kind < MARK_COUNT; kind++) {
-        if (!list_is_empty(&replica->pulses.marks[kind]) && !replica->marking[kind]) {
-            next_us = earlier_us(next_us, replica->marks_us);
+    for (enum condition kind = 0; kind < CONDITION_COUNT; kind++) {
+        if (!list_is_empty(&replica->live_silos.conditions[kind]) && !replica->sending_conditions[kind]) {
+            next_us = earlier_us(next_us, replica->conditions_us);
         }
     }
     return next_us;

@@ -13,14 +13,15 @@ enum { SILOS_A_TURN = 1000 };
 
 bool replica_is_emptied_by(const struct replica *replica, const struct change *change)
 {
-    return replica->remains.registry == NULL && registry_is_emptied_by(replica->registry, change);
+    return replica->deleted.registry == NULL && registry_is_emptied_by(replica->registry, change);
 }
 
 qvt_status replica_empty(struct replica *replica, struct change *change, int64_t now_us)
 {
     struct registry *next;
     QVT_TRY(registry_succeed(&next, replica->registry, change, now_us));
-    replica->remains = (struct remains){.registry = replica->registry, .pulses = pulses_leave(&replica->pulses)};
+    replica->deleted = (struct deleted_cluster){.registry = replica->registry,
+                                                .live_silos = live_silos_take_all(&replica->live_silos)};
     replica->registry = next;
     replica_wake(replica);
     return QVT_OK;
@@ -28,52 +29,52 @@ qvt_status replica_empty(struct replica *replica, struct change *change, int64_t
 
 /* A silo may have registered again with the incarnation that it had. The lease is the new cluster's then. Returns whether none is
  * left. */
-static bool free_pulses(struct replica *replica, size_t count)
+static bool free_live_silos(struct replica *replica, size_t count)
 {
-    struct remains *remains = &replica->remains;
-    struct pulse *pulse = NULL;
-    while (count-- > 0 && (pulse = table_next(&remains->pulses, &remains->cursor)) != NULL) {
-        if (pulses_find(&replica->pulses, pulse->incarnation) == NULL) {
-            replica_end_lease(replica, pulse);
+    struct deleted_cluster *deleted = &replica->deleted;
+    struct live_silo *live = NULL;
+    while (count-- > 0 && (live = table_next(&deleted->live_silos, &deleted->cursor)) != NULL) {
+        if (live_silos_find(&replica->live_silos, live->incarnation) == NULL) {
+            replica_end_lease(replica, live);
         }
-        free(pulse);
+        free(live);
     }
-    return pulse == NULL;
+    return live == NULL;
 }
 
-void replica_free_some_remains(struct replica *replica)
+void replica_free_some_deleted(struct replica *replica)
 {
-    struct remains *remains = &replica->remains;
-    if (!replica_has_remains(replica) || remains->next_us > replica_now_us(replica)) {
+    struct deleted_cluster *deleted = &replica->deleted;
+    if (!replica_has_remains(replica) || deleted->next_us > replica_now_us(replica)) {
         return;
     }
-    if (registry_is_pinned(remains->registry)) {
-        remains->next_us = replica_now_us(replica) + RECHECK_US;
-    } else if (free_pulses(replica, SILOS_A_TURN) && store_free_some(replica->log, SILOS_A_TURN) &&
-               registry_free_some(remains->registry, SILOS_A_TURN)) {
-        table_deinit(&remains->pulses);
-        remains->registry = NULL;
+    if (registry_is_pinned(deleted->registry)) {
+        deleted->next_us = replica_now_us(replica) + RECHECK_US;
+    } else if (free_live_silos(replica, SILOS_A_TURN) && store_free_some(replica->log, SILOS_A_TURN) &&
+               registry_free_some(deleted->registry, SILOS_A_TURN)) {
+        table_deinit(&deleted->live_silos);
+        deleted->registry = NULL;
     }
     replica_wake(replica);
 }
 
 bool replica_has_remains(const struct replica *replica)
 {
-    return replica->remains.registry != NULL;
+    return replica->deleted.registry != NULL;
 }
 
-int64_t replica_next_remains_us(const struct replica *replica)
+int64_t replica_next_free_us(const struct replica *replica)
 {
-    return replica->remains.registry == NULL ? INT64_MAX : replica->remains.next_us;
+    return replica->deleted.registry == NULL ? INT64_MAX : replica->deleted.next_us;
 }
 
-void replica_free_remains(struct replica *replica)
+void replica_free_deleted(struct replica *replica)
 {
-    if (replica->remains.registry != NULL) {
-        (void)free_pulses(replica, SIZE_MAX);
-        table_deinit(&replica->remains.pulses);
-        registry_free(replica->remains.registry);
-        replica->remains.registry = NULL;
+    if (replica->deleted.registry != NULL) {
+        (void)free_live_silos(replica, SIZE_MAX);
+        table_deinit(&replica->deleted.live_silos);
+        registry_free(replica->deleted.registry);
+        replica->deleted.registry = NULL;
     }
 }
 
@@ -84,7 +85,7 @@ void replica_free_remains(struct replica *replica)
 
 int64_t replica_next_forget_us(const struct replica *replica)
 {
-    bool is_busy = replica->batch != NULL || replica->checking || !list_is_empty(&replica->queue);
+    bool is_busy = replica->batch != NULL || replica->confirming || !list_is_empty(&replica->queue);
     if (replica->deleted_us == 0 || is_busy || replica_is_degraded(replica)) {
         return INT64_MAX;
     }

@@ -65,48 +65,48 @@ static size_t drop_strays(struct replica *replica, const uint64_t *incarnations,
 }
 
 /* The lapsed silos that are alive by the log, as many as one change takes. NULL: out of memory. */
-static struct own_command *gather_lapsed(struct replica *replica, const uint64_t *incarnations, size_t count)
+static struct bulk_command *collect_lapsed(struct replica *replica, const uint64_t *incarnations, size_t count)
 {
     size_t most = replica->limits.bulk_silos;
-    struct own_command *own = own_command_new(replica, &replica->expiring, count < most ? count : most);
-    for (size_t i = 0; own != NULL && i < count; i++) {
-        struct pulse *pulse = replica_find_living(replica, incarnations[i]);
-        if (pulse != NULL) {
-            pulse_end(pulse, replica_now_us(replica));
-            if (own->count < most) {
-                own_command_add(own, pulse, true);
+    struct bulk_command *bulk = bulk_command_new(replica, &replica->expiring, count < most ? count : most);
+    for (size_t i = 0; bulk != NULL && i < count; i++) {
+        struct live_silo *live = replica_find_living(replica, incarnations[i]);
+        if (live != NULL) {
+            live_silo_end(live, replica_now_us(replica));
+            if (bulk->count < most) {
+                bulk_command_add(bulk, live, true);
             }
         }
     }
-    return own;
+    return bulk;
 }
 
 /* A fail-over may have lost a renewal that the silo was told of. That lease ends within one lease time after the new connection. */
-static void doubt_recent_leases(const struct replica *replica, struct own_command *own)
+static void doubt_recent_leases(const struct replica *replica, struct bulk_command *bulk)
 {
     int64_t connected_for_us = replica_now_us(replica) - store_connected_us(replica->log);
-    for (size_t i = 0; store_is_shared(replica->store) && i < own->count; i++) {
-        own->marks[i].value =
-            connected_for_us > (int64_t)registry_silo(replica->registry, own->marks[i].silo_id)->lease_ttl_ms * 1000;
+    for (size_t i = 0; store_is_shared(replica->store) && i < bulk->count; i++) {
+        bulk->marks[i].value =
+            connected_for_us > (int64_t)registry_silo(replica->registry, bulk->marks[i].silo_id)->lease_ttl_ms * 1000;
     }
 }
 
-static void obey(struct replica *replica, enum preserve_verdict verdict, struct own_command *own)
+static void obey(struct replica *replica, enum lapse_verdict verdict, struct bulk_command *bulk)
 {
     switch (verdict) {
-    case PRESERVE_EXPIRE:
-        if (own->count > 0) {
-            doubt_recent_leases(replica, own);
-            own_command_submit(own, COMMAND_EXPIRE);
+    case LAPSE_EXPIRE:
+        if (bulk->count > 0) {
+            doubt_recent_leases(replica, bulk);
+            bulk_command_submit(bulk, COMMAND_EXPIRE);
             return;
         }
         break;
-    case PRESERVE_PAUSE: own_command_submit(own, COMMAND_PAUSE_EXPIRY); return;
-    case PRESERVE_RESUME: own_command_submit(own, COMMAND_RESUME_EXPIRY); return;
-    case PRESERVE_WAIT:
-    case PRESERVE_HOLD: replica_recheck_at(replica, replica_now_us(replica) + RECHECK_US); break;
+    case LAPSE_PAUSE: bulk_command_submit(bulk, COMMAND_PAUSE_EXPIRY); return;
+    case LAPSE_RESUME: bulk_command_submit(bulk, COMMAND_RESUME_EXPIRY); return;
+    case LAPSE_WAIT:
+    case LAPSE_HOLD: replica_recheck_at(replica, replica_now_us(replica) + RECHECK_US); break;
     }
-    own_command_free(own);
+    bulk_command_free(bulk);
 }
 
 /* Actors that stop without a lease run nowhere until their silo is DEAD. And a pause must not hide the crashes of a rollout's
@@ -126,15 +126,15 @@ static bool may_have_urgent(const struct registry *registry)
 static void expire_urgent(struct replica *replica, const uint64_t *incarnations, size_t count)
 {
     size_t most = replica->limits.bulk_silos;
-    struct own_command *own = own_command_new(replica, &replica->expiring, most);
-    for (size_t i = 0; own != NULL && i < count && own->count < most; i++) {
-        const struct pulse *pulse = replica_find_living(replica, incarnations[i]);
-        if (pulse != NULL && cannot_wait(replica->registry, replica_find_silo(replica, pulse))) {
-            own_command_add(own, pulse, true);
+    struct bulk_command *bulk = bulk_command_new(replica, &replica->expiring, most);
+    for (size_t i = 0; bulk != NULL && i < count && bulk->count < most; i++) {
+        const struct live_silo *live = replica_find_living(replica, incarnations[i]);
+        if (live != NULL && cannot_wait(replica->registry, replica_find_silo(replica, live))) {
+            bulk_command_add(bulk, live, true);
         }
     }
-    if (own != NULL) {
-        obey(replica, PRESERVE_EXPIRE, own);
+    if (bulk != NULL) {
+        obey(replica, LAPSE_EXPIRE, bulk);
     }
 }
 
@@ -142,7 +142,7 @@ static void judge_lapsed(struct replica *replica, qvt_status status, const uint6
 {
     bool paused = registry_counts(replica->registry)->expiry_paused;
     if (replica->phase != REPLICA_READY || (status == QVT_OK && count == 0 && !paused)) {
-        replica->preserve.waiting_us = INT64_MAX;
+        replica->expiry_delay.waiting_us = INT64_MAX;
         return;
     }
     size_t dropped = status == QVT_OK ? drop_strays(replica, incarnations, count) : 0;
@@ -151,19 +151,19 @@ static void judge_lapsed(struct replica *replica, qvt_status status, const uint6
         replica_recheck_at(replica, replica_now_us(replica) + STRAYS_PAUSE_US);
         return;
     }
-    struct own_command *own = status == QVT_OK ? gather_lapsed(replica, incarnations, count) : NULL;
-    if (own == NULL) {
+    struct bulk_command *bulk = status == QVT_OK ? collect_lapsed(replica, incarnations, count) : NULL;
+    if (bulk == NULL) {
         replica->expiry_us = replica_now_us(replica) + RECHECK_US;
         replica_recheck_at(replica, replica->expiry_us);
         return;
     }
-    if (own->count == 0 && count > dropped) {
+    if (bulk->count == 0 && count > dropped) {
         /* These silos are not known here yet, and the store does not tell of their leases again by itself. */
         replica_recheck_at(replica, replica_now_us(replica) + RECHECK_US);
     }
-    enum preserve_verdict verdict = replica_judge_lapsed(replica, incarnations, count, dropped);
-    obey(replica, verdict, own);
-    if ((verdict == PRESERVE_WAIT || verdict == PRESERVE_HOLD) && may_have_urgent(replica->registry)) {
+    enum lapse_verdict verdict = replica_judge_lapsed(replica, incarnations, count, dropped);
+    obey(replica, verdict, bulk);
+    if ((verdict == LAPSE_WAIT || verdict == LAPSE_HOLD) && may_have_urgent(replica->registry)) {
         expire_urgent(replica, incarnations, count);
     }
 }
@@ -186,7 +186,7 @@ static void on_lapsed(void *data, qvt_status status, const uint64_t *incarnation
 static int64_t next_count_us(const struct replica *replica)
 {
     bool is_needed = replica_count_judged(replica) == 0;
-    return is_needed ? replica->preserve.judged_us + (int64_t)replica->pulses.table.count : INT64_MIN;
+    return is_needed ? replica->expiry_delay.judged_us + (int64_t)replica->live_silos.table.count : INT64_MIN;
 }
 
 static int64_t later_us(int64_t one_us, int64_t other_us)
@@ -213,9 +213,9 @@ static size_t lapsed_most(const struct replica *replica)
         return judged < limits->bulk_silos ? judged : limits->bulk_silos;
     }
     if (registry_counts(replica->registry)->expiry_paused && may_have_urgent(replica->registry)) {
-        return replica->pulses.table.count + limits->bulk_silos; /* expire_urgent needs all */
+        return replica->live_silos.table.count + limits->bulk_silos; /* expire_urgent needs all */
     }
-    size_t telling = replica->pulses.table.count * limits->preserve_percent / 100 + 1;
+    size_t telling = replica->live_silos.table.count * limits->preserve_percent / 100 + 1;
     telling = telling < limits->preserve_silos ? limits->preserve_silos : telling;
     return telling < limits->bulk_silos ? limits->bulk_silos : telling;
 }
@@ -262,8 +262,8 @@ void replica_check_purge(struct replica *replica)
     bool any_dead = registry_counts(replica->registry)->silos_by_status[PLACEMENT_DEAD] > 0;
     replica->purge_us = any_dead ? replica_now_us(replica) + PURGE_EVERY_US : INT64_MAX;
     bool must_purge = registry_must_purge(replica->registry, store_wall_us(replica->store));
-    struct own_command *own = must_purge ? own_command_new(replica, &replica->purging, 0) : NULL;
-    if (own != NULL) {
-        own_command_submit(own, COMMAND_PURGE);
+    struct bulk_command *bulk = must_purge ? bulk_command_new(replica, &replica->purging, 0) : NULL;
+    if (bulk != NULL) {
+        bulk_command_submit(bulk, COMMAND_PURGE);
     }
 }

@@ -16,19 +16,19 @@ static bool is_too_many(const struct registry_limits *limits, uint32_t lapsed, u
     return lapsed >= limits->preserve_silos && (uint64_t)lapsed * 100 > (uint64_t)expected * limits->preserve_percent;
 }
 
-enum preserve_verdict preserve_decide(const struct registry_limits *limits, const struct preserve_scene *scene)
+enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, const struct lapse_counts *scene)
 {
     /* Who is late may have lapsed where the pause began. */
     bool may_be_too_many = is_too_many(limits, scene->lapsed + scene->late, scene->expected);
     if (scene->paused) {
-        return may_be_too_many && scene->paused_us < limits->preserve_max_us ? PRESERVE_HOLD : PRESERVE_RESUME;
+        return may_be_too_many && scene->paused_us < limits->preserve_max_us ? LAPSE_HOLD : LAPSE_RESUME;
     }
     if (is_too_many(limits, scene->lapsed, scene->expected)) {
-        return PRESERVE_PAUSE;
+        return LAPSE_PAUSE;
     }
     /* Silos that died together lapse one after the other, and the first must not expire before the others are seen.
      * Silos that beat slowly are late again and again, and must not keep the dead alive. */
-    return may_be_too_many && scene->waited_us < window_us(limits) ? PRESERVE_WAIT : PRESERVE_EXPIRE;
+    return may_be_too_many && scene->waited_us < window_us(limits) ? LAPSE_WAIT : LAPSE_EXPIRE;
 }
 
 /* ---- silos that expired ---- */
@@ -44,10 +44,10 @@ struct lapse {
     char silo_id[];
 };
 
-void preserve_init(struct preserve *preserve)
+void expiry_delay_init(struct expiry_delay *delay)
 {
-    *preserve = (struct preserve){.waiting_us = INT64_MAX};
-    list_init(&preserve->lapses);
+    *delay = (struct expiry_delay){.waiting_us = INT64_MAX};
+    list_init(&delay->lapses);
 }
 
 static qvt_slice id_of(const struct lapse *lapse)
@@ -60,36 +60,36 @@ static bool has_id(const void *item, const void *silo_id)
     return qvt_slice_equal(id_of(item), *(const qvt_slice *)silo_id);
 }
 
-static void forget_lapse(struct preserve *preserve, struct lapse *lapse)
+static void forget_lapse(struct expiry_delay *delay, struct lapse *lapse)
 {
-    table_remove(&preserve->ids, table_hash(id_of(lapse), 0), lapse);
+    table_remove(&delay->ids, table_hash(id_of(lapse), 0), lapse);
     list_remove(&lapse->link);
     free(lapse);
 }
 
-static void forget_lapses(struct preserve *preserve, int64_t until_us)
+static void forget_lapses(struct expiry_delay *delay, int64_t until_us)
 {
-    for (struct list *node = preserve->lapses.next; node != &preserve->lapses;) {
+    for (struct list *node = delay->lapses.next; node != &delay->lapses;) {
         struct lapse *lapse = LIST_ENTRY(node, struct lapse, link);
         node = node->next;
         if (lapse->lapsed_us <= until_us) {
-            forget_lapse(preserve, lapse);
+            forget_lapse(delay, lapse);
         }
     }
 }
 
-void preserve_deinit(struct preserve *preserve)
+void expiry_delay_deinit(struct expiry_delay *delay)
 {
-    forget_lapses(preserve, INT64_MAX);
-    table_deinit(&preserve->ids);
+    forget_lapses(delay, INT64_MAX);
+    table_deinit(&delay->ids);
 }
 
 void replica_note_registered(struct replica *replica, qvt_slice silo_id)
 {
-    struct preserve *preserve = &replica->preserve;
-    struct lapse *lapse = table_find(&preserve->ids, table_hash(silo_id, 0), has_id, &silo_id);
+    struct expiry_delay *delay = &replica->expiry_delay;
+    struct lapse *lapse = table_find(&delay->ids, table_hash(silo_id, 0), has_id, &silo_id);
     if (lapse != NULL) {
-        forget_lapse(preserve, lapse);
+        forget_lapse(delay, lapse);
     }
 }
 
@@ -101,26 +101,26 @@ static int64_t window_began_us(const struct replica *replica)
 
 void replica_forget_old_lapses(struct replica *replica)
 {
-    forget_lapses(&replica->preserve, window_began_us(replica));
+    forget_lapses(&replica->expiry_delay, window_began_us(replica));
 }
 
-static bool was_alive(const struct pulse *pulse, int64_t at_us)
+static bool was_alive(const struct live_silo *live, int64_t at_us)
 {
-    return !pulse->leaving && !pulse->given_up && pulse->begun_us <= at_us && pulse_end_us(pulse) > at_us;
+    return !live->leaving && !live->given_up && live->begun_us <= at_us && live_silo_end_us(live) > at_us;
 }
 
-void replica_note_expired(struct replica *replica, const struct pulse *pulse)
+void replica_note_expired(struct replica *replica, const struct live_silo *live)
 {
-    struct preserve *preserve = &replica->preserve;
-    replica_note_registered(replica, pulse_id(pulse)); /* its lapse before this one */
-    bool counts = was_alive(pulse, window_began_us(replica)) && table_reserve(&preserve->ids, 1) == QVT_OK;
-    struct lapse *lapse = counts ? malloc(sizeof *lapse + pulse->id_len) : NULL;
+    struct expiry_delay *delay = &replica->expiry_delay;
+    replica_note_registered(replica, live_silo_id(live)); /* its lapse before this one */
+    bool counts = was_alive(live, window_began_us(replica)) && table_reserve(&delay->ids, 1) == QVT_OK;
+    struct lapse *lapse = counts ? malloc(sizeof *lapse + live->id_len) : NULL;
     if (lapse != NULL) {
-        lapse->lapsed_us = pulse_end_us(pulse);
-        lapse->id_len = pulse->id_len;
-        memcpy(lapse->silo_id, pulse->silo_id, pulse->id_len);
-        list_push_back(&preserve->lapses, &lapse->link);
-        table_add(&preserve->ids, table_hash(id_of(lapse), 0), lapse);
+        lapse->lapsed_us = live_silo_end_us(live);
+        lapse->id_len = live->id_len;
+        memcpy(lapse->silo_id, live->silo_id, live->id_len);
+        list_push_back(&delay->lapses, &lapse->link);
+        table_add(&delay->ids, table_hash(id_of(lapse), 0), lapse);
     }
 }
 
@@ -130,101 +130,101 @@ void replica_note_expired(struct replica *replica, const struct pulse *pulse)
 #define ROUNDING_US INT64_C(10000)
 
 /* How long the lease still lasts that the silo got when all leases began anew; 0: it was heard since, or never lost. */
-static int64_t new_lease_left_us(const struct pulse *pulse, int64_t renewed_us, int64_t now_us)
+static int64_t new_lease_left_us(const struct live_silo *live, int64_t renewed_us, int64_t now_us)
 {
-    bool was_heard = !pulse->assumed && pulse->heard_us > renewed_us + ROUNDING_US;
-    int64_t left_us = renewed_us + (int64_t)pulse->ttl_ms * 1000 - now_us;
-    return renewed_us == 0 || was_heard || pulse->leaving || left_us < 0 ? 0 : left_us;
+    bool was_heard = !live->assumed && live->heard_us > renewed_us + ROUNDING_US;
+    int64_t left_us = renewed_us + (int64_t)live->ttl_ms * 1000 - now_us;
+    return renewed_us == 0 || was_heard || live->leaving || left_us < 0 ? 0 : left_us;
 }
 
 /* All leases began anew, and the silo was not heard since: it may be dead for long. */
-static bool replica_has_new_lease(const struct replica *replica, const struct pulse *pulse)
+static bool has_new_lease(const struct replica *replica, const struct live_silo *live)
 {
-    return new_lease_left_us(pulse, store_renewed_us(replica->log), replica_now_us(replica)) > 0;
+    return new_lease_left_us(live, store_renewed_us(replica->log), replica_now_us(replica)) > 0;
 }
 
 void replica_begin_pause(struct replica *replica)
 {
-    struct preserve *preserve = &replica->preserve;
+    struct expiry_delay *delay = &replica->expiry_delay;
     int64_t now_us = replica_now_us(replica);
     size_t cursor = 0;
-    struct pulse *pulse;
+    struct live_silo *live;
     replica_forget_old_lapses(replica);
-    preserve->paused_wall_us = registry_counts(replica->registry)->expiry_paused_since_us;
-    preserve->paused_us = now_us;
-    preserve->members = (uint32_t)list_count(&preserve->lapses, UINT32_MAX);
-    while ((pulse = table_next(&replica->pulses.table, &cursor)) != NULL) {
-        if (pulse_is_late(pulse, now_us)) {
-            replica_refresh(replica, pulse);
+    delay->paused_wall_us = registry_counts(replica->registry)->expiry_paused_since_us;
+    delay->paused_us = now_us;
+    delay->members = (uint32_t)list_count(&delay->lapses, UINT32_MAX);
+    while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
+        if (live_silo_is_late(live, now_us)) {
+            replica_refresh(replica, live);
         }
-        pulse->member = was_alive(pulse, window_began_us(replica));
-        preserve->members += pulse->member ? 1u : 0u;
+        live->member = was_alive(live, window_began_us(replica));
+        delay->members += live->member ? 1u : 0u;
     }
     replica_recheck_at(replica, now_us + RECHECK_US);
 }
 
 /* A replica that saw the pause begin never asks the wall clock, which may step. One that loads it has nothing else. */
-void replica_resume_pause(struct replica *replica)
+void replica_load_pause(struct replica *replica)
 {
-    struct preserve *preserve = &replica->preserve;
+    struct expiry_delay *delay = &replica->expiry_delay;
     int64_t since_us = registry_counts(replica->registry)->expiry_paused_since_us;
-    if (since_us != preserve->paused_wall_us) {
+    if (since_us != delay->paused_wall_us) {
         int64_t ago_us = store_wall_us(replica->store) - since_us;
-        preserve->paused_wall_us = since_us;
-        preserve->paused_us = replica_now_us(replica) - (ago_us > 0 ? ago_us : 0);
+        delay->paused_wall_us = since_us;
+        delay->paused_us = replica_now_us(replica) - (ago_us > 0 ? ago_us : 0);
     }
 }
 
 /* A replica that has just loaded, or could not reach the store, assumes that silos were heard. The store knows better. */
-static bool has_less(const struct replica *replica, const struct pulse *pulse, uint32_t ms)
+static bool has_less(const struct replica *replica, const struct live_silo *live, uint32_t ms)
 {
-    return pulse->assumed && store_lease_remaining_ms(replica->log, pulse->incarnation) < ms;
+    return live->assumed && store_lease_remaining_ms(replica->log, live->incarnation) < ms;
 }
 
 void replica_end_pause(struct replica *replica)
 {
     int64_t now_us = replica_now_us(replica);
     size_t cursor = 0;
-    struct pulse *pulse;
-    forget_lapses(&replica->preserve, INT64_MAX);
-    while ((pulse = table_next(&replica->pulses.table, &cursor)) != NULL) {
-        if (pulse_is_late(pulse, now_us)) {
-            replica_refresh(replica, pulse);
+    struct live_silo *live;
+    forget_lapses(&replica->expiry_delay, INT64_MAX);
+    while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
+        if (live_silo_is_late(live, now_us)) {
+            replica_refresh(replica, live);
         }
-        pulse->given_up = pulse_is_late(pulse, now_us) || has_less(replica, pulse, pulse->ttl_ms / 2) ||
-                          replica_has_new_lease(replica, pulse);
+        live->given_up = live_silo_is_late(live, now_us) || has_less(replica, live, live->ttl_ms / 2) ||
+                         has_new_lease(replica, live);
     }
     replica_recheck_at(replica, now_us);
 }
 
 /* ---- counting ---- */
 
-static struct preserve_scene count_silos(struct replica *replica, bool paused)
+static struct lapse_counts count_silos(struct replica *replica, bool paused)
 {
-    const struct preserve *preserve = &replica->preserve;
+    const struct expiry_delay *delay = &replica->expiry_delay;
     int64_t now_us = replica_now_us(replica);
     int64_t began_us = window_began_us(replica);
     if (!paused) {
         replica_forget_old_lapses(replica);
     }
-    uint32_t expired = (uint32_t)list_count(&preserve->lapses, UINT32_MAX);
-    struct preserve_scene scene = {
-        .expected = paused ? preserve->members : expired,
+    uint32_t expired = (uint32_t)list_count(&delay->lapses, UINT32_MAX);
+    struct lapse_counts scene = {
+        .expected = paused ? delay->members : expired,
         .lapsed = expired,
         .paused = paused,
-        .paused_us = now_us - preserve->paused_us,
-        .waited_us = preserve->waiting_us == INT64_MAX ? 0 : now_us - preserve->waiting_us,
+        .paused_us = now_us - delay->paused_us,
+        .waited_us = delay->waiting_us == INT64_MAX ? 0 : now_us - delay->waiting_us,
     };
     size_t cursor = 0;
-    struct pulse *pulse;
-    while ((pulse = table_next(&replica->pulses.table, &cursor)) != NULL) {
-        if (paused || pulse_is_late(pulse, now_us)) {
-            replica_refresh(replica, pulse);
+    struct live_silo *live;
+    while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
+        if (paused || live_silo_is_late(live, now_us)) {
+            replica_refresh(replica, live);
         }
-        if (paused ? pulse->member && !pulse->leaving : was_alive(pulse, began_us)) {
-            bool lapsed = pulse_end_us(pulse) <= now_us || (paused && has_less(replica, pulse, 1));
-            bool late = pulse_is_late(pulse, now_us) || has_less(replica, pulse, pulse->ttl_ms / 2) ||
-                        (paused && replica_has_new_lease(replica, pulse));
+        if (paused ? live->member && !live->leaving : was_alive(live, began_us)) {
+            bool lapsed = live_silo_end_us(live) <= now_us || (paused && has_less(replica, live, 1));
+            bool late = live_silo_is_late(live, now_us) || has_less(replica, live, live->ttl_ms / 2) ||
+                        (paused && has_new_lease(replica, live));
             scene.expected += paused ? 0u : 1u;
             scene.lapsed += lapsed ? 1u : 0u;
             scene.late += !lapsed && late ? 1u : 0u;
@@ -236,47 +236,47 @@ static struct preserve_scene count_silos(struct replica *replica, bool paused)
 /* Silos that were heard here, but whose leases are over by the store's word: they would expire, so they count as
  * lapsed. */
 static void count_unconfirmed(struct replica *replica, const uint64_t *incarnations, size_t count,
-                              struct preserve_scene *scene)
+                              struct lapse_counts *scene)
 {
     int64_t now_us = replica_now_us(replica);
     for (size_t i = 0; i < count; i++) {
-        const struct pulse *pulse = pulses_find(&replica->pulses, incarnations[i]);
-        if (pulse != NULL && pulse_end_us(pulse) > now_us && was_alive(pulse, window_began_us(replica))) {
+        const struct live_silo *live = live_silos_find(&replica->live_silos, incarnations[i]);
+        if (live != NULL && live_silo_end_us(live) > now_us && was_alive(live, window_began_us(replica))) {
             scene->lapsed++;
-            scene->late -= pulse_is_late(pulse, now_us) ? 1u : 0u;
+            scene->late -= live_silo_is_late(live, now_us) ? 1u : 0u;
         }
     }
 }
 
 size_t replica_count_judged(const struct replica *replica)
 {
-    const struct preserve *preserve = &replica->preserve;
-    bool holds = preserve->judged > 0 && replica_now_us(replica) - preserve->judged_us < JUDGED_US &&
+    const struct expiry_delay *delay = &replica->expiry_delay;
+    bool holds = delay->judged > 0 && replica_now_us(replica) - delay->judged_us < JUDGED_US &&
                  !registry_counts(replica->registry)->expiry_paused;
-    return holds ? preserve->judged : 0;
+    return holds ? delay->judged : 0;
 }
 
-enum preserve_verdict replica_judge_lapsed(struct replica *replica, const uint64_t *incarnations, size_t count,
-                                           size_t strays)
+enum lapse_verdict replica_judge_lapsed(struct replica *replica, const uint64_t *incarnations, size_t count,
+                                        size_t strays)
 {
-    struct preserve *preserve = &replica->preserve;
+    struct expiry_delay *delay = &replica->expiry_delay;
     bool paused = registry_counts(replica->registry)->expiry_paused;
     if (count > 0 && count <= replica_count_judged(replica)) {
-        preserve->judged -= count;
-        return PRESERVE_EXPIRE;
+        delay->judged -= count;
+        return LAPSE_EXPIRE;
     }
-    struct preserve_scene scene = count_silos(replica, paused);
+    struct lapse_counts scene = count_silos(replica, paused);
     if (!paused) {
         count_unconfirmed(replica, incarnations, count, &scene);
     }
-    enum preserve_verdict verdict = preserve_decide(&replica->limits, &scene);
+    enum lapse_verdict verdict = expiry_delay_decide(&replica->limits, &scene);
     size_t expired = replica->limits.bulk_silos + strays;
-    preserve->judged = verdict == PRESERVE_EXPIRE && count > expired ? count - expired : 0;
-    preserve->judged_us = replica_now_us(replica);
-    if (verdict != PRESERVE_WAIT) {
-        preserve->waiting_us = INT64_MAX;
-    } else if (preserve->waiting_us == INT64_MAX) {
-        preserve->waiting_us = replica_now_us(replica);
+    delay->judged = verdict == LAPSE_EXPIRE && count > expired ? count - expired : 0;
+    delay->judged_us = replica_now_us(replica);
+    if (verdict != LAPSE_WAIT) {
+        delay->waiting_us = INT64_MAX;
+    } else if (delay->waiting_us == INT64_MAX) {
+        delay->waiting_us = replica_now_us(replica);
     }
     return verdict;
 }
@@ -292,12 +292,12 @@ static int64_t longest_new_lease_us(const struct replica *replica)
     int64_t now_us = replica_now_us(replica);
     int64_t longest_us = 0;
     size_t cursor = 0;
-    const struct pulse *pulse;
-    if (renewed_us == 0 || now_us - renewed_us > (int64_t)replica->pulses.longest_ttl_ms * 1000) {
+    const struct live_silo *live;
+    if (renewed_us == 0 || now_us - renewed_us > (int64_t)replica->live_silos.longest_ttl_ms * 1000) {
         return 0;
     }
-    while ((pulse = table_next(&replica->pulses.table, &cursor)) != NULL) {
-        int64_t left_us = new_lease_left_us(pulse, renewed_us, now_us);
+    while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
+        int64_t left_us = new_lease_left_us(live, renewed_us, now_us);
         longest_us = left_us > longest_us ? left_us : longest_us;
     }
     return longest_us;
@@ -309,7 +309,7 @@ struct replica_rest replica_rest(const struct replica *replica)
         return (struct replica_rest){REPLICA_REST_STORE_SILENT, 0};
     }
     if (registry_counts(replica->registry)->expiry_paused) {
-        int64_t left_us = replica->preserve.paused_us + replica->limits.preserve_max_us - replica_now_us(replica);
+        int64_t left_us = replica->expiry_delay.paused_us + replica->limits.preserve_max_us - replica_now_us(replica);
         return (struct replica_rest){REPLICA_REST_SILENT_SILOS, left_us > 0 ? left_us : 0};
     }
     int64_t left_us = longest_new_lease_us(replica);

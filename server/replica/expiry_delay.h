@@ -4,7 +4,7 @@
  * Counted are the silos that should be alive: those that were when the window (2 × the default TTL) began, whether they
  * have expired since or not. A pause keeps the set with which it began.
  *
- * Silos also expire later without such a pause: while a shared store is silent (replica_tick), and if all leases began
+ * Silos also expire later without such a pause: while a shared store is silent (tick), and if all leases began
  * anew (store_renewed_us). rest.c tells of all three. */
 #ifndef QVT_SERVER_REPLICA_EXPIRY_DELAY_H
 #define QVT_SERVER_REPLICA_EXPIRY_DELAY_H
@@ -15,28 +15,28 @@
 #include "server/record/table.h"
 #include "rules/limits.h"
 
-enum preserve_verdict {
-    PRESERVE_EXPIRE, /* what has lapsed expires */
-    PRESERVE_WAIT, /* so many more are late that nobody expires until they have lapsed or come back, for a window at most */
-    PRESERVE_PAUSE, /* begin a pause */
-    PRESERVE_HOLD,  /* the pause goes on */
-    PRESERVE_RESUME /* the pause ends; then what has lapsed expires */
+enum lapse_verdict {
+    LAPSE_EXPIRE, /* what has lapsed expires */
+    LAPSE_WAIT, /* so many more are late that nobody expires until they have lapsed or come back, for a window at most */
+    LAPSE_PAUSE, /* begin a pause */
+    LAPSE_HOLD,  /* the pause goes on */
+    LAPSE_RESUME /* the pause ends; then what has lapsed expires */
 };
 
-struct preserve_scene {
+struct lapse_counts {
     uint32_t expected; /* silos that should be alive */
     uint32_t lapsed;   /* of those: lapsed within the window, expired ones too; in a pause: lapsed now */
     uint32_t late;     /* of those: not lapsed, but a heartbeat is missing */
     bool paused;
     int64_t paused_us; /* for how long */
-    int64_t waited_us; /* how long the verdict has been PRESERVE_WAIT already */
+    int64_t waited_us; /* how long the verdict has been LAPSE_WAIT already */
 };
 
 /* Pure. */
-enum preserve_verdict preserve_decide(const struct registry_limits *limits, const struct preserve_scene *scene);
+enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, const struct lapse_counts *scene);
 
 /* What a replica remembers for that. Times are monotonic unless said. */
-struct preserve {
+struct expiry_delay {
     struct list lapses;     /* struct lapse: silos that expired */
     struct table ids;       /* the same by silo id */
     size_t judged;          /* so many lapsed silos were judged and may expire: replica_count_judged */
@@ -44,10 +44,10 @@ struct preserve {
     uint32_t members;       /* of the set for which expiry was paused */
     int64_t paused_wall_us; /* names the pause that this replica times, as the log does; 0: none */
     int64_t paused_us;      /* when it began */
-    int64_t waiting_us;     /* since when the verdict is PRESERVE_WAIT; INT64_MAX: it is not */
+    int64_t waiting_us;     /* since when the verdict is LAPSE_WAIT; INT64_MAX: it is not */
 };
 
-void preserve_init(struct preserve *preserve);
-void preserve_deinit(struct preserve *preserve);
+void expiry_delay_init(struct expiry_delay *delay);
+void expiry_delay_deinit(struct expiry_delay *delay);
 
 #endif

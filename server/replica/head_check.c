@@ -84,7 +84,7 @@ void replica_sync_settle(struct replica *replica)
 }
 
 /* a look begins */
-static void replica_sync_asked(struct replica *replica)
+static void note_waits_asked(struct replica *replica)
 {
     for (struct list *node = replica->waits.next; node != &replica->waits; node = node->next) {
         struct sync_wait *wait = LIST_ENTRY(node, struct sync_wait, link);
@@ -93,7 +93,7 @@ static void replica_sync_asked(struct replica *replica)
 }
 
 /* NULL: it failed */
-static void replica_sync_answered(struct replica *replica, const struct position *head)
+static void note_waits_answered(struct replica *replica, const struct position *head)
 {
     struct list all;
     take_all(replica, &all);
@@ -123,7 +123,7 @@ void replica_sync_refuse_all(struct replica *replica)
     }
 }
 
-static bool replica_sync_wants_look(const struct replica *replica)
+static bool waits_need_check(const struct replica *replica)
 {
     for (struct list *node = replica->waits.next; node != &replica->waits; node = node->next) {
         if (LIST_ENTRY(node, struct sync_wait, link)->state == WAIT_UNASKED) {
@@ -133,7 +133,7 @@ static bool replica_sync_wants_look(const struct replica *replica)
     return false;
 }
 
-static int64_t replica_sync_due_us(const struct replica *replica)
+static int64_t next_wait_due_us(const struct replica *replica)
 {
     int64_t due_us = INT64_MAX;
     for (struct list *node = replica->waits.next; node != &replica->waits; node = node->next) {
@@ -175,7 +175,7 @@ void replica_sync(struct replica *replica, const struct position *least, replica
 /* A store that others share: a look at its head each second says whether it answers, what was missed, and whether what
  * this replica knows was lost (a fail-over, an emptied Redis). docs/operate/redis.md says what is promised then. */
 
-#define LOOK_EVERY_US INT64_C(1000000)
+#define HEAD_CHECK_EVERY_US INT64_C(1000000)
 
 /* ---- age ---- */
 
@@ -270,31 +270,31 @@ void replica_judge_head(struct replica *replica, const struct position *asked, c
     }
 }
 
-static void on_look(void *data, qvt_status status, const struct position *head)
+static void on_head_checked(void *data, qvt_status status, const struct position *head)
 {
     struct replica *replica = data;
     replica_enter(replica);
     replica->asked--;
-    replica->looking = false;
+    replica->checking_head = false;
     if (status == QVT_OK) {
         replica_answered(replica);
     }
     if (status == QVT_OK && replica->phase == REPLICA_READY) {
-        replica_judge_head(replica, &replica->looked_from, head);
+        replica_judge_head(replica, &replica->checked_from, head);
     }
-    replica_sync_answered(replica, status == QVT_OK ? head : NULL);
+    note_waits_answered(replica, status == QVT_OK ? head : NULL);
     replica_wake(replica);
     replica_leave(replica);
 }
 
-static void look(struct replica *replica)
+static void check_head(struct replica *replica)
 {
-    replica->looking = true;
+    replica->checking_head = true;
     replica->asked++;
-    replica->look_us = replica_now_us(replica) + LOOK_EVERY_US;
-    replica->looked_from = *registry_head(replica->registry);
-    replica_sync_asked(replica);
-    store_head(replica->log, on_look, replica);
+    replica->head_check_us = replica_now_us(replica) + HEAD_CHECK_EVERY_US;
+    replica->checked_from = *registry_head(replica->registry);
+    note_waits_asked(replica);
+    store_head(replica->log, on_head_checked, replica);
 }
 
 void replica_check_store(struct replica *replica)
@@ -305,13 +305,13 @@ void replica_check_store(struct replica *replica)
     replica_check_view(replica);
     (void)(replica->phase == REPLICA_READY && replica_is_behind(replica));
     replica_sync_settle(replica);
-    bool wanted = replica->look_us <= replica_now_us(replica) || replica_sync_wants_look(replica);
-    if (wanted && !replica->looking && replica->loaded) {
-        look(replica);
+    bool wanted = replica->head_check_us <= replica_now_us(replica) || waits_need_check(replica);
+    if (wanted && !replica->checking_head && replica->loaded) {
+        check_head(replica);
     }
 }
 
-int64_t replica_next_look_us(const struct replica *replica)
+int64_t replica_next_check_us(const struct replica *replica)
 {
     if (!store_is_shared(replica->store)) {
         return INT64_MAX;
@@ -319,7 +319,7 @@ int64_t replica_next_look_us(const struct replica *replica)
     /* The driver has to see the moment from which on answers carry their age. */
     bool ages = replica->loaded && !replica_is_degraded(replica);
     int64_t next_us = ages ? replica->answered_us + REPLICA_SILENCE_US + 1 : INT64_MAX;
-    next_us = earlier_us(next_us, replica_sync_due_us(replica));
-    next_us = replica->looking ? next_us : earlier_us(next_us, replica->look_us);
+    next_us = earlier_us(next_us, next_wait_due_us(replica));
+    next_us = replica->checking_head ? next_us : earlier_us(next_us, replica->head_check_us);
     return earlier_us(next_us, replica_view_due_us(replica));
 }

@@ -212,23 +212,23 @@ void replica_heartbeat(struct replica *replica, const Quark__Version__V1__Heartb
 enum { SILO_LAST_HEARTBEAT = 30, SILO_HEALTH = 31, SILO_ACTIVITY = 32, SILO_LEASE_REMAINING_MS = 33 };
 
 /* Where nobody else renews it, the pulse has heard all that the store knows, and is at hand. */
-static uint32_t left_ms(const struct replica *replica, const struct registry_silo *silo, const struct pulse *pulse)
+static uint32_t left_ms(const struct replica *replica, const struct registry_silo *silo, const struct live_silo *live)
 {
     if (store_is_shared(replica->store)) {
         return store_lease_remaining_ms(replica->log, silo->incarnation);
     }
-    int64_t left_us = pulse_end_us(pulse) - replica_now_us(replica);
+    int64_t left_us = live_silo_end_us(live) - replica_now_us(replica);
     return left_us <= 0 ? 0 : (uint32_t)((left_us + 999) / 1000);
 }
 
 /* Where others renew the lease too, what is left of it tells when it was renewed last. 0: not since the start. */
-static int64_t last_heard_wall_us(const struct replica *replica, const struct pulse *pulse, uint32_t remaining_ms)
+static int64_t last_heard_wall_us(const struct replica *replica, const struct live_silo *live, uint32_t remaining_ms)
 {
-    if (!store_is_shared(replica->store) || remaining_ms == 0 || remaining_ms > pulse->ttl_ms) {
-        return pulse->heard_wall_us;
+    if (!store_is_shared(replica->store) || remaining_ms == 0 || remaining_ms > live->ttl_ms) {
+        return live->heard_wall_us;
     }
-    int64_t renewed_us = store_wall_us(replica->store) - ((int64_t)pulse->ttl_ms - remaining_ms) * 1000;
-    return renewed_us > pulse->heard_wall_us ? renewed_us : pulse->heard_wall_us;
+    int64_t renewed_us = store_wall_us(replica->store) - ((int64_t)live->ttl_ms - remaining_ms) * 1000;
+    return renewed_us > live->heard_wall_us ? renewed_us : live->heard_wall_us;
 }
 
 static qvt_status put_message(struct buf *out, uint32_t number, const ProtobufCMessage *message)
@@ -241,11 +241,11 @@ static qvt_status put_message(struct buf *out, uint32_t number, const ProtobufCM
 }
 
 static qvt_status append_fields(const struct replica *replica, const struct registry_silo *silo,
-                                const struct pulse *pulse, struct buf *out)
+                                const struct live_silo *live, struct buf *out)
 {
-    uint32_t remaining_ms = left_ms(replica, silo, pulse);
-    int64_t heard_wall_us = last_heard_wall_us(replica, pulse, remaining_ms);
-    const struct health *health = &pulse->report.health;
+    uint32_t remaining_ms = left_ms(replica, silo, live);
+    int64_t heard_wall_us = last_heard_wall_us(replica, live, remaining_ms);
+    const struct health *health = &live->report.health;
     if (heard_wall_us != 0) {
         QVT_TRY(wire_put_time_us(out, SILO_LAST_HEARTBEAT, heard_wall_us));
     }
@@ -259,20 +259,20 @@ static qvt_status append_fields(const struct replica *replica, const struct regi
         };
         QVT_TRY(put_message(out, SILO_HEALTH, &said.base));
     }
-    if (pulse->report.activity.base.descriptor != NULL) {
-        QVT_TRY(put_message(out, SILO_ACTIVITY, &pulse->report.activity.base));
+    if (live->report.activity.base.descriptor != NULL) {
+        QVT_TRY(put_message(out, SILO_ACTIVITY, &live->report.activity.base));
     }
     return wire_put_varint(out, SILO_LEASE_REMAINING_MS, remaining_ms);
 }
 
 qvt_status replica_append_volatile(const struct replica *replica, const struct registry_silo *silo, struct buf *out)
 {
-    const struct pulse *pulse = pulses_find(&replica->pulses, silo->incarnation);
+    const struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
     size_t before = out->len;
-    if (pulse == NULL || silo->status == PLACEMENT_DEAD) {
+    if (live == NULL || silo->status == PLACEMENT_DEAD) {
         return QVT_OK;
     }
-    qvt_status status = append_fields(replica, silo, pulse, out);
+    qvt_status status = append_fields(replica, silo, live, out);
     if (status != QVT_OK) {
         out->len = before;
     }
@@ -281,8 +281,8 @@ qvt_status replica_append_volatile(const struct replica *replica, const struct r
 
 uint32_t replica_actors(const struct replica *replica, const struct registry_silo *silo)
 {
-    const struct pulse *pulse = pulses_find(&replica->pulses, silo->incarnation);
-    return pulse == NULL ? 0 : pulse->report.activity.actors;
+    const struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
+    return live == NULL ? 0 : live->report.activity.actors;
 }
 
 size_t replica_lease_count(const struct replica *replica)

@@ -129,9 +129,9 @@ static void forget_past(struct last_leases *leases, int64_t now_us)
 /* If nobody shares the store, every renewal came here, and the pulse knows the end. */
 static int64_t lease_end_us(const struct replica *replica, const struct registry_silo *silo)
 {
-    const struct pulse *pulse =
-        store_is_shared(replica->store) ? NULL : pulses_find(&replica->pulses, silo->incarnation);
-    return pulse != NULL ? pulse_end_us(pulse) : replica_now_us(replica) + (int64_t)silo->lease_ttl_ms * 1000;
+    const struct live_silo *live =
+        store_is_shared(replica->store) ? NULL : live_silos_find(&replica->live_silos, silo->incarnation);
+    return live != NULL ? live_silo_end_us(live) : replica_now_us(replica) + (int64_t)silo->lease_ttl_ms * 1000;
 }
 
 /* A change replaces or deletes the record of a silo with homed types. The silo still has its pulse. now may be NULL. */
@@ -472,8 +472,8 @@ int64_t planner_next_us(const struct replica *replica)
 {
     const struct planner *planner = &replica->planner;
     bool has_types = planner->types.count > 0 || planner->must_list;
-    return !has_types || planner->ends_hold || replica->batch != NULL || replica->checking ? INT64_MAX
-                                                                                           : planner->due_us;
+    return !has_types || planner->ends_hold || replica->batch != NULL || replica->confirming ? INT64_MAX
+                                                                                             : planner->due_us;
 }
 
 void planner_turn(struct replica *replica)

@@ -8,108 +8,108 @@
 
 /* ---- the table of live silos ---- */
 
-void pulses_init(struct pulses *pulses, uint32_t suspect_missed, bool shared)
+void live_silos_init(struct live_silos *live_silos, uint32_t suspect_missed, bool shared)
 {
-    *pulses = (struct pulses){.table = {NULL, 0, 0}, .suspect_missed = suspect_missed, .shared = shared};
-    for (size_t i = 0; i < MARK_COUNT; i++) {
-        list_init(&pulses->marks[i]);
+    *live_silos = (struct live_silos){.table = {NULL, 0, 0}, .suspect_missed = suspect_missed, .shared = shared};
+    for (size_t i = 0; i < CONDITION_COUNT; i++) {
+        list_init(&live_silos->conditions[i]);
     }
 }
 
-void pulses_deinit(struct pulses *pulses)
+void live_silos_deinit(struct live_silos *live_silos)
 {
     size_t cursor = 0;
-    void *pulse;
-    while ((pulse = table_next(&pulses->table, &cursor)) != NULL) {
-        free(pulse);
+    void *live;
+    while ((live = table_next(&live_silos->table, &cursor)) != NULL) {
+        free(live);
     }
-    table_deinit(&pulses->table);
-    deadlines_deinit(&pulses->late);
-    pulses_init(pulses, pulses->suspect_missed, pulses->shared);
+    table_deinit(&live_silos->table);
+    deadlines_deinit(&live_silos->late);
+    live_silos_init(live_silos, live_silos->suspect_missed, live_silos->shared);
 }
 
-struct table pulses_leave(struct pulses *pulses)
+struct table live_silos_take_all(struct live_silos *live_silos)
 {
-    struct table table = pulses->table;
-    pulses->table = (struct table){NULL, 0, 0};
-    pulses_deinit(pulses);
+    struct table table = live_silos->table;
+    live_silos->table = (struct table){NULL, 0, 0};
+    live_silos_deinit(live_silos);
     return table;
 }
 
-struct pulse *pulses_find(const struct pulses *pulses, uint64_t incarnation)
+struct live_silo *live_silos_find(const struct live_silos *live_silos, uint64_t incarnation)
 {
-    return incarnation_find(&pulses->table, incarnation);
+    return incarnation_find(&live_silos->table, incarnation);
 }
 
 /* There is room in the table. pulse->late is as it was. */
-static void begin(struct pulses *pulses, struct pulse *pulse, uint64_t incarnation, qvt_slice silo_id, uint32_t ttl_ms,
-                  int64_t now_us)
+static void begin(struct live_silos *live_silos, struct live_silo *live, uint64_t incarnation, qvt_slice silo_id,
+                  uint32_t ttl_ms, int64_t now_us)
 {
-    *pulse = (struct pulse){
-        .incarnation = incarnation, .ttl_ms = ttl_ms, .late = pulse->late, .begun_us = now_us, .heard_us = now_us};
+    *live = (struct live_silo){
+        .incarnation = incarnation, .ttl_ms = ttl_ms, .late = live->late, .begun_us = now_us, .heard_us = now_us};
     if (silo_id.len > 0) {
-        memcpy(pulse->silo_id, silo_id.data, silo_id.len);
+        memcpy(live->silo_id, silo_id.data, silo_id.len);
     }
-    pulse->id_len = silo_id.len;
-    for (size_t i = 0; i < MARK_COUNT; i++) {
-        pulse->marks[i].pulse = pulse;
-        list_init(&pulse->marks[i].link);
+    live->id_len = silo_id.len;
+    for (size_t i = 0; i < CONDITION_COUNT; i++) {
+        live->conditions[i].live = live;
+        list_init(&live->conditions[i].link);
     }
-    table_add(&pulses->table, table_hash_number(incarnation), pulse);
-    pulse_hear(pulses, pulse, now_us, 0);
-    pulse->in_time = 0; /* nothing was heard yet */
+    table_add(&live_silos->table, table_hash_number(incarnation), live);
+    live_silo_hear(live_silos, live, now_us, 0);
+    live->in_time = 0; /* nothing was heard yet */
 }
 
-qvt_status pulses_add(struct pulses *pulses, uint64_t incarnation, qvt_slice silo_id, uint32_t ttl_ms, int64_t now_us,
-                      struct pulse **out)
+qvt_status live_silos_add(struct live_silos *live_silos, uint64_t incarnation, qvt_slice silo_id, uint32_t ttl_ms,
+                          int64_t now_us, struct live_silo **out)
 {
-    QVT_TRY(table_reserve_apart(&pulses->table, 1, TABLE_OF_PULSES));
-    QVT_TRY(deadlines_reserve(&pulses->late, pulses->table.count + 1));
-    struct pulse *pulse = malloc(sizeof *pulse + silo_id.len);
-    if (pulse == NULL) {
+    QVT_TRY(table_reserve_apart(&live_silos->table, 1, TABLE_OF_PULSES));
+    QVT_TRY(deadlines_reserve(&live_silos->late, live_silos->table.count + 1));
+    struct live_silo *live = malloc(sizeof *live + silo_id.len);
+    if (live == NULL) {
         return QVT_NO_MEMORY;
     }
-    pulse->late.index = DEADLINE_NONE;
-    begin(pulses, pulse, incarnation, silo_id, ttl_ms, now_us);
-    *out = pulse;
+    live->late.index = DEADLINE_NONE;
+    begin(live_silos, live, incarnation, silo_id, ttl_ms, now_us);
+    *out = live;
     return QVT_OK;
 }
 
 /* Out of all but the heap of deadlines. */
-static void unlink_pulse(struct pulses *pulses, struct pulse *pulse)
+static void unlink_live_silo(struct live_silos *live_silos, struct live_silo *live)
 {
-    table_remove(&pulses->table, table_hash_number(pulse->incarnation), pulse);
-    for (size_t i = 0; i < MARK_COUNT; i++) {
-        list_remove(&pulse->marks[i].link);
+    table_remove(&live_silos->table, table_hash_number(live->incarnation), live);
+    for (size_t i = 0; i < CONDITION_COUNT; i++) {
+        list_remove(&live->conditions[i].link);
     }
 }
 
-/* The silo's next incarnation takes the place of the pulse's: as pulses_remove and pulses_add, but it cannot fail. */
-static void pulses_renew(struct pulses *pulses, struct pulse *pulse, uint64_t incarnation, qvt_slice silo_id,
-                         uint32_t ttl_ms, int64_t now_us)
+/* The silo's next incarnation takes the place of the pulse's: as live_silos_remove and live_silos_add, but it cannot fail. */
+static void live_silos_replace(struct live_silos *live_silos, struct live_silo *live, uint64_t incarnation,
+                               qvt_slice silo_id, uint32_t ttl_ms, int64_t now_us)
 {
-    unlink_pulse(pulses, pulse);
-    begin(pulses, pulse, incarnation, silo_id, ttl_ms, now_us);
+    unlink_live_silo(live_silos, live);
+    begin(live_silos, live, incarnation, silo_id, ttl_ms, now_us);
 }
 
-static void pulses_remove(struct pulses *pulses, struct pulse *pulse)
+static void live_silos_remove(struct live_silos *live_silos, struct live_silo *live)
 {
-    unlink_pulse(pulses, pulse);
-    deadlines_remove(&pulses->late, &pulse->late);
-    free(pulse);
+    unlink_live_silo(live_silos, live);
+    deadlines_remove(&live_silos->late, &live->late);
+    free(live);
 }
 
-void pulse_end(struct pulse *pulse, int64_t now_us)
+void live_silo_end(struct live_silo *live, int64_t now_us)
 {
-    if (pulse->assumed && pulse_end_us(pulse) > now_us) {
-        pulse->heard_us = now_us - (int64_t)pulse->ttl_ms * 1000;
+    if (live->assumed && live_silo_end_us(live) > now_us) {
+        live->heard_us = now_us - (int64_t)live->ttl_ms * 1000;
     }
 }
 
 /* A heartbeat is due every third of the lease. */
-static int64_t quarter_intervals_us(const struct pulse *pulse, int64_t count)
+static int64_t quarter_intervals_us(const struct live_silo *live, int64_t count)
 {
-    return (int64_t)pulse->ttl_ms * 1000 / 12 * count;
+    return (int64_t)live->ttl_ms * 1000 / 12 * count;
 }
 
 /* A silo is suspect once suspect_missed heartbeats have not come, and a quarter of an interval more has passed for
@@ -119,80 +119,80 @@ static int64_t quarter_intervals_us(const struct pulse *pulse, int64_t count)
  * second. Before that, nobody knows here whether heartbeats are missing. */
 #define LOOKED_UP_US INT64_C(1500000)
 
-static int64_t suspect_at_us(const struct pulses *pulses, const struct pulse *pulse)
+static int64_t suspect_at_us(const struct live_silos *live_silos, const struct live_silo *live)
 {
-    int64_t silent_us = quarter_intervals_us(pulse, 4 * (int64_t)pulses->suspect_missed + 1);
-    int64_t known_us = pulses->shared && !pulse->heard_here ? quarter_intervals_us(pulse, 6) + LOOKED_UP_US : 0;
-    return pulse->heard_us + (silent_us > known_us ? silent_us : known_us);
+    int64_t silent_us = quarter_intervals_us(live, 4 * (int64_t)live_silos->suspect_missed + 1);
+    int64_t known_us = live_silos->shared && !live->heard_here ? quarter_intervals_us(live, 6) + LOOKED_UP_US : 0;
+    return live->heard_us + (silent_us > known_us ? silent_us : known_us);
 }
 
-bool pulse_is_late(const struct pulse *pulse, int64_t now_us)
+bool live_silo_is_late(const struct live_silo *live, int64_t now_us)
 {
-    return now_us > pulse->heard_us + quarter_intervals_us(pulse, 6);
+    return now_us > live->heard_us + quarter_intervals_us(live, 6);
 }
 
-int64_t pulse_end_us(const struct pulse *pulse)
+int64_t live_silo_end_us(const struct live_silo *live)
 {
-    return pulse->heard_us + (int64_t)pulse->ttl_ms * 1000;
+    return live->heard_us + (int64_t)live->ttl_ms * 1000;
 }
 
-bool pulse_is_silent(const struct pulses *pulses, const struct pulse *pulse, int64_t now_us)
+bool live_silo_is_silent(const struct live_silos *live_silos, const struct live_silo *live, int64_t now_us)
 {
-    return suspect_at_us(pulses, pulse) <= now_us;
+    return suspect_at_us(live_silos, live) <= now_us;
 }
 
-static void watch(struct pulses *pulses, struct pulse *pulse)
+static void watch(struct live_silos *live_silos, struct live_silo *live)
 {
-    int64_t due_us = suspect_at_us(pulses, pulse);
-    if (pulse->late.index == DEADLINE_NONE || pulse->late.due_us > due_us) {
-        deadlines_set(&pulses->late, &pulse->late, due_us);
+    int64_t due_us = suspect_at_us(live_silos, live);
+    if (live->late.index == DEADLINE_NONE || live->late.due_us > due_us) {
+        deadlines_set(&live_silos->late, &live->late, due_us);
     }
 }
 
-void pulse_hear(struct pulses *pulses, struct pulse *pulse, int64_t now_us, int64_t wall_us)
+void live_silo_hear(struct live_silos *live_silos, struct live_silo *live, int64_t now_us, int64_t wall_us)
 {
-    pulses->longest_ttl_ms = pulse->ttl_ms > pulses->longest_ttl_ms ? pulse->ttl_ms : pulses->longest_ttl_ms;
-    pulse->in_time = pulse_is_late(pulse, now_us) ? 1 : pulse->in_time + 1;
-    pulse->heard_us = now_us;
-    pulse->heard_wall_us = wall_us;
-    pulse->assumed = wall_us == 0;
-    pulse->given_up = false;
-    watch(pulses, pulse);
+    live_silos->longest_ttl_ms = live->ttl_ms > live_silos->longest_ttl_ms ? live->ttl_ms : live_silos->longest_ttl_ms;
+    live->in_time = live_silo_is_late(live, now_us) ? 1 : live->in_time + 1;
+    live->heard_us = now_us;
+    live->heard_wall_us = wall_us;
+    live->assumed = wall_us == 0;
+    live->given_up = false;
+    watch(live_silos, live);
 }
 
-void pulse_learn(struct pulses *pulses, struct pulse *pulse, int64_t heard_us)
+void live_silo_learn(struct live_silos *live_silos, struct live_silo *live, int64_t heard_us)
 {
-    if (heard_us > pulse->heard_us) {
+    if (heard_us > live->heard_us) {
         /* The store's word on a heartbeat that came here may differ by a little. */
-        bool is_news = heard_us - pulse->heard_us > quarter_intervals_us(pulse, 1);
-        pulse->heard_wall_us += pulse->heard_wall_us == 0 ? 0 : heard_us - pulse->heard_us;
-        pulse->heard_us = heard_us;
-        pulse->heard_here = pulse->heard_here && !is_news;
-        pulse->assumed = false;
-        pulse->given_up = pulse->given_up && !is_news;
-        watch(pulses, pulse);
+        bool is_news = heard_us - live->heard_us > quarter_intervals_us(live, 1);
+        live->heard_wall_us += live->heard_wall_us == 0 ? 0 : heard_us - live->heard_us;
+        live->heard_us = heard_us;
+        live->heard_here = live->heard_here && !is_news;
+        live->assumed = false;
+        live->given_up = live->given_up && !is_news;
+        watch(live_silos, live);
     }
 }
 
 /* Nothing could be heard until now: it gets the time to be. */
-static void pulse_assume(struct pulses *pulses, struct pulse *pulse, int64_t now_us)
+static void live_silo_assume(struct live_silos *live_silos, struct live_silo *live, int64_t now_us)
 {
-    if (now_us > pulse->heard_us) {
-        pulse_learn(pulses, pulse, now_us);
-        pulse->assumed = true;
+    if (now_us > live->heard_us) {
+        live_silo_learn(live_silos, live, now_us);
+        live->assumed = true;
     }
 }
 
-struct pulse *pulses_take_late(struct pulses *pulses, int64_t now_us)
+struct live_silo *live_silos_take_late(struct live_silos *live_silos, int64_t now_us)
 {
     struct deadline *first;
-    while ((first = deadlines_first(&pulses->late)) != NULL && first->due_us <= now_us) {
-        struct pulse *pulse = LIST_ENTRY(first, struct pulse, late);
-        if (pulse_is_silent(pulses, pulse, now_us)) {
-            deadlines_remove(&pulses->late, first);
-            return pulse;
+    while ((first = deadlines_first(&live_silos->late)) != NULL && first->due_us <= now_us) {
+        struct live_silo *live = LIST_ENTRY(first, struct live_silo, late);
+        if (live_silo_is_silent(live_silos, live, now_us)) {
+            deadlines_remove(&live_silos->late, first);
+            return live;
         }
-        deadlines_set(&pulses->late, first, suspect_at_us(pulses, pulse));
+        deadlines_set(&live_silos->late, first, suspect_at_us(live_silos, live));
     }
     return NULL;
 }
@@ -201,47 +201,47 @@ struct pulse *pulses_take_late(struct pulses *pulses, int64_t now_us)
 
 /* Keeps a pulse for every living silo: changes make and end them, signs of life renew them. */
 
-const struct registry_silo *replica_find_silo(const struct replica *replica, const struct pulse *pulse)
+const struct registry_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live)
 {
-    const struct registry_silo *silo = registry_silo(replica->registry, pulse_id(pulse));
-    return silo != NULL && silo->incarnation == pulse->incarnation && silo->status != PLACEMENT_DEAD ? silo : NULL;
+    const struct registry_silo *silo = registry_silo(replica->registry, live_silo_id(live));
+    return silo != NULL && silo->incarnation == live->incarnation && silo->status != PLACEMENT_DEAD ? silo : NULL;
 }
 
-struct pulse *replica_find_living(const struct replica *replica, uint64_t incarnation)
+struct live_silo *replica_find_living(const struct replica *replica, uint64_t incarnation)
 {
-    struct pulse *pulse = pulses_find(&replica->pulses, incarnation);
-    return pulse != NULL && replica_find_silo(replica, pulse) != NULL ? pulse : NULL;
+    struct live_silo *live = live_silos_find(&replica->live_silos, incarnation);
+    return live != NULL && replica_find_silo(replica, live) != NULL ? live : NULL;
 }
 
-void replica_refresh(struct replica *replica, struct pulse *pulse)
+void replica_refresh(struct replica *replica, struct live_silo *live)
 {
-    if (!pulse->assumed && !store_is_shared(replica->store)) {
+    if (!live->assumed && !store_is_shared(replica->store)) {
         return; /* every renewal came here */
     }
-    uint32_t remaining_ms = store_lease_remaining_ms(replica->log, pulse->incarnation);
-    if (remaining_ms > 0 && remaining_ms <= pulse->ttl_ms) {
-        int64_t ago_us = ((int64_t)pulse->ttl_ms - remaining_ms) * 1000;
-        pulse_learn(&replica->pulses, pulse, replica_now_us(replica) - ago_us);
+    uint32_t remaining_ms = store_lease_remaining_ms(replica->log, live->incarnation);
+    if (remaining_ms > 0 && remaining_ms <= live->ttl_ms) {
+        int64_t ago_us = ((int64_t)live->ttl_ms - remaining_ms) * 1000;
+        live_silo_learn(&replica->live_silos, live, replica_now_us(replica) - ago_us);
     }
 }
 
 /* ---- following changes ---- */
 
-static void want_as_marked(struct pulse *pulse, const struct registry_silo *silo)
+static void want_as_recorded(struct live_silo *live, const struct registry_silo *silo)
 {
-    pulse->marks[MARK_SUSPECT].wanted = silo->suspect;
-    pulse->marks[MARK_UNHEALTHY].wanted = silo->unhealthy;
+    live->conditions[CONDITION_SUSPECT].wanted = silo->suspect;
+    live->conditions[CONDITION_UNHEALTHY].wanted = silo->unhealthy;
 }
 
 /* NULL: out of memory. */
-static struct pulse *ensure_pulse(struct replica *replica, const struct registry_silo *silo, int64_t now_us)
+static struct live_silo *ensure_live_silo(struct replica *replica, const struct registry_silo *silo, int64_t now_us)
 {
-    struct pulse *pulse = pulses_find(&replica->pulses, silo->incarnation);
-    if (pulse == NULL &&
-        pulses_add(&replica->pulses, silo->incarnation, silo->id, silo->lease_ttl_ms, now_us, &pulse) == QVT_OK) {
-        want_as_marked(pulse, silo);
+    struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
+    if (live == NULL && live_silos_add(&replica->live_silos, silo->incarnation, silo->id, silo->lease_ttl_ms, now_us,
+                                       &live) == QVT_OK) {
+        want_as_recorded(live, silo);
     }
-    return pulse;
+    return live;
 }
 
 static bool lives(const struct registry_silo *silo)
@@ -250,37 +250,37 @@ static bool lives(const struct registry_silo *silo)
 }
 
 /* The pulse of the living silo `now`, of which `before` is the record until this change. NULL: out of memory. */
-static struct pulse *follow_pulse(struct replica *replica, const struct registry_silo *before,
-                                  const struct registry_silo *now, int64_t now_us)
+static struct live_silo *follow_live_silo(struct replica *replica, const struct registry_silo *before,
+                                          const struct registry_silo *now, int64_t now_us)
 {
     bool is_superseded = lives(before) && before->incarnation != now->incarnation;
-    struct pulse *pulse = is_superseded ? pulses_find(&replica->pulses, before->incarnation) : NULL;
-    if (pulse == NULL) {
-        return ensure_pulse(replica, now, now_us);
+    struct live_silo *live = is_superseded ? live_silos_find(&replica->live_silos, before->incarnation) : NULL;
+    if (live == NULL) {
+        return ensure_live_silo(replica, now, now_us);
     }
-    pulses_renew(&replica->pulses, pulse, now->incarnation, now->id, now->lease_ttl_ms, now_us);
-    want_as_marked(pulse, now);
-    return pulse;
+    live_silos_replace(&replica->live_silos, live, now->incarnation, now->id, now->lease_ttl_ms, now_us);
+    want_as_recorded(live, now);
+    return live;
 }
 
-void replica_end_lease(struct replica *replica, const struct pulse *pulse)
+void replica_end_lease(struct replica *replica, const struct live_silo *live)
 {
     if (!store_is_shared(replica->store)) {
-        store_drop(replica->log, &pulse->incarnation, 1);
+        store_drop(replica->log, &live->incarnation, 1);
     }
 }
 
-static void end_pulse(struct replica *replica, const struct change *change, const struct registry_silo *before)
+static void end_live_silo(struct replica *replica, const struct change *change, const struct registry_silo *before)
 {
-    struct pulse *pulse = lives(before) ? pulses_find(&replica->pulses, before->incarnation) : NULL;
-    if (pulse != NULL && change->event == CHANGE_SILO_EXPIRED) {
-        replica_note_expired(replica, pulse);
+    struct live_silo *live = lives(before) ? live_silos_find(&replica->live_silos, before->incarnation) : NULL;
+    if (live != NULL && change->event == CHANGE_SILO_EXPIRED) {
+        replica_note_expired(replica, live);
     }
-    if (pulse != NULL && change->event == CHANGE_CLUSTER_DELETED) {
-        replica_end_lease(replica, pulse);
+    if (live != NULL && change->event == CHANGE_CLUSTER_DELETED) {
+        replica_end_lease(replica, live);
     }
-    if (pulse != NULL) {
-        pulses_remove(&replica->pulses, pulse);
+    if (live != NULL) {
+        live_silos_remove(&replica->live_silos, live);
     }
 }
 
@@ -291,21 +291,21 @@ void replica_note_silo(void *data, const struct change *change, const struct reg
     int64_t now_us = replica_now_us(replica);
     planner_note_silo(replica, before, now);
     if (!lives(now)) {
-        end_pulse(replica, change, before);
+        end_live_silo(replica, change, before);
         return;
     }
-    struct pulse *pulse = follow_pulse(replica, before, now, now_us);
-    if (pulse == NULL) {
+    struct live_silo *live = follow_live_silo(replica, before, now, now_us);
+    if (live == NULL) {
         /* A living silo without pulse would never expire. */
         replica_reload(replica);
         return;
     }
-    pulse->ttl_ms = now->lease_ttl_ms;
-    pulse->leaving = now->status == PLACEMENT_SHUTTING_DOWN;
+    live->ttl_ms = now->lease_ttl_ms;
+    live->leaving = now->status == PLACEMENT_SHUTTING_DOWN;
     if (change->event == CHANGE_SILO_REGISTERED && now->image == change->puts[0]) {
         replica_note_registered(replica, now->id);
-        pulse->heard_here = false;
-        pulse_hear(&replica->pulses, pulse, now_us, store_wall_us(replica->store));
+        live->heard_here = false;
+        live_silo_hear(&replica->live_silos, live, now_us, store_wall_us(replica->store));
     }
 }
 
@@ -335,25 +335,25 @@ static int64_t begun_us(const struct replica *replica, const struct registry_sil
     return age_us < 0 ? INT64_MIN : replica_now_us(replica) - age_us;
 }
 
-qvt_status replica_load_pulses(struct replica *replica)
+qvt_status replica_load_live_silos(struct replica *replica)
 {
-    pulses_deinit(&replica->pulses);
-    replica->preserve.members = 0;
+    live_silos_deinit(&replica->live_silos);
+    replica->expiry_delay.members = 0;
     const struct registry_silo *silo = registry_silo_after(replica->registry, qvt_slice_make(NULL, 0));
     for (; silo != NULL; silo = registry_silo_next(silo)) {
         if (silo->status == PLACEMENT_DEAD) {
             continue;
         }
-        struct pulse *pulse = ensure_pulse(replica, silo, replica_now_us(replica));
-        if (pulse == NULL) {
+        struct live_silo *live = ensure_live_silo(replica, silo, replica_now_us(replica));
+        if (live == NULL) {
             return QVT_NO_MEMORY;
         }
-        pulse->begun_us = begun_us(replica, silo);
-        pulse->leaving = silo->status == PLACEMENT_SHUTTING_DOWN;
-        pulse->member = !pulse->leaving;
-        replica->preserve.members += pulse->member ? 1u : 0u;
+        live->begun_us = begun_us(replica, silo);
+        live->leaving = silo->status == PLACEMENT_SHUTTING_DOWN;
+        live->member = !live->leaving;
+        replica->expiry_delay.members += live->member ? 1u : 0u;
     }
-    replica_resume_pause(replica);
+    replica_load_pause(replica);
     return QVT_OK;
 }
 
@@ -362,27 +362,27 @@ qvt_status replica_load_pulses(struct replica *replica)
 void replica_hear(struct replica *replica, const struct registry_silo *silo, const struct report *report)
 {
     int64_t now_us = replica_now_us(replica);
-    struct pulse *pulse = ensure_pulse(replica, silo, now_us);
-    if (pulse == NULL) {
+    struct live_silo *live = ensure_live_silo(replica, silo, now_us);
+    if (live == NULL) {
         return;
     }
-    pulse->heard_here = true;
-    pulse_hear(&replica->pulses, pulse, now_us, store_wall_us(replica->store));
+    live->heard_here = true;
+    live_silo_hear(&replica->live_silos, live, now_us, store_wall_us(replica->store));
     if (report->health.known) {
-        pulse->report.health = report->health;
+        live->report.health = report->health;
     }
     if (report->activity.base.descriptor != NULL) {
-        pulse->report.activity = report->activity;
+        live->report.activity = report->activity;
     }
-    replica_judge_heard(replica, pulse, silo);
+    replica_judge_heard(replica, live, silo);
 }
 
 void replica_assume_heard(struct replica *replica)
 {
     size_t cursor = 0;
-    struct pulse *pulse;
-    while ((pulse = table_next(&replica->pulses.table, &cursor)) != NULL) {
-        pulse_assume(&replica->pulses, pulse, replica_now_us(replica));
+    struct live_silo *live;
+    while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
+        live_silo_assume(&replica->live_silos, live, replica_now_us(replica));
     }
 }
 

@@ -17,7 +17,7 @@
 
 void replica_hold_steps(struct replica *replica)
 {
-    replica->steps_us = replica_now_us(replica) + STEPS_HELD_US;
+    replica->steps_held_us = replica_now_us(replica) + STEPS_HELD_US;
 }
 
 /* A tracker that never saw the lost writes notices only this. Some of its first connections come up after the first load. */
@@ -34,7 +34,7 @@ bool replica_may_step(const struct replica *replica)
         return replica->phase == REPLICA_READY;
     }
     return !replica_is_degraded(replica) && replica->lost.table.count == 0 &&
-           !decisions_are_waiting(&replica->put_back.decisions) && replica->steps_us <= replica_now_us(replica) &&
+           !decisions_are_waiting(&replica->put_back.decisions) && replica->steps_held_us <= replica_now_us(replica) &&
            !has_just_reconnected(replica);
 }
 
@@ -194,7 +194,7 @@ void replica_renew_view(struct replica *replica)
 /* ---- whether the store was emptied on purpose ---- */
 
 /* Whether the change is that of `qvtctl store reset`. */
-static bool replica_is_reset(const struct change *change)
+static bool is_reset(const struct change *change)
 {
     return change->event == CHANGE_CLUSTER_CREATED && change->position.revision == 1;
 }
@@ -220,8 +220,7 @@ static struct span span_of(const struct registry *registry)
 static bool empties_since(struct change *const *changes, size_t count, int64_t since_us)
 {
     for (size_t i = 0; i < count; i++) {
-        if ((changes[i]->event == CHANGE_CLUSTER_DELETED || replica_is_reset(changes[i])) &&
-            changes[i]->time_us >= since_us) {
+        if ((changes[i]->event == CHANGE_CLUSTER_DELETED || is_reset(changes[i])) && changes[i]->time_us >= since_us) {
             return true;
         }
     }
@@ -235,8 +234,7 @@ static bool was_emptied_on_purpose(const struct replica *replica, const struct s
     const char *store_id = snapshot->head.store_id;
     bool is_known = strcmp(store_id, registry_head(replica->registry)->store_id) == 0 ||
                     strcmp(store_id, replica->put_back.store_id_before) == 0;
-    if (snapshot->head.revision == 0 ||
-        (!is_known && snapshot->history_count > 0 && replica_is_reset(snapshot->history[0]))) {
+    if (snapshot->head.revision == 0 || (!is_known && snapshot->history_count > 0 && is_reset(snapshot->history[0]))) {
         return true;
     }
     const struct span mine = span_of(replica->registry);
@@ -262,8 +260,8 @@ static void time_awaited_drains(struct replica *replica, const struct registry *
 }
 
 /* As replica_note_lost. was_emptied: the snapshot's history began in an empty store, in place of ours. NO_MEMORY. */
-static qvt_status replica_keep_decisions(struct replica *replica, const struct store_snapshot *snapshot,
-                                         const struct registry *next, bool was_emptied)
+static qvt_status keep_decisions(struct replica *replica, const struct store_snapshot *snapshot,
+                                 const struct registry *next, bool was_emptied)
 {
     struct replica_put_back *put_back = &replica->put_back;
     const struct position *mine = registry_head(replica->registry);
@@ -399,7 +397,7 @@ const struct change *replica_find_anew(const struct replica *replica, const stru
 
 void replica_note_beginning(struct replica *replica, const struct change *change)
 {
-    if (change->event == CHANGE_CLUSTER_DELETED || replica_is_reset(change)) {
+    if (change->event == CHANGE_CLUSTER_DELETED || is_reset(change)) {
         replica->found_empty = false;
     }
     if (change->position.revision == 1 || change->event == CHANGE_CLUSTER_CREATED) {
@@ -462,7 +460,7 @@ static void note_empty(struct replica *replica, const struct store_snapshot *sna
 {
     const struct change *oldest = snapshot->history_count == 0 ? NULL : snapshot->history[0];
     bool began_empty =
-        snapshot->head.revision == 0 || (oldest != NULL && oldest->position.revision == 1 && !replica_is_reset(oldest));
+        snapshot->head.revision == 0 || (oldest != NULL && oldest->position.revision == 1 && !is_reset(oldest));
     replica->found_empty = began_empty && (!replica->loaded || replica->found_empty);
 }
 
@@ -487,12 +485,12 @@ qvt_status replica_note_lost(struct replica *replica, const struct store_snapsho
     bool was_emptied = first != NULL &&
                        (first->position.revision == 1 ||
                         qvt_slice_equal(first->request_id, qvt_slice_text(registry_head(replica->registry)->store_id)));
-    QVT_TRY(replica_keep_decisions(replica, snapshot, next, was_emptied));
+    QVT_TRY(keep_decisions(replica, snapshot, next, was_emptied));
     note_empty(replica, snapshot);
     if (snapshot->history_count > 0) {
         replica_note_beginning(replica, snapshot->history[0]);
     }
-    if (snapshot->history_count > 0 && replica_is_reset(snapshot->history[0])) {
+    if (snapshot->history_count > 0 && is_reset(snapshot->history[0])) {
         images_deinit(&replica->lost);
     }
     if (first == NULL) {

@@ -50,10 +50,10 @@ static void free_replica(struct replica *replica)
 {
     void (*on_closed)(void *data) = replica->on_closed;
     void *data = replica->on_closed_data;
-    replica_free_remains(replica);
+    replica_free_deleted(replica);
     store_close_log(replica->log);
-    pulses_deinit(&replica->pulses);
-    preserve_deinit(&replica->preserve);
+    live_silos_deinit(&replica->live_silos);
+    expiry_delay_deinit(&replica->expiry_delay);
     images_deinit(&replica->lost);
     decisions_deinit(&replica->put_back.decisions);
     planner_deinit(&replica->planner);
@@ -91,12 +91,12 @@ qvt_status replica_new(struct replica **out, const struct replica_options *optio
     replica->limits = options->limits;
     replica->observer = options->observer;
     replica->reload_us = replica->recheck_us = replica->purge_us = INT64_MAX;
-    replica->look_us = replica->flush_us = INT64_MAX;
+    replica->head_check_us = replica->flush_us = INT64_MAX;
     list_init(&replica->queue);
-    list_init(&replica->flying);
+    list_init(&replica->proposed);
     list_init(&replica->waits);
-    preserve_init(&replica->preserve);
-    pulses_init(&replica->pulses, options->limits.suspect_missed, store_is_shared(options->store));
+    expiry_delay_init(&replica->expiry_delay);
+    live_silos_init(&replica->live_silos, options->limits.suspect_missed, store_is_shared(options->store));
     qvt_status status = registry_new(&replica->registry, &replica->limits);
     if (status == QVT_OK) {
         status = store_open_log(replica->store, replica->cluster, on_changes, replica, &replica->log);
@@ -167,7 +167,7 @@ static qvt_status take_snapshot(struct replica *replica, const struct store_snap
     registry_listen(registry, replica_note_silo, replica);
     replica_renew_view(replica);
     planner_begin(replica);
-    return replica_load_pulses(replica);
+    return replica_load_live_silos(replica);
 }
 
 /* Whether our position is in the history of the snapshot, as far as that reaches back. */
@@ -239,7 +239,7 @@ static void loaded(struct replica *replica, qvt_status status, const struct stor
     replica->loaded = true;
     replica->behind.revision = 0;
     replica_answered(replica);
-    replica->look_us = replica_now_us(replica);
+    replica->head_check_us = replica_now_us(replica);
     replica->load_error.status = QVT_OK;
     replica->recheck_us = replica->purge_us = replica_now_us(replica);
     if (replica->observer.on_ready != NULL) {
@@ -315,10 +315,10 @@ struct registry *replica_view(struct replica *replica)
 }
 
 /* Does what is due: expiry, suspicion, purge. */
-static void replica_tick(struct replica *replica)
+static void tick(struct replica *replica)
 {
     if (!replica_is_degraded(replica)) {
-        replica_check_marks(replica);
+        replica_check_conditions(replica);
         replica_check_expiry(replica);
         replica_check_purge(replica);
         planner_turn(replica);
@@ -326,12 +326,12 @@ static void replica_tick(struct replica *replica)
 }
 
 /* Does what is due: expiry, suspicion, purge. */
-static int64_t replica_next_tick_us(const struct replica *replica)
+static int64_t next_tick_us(const struct replica *replica)
 {
     if (replica_is_degraded(replica)) {
         return INT64_MAX;
     }
-    int64_t next_us = earlier_us(replica_next_marks_us(replica), replica_next_expiry_us(replica));
+    int64_t next_us = earlier_us(replica_next_conditions_us(replica), replica_next_expiry_us(replica));
     next_us = earlier_us(next_us, planner_next_us(replica));
     next_us = replica->behind.revision > 0 ? earlier_us(replica->behind_us, next_us) : next_us;
     return replica->purging ? next_us : earlier_us(replica->purge_us, next_us);
@@ -340,21 +340,21 @@ static int64_t replica_next_tick_us(const struct replica *replica)
 /* The mirror is not replaced under an append or a check. */
 static bool may_load(const struct replica *replica)
 {
-    return !replica->loading && replica->batch == NULL && !replica->checking;
+    return !replica->loading && replica->batch == NULL && !replica->confirming;
 }
 
 void replica_turn(struct replica *replica)
 {
     replica_enter(replica);
     replica->wake_asked = false;
-    replica_free_some_remains(replica);
+    replica_free_some_deleted(replica);
     replica_check_store(replica);
     bool due = replica->reload_us <= store_monotonic_us(replica->store);
     if (replica->phase == REPLICA_LOADING && due && may_load(replica)) {
         load(replica);
     }
     if (replica->phase == REPLICA_READY) {
-        replica_tick(replica);
+        tick(replica);
         replica_restore(replica);
         replica_put_back(replica);
         replica_flush(replica);
@@ -365,9 +365,9 @@ void replica_turn(struct replica *replica)
 
 int64_t replica_deadline_us(const struct replica *replica)
 {
-    int64_t next_us = earlier_us(replica_next_look_us(replica), replica_next_remains_us(replica));
+    int64_t next_us = earlier_us(replica_next_check_us(replica), replica_next_free_us(replica));
     if (replica->phase == REPLICA_READY) {
-        next_us = earlier_us(next_us, replica_next_tick_us(replica));
+        next_us = earlier_us(next_us, next_tick_us(replica));
         next_us = earlier_us(next_us, replica_next_restore_us(replica));
         next_us = earlier_us(next_us, replica_next_put_back_us(replica));
         next_us = earlier_us(next_us, replica_next_forget_us(replica));

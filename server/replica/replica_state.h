@@ -21,7 +21,7 @@
 enum replica_phase { REPLICA_LOADING, REPLICA_READY, REPLICA_CLOSING };
 
 /* A submitted command. */
-struct flight {
+struct pending {
     struct list link;
     struct command command;
     replica_on_outcome on_outcome;
@@ -32,9 +32,9 @@ struct flight {
 };
 
 /* What a deleted cluster leaves in memory: remains.c. */
-struct remains {
+struct deleted_cluster {
     struct registry *registry; /* NULL: nothing is left */
-    struct table pulses;
+    struct table live_silos;
     size_t cursor;   /* in the pulses */
     int64_t next_us; /* no turn before */
 };
@@ -64,15 +64,15 @@ struct replica {
     bool loading;
     bool wake_asked;
     bool loaded;            /* there is a mirror; before, reads are refused */
-    bool checking;          /* whether the store's head is still the one that refusals speak of */
+    bool confirming;        /* whether the store's head is still the one that refusals speak of */
     struct position behind; /* revision > 0: nothing is proposed before the mirror is there */
     int64_t behind_us;      /* when to stop waiting for news and load again */
     int64_t flush_us;       /* when the queue need not wait any longer; INT64_MAX: it does not wait */
 
     /* These are for stores that others share: look.c, sync.c. */
-    int64_t look_us;             /* when to look at the head, monotonic */
-    struct position looked_from; /* our head when the look began */
-    bool looking;
+    int64_t head_check_us;        /* when to look at the head, monotonic */
+    struct position checked_from; /* our head when the look began */
+    bool checking_head;
     bool repairing;        /* the store is being given another store_id, or made anew */
     int64_t answered_us;   /* when the store last answered */
     struct list waits;     /* struct sync_wait */
@@ -88,33 +88,33 @@ struct replica {
     int64_t restore_us;    /* no such command before */
     bool found_empty;      /* the history began in an empty store, and this replica knew none before it */
     struct replica_put_back put_back;
-    int64_t loaded_us; /* steps.c: when the first mirror was loaded, monotonic */
-    int64_t steps_us;  /* no step before */
+    int64_t loaded_us;     /* steps.c: when the first mirror was loaded, monotonic */
+    int64_t steps_held_us; /* no step before */
 
     struct list queue;
-    struct list flying;
-    struct gather gather;
+    struct list proposed;
+    struct append_delay append_delay;
     int64_t append_us;    /* when the append in flight began, monotonic */
     struct batch *batch;  /* what flies */
     bool lacked_upgrades; /* when it was proposed: store_lacks_upgrades */
     struct store_append append;
     struct position expected;
     struct store_lease *grants; /* these three belong to the append */
-    uint64_t *conditions;
+    uint64_t *lapsed;
     uint64_t *ends;
 
-    struct pulses pulses;
-    struct preserve preserve;
+    struct live_silos live_silos;
+    struct expiry_delay expiry_delay;
     size_t lapsed_most; /* how many lapsed leases were asked for last */
     int64_t recheck_us; /* when to look at lapsed leases again */
     int64_t expiry_us;  /* no look at lapsed leases before, because the last one failed */
     int64_t purge_us;
-    int64_t marks_us; /* no mark commands before */
-    bool expiring;    /* such a command of our own waits or flies */
-    bool marking[MARK_COUNT];
+    int64_t conditions_us; /* no mark commands before */
+    bool expiring;         /* such a command of our own waits or flies */
+    bool sending_conditions[CONDITION_COUNT];
     bool purging;
 
-    struct remains remains;
+    struct deleted_cluster deleted;
     struct planner planner;
     struct last_leases last_leases;
 
@@ -153,7 +153,7 @@ void replica_answered(struct replica *replica);
 
 /* Does what is due: a look at the head, the end of the old view. */
 void replica_check_store(struct replica *replica);
-int64_t replica_next_look_us(const struct replica *replica);
+int64_t replica_next_check_us(const struct replica *replica);
 
 /* The store's head is `head`, which it was asked for when ours was `asked`: waits for what was missed, loads another
  * history, or finds that ours was lost. */
@@ -251,11 +251,11 @@ bool replica_is_emptied_by(const struct replica *replica, const struct change *c
 /* Applies such a change. Later turns free what the cluster leaves. */
 QVT_MUST_CHECK qvt_status replica_empty(struct replica *replica, struct change *change, int64_t now_us);
 
-void replica_free_some_remains(struct replica *replica);
-int64_t replica_next_remains_us(const struct replica *replica);
+void replica_free_some_deleted(struct replica *replica);
+int64_t replica_next_free_us(const struct replica *replica);
 
 /* Frees all of them now. */
-void replica_free_remains(struct replica *replica);
+void replica_free_deleted(struct replica *replica);
 
 /* ---- terms.c: what an append does to leases ---- */
 
@@ -286,10 +286,10 @@ void replica_note_silo(void *data, const struct change *change, const struct reg
                        const struct registry_silo *now);
 
 /* A pulse for every silo of a freshly loaded mirror. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status replica_load_pulses(struct replica *replica);
+QVT_MUST_CHECK qvt_status replica_load_live_silos(struct replica *replica);
 
 /* The cluster of the pulse's silo is deleted. A shared store has ended the lease with the change. */
-void replica_end_lease(struct replica *replica, const struct pulse *pulse);
+void replica_end_lease(struct replica *replica, const struct live_silo *live);
 
 /* A sign of life of the silo's incarnation that renews its lease. */
 void replica_hear_again(struct replica *replica, const struct registry_silo *silo);
@@ -301,13 +301,13 @@ void replica_hear(struct replica *replica, const struct registry_silo *silo, con
 void replica_assume_heard(struct replica *replica);
 
 /* The record of the pulse's incarnation; NULL: superseded, gone, or DEAD. */
-const struct registry_silo *replica_find_silo(const struct replica *replica, const struct pulse *pulse);
+const struct registry_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live);
 
 /* The pulse of an incarnation that has such a record, or NULL. */
-struct pulse *replica_find_living(const struct replica *replica, uint64_t incarnation);
+struct live_silo *replica_find_living(const struct replica *replica, uint64_t incarnation);
 
 /* Takes over what the store knows of the silo's last renewal: another replica may have confirmed it. */
-void replica_refresh(struct replica *replica, struct pulse *pulse);
+void replica_refresh(struct replica *replica, struct live_silo *live);
 
 /* ---- tick.c ---- */
 
@@ -329,16 +329,16 @@ void replica_check_purge(struct replica *replica);
 
 /* ---- marks.c: suspect and unhealthy ---- */
 
-struct own_command;
+struct bulk_command;
 
 /* The silo was heard: it may no longer be suspect, and is as healthy as it says. */
-void replica_judge_heard(struct replica *replica, struct pulse *pulse, const struct registry_silo *silo);
+void replica_judge_heard(struct replica *replica, struct live_silo *live, const struct registry_silo *silo);
 
-void replica_check_marks(struct replica *replica);
-int64_t replica_next_marks_us(const struct replica *replica);
+void replica_check_conditions(struct replica *replica);
+int64_t replica_next_conditions_us(const struct replica *replica);
 
 /* What of the command's marks did not fit into its change, or failed, is wanted still. */
-void marks_list_again(struct own_command *own);
+void replica_retry_conditions(struct bulk_command *bulk);
 
 /* ---- expiry.c: lapsed leases ---- */
 
@@ -351,11 +351,11 @@ int64_t replica_next_expiry_us(const struct replica *replica);
 size_t replica_count_judged(const struct replica *replica);
 
 /* What becomes of lapsed silos, whose incarnations the store has told. strays: how many of these leases have no silo. */
-enum preserve_verdict replica_judge_lapsed(struct replica *replica, const uint64_t *incarnations, size_t count,
-                                           size_t strays);
+enum lapse_verdict replica_judge_lapsed(struct replica *replica, const uint64_t *incarnations, size_t count,
+                                        size_t strays);
 
 /* A silo expires, or registers again. */
-void replica_note_expired(struct replica *replica, const struct pulse *pulse);
+void replica_note_expired(struct replica *replica, const struct live_silo *live);
 void replica_note_registered(struct replica *replica, qvt_slice silo_id);
 
 /* Forgets the expired silos that lapsed before the window that ends now. */
@@ -369,6 +369,6 @@ void replica_begin_pause(struct replica *replica);
 void replica_end_pause(struct replica *replica);
 
 /* The mirror was loaded. If it says that expiry is paused, this replica goes on timing that pause. */
-void replica_resume_pause(struct replica *replica);
+void replica_load_pause(struct replica *replica);
 
 #endif

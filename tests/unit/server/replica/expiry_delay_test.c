@@ -376,28 +376,28 @@ static void the_rule_needs_three_and_more_than_fifteen_percent(void)
     static const struct {
         uint32_t expected;
         uint32_t lapsed;
-        enum preserve_verdict verdict;
-    } rows[] = {{10, 2, PRESERVE_EXPIRE}, {3, 3, PRESERVE_PAUSE},     {20, 3, PRESERVE_EXPIRE},
-                {19, 3, PRESERVE_PAUSE},  {100, 15, PRESERVE_EXPIRE}, {100, 16, PRESERVE_PAUSE}};
+        enum lapse_verdict verdict;
+    } rows[] = {{10, 2, LAPSE_EXPIRE}, {3, 3, LAPSE_PAUSE},     {20, 3, LAPSE_EXPIRE},
+                {19, 3, LAPSE_PAUSE},  {100, 15, LAPSE_EXPIRE}, {100, 16, LAPSE_PAUSE}};
     struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct preserve_scene scene = {.expected = rows[i].expected, .lapsed = rows[i].lapsed};
-        CU_ASSERT_EQUAL(preserve_decide(&limits, &scene), rows[i].verdict);
+        struct lapse_counts scene = {.expected = rows[i].expected, .lapsed = rows[i].lapsed};
+        CU_ASSERT_EQUAL(expiry_delay_decide(&limits, &scene), rows[i].verdict);
         scene.paused = true;
-        bool holds = rows[i].verdict == PRESERVE_PAUSE;
-        CU_ASSERT_EQUAL(preserve_decide(&limits, &scene), holds ? PRESERVE_HOLD : PRESERVE_RESUME);
+        bool holds = rows[i].verdict == LAPSE_PAUSE;
+        CU_ASSERT_EQUAL(expiry_delay_decide(&limits, &scene), holds ? LAPSE_HOLD : LAPSE_RESUME);
         scene.paused_us = limits.preserve_max_us;
-        CU_ASSERT_EQUAL(preserve_decide(&limits, &scene), PRESERVE_RESUME);
+        CU_ASSERT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_RESUME);
     }
 }
 
 static void a_pause_that_another_began_holds_while_the_others_are_late(void)
 {
     struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
-    struct preserve_scene scene = {.expected = 10, .lapsed = 2, .late = 3, .paused = true};
-    CU_ASSERT_EQUAL(preserve_decide(&limits, &scene), PRESERVE_HOLD);
+    struct lapse_counts scene = {.expected = 10, .lapsed = 2, .late = 3, .paused = true};
+    CU_ASSERT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_HOLD);
     scene.late = 0;
-    CU_ASSERT_EQUAL(preserve_decide(&limits, &scene), PRESERVE_RESUME);
+    CU_ASSERT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_RESUME);
 }
 
 SUITE_MAIN("server/replica/expiry_delay", SUITE_CASE(a_replica_that_has_just_loaded_does_not_expire_the_first_of_many),

@@ -7,18 +7,18 @@
 /* The replica looks up what others heard when half of the lease has passed. One missed heartbeat would be less than that. */
 static void a_silo_that_another_replica_hears_is_not_suspect_before_its_lease_was_looked_up(void)
 {
-    struct pulses pulses;
-    struct pulse *pulse;
-    pulses_init(&pulses, 1, true);
-    CU_ASSERT_EQUAL_FATAL(pulses_add(&pulses, 7, qvt_slice_text("a"), 15000, 0, &pulse), QVT_OK);
-    CU_ASSERT_PTR_NULL(pulses_take_late(&pulses, 8500000));
-    CU_ASSERT_PTR_EQUAL(pulses_take_late(&pulses, 9000000), pulse);
-    pulse->heard_here = true;
-    pulse_hear(&pulses, pulse, 10000000, 1);
-    pulse_learn(&pulses, pulse, 10000000 + 500);
-    CU_ASSERT_PTR_NULL(pulses_take_late(&pulses, 16250499));
-    CU_ASSERT_PTR_EQUAL(pulses_take_late(&pulses, 16250500), pulse);
-    pulses_deinit(&pulses);
+    struct live_silos live_silos;
+    struct live_silo *live;
+    live_silos_init(&live_silos, 1, true);
+    CU_ASSERT_EQUAL_FATAL(live_silos_add(&live_silos, 7, qvt_slice_text("a"), 15000, 0, &live), QVT_OK);
+    CU_ASSERT_PTR_NULL(live_silos_take_late(&live_silos, 8500000));
+    CU_ASSERT_PTR_EQUAL(live_silos_take_late(&live_silos, 9000000), live);
+    live->heard_here = true;
+    live_silo_hear(&live_silos, live, 10000000, 1);
+    live_silo_learn(&live_silos, live, 10000000 + 500);
+    CU_ASSERT_PTR_NULL(live_silos_take_late(&live_silos, 16250499));
+    CU_ASSERT_PTR_EQUAL(live_silos_take_late(&live_silos, 16250500), live);
+    live_silos_deinit(&live_silos);
 }
 
 SUITE_MAIN("server/replica/live_silo",
