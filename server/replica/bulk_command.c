@@ -12,7 +12,8 @@ void bulk_command_free(struct bulk_command *bulk)
     free(bulk);
 }
 
-/* A command that failed is tried again a moment later. One that went well may not have had room for all silos. */
+/* After a failure, the replica tries again a moment later. After a success it checks again at once, because the
+ * change may not have had room for all silos. */
 static void on_outcome(void *data, const struct replica_outcome *outcome)
 {
     struct bulk_command *bulk = data;

@@ -1,9 +1,38 @@
+/* The way of a command, from the queue to its answer.
+ *
+ * 1. replica_submit queues the command.
+ * 2. replica_flush takes commands from the queue and proposes them, one after the other, in one batch.
+ * 3. The store appends the batch's changes. The same transaction grants and ends leases.
+ * 4. The replica applies the changes to the mirror, and then answers the commands.
+ *
+ * A batch of only refusals and no-ops has nothing to append. With a shared store, the mirror may be outdated. The
+ * replica then confirms that the store's head is the mirror's before it answers.
+ *
+ * An append can fail in four ways:
+ * - Conflict: another replica appended first. Its changes are applied, and the commands are proposed again.
+ * - Unmet: a silo that was to expire has renewed its lease. The expiry is dropped, and the rest is proposed again.
+ * - Failed: nothing was written. The commands that depend on the append get the store's error.
+ * - Uncertain: the store may have written it. Those commands get UNCERTAIN, and the mirror is loaded again. */
 #include <stdlib.h>
 
 #include "server/mirror/key_list.h"
 #include "server/record/silo_view.h"
 #include "server/record/table.h"
 #include "server/replica/replica_state.h"
+
+#define BATCH_CHANGES_MAX 100u
+#define BATCH_BYTES_MAX (1u << 20)
+
+/* A command that has no answer yet. */
+struct pending {
+    struct list link; /* in replica->queue or replica->proposed */
+    struct command command;
+    replica_on_outcome on_outcome;
+    void *data;
+    struct proposal proposal;
+    qvt_error *refusal; /* owned; NULL: none */
+    bool depends; /* earlier commands of the batch made changes, so its answer holds only if these are committed */
+};
 
 /* ---- answering commands ---- */
 
@@ -24,7 +53,7 @@ size_t list_count(const struct list *list, size_t most)
     return count;
 }
 
-/* Calls back and frees; error NULL: OK with the proposal's record. */
+/* Answers the command and frees it. If error is NULL, the answer is OK, with the proposal's record. */
 static void answer_pending(struct replica *replica, struct pending *pending, const qvt_error *error)
 {
     struct replica_outcome outcome = {
@@ -47,7 +76,6 @@ static void answer_pending(struct replica *replica, struct pending *pending, con
     free(pending);
 }
 
-/* Calls back and frees; error NULL: OK with the proposal's record. */
 static struct pending *take_first_pending(struct list *list)
 {
     struct pending *pending = LIST_ENTRY(list->next, struct pending, link);
@@ -55,7 +83,7 @@ static struct pending *take_first_pending(struct list *list)
     return pending;
 }
 
-/* Registering again without a change is a sign of life as well. */
+/* A registration that changes nothing still renews the lease. */
 static void renew_unchanged(struct replica *replica, const struct pending *pending)
 {
     struct registry_silo room;
@@ -70,7 +98,7 @@ static void renew_unchanged(struct replica *replica, const struct pending *pendi
     }
 }
 
-/* In front of the queue, in their order; what was proposed is dropped. */
+/* Moves the commands to the front of the queue, in their order, and drops their proposals. */
 static void requeue(struct replica *replica, struct list *commands)
 {
     while (!list_is_empty(commands)) {
@@ -83,14 +111,14 @@ static void requeue(struct replica *replica, struct list *commands)
     }
 }
 
-/* All that fly back in front of the queue. */
 static void requeue_proposed(struct replica *replica)
 {
     requeue(replica, &replica->proposed);
 }
 
-/* Answers all that fly. With `error` set, what depends on the failed append gets it; refusals and no-ops that did not
- * depend keep their own answer, or are proposed again where the head they speak of was not checked. */
+/* Answers all proposed commands. If the append failed with `error`, the commands that depend on it get that error.
+ * The other refusals and no-ops keep their own answer. With a shared store they are proposed again instead, because
+ * nothing has confirmed the mirror's head. */
 static void answer_proposed(struct replica *replica, const qvt_error *error)
 {
     struct list done;
@@ -135,10 +163,8 @@ void replica_refuse_closing(struct replica *replica)
 
 /* ---- what an append does to leases ---- */
 
-/* What an append does to leases: which it grants, which end with it, and which must be over. */
-
-/* Whoever registers gets a full lease with the commit; the incarnation before loses its own. last: the silo as the batch
- * leaves it, or NULL. */
+/* A silo that registers gets a full lease with the commit, and the lease of its previous incarnation ends. last: the
+ * silo at the end of the batch, or NULL. */
 static void add_registered(struct replica *replica, const struct registry_silo *silo, const struct registry_silo *last)
 {
     const struct registry_silo *old = registry_silo(replica->registry, silo->id);
@@ -177,7 +203,7 @@ static void add_deleted(struct replica *replica, qvt_slice silo_id)
     }
 }
 
-/* A put or a deletion may end the lease of its own incarnation, and a registration that of the one before. */
+/* Each put or deletion may end the lease of its incarnation. A registration may also end that of the previous one. */
 static bool allocate_leases(struct replica *replica, size_t changes, size_t records)
 {
     replica->grants = malloc((changes + 1) * sizeof *replica->grants);
@@ -259,7 +285,7 @@ bool replica_follow(struct replica *replica, struct change *change)
 
 /* ---- proposing ---- */
 
-/* A refusal that cannot even be stored is answered at once. */
+/* If there is no memory to keep a refusal, the command is answered at once. */
 static void propose(struct replica *replica, struct pending *pending)
 {
     qvt_error error;
@@ -283,7 +309,7 @@ static bool has_room(const struct replica *replica)
 {
     size_t count;
     (void)batch_changes(replica->batch, &count);
-    return count < REPLICA_BATCH_CHANGES && batch_size_bytes(replica->batch) < REPLICA_BATCH_BYTES;
+    return count < BATCH_CHANGES_MAX && batch_size_bytes(replica->batch) < BATCH_BYTES_MAX;
 }
 
 static enum command_kind kind_of(struct list *pending)
@@ -301,21 +327,16 @@ static bool has_registration(const struct replica *replica)
     return false;
 }
 
-/* An expiry waits if the batch has a registration, which may be of the same silo: that renews the lease when it is
- * answered. The deletion of the cluster is alone in its batch. An operator's move and the end of a hold read the mirror,
- * so they come first. Lost decisions are put back alone. */
+/* Whether the first command of the queue may not join the batch. */
 static bool needs_next_batch(const struct replica *replica)
 {
-    const struct list *proposed = &replica->proposed;
-    enum command_kind next = kind_of(replica->queue.next);
-    if (list_is_empty(proposed)) {
+    if (list_is_empty(&replica->proposed)) {
         return false;
     }
-    if (next == COMMAND_PUT_BACK || kind_of(proposed->next) == COMMAND_PUT_BACK) {
-        return true;
-    }
-    return next == COMMAND_MOVE_ACTOR || next == COMMAND_END_HOLD || next == COMMAND_DELETE_CLUSTER ||
-           kind_of(proposed->next) == COMMAND_DELETE_CLUSTER || (next == COMMAND_EXPIRE && has_registration(replica));
+    enum batching next = command_batching(kind_of(replica->queue.next));
+    return next == BATCHING_FIRST || next == BATCHING_ALONE ||
+           command_batching(kind_of(replica->proposed.next)) == BATCHING_ALONE ||
+           (next == BATCHING_BEFORE_REGISTRATIONS && has_registration(replica));
 }
 
 /* ---- the append's outcomes ---- */
@@ -324,13 +345,13 @@ static void begin_append_delay(struct replica *replica)
 {
     if (!store_is_shared(replica->store)) {
         int64_t now_us = replica_now_us(replica);
-        append_delay_begin(&replica->append_delay, list_count(&replica->proposed, REPLICA_BATCH_CHANGES),
-                           list_count(&replica->queue, REPLICA_BATCH_CHANGES), REPLICA_BATCH_CHANGES,
+        append_delay_begin(&replica->append_delay, list_count(&replica->proposed, BATCH_CHANGES_MAX),
+                           list_count(&replica->queue, BATCH_CHANGES_MAX), BATCH_CHANGES_MAX,
                            now_us - replica->append_us, now_us);
     }
 }
 
-/* error: committed all the same, but those who asked must not rely on it. */
+/* error: the changes are committed, but less safely than was asked for. The callers get that error. */
 static void on_appended(struct replica *replica, const qvt_error *error)
 {
     size_t count;
@@ -359,7 +380,8 @@ static void on_conflict(struct replica *replica, struct change *const *missed, s
     }
 }
 
-/* Silos of an expiry renewed in time: that command did nothing, the others are proposed again. */
+/* A silo that was to expire has renewed its lease in time. The expiry is answered as a no-op, and the other commands
+ * are proposed again. */
 static void on_unmet(struct replica *replica)
 {
     struct list expiries;
@@ -392,11 +414,11 @@ static void on_uncertain(struct replica *replica)
     replica_reload(replica);
 }
 
-/* The last thing that the answer to an append or a check does. */
+/* Ends the callback of an append or of a confirmation. */
 static void finish_callback(struct replica *replica)
 {
     if (replica->phase == REPLICA_CLOSING) {
-        /* What a conflict put back into the queue is not flushed any more. */
+        /* A conflict may have put commands back into the queue, and no turn will flush them. */
         replica_refuse_closing(replica);
     } else {
         replica_wake(replica); /* the outcomes may change what is due */
@@ -434,7 +456,7 @@ static void fail_all(struct replica *replica)
     replica_refuse_all(replica, &replica_no_memory);
 }
 
-/* ---- refusals and no-ops: answers about the head ---- */
+/* ---- batches without a change ---- */
 
 static void on_head(void *data, qvt_status status, const struct position *head)
 {
@@ -491,7 +513,8 @@ bool replica_is_behind(struct replica *replica)
     return true;
 }
 
-/* For company, or for another replica's turn: what would be decided in that has to be decided again. */
+/* Whether the queue waits for more commands, or for the end of another replica's turn. A batch that is made during
+ * that turn would end in a conflict. */
 static bool must_wait(struct replica *replica)
 {
     int64_t now_us = replica_now_us(replica);
@@ -503,7 +526,8 @@ static bool must_wait(struct replica *replica)
     return replica->flush_us != INT64_MAX;
 }
 
-/* Only a forced deletion can meet many silos. The writes behind it wait, so that the keys stay as they are. */
+/* Lists some of the keys that a deletion of the cluster needs, and returns whether more are left. Only a forced
+ * deletion can meet many silos. The commands behind it wait, so that the keys stay as they are. */
 static bool prepares_deletion(struct replica *replica)
 {
     enum { KEYS_A_TURN = 4000 };
@@ -550,7 +574,7 @@ void replica_flush(struct replica *replica)
 
 /* ---- the queue ---- */
 
-/* While the mirror is loaded anew commands wait for it, but not for a store that is away. */
+/* Commands wait while the mirror is loaded again, unless the store does not answer. */
 static bool may_wait(const struct replica *replica, qvt_error *error)
 {
     if (replica->phase == REPLICA_READY || !replica_is_degraded(replica)) {

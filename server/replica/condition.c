@@ -1,5 +1,5 @@
-/* When a silo is marked suspect or unhealthy in its record, and when no longer. Marks are wanted here first; one
- * command then changes many records. */
+/* Sets and clears the conditions of silos: suspect and unhealthy. The replica first notes in the live silo which
+ * conditions it should have. One command then changes the records of many silos. */
 #include "server/replica/bulk_command.h"
 
 static bool has_condition(const struct registry_silo *silo, enum condition kind)
@@ -7,7 +7,7 @@ static bool has_condition(const struct registry_silo *silo, enum condition kind)
     return kind == CONDITION_SUSPECT ? silo->suspect : silo->unhealthy;
 }
 
-/* Returns whether the record must change for that. */
+/* Notes whether the silo should have the condition. Returns whether its record must change for that. */
 static bool want_condition(struct replica *replica, struct live_silo *live, enum condition kind, bool wanted,
                            bool recorded)
 {

@@ -1,3 +1,5 @@
+/* What a replica does after its cluster was deleted. The mirror is empty at once. The memory of the silos is freed
+ * in several turns, because there may be 100,000 of them. Then the log is removed from the store. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -5,9 +7,6 @@
 #include "server/replica/replica_state.h"
 
 /* ---- freeing the memory ---- */
-
-/* A deleted cluster has no silos any more from one moment to the next. Their memory is freed in several turns, because there
- * may be 100,000 of them. */
 
 enum { SILOS_A_TURN = 1000 };
 
@@ -27,8 +26,8 @@ qvt_status replica_empty(struct replica *replica, struct change *change, int64_t
     return QVT_OK;
 }
 
-/* A silo may have registered again with the incarnation that it had. The lease is the new cluster's then. Returns whether none is
- * left. */
+/* Returns whether none is left. A silo may have registered again with the same incarnation. Its lease then belongs
+ * to the new cluster, and stays. */
 static bool free_live_silos(struct replica *replica, size_t count)
 {
     struct deleted_cluster *deleted = &replica->deleted;
@@ -80,7 +79,7 @@ void replica_free_deleted(struct replica *replica)
 
 /* ---- removing the log ---- */
 
-/* Replicas look at the head each second. One that still had the records when the log is gone would bring them back. */
+/* Replicas check the head each second. One that still had the records when the log is gone would bring them back. */
 #define DELETED_KEPT_US INT64_C(10000000)
 
 int64_t replica_next_forget_us(const struct replica *replica)
@@ -100,6 +99,6 @@ void replica_check_deleted(struct replica *replica)
     }
     if (replica_next_forget_us(replica) <= replica_now_us(replica) && !replica->repairing) {
         replica_begin_repair(replica);
-        store_forget(replica->log, registry_head(replica->registry), on_reset, replica);
+        store_forget(replica->log, registry_head(replica->registry), replica_end_repair, replica);
     }
 }

@@ -1,6 +1,10 @@
-/* Silos whose leases are over become DEAD, unless expiry pauses (preserve.c). Only the store knows that a lease is
- * over: it is asked when the next one may lapse, and the change that expires a silo is committed only if its lease is
- * over still. */
+/* Makes silos DEAD when their leases are over, and later purges their records.
+ *
+ * Only the store knows that a lease is over. The replica asks it when the next lease may lapse. expiry_delay.c then
+ * decides whether the lapsed silos expire, or whether expiry waits or pauses. The store commits an expiry only if
+ * the leases are still over. Leases that belong to no living silo are dropped.
+ *
+ * If the store or a command fails, the replica tries again after RECHECK_US. */
 #include <stdlib.h>
 
 #include "server/mirror/version_facts.h"
@@ -81,7 +85,8 @@ static struct bulk_command *collect_lapsed(struct replica *replica, const uint64
     return bulk;
 }
 
-/* A fail-over may have lost a renewal that the silo was told of. That lease ends within one lease time after the new connection. */
+/* A fail-over may have lost a renewal that the silo was told of. Such a lease ends within one lease time after the
+ * new connection. Until then the expiry must not say that the lease is surely over. */
 static void doubt_recent_leases(const struct replica *replica, struct bulk_command *bulk)
 {
     int64_t connected_for_us = replica_now_us(replica) - store_connected_us(replica->log);
@@ -91,6 +96,7 @@ static void doubt_recent_leases(const struct replica *replica, struct bulk_comma
     }
 }
 
+/* Acts on the verdict. Submits or frees the command. */
 static void obey(struct replica *replica, enum lapse_verdict verdict, struct bulk_command *bulk)
 {
     switch (verdict) {
@@ -109,8 +115,8 @@ static void obey(struct replica *replica, enum lapse_verdict verdict, struct bul
     bulk_command_free(bulk);
 }
 
-/* Actors that stop without a lease run nowhere until their silo is DEAD. And a pause must not hide the crashes of a rollout's
- * target. */
+/* Whether the silo expires even during a pause. Actors that stop without a lease run nowhere until their silo is
+ * DEAD. Also, a pause must not hide the crashes of a rollout's target. */
 static bool cannot_wait(const struct registry *registry, const struct registry_silo *silo)
 {
     return registry_silo_homed(silo) == HOMED_STOP ||
@@ -147,7 +153,7 @@ static void judge_lapsed(struct replica *replica, qvt_status status, const uint6
     }
     size_t dropped = status == QVT_OK ? drop_strays(replica, incarnations, count) : 0;
     if (dropped > 0 && count >= replica->lapsed_most) {
-        /* They took the place of silos that have lapsed as well. */
+        /* The strays filled the store's answer, so it may lack lapsed silos. */
         replica_recheck_at(replica, replica_now_us(replica) + STRAYS_PAUSE_US);
         return;
     }
@@ -203,8 +209,8 @@ int64_t replica_next_expiry_us(const struct replica *replica)
     return later_us(next_us, later_us(replica->expiry_us, next_count_us(replica)));
 }
 
-/* More than one change takes, where that is not enough to see that too many lapsed: a replica that has just loaded
- * knows of them from the store alone. */
+/* How many lapsed leases to ask the store for. That may be more than one change can expire, because the answer must
+ * show whether too many have lapsed. A replica that has just loaded has no other way to know. */
 static size_t lapsed_most(const struct replica *replica)
 {
     const struct registry_limits *limits = &replica->limits;
@@ -232,8 +238,6 @@ void replica_check_expiry(struct replica *replica)
 }
 
 /* ---- purging dead silos ---- */
-
-/* What time asks for: marks, expiry, purge, homes. */
 
 #define PURGE_EVERY_US INT64_C(60000000)
 

@@ -1,3 +1,11 @@
+/* Why silos may expire later than their lease time says. There are three reasons:
+ * - Expiry is paused, because too many silos lapsed at once. expiry_delay.h has the rule.
+ * - A shared store does not answer (replica_is_degraded).
+ * - The store has restarted all leases (store_renewed_us).
+ *
+ * When leases lapse, this file counts the expected, late and lapsed silos, and applies the rule. The start and the
+ * end of a pause are changes in the log, so all replicas pause together. An expired silo for which there is no
+ * memory is left out of the count. */
 #include "server/replica/expiry_delay.h"
 
 #include <stdlib.h>
@@ -18,7 +26,7 @@ static bool is_too_many(const struct registry_limits *limits, uint32_t lapsed, u
 
 enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, const struct lapse_counts *scene)
 {
-    /* Who is late may have lapsed where the pause began. */
+    /* A silo that is only late here may have lapsed at the replica that began the pause. */
     bool may_be_too_many = is_too_many(limits, scene->lapsed + scene->late, scene->expected);
     if (scene->paused) {
         return may_be_too_many && scene->paused_us < limits->preserve_max_us ? LAPSE_HOLD : LAPSE_RESUME;
@@ -26,8 +34,8 @@ enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, con
     if (is_too_many(limits, scene->lapsed, scene->expected)) {
         return LAPSE_PAUSE;
     }
-    /* Silos that died together lapse one after the other, and the first must not expire before the others are seen.
-     * Silos that beat slowly are late again and again, and must not keep the dead alive. */
+    /* Silos that died together lapse one after the other, so the first must wait until the others are seen. The wait
+     * is limited, because silos with slow heartbeats are late again and again. */
     return may_be_too_many && scene->waited_us < window_us(limits) ? LAPSE_WAIT : LAPSE_EXPIRE;
 }
 
@@ -36,7 +44,7 @@ enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, con
 /* Many silos expire in several changes. One count of all silos is enough for them, if they follow so soon. */
 #define JUDGED_US INT64_C(1000000)
 
-/* It counts in the window in which it lapsed, and in a pause, until its id registers again. */
+/* An expired silo. It counts during a pause and in the window in which it lapsed, until its id registers again. */
 struct lapse {
     struct list link;
     int64_t lapsed_us;
@@ -112,7 +120,7 @@ static bool was_alive(const struct live_silo *live, int64_t at_us)
 void replica_note_expired(struct replica *replica, const struct live_silo *live)
 {
     struct expiry_delay *delay = &replica->expiry_delay;
-    replica_note_registered(replica, live_silo_id(live)); /* its lapse before this one */
+    replica_note_registered(replica, live_silo_id(live)); /* forgets an earlier lapse of this id */
     bool counts = was_alive(live, window_began_us(replica)) && table_reserve(&delay->ids, 1) == QVT_OK;
     struct lapse *lapse = counts ? malloc(sizeof *lapse + live->id_len) : NULL;
     if (lapse != NULL) {
@@ -129,7 +137,8 @@ void replica_note_expired(struct replica *replica, const struct live_silo *live)
 /* The store tells what is left of a lease in whole milliseconds. */
 #define ROUNDING_US INT64_C(10000)
 
-/* How long the lease still lasts that the silo got when all leases began anew; 0: it was heard since, or never lost. */
+/* What is left of the lease that the silo got when the store restarted all leases. 0: the silo was heard since, or
+ * there was no restart. */
 static int64_t new_lease_left_us(const struct live_silo *live, int64_t renewed_us, int64_t now_us)
 {
     bool was_heard = !live->assumed && live->heard_us > renewed_us + ROUNDING_US;
@@ -137,7 +146,7 @@ static int64_t new_lease_left_us(const struct live_silo *live, int64_t renewed_u
     return renewed_us == 0 || was_heard || live->leaving || left_us < 0 ? 0 : left_us;
 }
 
-/* All leases began anew, and the silo was not heard since: it may be dead for long. */
+/* Whether the silo was not heard since the store restarted all leases. It may have been dead for long. */
 static bool has_new_lease(const struct replica *replica, const struct live_silo *live)
 {
     return new_lease_left_us(live, store_renewed_us(replica->log), replica_now_us(replica)) > 0;
@@ -163,7 +172,8 @@ void replica_begin_pause(struct replica *replica)
     replica_recheck_at(replica, now_us + RECHECK_US);
 }
 
-/* A replica that saw the pause begin never asks the wall clock, which may step. One that loads it has nothing else. */
+/* A replica that saw the pause begin does not use the wall clock, which may step. One that loads the pause has no
+ * other clock for it. */
 void replica_load_pause(struct replica *replica)
 {
     struct expiry_delay *delay = &replica->expiry_delay;
@@ -175,7 +185,7 @@ void replica_load_pause(struct replica *replica)
     }
 }
 
-/* A replica that has just loaded, or could not reach the store, assumes that silos were heard. The store knows better. */
+/* Whether the silo was only assumed to be heard, and the store says that less than `ms` of its lease is left. */
 static bool has_less(const struct replica *replica, const struct live_silo *live, uint32_t ms)
 {
     return live->assumed && store_lease_remaining_ms(replica->log, live->incarnation) < ms;
@@ -233,8 +243,7 @@ static struct lapse_counts count_silos(struct replica *replica, bool paused)
     return scene;
 }
 
-/* Silos that were heard here, but whose leases are over by the store's word: they would expire, so they count as
- * lapsed. */
+/* Counts silos as lapsed that were heard here, but whose leases the store reports as over. They would expire too. */
 static void count_unconfirmed(struct replica *replica, const uint64_t *incarnations, size_t count,
                               struct lapse_counts *scene)
 {
@@ -283,9 +292,7 @@ enum lapse_verdict replica_judge_lapsed(struct replica *replica, const uint64_t 
 
 /* ---- why silos expire late ---- */
 
-/* Why silos expire later than their lease time says. */
-
-/* Most of the time no such lease can be left, and nobody has to look at all silos. */
+/* Usually no restarted lease can be left, and then the silos are not searched. */
 static int64_t longest_new_lease_us(const struct replica *replica)
 {
     int64_t renewed_us = store_renewed_us(replica->log);

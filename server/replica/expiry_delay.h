@@ -1,11 +1,10 @@
-/* Why expiry pauses. When many silos lapse at once, the network is likelier to be broken than they: then nobody expires
- * until enough of them are back, or until the pause has lasted too long.
+/* Decides whether silos with lapsed leases expire. Private to this folder.
  *
- * Counted are the silos that should be alive: those that were when the window (2 × the default TTL) began, whether they
- * have expired since or not. A pause keeps the set with which it began.
+ * If many silos lapse at once, a broken network is more likely than so many crashes. Expiry then pauses until enough
+ * of them are back, or until the pause has lasted too long. The limits call this `preserve`.
  *
- * Silos also expire later without such a pause: while a shared store is silent (tick), and if all leases began
- * anew (store_renewed_us). rest.c tells of all three. */
+ * The rule counts the silos that were alive when the window began, even if they have expired since. The window is
+ * twice the default lease. A pause keeps the set of silos with which it began. */
 #ifndef QVT_SERVER_REPLICA_EXPIRY_DELAY_H
 #define QVT_SERVER_REPLICA_EXPIRY_DELAY_H
 
@@ -16,11 +15,11 @@
 #include "rules/limits.h"
 
 enum lapse_verdict {
-    LAPSE_EXPIRE, /* what has lapsed expires */
-    LAPSE_WAIT, /* so many more are late that nobody expires until they have lapsed or come back, for a window at most */
-    LAPSE_PAUSE, /* begin a pause */
-    LAPSE_HOLD,  /* the pause goes on */
-    LAPSE_RESUME /* the pause ends; then what has lapsed expires */
+    LAPSE_EXPIRE, /* the lapsed silos expire */
+    LAPSE_WAIT,   /* many more are late; nobody expires until they lapse or return, for one window at most */
+    LAPSE_PAUSE,  /* begin a pause */
+    LAPSE_HOLD,   /* the pause goes on */
+    LAPSE_RESUME  /* the pause ends, and then the lapsed silos expire */
 };
 
 struct lapse_counts {
@@ -35,14 +34,14 @@ struct lapse_counts {
 /* Pure. */
 enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, const struct lapse_counts *scene);
 
-/* What a replica remembers for that. Times are monotonic unless said. */
+/* What a replica remembers for the rule. Times are monotonic, unless their name says `wall`. */
 struct expiry_delay {
     struct list lapses;     /* struct lapse: silos that expired */
     struct table ids;       /* the same by silo id */
     size_t judged;          /* so many lapsed silos were judged and may expire: replica_count_judged */
-    int64_t judged_us;      /* when, monotonic */
-    uint32_t members;       /* of the set for which expiry was paused */
-    int64_t paused_wall_us; /* names the pause that this replica times, as the log does; 0: none */
+    int64_t judged_us;      /* when they were judged */
+    uint32_t members;       /* how many silos the pause waits for */
+    int64_t paused_wall_us; /* the start of the pause as the log has it, which names the pause; 0: none */
     int64_t paused_us;      /* when it began */
     int64_t waiting_us;     /* since when the verdict is LAPSE_WAIT; INT64_MAX: it is not */
 };

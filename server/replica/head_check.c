@@ -1,11 +1,20 @@
+/* Keeps the mirror in step with a store that other replicas share.
+ *
+ * The replica asks the store for its head each second, and whenever a caller of replica_sync needs that. If the
+ * store is ahead, the replica waits a second for the missing changes, and then loads the log again. If the store has
+ * another history, the replica loads that one.
+ *
+ * The store may have lost changes, by a fail-over or because it was emptied. The replica then gives the history a
+ * new store id, or refills the store (recovery.c). docs/operate/redis.md says what is promised in these cases. If
+ * the store does not answer, the replica is degraded: reads go on, and their answers carry their age. */
 #include <stdlib.h>
 
 #include "server/replica/replica_state.h"
 
 /* ---- waiting until the mirror is up to date ---- */
 
-/* Waiting until the mirror shows what is committed: reads that must be linearisable or not older than a position, and
- * refusals that may only be due to a mirror that is behind. */
+/* A caller of replica_sync. It is a read that must not be outdated, or a heartbeat that an outdated mirror would
+ * refuse. */
 
 #define SYNC_MAX_US INT64_C(2000000)
 
@@ -15,7 +24,7 @@ struct sync_wait {
     enum {
         WAIT_UNASKED,
         WAIT_ASKED,
-        WAIT_EMPTIED, /* the store had no head: the next look asks again */
+        WAIT_EMPTIED, /* the store had no head, so the next check asks again */
         WAIT_KNOWN
     } state;
     int64_t due_us;
@@ -39,7 +48,7 @@ static void fail_wait(struct sync_wait *wait, const char *reason, const char *wh
     end_wait(wait, QVT_UNAVAILABLE, &error);
 }
 
-/* The callers go through this list, because callbacks may add to the other one. */
+/* Moves all waits to `out`. The caller walks that list, because callbacks may add to replica->waits. */
 static void take_all(struct replica *replica, struct list *out)
 {
     list_init(out);
@@ -57,7 +66,7 @@ static struct sync_wait *take_first(struct list *list)
     return wait;
 }
 
-/* Another history is news as well: whoever asks again is told. */
+/* Whether the mirror has reached the target. A target in another history counts as reached. */
 static bool is_there(struct replica *replica, const struct position *target)
 {
     if (replica->phase != REPLICA_READY) {
@@ -83,7 +92,7 @@ void replica_sync_settle(struct replica *replica)
     }
 }
 
-/* a look begins */
+/* A check of the head begins. */
 static void note_waits_asked(struct replica *replica)
 {
     for (struct list *node = replica->waits.next; node != &replica->waits; node = node->next) {
@@ -92,7 +101,7 @@ static void note_waits_asked(struct replica *replica)
     }
 }
 
-/* NULL: it failed */
+/* The check has ended. head is NULL if it failed. */
 static void note_waits_answered(struct replica *replica, const struct position *head)
 {
     struct list all;
@@ -104,7 +113,7 @@ static void note_waits_answered(struct replica *replica, const struct position *
             continue;
         }
         if (wait->state == WAIT_ASKED) {
-            /* An emptied store has no truth to catch up with: asked again until a replica has made it anew. */
+            /* An emptied store has no head to catch up with. It is asked again until a replica has refilled it. */
             bool emptied = head->revision == 0 && registry_head(replica->registry)->revision > 0;
             wait->target = *head;
             wait->state = emptied ? WAIT_EMPTIED : WAIT_KNOWN;
@@ -172,12 +181,7 @@ void replica_sync(struct replica *replica, const struct position *least, replica
 
 /* ---- whether the store answers ---- */
 
-/* A store that others share: a look at its head each second says whether it answers, what was missed, and whether what
- * this replica knows was lost (a fail-over, an emptied Redis). docs/operate/redis.md says what is promised then. */
-
 #define HEAD_CHECK_EVERY_US INT64_C(1000000)
-
-/* ---- age ---- */
 
 static uint32_t age_ms(int64_t age_us)
 {
@@ -214,7 +218,7 @@ void replica_answered(struct replica *replica)
 
 /* ---- another history ---- */
 
-static void on_reset(void *data, qvt_status status, const struct position *head)
+void replica_end_repair(void *data, qvt_status status, const struct position *head)
 {
     struct replica *replica = data;
     (void)head;
@@ -234,7 +238,7 @@ void replica_begin_repair(struct replica *replica)
     replica->asked++;
 }
 
-/* Whoever is first gives the store another store_id; everyone loads it then. */
+/* If several replicas try this, the store id of the first one counts. All of them load that history then. */
 void replica_disown(struct replica *replica, const struct position *seen)
 {
     char store_id[STORE_ID_LEN + 1];
@@ -243,10 +247,14 @@ void replica_disown(struct replica *replica, const struct position *seen)
     }
     position_make_store_id(store_id, replica->entropy);
     replica_begin_repair(replica);
-    store_reset(replica->log, seen, store_id, on_reset, replica);
+    store_reset(replica->log, seen, store_id, replica_end_repair, replica);
 }
 
-/* ---- looking ---- */
+/* ---- checking the head ---- */
+
+/* How long the mirror waits for missing changes before it is loaded again. Reads wait 2 s for the mirror, so the load
+ * must begin well before that. */
+#define BEHIND_MAX_US INT64_C(1000000)
 
 void replica_judge_head(struct replica *replica, const struct position *asked, const struct position *head)
 {
@@ -316,10 +324,10 @@ int64_t replica_next_check_us(const struct replica *replica)
     if (!store_is_shared(replica->store)) {
         return INT64_MAX;
     }
-    /* The driver has to see the moment from which on answers carry their age. */
+    /* The driver needs a turn at the moment when answers begin to carry their age. */
     bool ages = replica->loaded && !replica_is_degraded(replica);
     int64_t next_us = ages ? replica->answered_us + REPLICA_SILENCE_US + 1 : INT64_MAX;
     next_us = earlier_us(next_us, next_wait_due_us(replica));
     next_us = replica->checking_head ? next_us : earlier_us(next_us, replica->head_check_us);
-    return earlier_us(next_us, replica_view_due_us(replica));
+    return earlier_us(next_us, replica_next_view_us(replica));
 }

@@ -1,20 +1,30 @@
+/* Answers heartbeats, and adds what they reported to the answers of GetSilo and ListSilos.
+ *
+ * A heartbeat is checked against the mirror. Then the store renews the lease, and the live silo takes the report.
+ * Nothing is written to the log, unless the silo was displaced and must be offered to callers again.
+ *
+ * A heartbeat is refused if its silo is unknown or superseded, or if its lease is gone. With a shared store the
+ * mirror may only be behind, so the replica catches up and tries once more. If the store does not answer, the answer
+ * is UNAVAILABLE. */
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "quark/version/v1/silo.fields.h"
 #include "rules/address.h"
 #include "server/replica/replica_state.h"
 
 /* ---- a heartbeat ---- */
 
+/* A heartbeat that has no answer yet. */
 struct beat {
     struct replica *replica;
     uint64_t asked_incarnation; /* 0: whichever there is */
     uint64_t incarnation;
-    bool checked; /* the mirror is up to date enough for a refusal */
+    bool checked; /* the mirror has caught up, so a refusal is final */
     struct report report;
-    struct silo_mark mark; /* of a displaced silo */
-    uint32_t remaining_ms; /* the same */
+    struct silo_mark mark; /* for the command that offers a displaced silo again */
+    uint32_t remaining_ms; /* of the lease, kept until that command has ended */
     replica_on_heartbeat on_heartbeat;
     void *data;
     size_t id_len;
@@ -68,7 +78,7 @@ static void end_beat(struct beat *beat, const qvt_error *error, uint32_t remaini
     free(beat);
 }
 
-/* The lease is renewed, whatever became of the command. If that failed, the next heartbeat brings it again. */
+/* The lease is renewed even if the command failed. The next heartbeat then submits the command again. */
 static void on_offered(void *data, const struct replica_outcome *outcome)
 {
     struct beat *beat = data;
@@ -77,8 +87,8 @@ static void on_offered(void *data, const struct replica_outcome *outcome)
     end_beat(beat, NULL, beat->remaining_ms, registry_silo(beat->replica->registry, silo_id));
 }
 
-/* Callers get a displaced silo again before its heartbeat is answered. While the replica closes or loads, commands would
- * wait. */
+/* A displaced silo is offered to callers again before its heartbeat is answered. That is skipped while the replica
+ * loads or closes, because the command would have to wait. */
 static void end_renewed(struct beat *beat, const struct registry_silo *silo, uint32_t remaining_ms)
 {
     if (beat->replica->phase != REPLICA_READY || !address_is_displaced(silo->scheduling, silo->displaced_by)) {
@@ -94,7 +104,7 @@ static void end_renewed(struct beat *beat, const struct registry_silo *silo, uin
 static void begin(struct beat *beat);
 static void on_checked(void *data, qvt_status status, const qvt_error *error);
 
-/* Ends the beat, or, where others share the store, first sees whether the mirror is just behind. */
+/* Refuses the heartbeat. With a shared store it first lets the mirror catch up, and tries again. */
 static void refuse(struct beat *beat, const qvt_error *error)
 {
     bool doubtful = store_is_shared(beat->replica->store) && !beat->checked && error->status != QVT_UNAVAILABLE &&
@@ -206,12 +216,7 @@ void replica_heartbeat(struct replica *replica, const Quark__Version__V1__Heartb
 
 /* ---- what answers show of heartbeats ---- */
 
-/* What answers say of a silo beside its record, which changes with every heartbeat. */
-
-/* Of SiloInfo. */
-enum { SILO_LAST_HEARTBEAT = 30, SILO_HEALTH = 31, SILO_ACTIVITY = 32, SILO_LEASE_REMAINING_MS = 33 };
-
-/* Where nobody else renews it, the pulse has heard all that the store knows, and is at hand. */
+/* What is left of the lease. If the store is not shared, the live silo knows that, and is quicker to ask. */
 static uint32_t left_ms(const struct replica *replica, const struct registry_silo *silo, const struct live_silo *live)
 {
     if (store_is_shared(replica->store)) {
@@ -221,7 +226,8 @@ static uint32_t left_ms(const struct replica *replica, const struct registry_sil
     return left_us <= 0 ? 0 : (uint32_t)((left_us + 999) / 1000);
 }
 
-/* Where others renew the lease too, what is left of it tells when it was renewed last. 0: not since the start. */
+/* When the silo was last heard; 0: not since this process started. With a shared store, the rest of the lease tells
+ * when another replica renewed it. */
 static int64_t last_heard_wall_us(const struct replica *replica, const struct live_silo *live, uint32_t remaining_ms)
 {
     if (!store_is_shared(replica->store) || remaining_ms == 0 || remaining_ms > live->ttl_ms) {
@@ -247,7 +253,7 @@ static qvt_status append_fields(const struct replica *replica, const struct regi
     int64_t heard_wall_us = last_heard_wall_us(replica, live, remaining_ms);
     const struct health *health = &live->report.health;
     if (heard_wall_us != 0) {
-        QVT_TRY(wire_put_time_us(out, SILO_LAST_HEARTBEAT, heard_wall_us));
+        QVT_TRY(wire_put_time_us(out, SILO_INFO_FIELD_LAST_HEARTBEAT, heard_wall_us));
     }
     if (health->known) {
         const Quark__Version__V1__Health said = {
@@ -257,12 +263,12 @@ static qvt_status append_fields(const struct replica *replica, const struct regi
             .latency_ms = health->latency_ms,
             .score = health->score,
         };
-        QVT_TRY(put_message(out, SILO_HEALTH, &said.base));
+        QVT_TRY(put_message(out, SILO_INFO_FIELD_HEALTH, &said.base));
     }
     if (live->report.activity.base.descriptor != NULL) {
-        QVT_TRY(put_message(out, SILO_ACTIVITY, &live->report.activity.base));
+        QVT_TRY(put_message(out, SILO_INFO_FIELD_ACTIVITY, &live->report.activity.base));
     }
-    return wire_put_varint(out, SILO_LEASE_REMAINING_MS, remaining_ms);
+    return wire_put_varint(out, SILO_INFO_FIELD_LEASE_REMAINING_MS, remaining_ms);
 }
 
 qvt_status replica_append_volatile(const struct replica *replica, const struct registry_silo *silo, struct buf *out)

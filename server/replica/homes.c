@@ -1,5 +1,11 @@
-/* A plan is made from the mirror, so it must not follow changes that the mirror lacks. Therefore the planner waits until no
- * append is in flight, and puts its commands in front of the queue. A change of another replica makes them outdated. */
+/* Plans the homes of actor types (rules/home_plan.h), and proposes the result.
+ *
+ * A type gets a new plan when a change concerns it, or when a time has come: a move is overdue, a rest ends, or the
+ * lease of an ended silo is over. Every replica plans, and the log takes the first result.
+ *
+ * A plan is made from the mirror, so it must not follow changes that the mirror lacks. Therefore the planner waits
+ * until no append is in flight, and its commands go to the front of the queue. A change of another replica makes
+ * them outdated. After a failure, the type is planned again after RECHECK_US. */
 #include "server/replica/homes.h"
 
 #include <stdlib.h>
@@ -18,6 +24,12 @@ struct move_time {
     struct home_slot seen;
     int64_t since_us; /* when the move or the rest began */
     int64_t rest_us;  /* the length of the last rest; 0: none */
+};
+
+/* How long the slots of one actor type have been moving, and how long they rest after a move that was given up. Each replica
+ * measures this for itself, from when it sees a move. Start from {0}. */
+struct move_times {
+    struct move_time *slots; /* NULL while no slot moves or rests */
 };
 
 static void move_times_deinit(struct move_times *times)
@@ -126,7 +138,7 @@ static void forget_past(struct last_leases *leases, int64_t now_us)
     leases->seen.len = kept * sizeof *seen;
 }
 
-/* If nobody shares the store, every renewal came here, and the pulse knows the end. */
+/* If the store is not shared, every renewal came here, and the live silo knows the end. */
 static int64_t lease_end_us(const struct replica *replica, const struct registry_silo *silo)
 {
     const struct live_silo *live =
@@ -134,7 +146,7 @@ static int64_t lease_end_us(const struct replica *replica, const struct registry
     return live != NULL ? live_silo_end_us(live) : replica_now_us(replica) + (int64_t)silo->lease_ttl_ms * 1000;
 }
 
-/* A change replaces or deletes the record of a silo with homed types. The silo still has its pulse. now may be NULL. */
+/* A change replaces or deletes the record of a silo with homed types. Its live silo still exists. now may be NULL. */
 static void last_leases_note(struct replica *replica, const struct registry_silo *before,
                              const struct registry_silo *now)
 {
@@ -185,7 +197,7 @@ int64_t replica_hold_left_us(const struct replica *replica)
 
 struct planned_type {
     struct replica *replica;
-    struct registry_homes *planned; /* while its command waits or flies; else NULL */
+    struct registry_homes *planned; /* while its command is pending; else NULL */
     struct move_times times;
     int64_t due_us;
     bool is_outdated; /* the mirror has changed since the last plan */

@@ -1,5 +1,4 @@
-/* Runs the plan of homes (rules/home_plan.h) for an actor type when a change or the time concerns it. Every replica does so,
- * and the log takes the first result. Private to this folder. */
+/* What a replica keeps in order to plan homes. Private to this folder. */
 #ifndef QVT_SERVER_REPLICA_HOMES_H
 #define QVT_SERVER_REPLICA_HOMES_H
 
@@ -8,20 +7,11 @@
 
 struct replica;
 
-/* How long the slots of one actor type have been moving, and how long they rest after a move that was given up. Each replica
- * measures this for itself, from when it sees a move. Private to this folder. */
-
-/* Start from {0}. */
-struct move_times {
-    struct move_time *slots; /* NULL while no slot moves or rests */
-};
-
-/* When the last leases of ended incarnations with homed types are over. Private to this folder.
+/* When the last leases of ended incarnations with homed types are over.
  *
  * The store renews no lease after the change that ends its incarnation. So the lease is over one lease time after a replica
  * sees that change, whichever replica renewed it last. For what ended before the mirror was loaded, the time counts from the
  * load. Only the monotonic clock is used. */
-
 struct last_lease {
     uint64_t incarnation;
     int64_t over_us;
@@ -39,11 +29,11 @@ struct planner {
     int64_t due_us;     /* no type needs a plan before; monotonic */
     size_t cursor;      /* in types: where the last turn stopped */
     bool must_list;     /* the mirror may have types with homes that are not in the table */
-    bool ends_hold;     /* COMMAND_END_HOLD waits or flies */
+    bool ends_hold;     /* COMMAND_END_HOLD is pending */
     bool is_hold_new;   /* another hold has begun since that command was submitted */
 };
 
-/* No command of the planner waits or flies. */
+/* No command of the planner may be pending. */
 void planner_deinit(struct planner *planner);
 
 /* The mirror was loaded, or a history begins. */

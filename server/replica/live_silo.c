@@ -1,3 +1,9 @@
+/* Keeps a live silo (live_silo.h) for each silo of the mirror that is not DEAD.
+ *
+ * A load or a change of the mirror adds, replaces and removes them. A heartbeat or a registration notes that the
+ * silo was heard. A heap of deadlines finds the silos that have become silent.
+ *
+ * If there is no memory for a live silo, the mirror is loaded again, because that silo would never expire. */
 #include "server/replica/live_silo.h"
 
 #include <stdlib.h>
@@ -41,7 +47,7 @@ struct live_silo *live_silos_find(const struct live_silos *live_silos, uint64_t 
     return incarnation_find(&live_silos->table, incarnation);
 }
 
-/* There is room in the table. pulse->late is as it was. */
+/* The table must have room. live->late keeps its place in the heap. */
 static void begin(struct live_silos *live_silos, struct live_silo *live, uint64_t incarnation, qvt_slice silo_id,
                   uint32_t ttl_ms, int64_t now_us)
 {
@@ -75,7 +81,7 @@ qvt_status live_silos_add(struct live_silos *live_silos, uint64_t incarnation, q
     return QVT_OK;
 }
 
-/* Out of all but the heap of deadlines. */
+/* Removes it from the table and the lists, but not from the heap of deadlines. */
 static void unlink_live_silo(struct live_silos *live_silos, struct live_silo *live)
 {
     table_remove(&live_silos->table, table_hash_number(live->incarnation), live);
@@ -84,7 +90,7 @@ static void unlink_live_silo(struct live_silos *live_silos, struct live_silo *li
     }
 }
 
-/* The silo's next incarnation takes the place of the pulse's: as live_silos_remove and live_silos_add, but it cannot fail. */
+/* Reuses the entry for the silo's next incarnation. Unlike live_silos_add, this cannot fail. */
 static void live_silos_replace(struct live_silos *live_silos, struct live_silo *live, uint64_t incarnation,
                                qvt_slice silo_id, uint32_t ttl_ms, int64_t now_us)
 {
@@ -112,11 +118,11 @@ static int64_t quarter_intervals_us(const struct live_silo *live, int64_t count)
     return (int64_t)live->ttl_ms * 1000 / 12 * count;
 }
 
-/* A silo is suspect once suspect_missed heartbeats have not come, and a quarter of an interval more has passed for
- * those on the way.
+/* A silo is suspect once suspect_missed heartbeats are missing. It gets another quarter of an interval, because a
+ * heartbeat may be on its way.
  *
- * If others renew a lease, it is looked up when half of it has passed, with the next look at the head, which comes each
- * second. Before that, nobody knows here whether heartbeats are missing. */
+ * If other replicas renew a lease, this one looks it up when half of it has passed, with the next check of the head.
+ * That comes each second. Before that, this replica cannot know whether heartbeats are missing. */
 #define LOOKED_UP_US INT64_C(1500000)
 
 static int64_t suspect_at_us(const struct live_silos *live_silos, const struct live_silo *live)
@@ -163,7 +169,7 @@ void live_silo_hear(struct live_silos *live_silos, struct live_silo *live, int64
 void live_silo_learn(struct live_silos *live_silos, struct live_silo *live, int64_t heard_us)
 {
     if (heard_us > live->heard_us) {
-        /* The store's word on a heartbeat that came here may differ by a little. */
+        /* For a heartbeat that came here, the store's time may differ a little from the replica's. */
         bool is_news = heard_us - live->heard_us > quarter_intervals_us(live, 1);
         live->heard_wall_us += live->heard_wall_us == 0 ? 0 : heard_us - live->heard_us;
         live->heard_us = heard_us;
@@ -174,7 +180,7 @@ void live_silo_learn(struct live_silos *live_silos, struct live_silo *live, int6
     }
 }
 
-/* Nothing could be heard until now: it gets the time to be. */
+/* No heartbeat could be heard until now, so the silo counts as heard now. */
 static void live_silo_assume(struct live_silos *live_silos, struct live_silo *live, int64_t now_us)
 {
     if (now_us > live->heard_us) {
@@ -198,8 +204,6 @@ struct live_silo *live_silos_take_late(struct live_silos *live_silos, int64_t no
 }
 
 /* ---- live silos and their records ---- */
-
-/* Keeps a pulse for every living silo: changes make and end them, signs of life renew them. */
 
 const struct registry_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live)
 {
@@ -249,7 +253,7 @@ static bool lives(const struct registry_silo *silo)
     return silo != NULL && silo->status != PLACEMENT_DEAD;
 }
 
-/* The pulse of the living silo `now`, of which `before` is the record until this change. NULL: out of memory. */
+/* The live silo for the record `now`, which replaces `before`. NULL: out of memory. */
 static struct live_silo *follow_live_silo(struct replica *replica, const struct registry_silo *before,
                                           const struct registry_silo *now, int64_t now_us)
 {
@@ -296,7 +300,6 @@ void replica_note_silo(void *data, const struct change *change, const struct reg
     }
     struct live_silo *live = follow_live_silo(replica, before, now, now_us);
     if (live == NULL) {
-        /* A living silo without pulse would never expire. */
         replica_reload(replica);
         return;
     }
@@ -312,7 +315,7 @@ void replica_note_silo(void *data, const struct change *change, const struct reg
 void replica_note_before(struct replica *replica, const struct change *change)
 {
     if (change->event == CHANGE_SILO_EXPIRED && !registry_counts(replica->registry)->expiry_paused) {
-        /* A replica that is always slower than another never judges lapsed leases itself. */
+        /* Done here too, because a replica that is always slower than another one never judges lapsed leases. */
         replica_forget_old_lapses(replica);
     }
 }
@@ -328,7 +331,7 @@ void replica_note_after(struct replica *replica, const struct change *change)
     replica_arm_purge(replica);
 }
 
-/* As the record says it: who came within the window is not expected. A clock that was set back says nothing. */
+/* When the silo registered, by its record. INT64_MIN: unknown, because the wall clock was set back. */
 static int64_t begun_us(const struct replica *replica, const struct registry_silo *silo)
 {
     int64_t age_us = store_wall_us(replica->store) - silo->registered_at_us;
@@ -357,7 +360,7 @@ qvt_status replica_load_live_silos(struct replica *replica)
     return QVT_OK;
 }
 
-/* ---- signs of life ---- */
+/* ---- heartbeats ---- */
 
 void replica_hear(struct replica *replica, const struct registry_silo *silo, const struct report *report)
 {

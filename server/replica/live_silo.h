@@ -1,16 +1,16 @@
-/* What a replica knows of a living silo beside its record: when it was heard, how it feels, what it should be marked.
- * Volatile: lost at a restart, in no log.
+/* What a replica knows of a living silo beside its record: when it was last heard, what it reported, and which
+ * conditions it should have. This is in no log, and is lost at a restart. Private to this folder.
  *
- * How a silo counts follows from the time since its last sign of life. A heartbeat is due every third of the lease, the
- * interval:
+ * The time since the last heartbeat decides how a silo counts. A heartbeat is due after each third of the lease,
+ * which is one interval:
  *
  *   intervals   lease of 15 s
  *        1.5          7.5 s   late: a heartbeat is missing (live_silo_is_late)
- *        2.25        11.25 s  suspect, if suspect_missed is 2 (live_silo_is_silent): marks.c has the record marked
- *        3           15 s     lapsed (live_silo_end_us): expiry.c makes it DEAD, unless expiry pauses (preserve.c)
+ *        2.25        11.25 s  suspect, if suspect_missed is 2 (live_silo_is_silent): condition.c writes that
+ *        3           15 s     lapsed (live_silo_end_us): expiry.c makes it DEAD, unless expiry is paused
  *
- * Other replicas hear silos too. What they heard is learned from what is left of the lease in the store (live_silo_learn).
- * While a replica could not hear or learn anything, it assumes that silos were heard (live_silo_assume). */
+ * Other replicas hear silos too. A replica learns of that from what is left of the lease in the store
+ * (live_silo_learn). For a time in which it could neither hear nor learn, it assumes that the silos were heard. */
 #ifndef QVT_SERVER_REPLICA_LIVE_SILO_H
 #define QVT_SERVER_REPLICA_LIVE_SILO_H
 
@@ -20,17 +20,17 @@
 #include "base/deadlines.h"
 #include "server/store/incarnations.h"
 
-/* What a silo last said of itself. Nothing is decided by it but whether the silo is unhealthy. */
+/* What a silo last reported. It decides only whether the silo is unhealthy. */
 struct report {
     struct health health;
     Quark__Version__V1__Activity activity; /* base.descriptor NULL: not known */
 };
 
-/* What the record of a silo may be marked as. */
+/* The flags of a silo's record that the tracker sets by itself. */
 enum condition { CONDITION_SUSPECT, CONDITION_UNHEALTHY, CONDITION_COUNT };
 
 struct wanted_condition {
-    struct list link; /* in pulses.conditions while `wanted` may differ from the record */
+    struct list link; /* in live_silos.conditions while `wanted` may differ from the record */
     struct live_silo *live;
     bool wanted;
 };
@@ -38,19 +38,19 @@ struct wanted_condition {
 struct live_silo {
     uint64_t incarnation;
     uint32_t ttl_ms;
-    struct deadline late;  /* when it will be suspect unless heard; moved lazily */
+    struct deadline late;  /* when it will be suspect unless it is heard; may be early */
     int64_t heard_us;      /* monotonic: the last sign of life */
     int64_t heard_wall_us; /* the same by the wall clock; 0: not heard in this process */
     int64_t begun_us;      /* monotonic: when the lease was first granted; INT64_MIN: unknown, long ago */
     struct wanted_condition conditions[CONDITION_COUNT];
     struct report report;
-    uint32_t in_time; /* renewals in time, one after the other */
-    uint32_t fit;     /* of those: with a good score */
+    uint32_t in_time; /* how many heartbeats in a row came in time */
+    uint32_t fit;     /* how many of those had a good score */
     bool leaving;     /* SHUTTING_DOWN: no longer expected */
-    bool member;      /* of the set for which expiry was paused */
+    bool member;      /* one of the silos that the pause of expiry waits for */
     bool given_up;    /* it was silent when a pause ended: no longer expected, until it is heard */
     bool heard_here;  /* the last sign of life came to this replica, not to another */
-    bool assumed;     /* heard_us is no sign of life, but the time that it is given to send one */
+    bool assumed;     /* heard_us is not a heartbeat, but the start of the time that the silo has for one */
     size_t id_len;
     char silo_id[];
 };
@@ -60,37 +60,37 @@ struct live_silos {
     struct table table; /* by incarnation */
     struct deadlines late;
     struct list conditions[CONDITION_COUNT]; /* wanted_condition.link */
-    uint32_t longest_ttl_ms;                 /* of all silos that were ever heard, at least */
-    uint32_t suspect_missed; /* heartbeats missed that make a silo suspect: 1 or 2, the third ends the lease */
-    bool shared;             /* silos send heartbeats to other replicas too */
+    uint32_t longest_ttl_ms;                 /* at least the longest lease of all silos that were ever heard */
+    uint32_t suspect_missed;                 /* so many missed heartbeats make a silo suspect: 1 or 2 */
+    bool shared;                             /* silos send heartbeats to other replicas too */
 };
 
 void live_silos_init(struct live_silos *live_silos, uint32_t suspect_missed, bool shared);
 void live_silos_deinit(struct live_silos *live_silos);
 
-/* Forgets all pulses. They are in the table that is returned, and the caller frees each of them and the table. */
+/* Moves all live silos into the returned table. The caller frees each of them and the table. */
 struct table live_silos_take_all(struct live_silos *live_silos);
 
 struct live_silo *live_silos_find(const struct live_silos *live_silos, uint64_t incarnation);
 
-/* A pulse for an incarnation that has none. It counts as heard now, for it may have been, but not by us: heard_wall_us
- * is 0. NO_MEMORY. */
+/* Adds an incarnation that is not in the table. It counts as heard now, because another tracker may have heard it.
+ * Its heard_wall_us is 0. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status live_silos_add(struct live_silos *live_silos, uint64_t incarnation, qvt_slice silo_id,
                                          uint32_t ttl_ms, int64_t now_us, struct live_silo **out);
 
-/* A sign of life: counts renewals in time and sets the moment of the next suspicion. */
+/* Notes a heartbeat, and sets the time at which the silo will be suspect. */
 void live_silo_hear(struct live_silos *live_silos, struct live_silo *live, int64_t now_us, int64_t wall_us);
 
-/* The next pulse that looks silent by now_us, or NULL; it is then not looked at again until heard or watched. */
+/* The next silo that is silent at now_us, or NULL. It is not returned again until it has been heard. */
 struct live_silo *live_silos_take_late(struct live_silos *live_silos, int64_t now_us);
 
 /* Whether so many heartbeats are missing that the silo is suspect. */
 bool live_silo_is_silent(const struct live_silos *live_silos, const struct live_silo *live, int64_t now_us);
 
-/* It was heard by another replica at heard_us, if that is later than known here. */
+/* Another replica heard the silo at heard_us. Does nothing if a later heartbeat is known. */
 void live_silo_learn(struct live_silos *live_silos, struct live_silo *live, int64_t heard_us);
 
-/* Its lease is over, as the store says: nothing is assumed any more. */
+/* The store says that the lease is over. That overrules an assumed heartbeat. */
 void live_silo_end(struct live_silo *live, int64_t now_us);
 
 /* When the lease ends, as far as this replica knows. */

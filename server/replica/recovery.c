@@ -1,3 +1,18 @@
+/* What a replica does when a shared store has lost data that the mirror still has.
+ *
+ * If the store is empty, the replica refills it: one change brings back the records that are not silos, and the
+ * silos register again. Another replica that has just started may be faster, and begin a new history with a write.
+ * Then this replica loads that history, and puts the old policies and settings back with a command. Where the new
+ * history has written a record, that record stays.
+ *
+ * Lost decisions (server/mirror/decisions.h) are put back by another command, after a fail-over too. Until the data
+ * is back, finds and lists are answered from the old mirror, and rollouts and drains take no step. A command or a
+ * refill that fails is tried again after a pause.
+ *
+ * Nothing is put back into a cluster that an operator has reset or deleted. The history of `qvtctl store reset`
+ * begins with CLUSTER_CREATED at revision 1, which nobody else writes there. A refill begins above the mirror's
+ * revision. The store keeps the first change of a history until all replicas had the time to see it. A replica that
+ * comes back later than that does not restore policies and settings. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -9,10 +24,10 @@
 
 /* ---- holding steps back ---- */
 
-/* When steps wait. A shared store may have lost a decision that only another tracker knows. That tracker needs a moment to
- * notice the loss and to put the decision back. Until then no rollout goes on, and no queued drain begins. */
+/* A shared store may have lost a decision that only another tracker knows. That tracker needs a moment to notice the
+ * loss and to put the decision back. Until then no rollout goes on, and no queued drain begins. */
 
-/* A tracker connects again within 2 s, and looks at the head within another second. */
+/* A tracker connects again within 2 s, and checks the head within another second. */
 #define STEPS_HELD_US INT64_C(3500000)
 
 void replica_hold_steps(struct replica *replica)
@@ -20,7 +35,8 @@ void replica_hold_steps(struct replica *replica)
     replica->steps_held_us = replica_now_us(replica) + STEPS_HELD_US;
 }
 
-/* A tracker that never saw the lost writes notices only this. Some of its first connections come up after the first load. */
+/* A tracker that never saw the lost writes notices only that it had to connect again. Connections that come up just
+ * after the first load do not count. */
 static bool has_just_reconnected(const struct replica *replica)
 {
     int64_t connected_us = store_connected_us(replica->log);
@@ -66,10 +82,10 @@ qvt_status replica_check_step(const struct replica *replica, const struct comman
 
 /* ---- the view ---- */
 
-/* The view: the mirror of before, from which finds and lists are answered for a while after a loss.
+/* The view is the mirror from before a loss. It answers finds and lists for a while.
  *
- * An emptied store has no silos until they have registered again, so the view lasts for one lease. Meanwhile it takes the
- * decisions of the new history. After any loss, it lasts until the lost decisions are back. */
+ * An emptied store has no silos until they have registered again, so the view lasts for one lease. Meanwhile it gets
+ * the decisions of the new history. After any loss, it lasts until the lost decisions are back. */
 
 void replica_keep_view(struct replica *replica, const struct store_snapshot *snapshot)
 {
@@ -101,25 +117,26 @@ static void tell(const struct replica *replica)
 
 void replica_check_view(struct replica *replica)
 {
-    if (replica_view_due_us(replica) <= replica_now_us(replica)) {
+    if (replica_next_view_us(replica) <= replica_now_us(replica)) {
         end_view(replica);
         tell(replica);
     }
 }
 
-int64_t replica_view_due_us(const struct replica *replica)
+int64_t replica_next_view_us(const struct replica *replica)
 {
     return replica->view == NULL || replica_is_putting_back(replica) ? INT64_MAX : replica->view_until_us;
 }
 
-/* ---- the decisions of the new history ---- */
+/* ---- decisions of the new history in the view ---- */
 
 static bool is_decided(uint32_t kind)
 {
     return kind == RECORD_ROLLOUT || kind == RECORD_DRAIN || kind == RECORD_ACTOR_TYPE || kind == RECORD_AUDIT;
 }
 
-/* Whether the silo lives with another scheduling than the view shows. The slots of the view name its incarnations. */
+/* Whether the silo is alive, and its scheduling differs from that in the view. With homes, it must also be the same
+ * incarnation, because the view's slots name incarnations. */
 static bool is_scheduled_anew(const struct registry *view, struct image *image)
 {
     struct registry_silo room;
@@ -188,9 +205,6 @@ void replica_renew_view(struct replica *replica)
     tell(replica);
 }
 
-/* When a replica keeps the decisions that its store lost, and when it puts them back. server/mirror/decisions.h says which
- * these are. Nothing comes back into a cluster that an operator has reset or deleted since. */
-
 /* ---- whether the store was emptied on purpose ---- */
 
 /* Whether the change is that of `qvtctl store reset`. */
@@ -249,7 +263,7 @@ static bool was_emptied_on_purpose(const struct replica *replica, const struct s
     return is_trimmed && !was_emptied && mine.newest_us != INT64_MIN && span_of(next).oldest_us > mine.newest_us;
 }
 
-/* ---- keeping ---- */
+/* ---- keeping lost decisions ---- */
 
 /* Sets when the first drain ends that waits for its silo to register. */
 static void time_awaited_drains(struct replica *replica, const struct registry *registry)
@@ -259,7 +273,8 @@ static void time_awaited_drains(struct replica *replica, const struct registry *
     replica->put_back.awaited_us = until_us == 0 ? 0 : replica_now_us(replica) + (left_us < 0 ? 0 : left_us) + 1;
 }
 
-/* As replica_note_lost. was_emptied: the snapshot's history began in an empty store, in place of ours. NO_MEMORY. */
+/* Keeps the decisions that `next` lacks. was_emptied: the snapshot's history replaced the mirror's in an empty
+ * store. NO_MEMORY. */
 static qvt_status keep_decisions(struct replica *replica, const struct store_snapshot *snapshot,
                                  const struct registry *next, bool was_emptied)
 {
@@ -301,7 +316,7 @@ bool replica_is_putting_back(const struct replica *replica)
     return replica->put_back.holds_news;
 }
 
-/* ---- commands ---- */
+/* ---- putting decisions back ---- */
 
 static void on_put_back(void *data, const struct replica_outcome *outcome)
 {
@@ -365,20 +380,7 @@ int64_t replica_next_put_back_us(const struct replica *replica)
     return put_back->awaited_us == 0 ? INT64_MAX : put_back->awaited_us;
 }
 
-/* The store was emptied. A replica that knows the cluster makes it anew: one change brings back every record that is no
- * silo, and the silos register again.
- *
- * Somebody who knew nothing of the cluster may be faster: another replica that had just started, and took a write. Then
- * this replica loads the new history like any other, keeps the policies of the old one aside, and puts them back by a
- * command. What the new history says of a record is newer and stays. put_back.c brings back the marks and drains of
- * silos in both cases, and in the second case also the rollouts and the audit log.
- *
- * `qvtctl store reset` empties a cluster on purpose: its history begins with CLUSTER_CREATED at revision 1, which
- * nobody else writes there, and nothing is put back. A replica that knew the cluster begins above its own revision. The
- * beginning stays in the store until all replicas had the time to see it, however many silos register meanwhile. For
- * one that comes back after it was trimmed nothing is put back. */
-
-/* ---- what the store lost and this replica still knows ---- */
+/* ---- restoring policies and settings ---- */
 
 const struct change *replica_find_anew(const struct replica *replica, const struct store_snapshot *snapshot)
 {
@@ -392,7 +394,7 @@ const struct change *replica_find_anew(const struct replica *replica, const stru
     return knew == (first->position.revision > 1) ? first : NULL;
 }
 
-/* Longer than a replica needs to connect again and to look at the head. */
+/* Longer than a replica needs to connect again and to check the head. */
 #define BEGINNING_KEPT_US INT64_C(10000000)
 
 void replica_note_beginning(struct replica *replica, const struct change *change)
@@ -412,7 +414,8 @@ uint64_t replica_keep_from(const struct replica *replica)
     return store_is_shared(replica->store) && is_young ? 0 : registry_history_first(replica->registry);
 }
 
-/* Whether the record is part of the change that makes the store anew. Pauses of expiry and drains that hold need their silos. */
+/* Whether the record is part of the change that refills the store. A pause of expiry and a drain that holds are not,
+ * because they need their silos. */
 static bool is_refilled(const struct registry *registry, const struct image *image)
 {
     uint32_t kind = image_kind(image);
@@ -420,7 +423,7 @@ static bool is_refilled(const struct registry *registry, const struct image *ima
            !(kind == RECORD_DRAIN && registry_drain_holds(registry, image_key(image)));
 }
 
-/* Whether the record comes back by COMMAND_RESTORE, if somebody else has made the store anew. */
+/* Whether COMMAND_RESTORE brings the record back, if another replica has begun the new history. */
 static bool is_restored(const struct registry *registry, const struct image *image)
 {
     uint32_t kind = image_kind(image);
@@ -443,7 +446,7 @@ static qvt_status collect(const struct registry *registry, struct images *out,
     return QVT_OK;
 }
 
-/* The mirror is loaded again while records wait to be put back. What it missed until now is newer than they are. */
+/* The mirror is loaded again while records wait to be put back. The changes that it has missed are newer than these. */
 static void settle_missed(struct replica *replica, const struct store_snapshot *snapshot)
 {
     const struct position *mine = registry_head(replica->registry);
@@ -481,7 +484,7 @@ qvt_status replica_note_lost(struct replica *replica, const struct store_snapsho
                              const struct registry *next)
 {
     const struct change *first = replica_find_anew(replica, snapshot);
-    /* Who knew the same cluster has put back what it had, up to its last revision. */
+    /* A replica that knew the same history has refilled the store with the records up to its own revision. */
     bool was_emptied = first != NULL &&
                        (first->position.revision == 1 ||
                         qvt_slice_equal(first->request_id, qvt_slice_text(registry_head(replica->registry)->store_id)));
@@ -520,7 +523,7 @@ void replica_settle_lost(struct replica *replica, const struct change *change)
     }
 }
 
-/* Without a record to answer with there was nothing left to put back. */
+/* An outcome without a record means that nothing was left to put back. */
 static void on_restored(void *data, const struct replica_outcome *outcome)
 {
     struct replica *replica = data;
@@ -547,9 +550,9 @@ int64_t replica_next_restore_us(const struct replica *replica)
     return replica->lost.table.count == 0 || replica->restoring ? INT64_MAX : replica->restore_us;
 }
 
-/* ---- making the store anew ---- */
+/* ---- refilling the store ---- */
 
-/* Whoever was first, the store has a history now. If it does not take one, it is asked again after a pause. */
+/* Loads the new history, whichever replica began it. If the append failed, the replica tries again after a pause. */
 static void on_refilled(void *data, enum store_append_outcome outcome, struct change *const *missed, size_t count,
                         const qvt_error *error)
 {
@@ -568,7 +571,8 @@ static void on_refilled(void *data, enum store_append_outcome outcome, struct ch
     replica_leave(replica);
 }
 
-/* Revisions go on above ours, for the records that are kept name them. The lost store_id tells others whose they are. */
+/* The revision follows the mirror's, because the kept records name earlier revisions. The request id is the lost
+ * store id, and tells other replicas which history the records come from. */
 static qvt_status make_change(struct replica *replica, const struct images *kept, struct change **out)
 {
     const struct position *lost = registry_head(replica->registry);

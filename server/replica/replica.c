@@ -1,3 +1,11 @@
+/* The life of a replica: it loads the log, takes turns, and closes.
+ *
+ * A load makes a new mirror from the store's snapshot, and replaces the old one. Then each turn does what is due: it
+ * checks the store's head, sets conditions, expires silos, plans homes, puts lost records back, and appends the
+ * waiting commands. Changes of other replicas are applied as they arrive.
+ *
+ * If a load fails, the waiting commands are refused, and the replica loads again after a second. An earlier mirror
+ * stays readable meanwhile. If a shared store has lost changes that the mirror has, the store is repaired first. */
 #include "server/replica/replica.h"
 
 #include <stdlib.h>
@@ -5,7 +13,7 @@
 #include "base/check.h"
 #include "server/replica/replica_state.h"
 
-/* ---- waking and staying alive ---- */
+/* ---- lifetime ---- */
 
 int64_t replica_now_us(const struct replica *replica)
 {
@@ -123,6 +131,8 @@ void replica_close(struct replica *replica, void (*on_closed)(void *data), void 
     replica_leave(replica);
 }
 
+/* ---- loading ---- */
+
 static qvt_status fill(struct registry *registry, const struct store_snapshot *snapshot)
 {
     for (size_t i = 0; i < snapshot->record_count; i++) {
@@ -170,7 +180,8 @@ static qvt_status take_snapshot(struct replica *replica, const struct store_snap
     return replica_load_live_silos(replica);
 }
 
-/* Whether our position is in the history of the snapshot, as far as that reaches back. */
+/* Whether the snapshot has the mirror's store id, but not its last change. A change that is older than the
+ * snapshot's history counts as present. */
 static bool was_lost(const struct replica *replica, const struct store_snapshot *snapshot)
 {
     const struct position *mine = registry_head(replica->registry);
@@ -314,7 +325,9 @@ struct registry *replica_view(struct replica *replica)
     return replica->view != NULL ? replica->view : replica->registry;
 }
 
-/* Does what is due: expiry, suspicion, purge. */
+/* ---- turns ---- */
+
+/* Nothing expires, and nothing is planned, while the store does not answer. */
 static void tick(struct replica *replica)
 {
     if (!replica_is_degraded(replica)) {
@@ -337,7 +350,7 @@ static int64_t next_tick_us(const struct replica *replica)
     return replica->purging ? next_us : earlier_us(replica->purge_us, next_us);
 }
 
-/* The mirror is not replaced under an append or a check. */
+/* The mirror is not replaced while an append or a confirmation is in flight. */
 static bool may_load(const struct replica *replica)
 {
     return !replica->loading && replica->batch == NULL && !replica->confirming;
@@ -378,8 +391,6 @@ int64_t replica_deadline_us(const struct replica *replica)
 
 /* ---- values that trackers publish ---- */
 
-/* What replicas of a cluster tell each other, beside the log. */
-
 struct collection {
     struct replica *replica;
     store_on_collect on_collect;
@@ -394,7 +405,7 @@ static void on_collect(void *data, qvt_status status, const struct store_soft *v
     replica->asked--;
     collection->on_collect(collection->data, status, values, count);
     free(collection);
-    replica_wake(replica); /* what it told may change what is due */
+    replica_wake(replica); /* the values may change what is due */
     replica_leave(replica);
 }
 

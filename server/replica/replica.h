@@ -1,5 +1,6 @@
-/* Keeps one cluster's mirror in step with its log: queues commands, batches them into appends, renews leases, expires
- * and suspects silos. Sans-I/O: the driver calls replica_turn when asked, time and random come from outside. */
+/* Keeps one cluster's mirror in step with its log. It queues commands, batches them into appends, renews leases, and
+ * suspects and expires silos. It does no I/O itself: a driver calls replica_turn, and the clock and the random bytes
+ * are passed in. */
 #ifndef QVT_SERVER_REPLICA_REPLICA_H
 #define QVT_SERVER_REPLICA_REPLICA_H
 
@@ -52,14 +53,15 @@ bool replica_load_failed(const struct replica *replica);
 /* The mirror, for reads; at revision 0 until ready. Borrowed. Walks need it without const. */
 struct registry *replica_registry(struct replica *replica);
 
-/* What Find and List are answered from: the mirror, or for a while after a loss the mirror of before (view.c). Borrowed. */
+/* The registry that answers finds and lists. That is the mirror, or for a while after a loss the mirror from before
+ * it (recovery.c). Borrowed. */
 struct registry *replica_view(struct replica *replica);
 
 /* Whether the mirror has just lost decisions that this replica is about to put back. Watchers should not see it yet. The
  * observer's on_view tells the end. */
 bool replica_is_putting_back(const struct replica *replica);
 
-/* Without a word from a store that others share for so long, answers carry their age. */
+/* If a shared store does not answer for this long, the tracker's answers carry their age. */
 #define REPLICA_SILENCE_US INT64_C(2500000)
 
 /* 0 while the store answers and the view is the mirror; else how old the view is. */
@@ -76,9 +78,9 @@ bool replica_may_step(const struct replica *replica);
 /* error NULL: the mirror shows it, or the position is of another history. */
 typedef void (*replica_on_synced)(void *data, qvt_status status, const qvt_error *error);
 
-/* Waits until the mirror is at the position, or, `least` being NULL, shows everything that was committed before the
- * call: a look at the head a loop turn, however many wait. UNAVAILABLE: not within 2 s (BEHIND), or the store does not
- * answer. May call back at once. */
+/* Waits until the mirror is at the position `least`. If that is NULL, it waits until the mirror shows everything
+ * that was committed before this call. All callers of one turn share one check of the store's head. UNAVAILABLE: it
+ * took more than 2 s (BEHIND), or the store does not answer. May call back at once. */
 void replica_sync(struct replica *replica, const struct position *least, replica_on_synced on_synced, void *data);
 
 /* Why silos expire later than their lease time says: the values of ExpiryPause in the contract. */
@@ -97,7 +99,7 @@ struct replica_rest {
 /* O(silos). */
 struct replica_rest replica_rest(const struct replica *replica);
 
-/* When all leases last began anew; 0: nobody knows of that. */
+/* As store_renewed_us. */
 int64_t replica_renewed_us(const struct replica *replica);
 
 /* Leases of the cluster's silos, as the store has them. */
@@ -128,8 +130,8 @@ struct replica_outcome {
 /* The mirror already shows the change. */
 typedef void (*replica_on_outcome)(void *data, const struct replica_outcome *outcome);
 
-/* Queues a command; what it borrows must live until the outcome, which comes exactly once, maybe before this returns
- * (warming up, out of memory). The next replica_turn flushes. */
+/* Queues a command for the next replica_turn. What it borrows must live until the outcome. The outcome comes exactly
+ * once. It comes before this returns if the replica is warming up or out of memory. */
 void replica_submit(struct replica *replica, const struct command *command, replica_on_outcome on_outcome, void *data);
 
 /* ---- heartbeats ---- */
@@ -150,9 +152,9 @@ typedef void (*replica_on_heartbeat)(void *data, const struct replica_heartbeat 
 void replica_heartbeat(struct replica *replica, const Quark__Version__V1__HeartbeatRequest *request,
                        replica_on_heartbeat on_heartbeat, void *data);
 
-/* Appends the volatile fields of a silo (last_heartbeat, health, activity, lease_remaining_ms) as encoded SiloInfo
- * fields: record image + these bytes = the answer of Get and List. A registration counts as a heartbeat; what was heard
- * before this process is not known and left out. NO_MEMORY leaves `out` as it was. */
+/* Appends the fields of SiloInfo that change with heartbeats: last_heartbeat, health, activity and
+ * lease_remaining_ms. GetSilo and ListSilos answer with the record, followed by these bytes. A registration counts
+ * as a heartbeat. Heartbeats from before this process started are unknown. NO_MEMORY leaves `out` as it was. */
 QVT_MUST_CHECK qvt_status replica_append_volatile(const struct replica *replica, const struct registry_silo *silo,
                                                   struct buf *out);
 
@@ -169,8 +171,8 @@ void replica_collect(struct replica *replica, const char *key, store_on_collect 
 
 /* ---- the driver ---- */
 
-/* Flushes what waits into one append (at most 100 changes or 1 MiB, one in flight) and does what time asks for: expiry,
- * suspicion, purge. */
+/* Does what is due, such as expiry, suspicion and purge. Then it puts the waiting commands into one append of at
+ * most 100 changes or 1 MiB. One append is in flight at a time. */
 void replica_turn(struct replica *replica);
 
 /* When replica_turn must be called next even if nobody asks, store_monotonic_us; INT64_MAX: never. */

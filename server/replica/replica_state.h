@@ -1,371 +1,363 @@
-/* The inside of a replica. Private to this folder.
- *
- * A command waits in `queue`, is proposed and flies with the append, and is answered; a conflict puts those that fly
- * back in front of the queue. Where the store is shared, refusals and no-ops fly with a check of the head. Invariant:
- * `flying` is not empty only while an append or a check is in flight. */
+/* The state of a replica, and the functions that its files share. Private to this folder.
+ * Times are those of replica_now_us, unless their name says `wall`. */
 #ifndef QVT_SERVER_REPLICA_REPLICA_STATE_H
 #define QVT_SERVER_REPLICA_REPLICA_STATE_H
 
 #include "base/list.h"
 #include "server/replica/append_delay.h"
-#include "server/replica/homes.h"
 #include "server/replica/expiry_delay.h"
+#include "server/replica/homes.h"
 #include "server/replica/live_silo.h"
 #include "server/replica/replica.h"
 
-#define REPLICA_BATCH_CHANGES 100u
-#define REPLICA_BATCH_BYTES (1u << 20)
-#define RETRY_DELAY_MS 200u /* what an answer UNAVAILABLE advises */
+#define RETRY_DELAY_MS 200u        /* an answer UNAVAILABLE tells the caller to wait this long */
+#define RECHECK_US INT64_C(500000) /* the replica waits this long before it tries or checks something again */
 
 /* LOADING → READY; READY → LOADING when the mirror cannot follow the log; any → CLOSING. */
 enum replica_phase { REPLICA_LOADING, REPLICA_READY, REPLICA_CLOSING };
 
-/* A submitted command. */
-struct pending {
-    struct list link;
-    struct command command;
-    replica_on_outcome on_outcome;
-    void *data;
-    struct proposal proposal;
-    qvt_error *refusal; /* owned; NULL: none */
-    bool depends;       /* the batch had changes before it, so its answer stands only with them */
-};
-
-/* What a deleted cluster leaves in memory: remains.c. */
+/* The memory of a deleted cluster that is not freed yet. */
 struct deleted_cluster {
     struct registry *registry; /* NULL: nothing is left */
     struct table live_silos;
-    size_t cursor;   /* in the pulses */
-    int64_t next_us; /* no turn before */
+    size_t cursor;   /* in live_silos */
+    int64_t next_us; /* nothing is freed before this time */
 };
 
-/* The decisions that the store lost: put_back.c. Times are monotonic. */
+/* The decisions that the store lost, and the command that puts them back. */
 struct replica_put_back {
     struct decisions decisions;
     char store_id_before[STORE_ID_LEN + 1]; /* of the history before the last loss */
-    bool is_running;                        /* a command is on its way */
+    bool is_running;                        /* a command is pending */
     bool is_whole;                          /* as in struct put_back */
     bool holds_news;                        /* as replica_is_putting_back */
-    int64_t again_us;                       /* no command before, because the last one failed */
+    int64_t again_us;                       /* when to try again after a failed command */
     int64_t awaited_us;                     /* when a drain stops waiting for its silo; 0: none waits */
     int64_t forget_us;                      /* when decisions.awaited is forgotten */
 };
 
 struct replica {
+    /* replica.c */
     struct store *store;
     struct store_log *log;
     const struct entropy *entropy;
     struct registry_limits limits;
     struct replica_observer observer;
     enum replica_phase phase;
-    struct registry *registry;
-    qvt_error load_error; /* status OK: the last load did not fail */
-    int64_t reload_us;    /* when to load again, monotonic; INT64_MAX: not */
+    struct registry *registry; /* the mirror */
+    qvt_error load_error;      /* status OK: the last load did not fail */
+    int64_t reload_us;         /* when to load again; INT64_MAX: never */
+    int64_t loaded_us;         /* when the first load ended */
     bool loading;
+    bool loaded; /* there is a mirror; until then, reads are refused */
     bool wake_asked;
-    bool loaded;            /* there is a mirror; before, reads are refused */
-    bool confirming;        /* whether the store's head is still the one that refusals speak of */
-    struct position behind; /* revision > 0: nothing is proposed before the mirror is there */
-    int64_t behind_us;      /* when to stop waiting for news and load again */
-    int64_t flush_us;       /* when the queue need not wait any longer; INT64_MAX: it does not wait */
 
-    /* These are for stores that others share: look.c, sync.c. */
-    int64_t head_check_us;        /* when to look at the head, monotonic */
-    struct position checked_from; /* our head when the look began */
-    bool checking_head;
-    bool repairing;        /* the store is being given another store_id, or made anew */
-    int64_t answered_us;   /* when the store last answered */
-    struct list waits;     /* struct sync_wait */
-    struct registry *view; /* the mirror of before; NULL: none */
-    int64_t view_began_us;
-    int64_t view_until_us;
-
-    int64_t began_us;      /* restore.c: when the history began, if that is in it */
-    int64_t deleted_us;    /* since when the mirror shows a deleted cluster, monotonic; 0: it does not */
-    struct images lost;    /* policies and settings that the store lost */
-    struct change *refill; /* makes the emptied store anew; while repairing */
-    bool restoring;        /* the command that puts them back is on its way */
-    int64_t restore_us;    /* no such command before */
-    bool found_empty;      /* the history began in an empty store, and this replica knew none before it */
-    struct replica_put_back put_back;
-    int64_t loaded_us;     /* steps.c: when the first mirror was loaded, monotonic */
-    int64_t steps_held_us; /* no step before */
-
-    struct list queue;
-    struct list proposed;
+    /* commit.c. `proposed` is empty unless an append or a confirmation is in flight. */
+    struct list queue;    /* struct pending: commands that wait for a batch */
+    struct list proposed; /* struct pending: commands that wait for the store's answer */
+    int64_t flush_us;     /* when the queue stops waiting; INT64_MAX: it does not wait for a time */
     struct append_delay append_delay;
-    int64_t append_us;    /* when the append in flight began, monotonic */
-    struct batch *batch;  /* what flies */
-    bool lacked_upgrades; /* when it was proposed: store_lacks_upgrades */
+    struct batch *batch;      /* the changes of `proposed` */
+    bool lacked_upgrades;     /* store_lacks_upgrades, when the batch was made */
+    bool confirming;          /* the batch changes nothing, and the store is asked whether its head is `expected` */
+    struct position expected; /* the head of the mirror, when the batch was made */
     struct store_append append;
-    struct position expected;
-    struct store_lease *grants; /* these three belong to the append */
+    int64_t append_us;          /* when the append began */
+    struct store_lease *grants; /* `append` borrows these three arrays */
     uint64_t *lapsed;
     uint64_t *ends;
 
+    /* head_check.c: only for a shared store */
+    int64_t head_check_us;        /* when to check the store's head next */
+    struct position checked_from; /* the head of the mirror, when the check began */
+    bool checking_head;
+    struct position behind; /* revision > 0: the store is at this position, and commands wait until the mirror is too */
+    int64_t behind_us;      /* when to stop waiting for the missing changes, and load again */
+    bool repairing;         /* the store is asked to reset, refill or forget the log */
+    int64_t answered_us;    /* when the store last answered */
+    struct list waits;      /* struct sync_wait */
+
+    /* recovery.c */
+    struct registry *view; /* the mirror from before a loss; NULL: none */
+    int64_t view_began_us;
+    int64_t view_until_us;
+    int64_t began_us;      /* when the history began; 0: the replica has not seen its first change */
+    struct images lost;    /* policies and settings that the store lost */
+    struct change *refill; /* while repairing: the change that fills the emptied store */
+    bool restoring;        /* the command that puts `lost` back is pending */
+    int64_t restore_us;    /* when to try that command again */
+    bool found_empty;      /* the history began in an empty store, and this replica knew no earlier one */
+    struct replica_put_back put_back;
+    int64_t steps_held_us; /* rollouts and drains take no step before this time */
+
+    /* deletion.c */
+    int64_t deleted_us; /* since when the mirror shows a deleted cluster; 0: it does not */
+    struct deleted_cluster deleted;
+
+    /* live_silo.c, condition.c */
     struct live_silos live_silos;
+    int64_t conditions_us;                    /* no command sets conditions before this time */
+    bool sending_conditions[CONDITION_COUNT]; /* such a command is pending */
+
+    /* expiry.c, expiry_delay.c */
     struct expiry_delay expiry_delay;
-    size_t lapsed_most; /* how many lapsed leases were asked for last */
-    int64_t recheck_us; /* when to look at lapsed leases again */
-    int64_t expiry_us;  /* no look at lapsed leases before, because the last one failed */
+    size_t lapsed_most; /* how many lapsed leases the store was last asked for */
+    int64_t recheck_us; /* when to ask for lapsed leases again */
+    int64_t expiry_us;  /* but not before this time, because the last question failed */
     int64_t purge_us;
-    int64_t conditions_us; /* no mark commands before */
-    bool expiring;         /* such a command of our own waits or flies */
-    bool sending_conditions[CONDITION_COUNT];
+    bool expiring; /* that question, or the command that follows it, is pending */
     bool purging;
 
-    struct deleted_cluster deleted;
+    /* homes.c */
     struct planner planner;
     struct last_leases last_leases;
 
-    uint32_t depth; /* of our own functions on the stack: the replica is not freed under them */
-    uint32_t asked; /* questions to the store without answer, and heartbeats: it is not freed before they end either */
+    /* A closing replica is freed when both counts are 0. */
+    uint32_t depth; /* calls of replica_enter without their replica_leave */
+    uint32_t asked; /* calls of the store, and heartbeats, that have no answer yet */
     void (*on_closed)(void *data);
     void *on_closed_data;
     char cluster[];
 };
-
-/* ---- replica.c ---- */
-
-void replica_wake(struct replica *replica);
-void replica_wake_for_queue(struct replica *replica); /* if commands wait */
-
-/* Around everything that calls back and goes on: the replica stays until the outermost leave, which frees a closing one
- * once nothing is in flight. */
-void replica_enter(struct replica *replica);
-void replica_leave(struct replica *replica);
-
-/* Reads the log again from the start; until then the mirror stays as it is, and commands wait. */
-void replica_reload(struct replica *replica);
-
-/* Refuses what waits and loads again after a pause. error NULL: made from the status. */
-void replica_fail_load(struct replica *replica, qvt_status status, const qvt_error *error);
-
-/* ---- look.c ---- */
-
-/* How long the mirror waits for news before it loads them. Reads wait for the mirror for 2 s, so the load must begin
- * well before that. */
-#define BEHIND_MAX_US INT64_C(1000000)
-
-/* The store is silent: nobody expires, and writes have no chance. */
-bool replica_is_degraded(const struct replica *replica);
-void replica_answered(struct replica *replica);
-
-/* Does what is due: a look at the head, the end of the old view. */
-void replica_check_store(struct replica *replica);
-int64_t replica_next_check_us(const struct replica *replica);
-
-/* The store's head is `head`, which it was asked for when ours was `asked`: waits for what was missed, loads another
- * history, or finds that ours was lost. */
-void replica_judge_head(struct replica *replica, const struct position *asked, const struct position *head);
-
-/* Our position is not in the history whose head is `seen`. */
-void replica_disown(struct replica *replica, const struct position *seen);
-
-/* The store is being given another store_id, or made anew. Its answer ends that, and loads. */
-void replica_begin_repair(struct replica *replica);
-
-/* Lets the store forget a deleted cluster, once other replicas had the time to see that it was deleted. */
-void replica_check_deleted(struct replica *replica);
-int64_t replica_next_forget_us(const struct replica *replica);
-
-/* ---- restore.c: the store was emptied ---- */
-
-/* Makes the emptied store anew from the mirror; replica->repairing tells whether that has begun. */
-void replica_refill(struct replica *replica);
-
-/* The first change of the snapshot's history if that was begun anew, after the store was emptied, in place of ours;
- * else NULL. */
-const struct change *replica_find_anew(const struct replica *replica, const struct store_snapshot *snapshot);
-
-/* `next`, which was made from the snapshot, is about to take the mirror's place: keeps what it lacks. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status replica_note_lost(struct replica *replica, const struct store_snapshot *snapshot,
-                                            const struct registry *next);
-
-/* The registration has succeeded. It may show that an empty store has lost what no tracker knows. */
-void replica_note_origin(struct replica *replica, const Quark__Version__V1__RegisterSiloRequest *request);
-
-/* What the change says of a record is newer than what was lost. */
-void replica_settle_lost(struct replica *replica, const struct change *change);
-
-/* The change may be the first of a history. */
-void replica_note_beginning(struct replica *replica, const struct change *change);
-
-/* The oldest revision that the store still has to keep. */
-uint64_t replica_keep_from(const struct replica *replica);
-
-/* Puts back what was lost. */
-void replica_restore(struct replica *replica);
-int64_t replica_next_restore_us(const struct replica *replica);
-
-/* ---- put_back.c: the store lost decisions ---- */
-
-/* The mirror has followed the change. */
-void replica_follow_decisions(struct replica *replica, const struct change *change);
-
-void replica_put_back(struct replica *replica);
-int64_t replica_next_put_back_us(const struct replica *replica);
-
-/* ---- view.c ---- */
-
-/* The snapshot is about to take the mirror's place. If the mirror becomes the view, replica->registry is NULL afterwards. */
-void replica_keep_view(struct replica *replica, const struct store_snapshot *snapshot);
-
-/* Give the view the decisions of one change, or those of the whole mirror. */
-void replica_show_in_view(struct replica *replica, const struct change *change);
-void replica_renew_view(struct replica *replica);
-
-/* Ends the view when its time is over. */
-void replica_check_view(struct replica *replica);
-int64_t replica_view_due_us(const struct replica *replica);
-
-/* ---- steps.c ---- */
-
-/* The store may have lost writes: steps wait until the other trackers had the time to put theirs back. */
-void replica_hold_steps(struct replica *replica);
-
-/* OK, or UNAVAILABLE if the command takes a step and replica_may_step is false. */
-QVT_MUST_CHECK qvt_status replica_check_step(const struct replica *replica, const struct command *command,
-                                             qvt_error *error);
-
-/* ---- sync.c ---- */
-
-void replica_sync_settle(struct replica *replica);
-void replica_sync_refuse_all(struct replica *replica);
-
-/* ---- commit.c: commands to answers ---- */
-
-void replica_flush(struct replica *replica);
-
-/* Whether the mirror waits for news that are known to exist; loads when they do not come. */
-bool replica_is_behind(struct replica *replica);
-
-/* Brings the mirror to this change. False: it cannot, and is being reloaded. */
-bool replica_follow(struct replica *replica, struct change *change);
-
-/* ---- remains.c: the memory of a deleted cluster ---- */
-
-/* Whether the change deletes the cluster, and replica_empty can apply it. */
-bool replica_is_emptied_by(const struct replica *replica, const struct change *change);
-
-/* Applies such a change. Later turns free what the cluster leaves. */
-QVT_MUST_CHECK qvt_status replica_empty(struct replica *replica, struct change *change, int64_t now_us);
-
-void replica_free_some_deleted(struct replica *replica);
-int64_t replica_next_free_us(const struct replica *replica);
-
-/* Frees all of them now. */
-void replica_free_deleted(struct replica *replica);
-
-/* ---- terms.c: what an append does to leases ---- */
-
-/* ---- flight.c: answers ---- */
-
-extern const qvt_error replica_no_memory;
-
-/* UNAVAILABLE, with the advice to ask again soon. */
-void replica_refusal(qvt_error *error, const char *reason, const char *why);
-
-/* Answers all that waits. */
-void replica_refuse_all(struct replica *replica, const qvt_error *error);
-
-/* The same, because the tracker is stopping. */
-void replica_refuse_closing(struct replica *replica);
-
-/* At most `most`. */
-size_t list_count(const struct list *list, size_t most);
-
-/* ---- liveness.c ---- */
-
-/* Before and after the mirror follows the change. */
-void replica_note_before(struct replica *replica, const struct change *change);
-void replica_note_after(struct replica *replica, const struct change *change);
-
-/* A registry_on_silo of the mirror: ends pulses, and makes new ones. */
-void replica_note_silo(void *data, const struct change *change, const struct registry_silo *before,
-                       const struct registry_silo *now);
-
-/* A pulse for every silo of a freshly loaded mirror. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status replica_load_live_silos(struct replica *replica);
-
-/* The cluster of the pulse's silo is deleted. A shared store has ended the lease with the change. */
-void replica_end_lease(struct replica *replica, const struct live_silo *live);
-
-/* A sign of life of the silo's incarnation that renews its lease. */
-void replica_hear_again(struct replica *replica, const struct registry_silo *silo);
-
-/* A sign of life of the silo's incarnation, with what it said. */
-void replica_hear(struct replica *replica, const struct registry_silo *silo, const struct report *report);
-
-/* While the store was away, no silo could be heard: now each has the time of a lease to send a heartbeat. */
-void replica_assume_heard(struct replica *replica);
-
-/* The record of the pulse's incarnation; NULL: superseded, gone, or DEAD. */
-const struct registry_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live);
-
-/* The pulse of an incarnation that has such a record, or NULL. */
-struct live_silo *replica_find_living(const struct replica *replica, uint64_t incarnation);
-
-/* Takes over what the store knows of the silo's last renewal: another replica may have confirmed it. */
-void replica_refresh(struct replica *replica, struct live_silo *live);
-
-/* ---- tick.c ---- */
-
-#define RECHECK_US INT64_C(500000) /* how long what failed, or must be watched, waits */
 
 static inline int64_t earlier_us(int64_t one_us, int64_t other_us)
 {
     return one_us < other_us ? one_us : other_us;
 }
 
+/* Below, each replica_next_…_us says when the function before it has work to do. INT64_MAX: never. */
+
+/* ---- replica.c ---- */
+
+/* The store's monotonic clock. */
 int64_t replica_now_us(const struct replica *replica);
 
-/* Looks at lapsed leases at this moment at the latest. */
-void replica_recheck_at(struct replica *replica, int64_t when_us);
+/* Asks the driver for a turn. The second function does so only if commands wait. */
+void replica_wake(struct replica *replica);
+void replica_wake_for_queue(struct replica *replica);
 
-/* The mirror changed: there may be dead silos to purge. */
-void replica_arm_purge(struct replica *replica);
-void replica_check_purge(struct replica *replica);
+/* A callback may close the replica. Code that uses the replica after a callback stands between these two calls. The
+ * outermost replica_leave frees a closing replica if no answer is outstanding. */
+void replica_enter(struct replica *replica);
+void replica_leave(struct replica *replica);
 
-/* ---- marks.c: suspect and unhealthy ---- */
+/* Loads the log again. Meanwhile the mirror stays as it is, and commands wait. */
+void replica_reload(struct replica *replica);
+
+/* Refuses the waiting commands, and loads again after a pause. If error is NULL, it is made from the status. */
+void replica_fail_load(struct replica *replica, qvt_status status, const qvt_error *error);
+
+/* ---- commit.c ---- */
+
+extern const qvt_error replica_no_memory;
+
+/* Sets the error to UNAVAILABLE, with the advice to ask again soon. */
+void replica_refusal(qvt_error *error, const char *reason, const char *why);
+
+/* Proposes the waiting commands and appends their changes, unless they must wait longer. */
+void replica_flush(struct replica *replica);
+
+/* Whether the store has changes that the mirror still waits for. Starts a reload if they take too long. */
+bool replica_is_behind(struct replica *replica);
+
+/* Applies the change to the mirror. False: that failed, and the mirror is loaded again. */
+bool replica_follow(struct replica *replica, struct change *change);
+
+/* Answers all commands in the queue with the error, or with SHUTTING_DOWN. */
+void replica_refuse_all(struct replica *replica, const qvt_error *error);
+void replica_refuse_closing(struct replica *replica);
+
+/* Stops counting at `most`. */
+size_t list_count(const struct list *list, size_t most);
+
+/* ---- head_check.c ---- */
+
+/* Whether a shared store has not answered for REPLICA_SILENCE_US. Then no silo expires, and writes fail. */
+bool replica_is_degraded(const struct replica *replica);
+
+/* Notes that the store has just answered. */
+void replica_answered(struct replica *replica);
+
+/* Checks the store's head, and ends the view and the waits of replica_sync, when they are due. */
+void replica_check_store(struct replica *replica);
+int64_t replica_next_check_us(const struct replica *replica);
+
+/* Compares the store's head with the mirror's, which was `asked` when the store was asked. If they differ, the replica
+ * waits for the missing changes, loads another history, or repairs the store. */
+void replica_judge_head(struct replica *replica, const struct position *asked, const struct position *head);
+
+/* The store, whose head is `seen`, has lost changes that the mirror has. Gives its history a new store id. */
+void replica_disown(struct replica *replica, const struct position *seen);
+
+/* Comes before a call that resets, refills or forgets the log. Commands wait until the log is loaded again. */
+void replica_begin_repair(struct replica *replica);
+
+/* The store_on_head of a reset or a forget; data is the replica. Loads the log again. */
+void replica_end_repair(void *data, qvt_status status, const struct position *head);
+
+/* Answers the callers of replica_sync whose position the mirror has reached, or whose time is over. */
+void replica_sync_settle(struct replica *replica);
+
+/* Answers all of them with SHUTTING_DOWN. */
+void replica_sync_refuse_all(struct replica *replica);
+
+/* ---- recovery.c: steps ---- */
+
+/* The store may have lost writes. Steps wait until the other trackers had the time to put their decisions back. */
+void replica_hold_steps(struct replica *replica);
+
+/* OK, or UNAVAILABLE if the command takes a step and replica_may_step is false. */
+QVT_MUST_CHECK qvt_status replica_check_step(const struct replica *replica, const struct command *command,
+                                             qvt_error *error);
+
+/* ---- recovery.c: the view ---- */
+
+/* The snapshot is about to replace the mirror. If the mirror becomes the view, replica->registry is NULL afterwards. */
+void replica_keep_view(struct replica *replica, const struct store_snapshot *snapshot);
+
+/* Copy the decisions of one change, or those of the whole mirror, into the view. */
+void replica_show_in_view(struct replica *replica, const struct change *change);
+void replica_renew_view(struct replica *replica);
+
+/* Ends the view when its time is over. */
+void replica_check_view(struct replica *replica);
+int64_t replica_next_view_us(const struct replica *replica);
+
+/* ---- recovery.c: lost records ---- */
+
+/* Fills the emptied store with the mirror's records. replica->repairing tells whether that has begun. */
+void replica_refill(struct replica *replica);
+
+/* The first change of the snapshot's history, if that history replaced the mirror's in an emptied store; else NULL. */
+const struct change *replica_find_anew(const struct replica *replica, const struct store_snapshot *snapshot);
+
+/* `next` was made from the snapshot, and is about to replace the mirror. Keeps the records that it lacks. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status replica_note_lost(struct replica *replica, const struct store_snapshot *snapshot,
+                                            const struct registry *next);
+
+/* The registration has succeeded. Tells the observer if the silo comes from a history that no tracker knows. */
+void replica_note_origin(struct replica *replica, const Quark__Version__V1__RegisterSiloRequest *request);
+
+/* Notes when the history began, if the change is its first. */
+void replica_note_beginning(struct replica *replica, const struct change *change);
+
+/* Forget the lost records and decisions that the change makes outdated. */
+void replica_settle_lost(struct replica *replica, const struct change *change);
+void replica_follow_decisions(struct replica *replica, const struct change *change);
+
+/* The oldest revision that the store still has to keep. */
+uint64_t replica_keep_from(const struct replica *replica);
+
+/* Submits the command that puts lost policies and settings back. */
+void replica_restore(struct replica *replica);
+int64_t replica_next_restore_us(const struct replica *replica);
+
+/* The same for lost decisions. */
+void replica_put_back(struct replica *replica);
+int64_t replica_next_put_back_us(const struct replica *replica);
+
+/* ---- deletion.c ---- */
+
+/* Whether the change deletes the cluster, and replica_empty can apply it. */
+bool replica_is_emptied_by(const struct replica *replica, const struct change *change);
+
+/* Applies such a change. Later turns free the cluster's memory. */
+QVT_MUST_CHECK qvt_status replica_empty(struct replica *replica, struct change *change, int64_t now_us);
+
+/* Frees a part of that memory. */
+void replica_free_some_deleted(struct replica *replica);
+int64_t replica_next_free_us(const struct replica *replica);
+
+/* Frees all of it now. */
+void replica_free_deleted(struct replica *replica);
+
+/* Removes the log of a deleted cluster from the store, once other replicas had the time to see the deletion. */
+void replica_check_deleted(struct replica *replica);
+int64_t replica_next_forget_us(const struct replica *replica);
+
+/* ---- live_silo.c ---- */
+
+/* Called before and after the change is applied to the mirror. */
+void replica_note_before(struct replica *replica, const struct change *change);
+void replica_note_after(struct replica *replica, const struct change *change);
+
+/* The mirror's registry_on_silo: adds and removes live silos. */
+void replica_note_silo(void *data, const struct change *change, const struct registry_silo *before,
+                       const struct registry_silo *now);
+
+/* Makes the live silos of a mirror that was just loaded. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status replica_load_live_silos(struct replica *replica);
+
+/* Ends the lease of a silo whose cluster is deleted. A shared store has done that with the change already. */
+void replica_end_lease(struct replica *replica, const struct live_silo *live);
+
+/* The silo has registered again without a change. That renews its lease, as a heartbeat does. */
+void replica_hear_again(struct replica *replica, const struct registry_silo *silo);
+
+/* Notes a heartbeat of the silo, and what it reported. */
+void replica_hear(struct replica *replica, const struct registry_silo *silo, const struct report *report);
+
+/* No heartbeat could succeed while the store was silent. Gives each silo the time of a lease to send one. */
+void replica_assume_heard(struct replica *replica);
+
+/* The record of the silo's incarnation; NULL: superseded, gone, or DEAD. */
+const struct registry_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live);
+
+/* The live silo of an incarnation that has such a record, or NULL. */
+struct live_silo *replica_find_living(const struct replica *replica, uint64_t incarnation);
+
+/* Learns from the store when the lease was last renewed, because another replica may have done that. */
+void replica_refresh(struct replica *replica, struct live_silo *live);
+
+/* ---- condition.c ---- */
 
 struct bulk_command;
 
-/* The silo was heard: it may no longer be suspect, and is as healthy as it says. */
+/* Decides after a heartbeat whether the silo is still suspect, and whether it is healthy. */
 void replica_judge_heard(struct replica *replica, struct live_silo *live, const struct registry_silo *silo);
 
+/* Suspects silent silos, and submits the commands that write conditions into the records. */
 void replica_check_conditions(struct replica *replica);
 int64_t replica_next_conditions_us(const struct replica *replica);
 
-/* What of the command's marks did not fit into its change, or failed, is wanted still. */
+/* The command has ended. Conditions that failed, or did not fit into its change, are tried again. */
 void replica_retry_conditions(struct bulk_command *bulk);
 
-/* ---- expiry.c: lapsed leases ---- */
+/* ---- expiry.c ---- */
 
+/* Asks the store for lapsed leases, and expires their silos. */
 void replica_check_expiry(struct replica *replica);
 int64_t replica_next_expiry_us(const struct replica *replica);
 
-/* ---- preserve.c: why expiry pauses ---- */
+/* Makes that happen at this time at the latest. */
+void replica_recheck_at(struct replica *replica, int64_t when_us);
 
-/* How many of the lapsed silos may expire because they were judged a moment ago. The store tells of these first. */
+/* Sets replica->purge_us after a change, if the mirror has dead silos. */
+void replica_arm_purge(struct replica *replica);
+
+/* Deletes the records of old dead silos when that time has come. */
+void replica_check_purge(struct replica *replica);
+
+/* ---- expiry_delay.c ---- */
+
+/* How many more lapsed silos may expire under the last verdict. The store names these first. */
 size_t replica_count_judged(const struct replica *replica);
 
-/* What becomes of lapsed silos, whose incarnations the store has told. strays: how many of these leases have no silo. */
+/* Decides what happens to the silos whose leases the store reports as lapsed. strays: how many leases have no silo. */
 enum lapse_verdict replica_judge_lapsed(struct replica *replica, const uint64_t *incarnations, size_t count,
                                         size_t strays);
 
-/* A silo expires, or registers again. */
+/* An expired silo counts as lapsed until its id registers again. */
 void replica_note_expired(struct replica *replica, const struct live_silo *live);
 void replica_note_registered(struct replica *replica, qvt_slice silo_id);
 
-/* Forgets the expired silos that lapsed before the window that ends now. */
+/* Forgets the expired silos that lapsed before the current window. */
 void replica_forget_old_lapses(struct replica *replica);
 
-/* Expiry was paused, by this replica or another: remembers the set that the pause is about, and when it began. */
+/* This replica or another one has paused expiry. Notes the time, and which silos are expected to come back. */
 void replica_begin_pause(struct replica *replica);
 
-/* The pause has ended, by the tracker's rule or by an operator's word. The silos that are silent now may expire: they do
- * not count as a reason for the next pause. */
+/* A tracker or an operator has ended the pause. The silos that are silent now may expire, and cause no new pause. */
 void replica_end_pause(struct replica *replica);
 
 /* The mirror was loaded. If it says that expiry is paused, this replica goes on timing that pause. */

@@ -15,7 +15,7 @@ static void come(struct append_delay *delay, unsigned count)
 
 static void lone_caller_never_waits(void)
 {
-    struct append_delay append_delay = {0};
+    struct append_delay delay = {0};
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US));
     append_delay_begin(&delay, 1, 0, MOST, SLOW_US, NOW_US);
     come(&delay, 1);
@@ -24,7 +24,7 @@ static void lone_caller_never_waits(void)
 
 static void those_who_were_answered_are_waited_for(void)
 {
-    struct append_delay append_delay = {0};
+    struct append_delay delay = {0};
     append_delay_begin(&delay, 30, 20, MOST, SLOW_US, NOW_US);
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US));
     come(&delay, 29);
@@ -37,7 +37,7 @@ static void those_who_were_answered_are_waited_for(void)
 
 static void no_more_are_waited_for_than_fit(void)
 {
-    struct append_delay append_delay = {0};
+    struct append_delay delay = {0};
     append_delay_begin(&delay, MOST, 40, MOST, SLOW_US, NOW_US);
     come(&delay, MOST - 41);
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US));
@@ -47,14 +47,14 @@ static void no_more_are_waited_for_than_fit(void)
 
 static void quick_append_is_not_waited_for(void)
 {
-    struct append_delay append_delay = {0};
+    struct append_delay delay = {0};
     append_delay_begin(&delay, 30, 20, MOST, APPEND_DELAY_SLOW_US - 1, NOW_US);
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US));
 }
 
 static void wait_for_which_nobody_came_costs_the_next_appends_theirs(void)
 {
-    struct append_delay append_delay = {0};
+    struct append_delay delay = {0};
     append_delay_begin(&delay, 2, 1, MOST, SLOW_US, NOW_US);
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US));
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US + APPEND_DELAY_MAX_US));
@@ -68,7 +68,7 @@ static void wait_for_which_nobody_came_costs_the_next_appends_theirs(void)
 
 static void wait_for_which_some_came_is_tried_again(void)
 {
-    struct append_delay append_delay = {0};
+    struct append_delay delay = {0};
     append_delay_begin(&delay, 2, 1, MOST, SLOW_US, NOW_US);
     come(&delay, 1);
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US + APPEND_DELAY_MAX_US));
