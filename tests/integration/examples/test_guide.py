@@ -63,7 +63,7 @@ class Guide(harness.TestCase):
         return shown
 
     def test_a_silo_in_ten_minutes(self):
-        self.assertGreaterEqual(self.read("docs/guide/c-silo.md", "In ten minutes", "A silo in C"), 9)
+        self.assertGreaterEqual(self.read("docs/guide/c-silo.md", "In ten minutes", "The smallest silo"), 9)
 
     def test_the_readme(self):
         self.assertGreaterEqual(self.read("README.md", "See it work", "Figures and limits"), 5)

@@ -55,7 +55,7 @@ class Install(harness.TestCase):
         return [re.search(rf"^```{kind}\n(.*?)^```$", section, re.M | re.S).group(1) for kind in ("c", "cmake")]
 
     def test_silo_of_the_guide_is_ten_lines_and_works(self):
-        code, build_file = self.blocks_of_guide("A silo in C")
+        code, build_file = self.blocks_of_guide("The smallest silo")
         own = ("#include", "QVT_ACTOR_TYPE", "int main", "{", "}")
         lines = [line for line in code.splitlines() if line.strip() and not line.startswith(own)]
         self.assertLessEqual(len(lines), 10)
