@@ -65,8 +65,17 @@ class Guide(harness.TestCase):
     def test_a_silo_in_ten_minutes(self):
         self.assertGreaterEqual(self.read("docs/guide/c-silo.md", "In ten minutes", "The smallest silo"), 9)
 
-    def test_the_readme(self):
-        self.assertGreaterEqual(self.read("README.md", "See it work", "Figures and limits"), 5)
+    def test_the_readme_works_when_it_is_pasted_whole(self):
+        """No command waits for the output of the one before, so the tracker cannot choose its port."""
+        self.grpc = f"localhost:{harness.free_port()}"
+        pasted = list(commands("README.md", "See it work", "Figures and limits"))
+        script = "\n".join(self.here(command) for command, _ in pasted)
+        self.type(script.replace("--grpc-listen localhost:0", f"--grpc-listen {self.grpc}") + "\necho pasted")
+        output = "\n".join(iter(lambda: self.lines.read_line(PATIENCE_S), "pasted"))
+        expected = [shows for _, shows in pasted if shows]
+        self.assertGreaterEqual(len(expected), 5)
+        for shows in expected:
+            self.assertIn(shows, output)
 
     def test_a_secured_tracker(self):
         self.type(f"export PATH={harness.BIN_DIR}:$PATH")
