@@ -1,6 +1,7 @@
 #include "server/service/answer.h"
 
 #include "base/wire_write.h"
+#include "quark/version/v1/change.fields.h"
 #include "rules/error_field.h"
 
 static void put_position(struct encoder *encoder, uint32_t field, const struct position *position, qvt_slice text)
@@ -12,10 +13,10 @@ static void put_position(struct encoder *encoder, uint32_t field, const struct p
         return;
     }
     uint8_t *begin = wire_begin_message(out->data + out->len, field);
-    uint8_t *at = wire_write_text(begin, 1, qvt_slice_text(position->store_id));
-    at = wire_write_uint(at, 2, position->revision);
-    at = position->token == 0 ? at : wire_write_fixed64(at, 3, position->token);
-    at = wire_write_text(at, 4, text);
+    uint8_t *at = wire_write_text(begin, POSITION_FIELD_STORE_ID, qvt_slice_text(position->store_id));
+    at = wire_write_uint(at, POSITION_FIELD_REVISION, position->revision);
+    at = position->token == 0 ? at : wire_write_fixed64(at, POSITION_FIELD_TOKEN, position->token);
+    at = wire_write_text(at, POSITION_FIELD_TEXT, text);
     out->len = (size_t)(wire_end_message(begin, at) - out->data);
 }
 

@@ -2,11 +2,18 @@
 #ifndef QVT_SERVER_SERVICE_ANSWER_H
 #define QVT_SERVER_SERVICE_ANSWER_H
 
+#include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/rpc/unary.h"
 #include "server/service/service_impl.h"
 
-/* Fields that every answer has (proto/quark/version/v1/version_tracker.proto); its own begin at BODY. */
-enum { ANSWER_POSITION = 1, ANSWER_CACHE_TTL = 2, ANSWER_AGE = 3, ANSWER_BODY = 4, ANSWER_NEXT_PAGE = 5 };
+/* The responses of all unary methods use the same numbers for these fields. answer_test.c checks all but the body. */
+enum {
+    ANSWER_POSITION = LIST_SILOS_RESPONSE_FIELD_POSITION,
+    ANSWER_CACHE_TTL = LIST_SILOS_RESPONSE_FIELD_CACHE_TTL,
+    ANSWER_AGE = LIST_SILOS_RESPONSE_FIELD_AGE,
+    ANSWER_BODY = LIST_SILOS_RESPONSE_FIELD_SILOS, /* the record, or the entries of a list */
+    ANSWER_NEXT_PAGE = LIST_SILOS_RESPONSE_FIELD_NEXT_PAGE_TOKEN
+};
 
 /* Begins an answer with position and cache_ttl, and with the age unless it is 0. It is written into service->scratch,
  * so there is one answer at a time. */

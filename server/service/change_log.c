@@ -53,8 +53,14 @@ static const struct {
     [CHANGE_DECISIONS_PUT_BACK] = {"decisions put back", LOG_WARN, false},
 };
 
-static const char *const STATUSES[] = {"", "JOINING", "ACTIVE", "SHUTTING_DOWN", "DEAD"};
-static const char *const SCHEDULINGS[] = {"", "SCHEDULABLE", "STAGED", "CORDONED", "DRAINING"};
+static const char *const STATUSES[] = {
+    [PLACEMENT_STATUS_UNSPECIFIED] = "",         [PLACEMENT_JOINING] = "JOINING", [PLACEMENT_ACTIVE] = "ACTIVE",
+    [PLACEMENT_SHUTTING_DOWN] = "SHUTTING_DOWN", [PLACEMENT_DEAD] = "DEAD",
+};
+static const char *const SCHEDULINGS[] = {
+    [PLACEMENT_SCHEDULING_UNSPECIFIED] = "", [PLACEMENT_SCHEDULABLE] = "SCHEDULABLE", [PLACEMENT_STAGED] = "STAGED",
+    [PLACEMENT_CORDONED] = "CORDONED",       [PLACEMENT_DRAINING] = "DRAINING",
+};
 
 #define NAME_IN(names, value) ((size_t)(value) < sizeof(names) / sizeof((names)[0]) ? (names)[value] : "")
 

@@ -13,7 +13,19 @@ struct page {
     size_t bytes_max; /* of the whole answer */
 };
 
-/* A number for the filters of a list, for page_begin. `list` tells lists and filters apart. */
+/* Tells the lists apart in page tokens. The numbers stay as they are, because a token may come from another tracker. */
+enum page_list {
+    PAGE_CAPABILITIES = 1,
+    PAGE_POLICIES = 2,
+    PAGE_ROLLOUTS = 3,
+    PAGE_OPEN_ROLLOUTS = 5,
+    PAGE_DRAINS = 6,
+    PAGE_VERSIONS = 7,
+    PAGE_AUDIT_ENTRIES = 9,
+    PAGE_CLUSTERS = 9 /* its tokens are of no cluster, so they differ from those of the audit log */
+};
+
+/* A number for the filters of a list, for page_begin. `list` is a page_list, or the statuses that ListSilos asks for. */
 uint64_t page_fingerprint(const struct read *read, uint64_t list);
 
 /* page_size 0 or above the service's maximum: the maximum. INVALID_ARGUMENT: the token is not one that this list gave

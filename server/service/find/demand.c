@@ -2,23 +2,13 @@
 
 #include "base/utf8.h"
 #include "base/wire.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/identity/guard.h"
 
 #define COUNT_EVERY_US INT64_C(5000000)
 
 /* Longer names of callers are cut. */
 enum { CALLER_BYTES_MAX = 256 };
-
-/* Fields of FindCompatibleSilosRequest (proto/quark/version/v1/version_tracker.proto). */
-enum {
-    FIND_TYPE = 2,
-    FIND_VERSION = 3,
-    FIND_RANGE = 4,
-    FIND_FINGERPRINT = 6,
-    FIND_MODE = 7,
-    FIND_CALLER = 9,
-    FIND_NO_OLDER = 12
-};
 
 /* `name` is what the request says of its caller; if it says nothing, the name of the credential counts. */
 static void note(const struct cluster *cluster, uint64_t caller, const struct demand_question *question, qvt_slice name,
@@ -73,16 +63,16 @@ void finds_count_reported(struct cluster *cluster, uint64_t caller, const Quark_
 static void read_field(struct demand_question *question, qvt_slice *name, const struct wire_field *field)
 {
     switch (field->number) {
-    case FIND_TYPE: question->actor_type = field->bytes; break;
-    case FIND_VERSION: question->version = field->bytes; break;
-    case FIND_RANGE: question->range = field->bytes; break;
-    case FIND_FINGERPRINT:
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_ACTOR_TYPE: question->actor_type = field->bytes; break;
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_VERSION: question->version = field->bytes; break;
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_RANGE: question->range = field->bytes; break;
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_CONTRACT_FINGERPRINT:
         question->has_fingerprint = true;
         question->fingerprint = field->value;
         break;
-    case FIND_MODE: question->mode = (enum placement_mode)field->value; break;
-    case FIND_CALLER: *name = field->bytes; break;
-    case FIND_NO_OLDER:
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_MODE: question->mode = (enum placement_mode)field->value; break;
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_CALLER: *name = field->bytes; break;
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_NO_OLDER:
         question->has_no_older = true;
         question->no_older = field->value != 0;
         break;

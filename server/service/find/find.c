@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "quark/version/v1/version_tracker.methods.h"
 #include "qvt/rpc/message.h"
 #include "rules/placement_request.h"
@@ -117,11 +118,11 @@ static void encode(struct encoder *encoder, const struct choice *choice, bool ex
         const struct registry_host *host = &choice->hosts[choice->order[i]];
         find_encode_chosen(encoder, host->silo, host->version);
     }
-    encode_uint(encoder, FIND_EMPTY_REASON, choice->empty);
+    encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, choice->empty);
     if (explain) {
         encode_dropped(encoder, choice);
     }
-    encode_uint(encoder, FIND_OTHER_VERSION, choice->other_version);
+    encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_OTHER_VERSION, choice->other_version);
 }
 
 /* ---- an actor with a home ---- */
@@ -143,14 +144,14 @@ static qvt_status find_home(struct read *read, const find_request *request, cons
         silo == NULL ? NULL : registry_candidate(read->registry, silo, actor_type, &candidate);
     bool is_known = version != NULL;
     enum placement_empty empty = home_judge(question, is_known ? &candidate : NULL);
-    encode_uint(&read->encoder, FIND_EMPTY_REASON, empty);
+    encode_uint(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, empty);
     if (is_known && empty == PLACEMENT_EMPTY_UNSPECIFIED) {
         find_encode_chosen(&read->encoder, silo, version);
     } else if (is_known && request->explain) {
         find_encode_dropped(&read->encoder, silo, version,
                             empty == PLACEMENT_NO_HOME ? PLACEMENT_DROP_DEAD : PLACEMENT_DROP_VERSION);
     }
-    find_encode_home(&read->encoder, FIND_HOME, read->registry, index, &slot);
+    find_encode_home(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_HOME, read->registry, index, &slot);
     return QVT_OK;
 }
 

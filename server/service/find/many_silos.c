@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "base/check.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/many.h"
 #include "server/mirror/registry.h"
 #include "server/service/find/response.h"
@@ -258,14 +259,14 @@ static bool encode_silo(struct many *many, struct encoder *encoder)
         return true;
     }
     if (!many->is_explaining) {
-        encode_uint(encoder, FIND_EMPTY_REASON, many->empty);
+        encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, many->empty);
         begin_to_explain(many);
     }
     silo = many->explain ? silo_merge_next(&many->merge, &group_index) : NULL;
     if (silo != NULL) {
         find_encode_dropped(encoder, silo, &many->groups[group_index].version, many->groups[group_index].drop);
     } else {
-        encode_uint(encoder, FIND_OTHER_VERSION, many->other_version);
+        encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_OTHER_VERSION, many->other_version);
     }
     return silo != NULL;
 }

@@ -6,9 +6,6 @@
 #include "server/mirror/registry.h"
 #include "server/service/encode.h"
 
-/* Fields of FindCompatibleSilosResponse. */
-enum { FIND_SILOS = 4, FIND_EMPTY_REASON = 5, FIND_DROPPED = 6, FIND_OTHER_VERSION = 7, FIND_HOME = 8 };
-
 /* A silo that the answer offers, and one that `explain` lists as dropped. */
 void find_encode_chosen(struct encoder *encoder, const struct registry_silo *silo,
                         const struct registry_version *version);

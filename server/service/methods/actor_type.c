@@ -1,24 +1,13 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/service/find/demand.h"
 #include "server/service/handlers.h"
 #include "server/service/methods/stop_check.h"
 #include "server/service/page.h"
 #include "server/service/write.h"
 #include "server/upgrade/versions.h"
-
-/* Fields of ListVersionsResponse and ActorTypeVersion (proto/quark/version/v1/version_tracker.proto). */
-enum { VERSIONS_COUNTED_SINCE = 6 };
-enum {
-    VERSION_ACTOR_TYPE = 1,
-    VERSION_TEXT = 2,
-    VERSION_STATE = 3,
-    VERSION_SILOS = 4,
-    VERSION_ELIGIBLE = 5,
-    VERSION_FINDS = 6,
-    VERSION_CALLERS = 7
-};
 
 /* A list under way. The keys of the page are "TYPE\0VERSION"; the last one must stay while the next is made. */
 struct listing {
@@ -32,14 +21,14 @@ struct listing {
 static void encode_version(struct encoder *encoder, qvt_slice actor_type, const struct version *version)
 {
     size_t offset = encode_begin(encoder);
-    encode_bytes(encoder, VERSION_ACTOR_TYPE, actor_type);
-    encode_bytes(encoder, VERSION_TEXT, version->text);
-    encode_uint(encoder, VERSION_STATE, version->state);
-    encode_uint(encoder, VERSION_SILOS, version->silos);
-    encode_uint(encoder, VERSION_ELIGIBLE, version->eligible);
-    encode_uint(encoder, VERSION_FINDS, version->finds);
+    encode_bytes(encoder, ACTOR_TYPE_VERSION_FIELD_ACTOR_TYPE, actor_type);
+    encode_bytes(encoder, ACTOR_TYPE_VERSION_FIELD_VERSION, version->text);
+    encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_STATE, version->state);
+    encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_SILOS, version->silos);
+    encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_ELIGIBLE_SILOS, version->eligible);
+    encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_FINDS, version->finds);
     for (size_t i = 0; i < version->caller_count; i++) {
-        stop_encode_caller(encoder, VERSION_CALLERS, &version->callers[i]);
+        stop_encode_caller(encoder, ACTOR_TYPE_VERSION_FIELD_CALLERS, &version->callers[i]);
     }
     encode_end(encoder, ANSWER_BODY, offset);
 }
@@ -153,7 +142,7 @@ static qvt_status answer_list(struct read *read, struct listing *listing, qvt_sl
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "out of memory for the list");
     }
-    encode_time_us(&read->encoder, VERSIONS_COUNTED_SINCE, demand_since_us(demand));
+    encode_time_us(&read->encoder, LIST_VERSIONS_RESPONSE_FIELD_COUNTED_SINCE, demand_since_us(demand));
     return QVT_OK;
 }
 
@@ -162,7 +151,7 @@ static qvt_status list_versions(struct read *read, const void *message, qvt_erro
     const Quark__Version__V1__ListVersionsRequest *request = message;
     struct listing listing = {.turn = 0};
     qvt_slice only = qvt_slice_text(request->actor_type);
-    uint64_t fingerprint = page_fingerprint(read, 7) ^ table_hash(only, 7);
+    uint64_t fingerprint = page_fingerprint(read, PAGE_VERSIONS) ^ table_hash(only, PAGE_VERSIONS);
     if (only.len > 0) {
         QVT_TRY(validate_actor_type(only, "actor_type", error));
     }

@@ -1,18 +1,17 @@
 #include "base/check.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "rules/capabilities.h"
 #include "server/service/handlers.h"
 #include "server/service/page.h"
 #include "server/service/write.h"
 
-/* Fields of SiloCapabilities. */
-enum { CAPABILITIES_SILO_ID = 1, CAPABILITIES_INCARNATION = 2, CAPABILITIES_VERSIONS = 3 };
-
 static void encode_capabilities(struct encoder *encoder, const struct registry_silo *silo)
 {
     size_t offset = encode_begin(encoder);
-    encode_bytes(encoder, CAPABILITIES_SILO_ID, silo->id);
-    encode_uint(encoder, CAPABILITIES_INCARNATION, silo->incarnation);
-    encode_note(encoder, registry_silo_append_versions(silo, CAPABILITIES_VERSIONS, encoder->out));
+    encode_bytes(encoder, SILO_CAPABILITIES_FIELD_SILO_ID, silo->id);
+    encode_uint(encoder, SILO_CAPABILITIES_FIELD_INCARNATION, silo->incarnation);
+    encode_note(encoder,
+                registry_silo_append_versions(silo, SILO_CAPABILITIES_FIELD_ACTOR_TYPE_VERSIONS, encoder->out));
     encode_end(encoder, ANSWER_BODY, offset);
 }
 
@@ -38,7 +37,8 @@ static qvt_status list_capabilities(struct read *read, const void *message, qvt_
 {
     const Quark__Version__V1__ListSiloCapabilitiesRequest *request = message;
     struct page page;
-    QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, 1), error));
+    QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, PAGE_CAPABILITIES),
+                       error));
     const struct registry_silo *silo = registry_capable_after(read->registry, page.after);
     for (; silo != NULL; silo = registry_capable_next(silo)) {
         size_t offset = encode_begin(&read->encoder);

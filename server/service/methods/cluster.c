@@ -1,4 +1,5 @@
 #include "base/check.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/identity/guard.h"
 #include "server/mirror/cluster_info.h"
 #include "server/service/handlers.h"
@@ -8,8 +9,6 @@
 #include "server/service/write.h"
 
 /* ---- ListClusters ---- */
-
-enum { LIST_OF_CLUSTERS = 9 }; /* page_fingerprint */
 
 typedef Quark__Version__V1__ListClustersRequest list_request;
 
@@ -39,7 +38,7 @@ static void encode_cluster(struct encoder *encoder, const struct cluster *cluste
     };
     size_t offset = encode_begin(encoder);
     encode_note(encoder, cluster_info_encode(registry, &info, encoder->out));
-    encode_end(encoder, ANSWER_BODY, offset);
+    encode_end(encoder, LIST_CLUSTERS_RESPONSE_FIELD_CLUSTERS, offset);
 }
 
 static void answer_list(struct service *service, qvt_rpc_unary *unary, const list_request *request)
@@ -49,7 +48,7 @@ static void answer_list(struct service *service, qvt_rpc_unary *unary, const lis
     qvt_error error;
     buf_clear(&service->scratch);
     if ((!service->listed && service_ready(service, &error) != QVT_OK) ||
-        page_begin(&page, &read, request->page_size, request->page_token, page_fingerprint(&read, LIST_OF_CLUSTERS),
+        page_begin(&page, &read, request->page_size, request->page_token, page_fingerprint(&read, PAGE_CLUSTERS),
                    &error) != QVT_OK) {
         answer_fail(unary, &error);
         return;
@@ -142,30 +141,15 @@ SERVICE_HANDLER(handle_list_clusters, ListClusters)
 
 /* ---- GetClusterStatus ---- */
 
-/* Fields of GetClusterStatusResponse and StatusCount. */
-enum {
-    STATUS_SILOS = 4,
-    STATUS_SUSPECT = 5,
-    STATUS_UNHEALTHY = 6,
-    STATUS_ACTOR_TYPES = 7,
-    STATUS_POLICIES = 8,
-    STATUS_EXPIRY_PAUSED = 9,
-    STATUS_EXPIRY_PAUSE = 10,
-    STATUS_EXPIRY_PAUSE_LEFT = 11,
-    STATUS_WARNINGS = 12,
-    COUNT_STATUS = 1,
-    COUNT_SILOS = 2
-};
-
 static void encode_rest(struct read *read)
 {
     struct replica_rest rest = {.reason = REPLICA_REST_NONE};
     if (read->cluster != NULL) {
         rest = replica_rest(read->cluster->replica);
     }
-    encode_uint(&read->encoder, STATUS_EXPIRY_PAUSE, rest.reason);
+    encode_uint(&read->encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSE, rest.reason);
     if (rest.left_us > 0) {
-        encode_time_us(&read->encoder, STATUS_EXPIRY_PAUSE_LEFT, rest.left_us);
+        encode_time_us(&read->encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSE_LEFT, rest.left_us);
     }
 }
 
@@ -177,17 +161,17 @@ static qvt_status get_status(struct read *read, const void *message, qvt_error *
     (void)error;
     for (uint32_t status = PLACEMENT_JOINING; status <= PLACEMENT_DEAD; status++) {
         size_t offset = encode_begin(encoder);
-        encode_uint(encoder, COUNT_STATUS, status);
-        encode_uint(encoder, COUNT_SILOS, counts->silos_by_status[status]);
-        encode_end(encoder, STATUS_SILOS, offset);
+        encode_uint(encoder, STATUS_COUNT_FIELD_STATUS, status);
+        encode_uint(encoder, STATUS_COUNT_FIELD_SILOS, counts->silos_by_status[status]);
+        encode_end(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_SILOS, offset);
     }
-    encode_uint(encoder, STATUS_SUSPECT, counts->suspect);
-    encode_uint(encoder, STATUS_UNHEALTHY, counts->unhealthy);
-    encode_uint(encoder, STATUS_ACTOR_TYPES, counts->actor_types);
-    encode_uint(encoder, STATUS_POLICIES, counts->policies);
-    encode_uint(encoder, STATUS_EXPIRY_PAUSED, counts->expiry_paused);
+    encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_SUSPECT_SILOS, counts->suspect);
+    encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_UNHEALTHY_SILOS, counts->unhealthy);
+    encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_ACTOR_TYPES, counts->actor_types);
+    encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_POLICIES, counts->policies);
+    encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSED, counts->expiry_paused);
     encode_rest(read);
-    rollout_warn_of_types(encoder, STATUS_WARNINGS, read->registry);
+    rollout_warn_of_types(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_WARNINGS, read->registry);
     return QVT_OK;
 }
 

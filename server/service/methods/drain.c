@@ -4,6 +4,8 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/service/find/demand.h"
 #include "server/service/handlers.h"
 #include "server/service/methods/stop_check.h"
@@ -11,9 +13,6 @@
 #include "server/service/write.h"
 
 enum { SILO_ID_MAX = 128 };
-
-/* Of DrainSiloResponse (proto/quark/version/v1/version_tracker.proto). */
-enum { DRAIN_RESULT = 5, DRAIN_ROWS = 6, DRAIN_WARNINGS = 7 };
 
 /* ---- the stop check of a silo that is to drain ---- */
 
@@ -119,7 +118,7 @@ void drain_ask_others(void *data, exchange_on_heard on_heard, void *on_heard_dat
 static void encode_queue(struct encoder *encoder, const struct drains_place *queue)
 {
     char words[OPEN_DRAIN_WHY_MAX];
-    encode_uint(encoder, DRAIN_QUEUE_POSITION, queue->position);
+    encode_uint(encoder, DRAIN_FIELD_QUEUE_POSITION, queue->position);
     if (queue->position > 0 && queue->why[0] == '\0') {
         (void)snprintf(words, sizeof words,
                        "other silos: %" PRIu32 " of them drain, and at most %" PRIu32 " may at once", queue->running,
@@ -127,7 +126,7 @@ static void encode_queue(struct encoder *encoder, const struct drains_place *que
     } else {
         (void)snprintf(words, sizeof words, "%s", queue->why);
     }
-    encode_bytes(encoder, DRAIN_WAITS_FOR, qvt_slice_text(words));
+    encode_bytes(encoder, DRAIN_FIELD_WAITS_FOR, qvt_slice_text(words));
 }
 
 /* The record as the body of an answer, with what only this tracker knows of the drain. */
@@ -138,7 +137,7 @@ static void encode_drain(struct encoder *encoder, const struct cluster *cluster,
     const struct registry_silo *silo = registry_silo(replica_registry(cluster->replica), image_key(image));
     const struct drains_place queue = drains_place(upgrade_drains(cluster->upgrade), image_key(image));
     encode_queue(encoder, &queue);
-    encode_uint(encoder, DRAIN_ACTORS, registry_silo_drains(silo) ? replica_actors(cluster->replica, silo) : 0);
+    encode_uint(encoder, DRAIN_FIELD_ACTORS, registry_silo_drains(silo) ? replica_actors(cluster->replica, silo) : 0);
     encode_end(encoder, ANSWER_BODY, offset);
 }
 
@@ -201,7 +200,8 @@ static qvt_status list_drains(struct read *read, const void *message, qvt_error 
 {
     const Quark__Version__V1__ListDrainsRequest *request = message;
     struct page page;
-    QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, 6), error));
+    QVT_TRY(
+        page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, PAGE_DRAINS), error));
     size_t count = collect(read->registry, page.after, NULL);
     struct listed *drains = calloc(count + 1, sizeof *drains);
     if (drains == NULL) {
@@ -238,9 +238,9 @@ static qvt_status keep_check(struct service *service, qvt_rpc_unary *unary, cons
 {
     struct encoder encoder = {.out = &service->scratch};
     buf_clear(encoder.out);
-    encode_uint(&encoder, DRAIN_RESULT, check->result);
-    stop_encode_rows(&encoder, DRAIN_ROWS, check);
-    stop_encode_warnings(&encoder, DRAIN_WARNINGS, check);
+    encode_uint(&encoder, DRAIN_SILO_RESPONSE_FIELD_RESULT, check->result);
+    stop_encode_rows(&encoder, DRAIN_SILO_RESPONSE_FIELD_ROWS, check);
+    stop_encode_warnings(&encoder, DRAIN_SILO_RESPONSE_FIELD_WARNINGS, check);
     uint8_t *copy = encoder.status == QVT_OK ? qvt_rpc_unary_alloc(unary, encoder.out->len + 1) : NULL;
     if (copy == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the stop check");

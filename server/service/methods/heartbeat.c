@@ -2,19 +2,14 @@
 
 #include "base/check.h"
 #include "base/message.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/service/answer.h"
 #include "server/service/handlers.h"
 
 typedef Quark__Version__V1__HeartbeatRequest heartbeat_request;
 
-/* Fields of HeartbeatResponse. If a stream has QUEUED_MAX bytes of answers that are not sent, it is read no further. */
-enum {
-    HEARTBEAT_INCARNATION = 4,
-    HEARTBEAT_REMAINING = 5,
-    HEARTBEAT_DRAIN_PHASE = 6,
-    HEARTBEAT_DRAIN_LEFT = 7,
-    QUEUED_MAX = 64 * 1024
-};
+/* If a stream has so many bytes of answers that are not sent, it is read no further. */
+enum { QUEUED_MAX = 64 * 1024 };
 
 /* A heartbeat at the replica. Lives in the call's memory. */
 struct beat {
@@ -45,10 +40,10 @@ static qvt_status find_cluster(struct service *service, const heartbeat_request 
 static void encode_drain(struct encoder *encoder, const struct beat *beat, const struct registry_silo *silo)
 {
     struct drains_answer drain = drains_hear(upgrade_drains(beat->cluster->upgrade), silo, beat->request->empty);
-    encode_uint(encoder, HEARTBEAT_DRAIN_PHASE, drain.phase);
+    encode_uint(encoder, HEARTBEAT_RESPONSE_FIELD_DRAIN_PHASE, drain.phase);
     if (drain_runs(drain.phase)) {
         cluster_wake(beat->cluster);
-        encode_time_us(encoder, HEARTBEAT_DRAIN_LEFT, drain.left_us);
+        encode_time_us(encoder, HEARTBEAT_RESPONSE_FIELD_DRAIN_LEFT, drain.left_us);
     }
 }
 
@@ -62,8 +57,8 @@ static struct encoder encode(const struct beat *beat, const struct replica_heart
         cluster_touch(beat->cluster);
     }
     struct encoder encoder = answer_begin(service, &heartbeat->position, replica_mirror_age_ms(beat->cluster->replica));
-    encode_uint(&encoder, HEARTBEAT_INCARNATION, heartbeat->incarnation);
-    encode_uint(&encoder, HEARTBEAT_REMAINING, heartbeat->lease_remaining_ms);
+    encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_INCARNATION, heartbeat->incarnation);
+    encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_LEASE_REMAINING_MS, heartbeat->lease_remaining_ms);
     if (heartbeat->silo != NULL && heartbeat->silo->scheduling == PLACEMENT_DRAINING) {
         encode_drain(&encoder, beat, heartbeat->silo);
     }

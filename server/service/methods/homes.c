@@ -1,27 +1,12 @@
 /* The methods about homes. */
 #include "base/check.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/homes.h"
 #include "server/mirror/many.h"
 #include "server/service/find/response.h"
 #include "server/service/handlers.h"
 #include "server/service/read.h"
 #include "server/service/write.h"
-
-/* Fields of GetHomesResponse, SiloSlots and SlotMove. */
-enum { HOMES_SILOS = 4, HOMES_MOVES, HOMES_UNHELD_SLOTS, HOMES_HOLD_LEFT, HOMES_WAITS_FOR };
-enum {
-    SLOTS_SILO_ID = 1,
-    SLOTS_INCARNATION,
-    SLOTS_VERSION,
-    SLOTS_HELD,
-    SLOTS_LEAVING,
-    SLOTS_ARRIVING,
-    SLOTS_PINNED,
-    SLOTS_ENDED,
-    SLOTS_LEASE_LEFT
-};
-enum { MOVED_SILO_ID = 5, MOVED_PINNED, MOVED_CANCELLED };
-enum { MOVE_SLOT = 1, MOVE_FROM_SILO_ID, MOVE_TO_SILO_ID, MOVE_TARGET_TERM, MOVE_OVERDUE, MOVE_CANCELLED };
 
 /* ---- reads ---- */
 
@@ -50,36 +35,36 @@ static void encode_silo(struct read *read, qvt_slice actor_type, const struct ho
     struct encoder *encoder = &read->encoder;
     struct placement_candidate candidate;
     size_t offset = encode_begin(encoder);
-    find_encode_silo_id(encoder, SLOTS_SILO_ID, read->registry, planned->incarnation);
-    encode_uint(encoder, SLOTS_INCARNATION, planned->incarnation);
+    find_encode_silo_id(encoder, SILO_SLOTS_FIELD_SILO_ID, read->registry, planned->incarnation);
+    encode_uint(encoder, SILO_SLOTS_FIELD_INCARNATION, planned->incarnation);
     const struct registry_version *version =
         silo == NULL ? NULL : registry_candidate(read->registry, silo, actor_type, &candidate);
     if (version != NULL) {
-        encode_bytes(encoder, SLOTS_VERSION, version->text);
+        encode_bytes(encoder, SILO_SLOTS_FIELD_VERSION, version->text);
     }
-    encode_uint(encoder, SLOTS_HELD, share->held);
-    encode_uint(encoder, SLOTS_LEAVING, share->leaving);
-    encode_uint(encoder, SLOTS_ARRIVING, share->arriving);
-    encode_uint(encoder, SLOTS_PINNED, share->pinned);
+    encode_uint(encoder, SILO_SLOTS_FIELD_SLOTS, share->held);
+    encode_uint(encoder, SILO_SLOTS_FIELD_LEAVING, share->leaving);
+    encode_uint(encoder, SILO_SLOTS_FIELD_ARRIVING, share->arriving);
+    encode_uint(encoder, SILO_SLOTS_FIELD_PINNED, share->pinned);
     if (planned->role == HOME_ENDED) {
-        encode_uint(encoder, SLOTS_ENDED, true);
-        encode_time_us(encoder, SLOTS_LEASE_LEFT,
+        encode_uint(encoder, SILO_SLOTS_FIELD_ENDED, true);
+        encode_time_us(encoder, SILO_SLOTS_FIELD_LEASE_LEFT,
                        replica_last_lease_left_us(read->cluster->replica, planned->incarnation));
     }
-    encode_end(encoder, HOMES_SILOS, offset);
+    encode_end(encoder, GET_HOMES_RESPONSE_FIELD_SILOS, offset);
 }
 
 static void encode_move(struct read *read, uint32_t index, const struct home_slot *slot)
 {
     struct encoder *encoder = &read->encoder;
     size_t offset = encode_begin(encoder);
-    encode_uint(encoder, MOVE_SLOT, index);
-    find_encode_silo_id(encoder, MOVE_FROM_SILO_ID, read->registry, slot->holder);
-    find_encode_silo_id(encoder, MOVE_TO_SILO_ID, read->registry, slot->target);
-    encode_uint(encoder, MOVE_TARGET_TERM, slot->target_term);
-    encode_uint(encoder, MOVE_OVERDUE, slot->is_overdue);
-    encode_uint(encoder, MOVE_CANCELLED, slot->is_cancelled);
-    encode_end(encoder, HOMES_MOVES, offset);
+    encode_uint(encoder, SLOT_MOVE_FIELD_SLOT, index);
+    find_encode_silo_id(encoder, SLOT_MOVE_FIELD_FROM_SILO_ID, read->registry, slot->holder);
+    find_encode_silo_id(encoder, SLOT_MOVE_FIELD_TO_SILO_ID, read->registry, slot->target);
+    encode_uint(encoder, SLOT_MOVE_FIELD_TARGET_TERM, slot->target_term);
+    encode_uint(encoder, SLOT_MOVE_FIELD_OVERDUE, slot->is_overdue);
+    encode_uint(encoder, SLOT_MOVE_FIELD_CANCELLED, slot->is_cancelled);
+    encode_end(encoder, GET_HOMES_RESPONSE_FIELD_MOVES, offset);
 }
 
 static void encode_homes(struct read *read, qvt_slice actor_type, const struct registry_homes *homes)
@@ -110,12 +95,13 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct r
             encode_move(read, i, &homes->slots[i]);
         }
     }
-    encode_uint(&read->encoder, HOMES_UNHELD_SLOTS, unheld);
+    encode_uint(&read->encoder, GET_HOMES_RESPONSE_FIELD_UNHELD_SLOTS, unheld);
     if (registry_homes_are_on_hold(replica_registry(read->cluster->replica))) {
-        encode_time_us(&read->encoder, HOMES_HOLD_LEFT, replica_hold_left_us(read->cluster->replica));
+        encode_time_us(&read->encoder, GET_HOMES_RESPONSE_FIELD_HOLD_LEFT,
+                       replica_hold_left_us(read->cluster->replica));
         waits_for = "the end of the hold: the cluster is new or its store lost data, so unknown silos may hold slots";
     }
-    encode_bytes(&read->encoder, HOMES_WAITS_FOR, qvt_slice_text(waits_for));
+    encode_bytes(&read->encoder, GET_HOMES_RESPONSE_FIELD_WAITS_FOR, qvt_slice_text(waits_for));
 }
 
 static qvt_status get_homes(struct read *read, const void *message, qvt_error *error)
@@ -171,10 +157,10 @@ static void answer_move(struct encoder *encoder, const struct cluster *cluster, 
     if (block != NULL) {
         image_homes(block, slots);
         const struct home_slot *slot = &slots[index % HOME_BLOCK_SLOTS];
-        find_encode_home(encoder, ANSWER_BODY, registry, index, slot);
-        find_encode_silo_id(encoder, MOVED_SILO_ID, registry, slot->holder);
-        encode_uint(encoder, MOVED_PINNED, slot->is_pinned);
-        encode_uint(encoder, MOVED_CANCELLED, slot->is_cancelled);
+        find_encode_home(encoder, MOVE_ACTOR_RESPONSE_FIELD_HOME, registry, index, slot);
+        find_encode_silo_id(encoder, MOVE_ACTOR_RESPONSE_FIELD_SILO_ID, registry, slot->holder);
+        encode_uint(encoder, MOVE_ACTOR_RESPONSE_FIELD_PINNED, slot->is_pinned);
+        encode_uint(encoder, MOVE_ACTOR_RESPONSE_FIELD_CANCELLED, slot->is_cancelled);
     }
 }
 

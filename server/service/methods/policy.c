@@ -1,28 +1,16 @@
 #include "base/check.h"
 #include "base/wire.h"
-#include "server/record/change_fields.h"
+#include "quark/version/v1/policy.fields.h"
 #include "server/service/handlers.h"
 #include "server/service/page.h"
 #include "server/service/write.h"
 
-/* Of Policy and Ramp (proto/quark/version/v1/policy.proto). */
-enum {
-    POLICY_MODE = 2,
-    POLICY_SELECTOR,
-    POLICY_RANGE,
-    POLICY_RAMP,
-    POLICY_MIN_READY,
-    POLICY_OTHER_CONTENTS,
-    POLICY_NO_OLDER
-};
-enum { RAMP_TARGET_VERSION = 1, RAMP_BASIS_POINTS };
-
 static void encode_ramp(struct encoder *encoder, const struct placement_rules *rules)
 {
     size_t offset = encode_begin(encoder);
-    encode_bytes(encoder, RAMP_TARGET_VERSION, rules->ramp_target);
-    encode_uint(encoder, RAMP_BASIS_POINTS, rules->ramp_basis_points);
-    encode_end(encoder, POLICY_RAMP, offset);
+    encode_bytes(encoder, RAMP_FIELD_TARGET_VERSION, rules->ramp_target);
+    encode_uint(encoder, RAMP_FIELD_BASIS_POINTS, rules->ramp_basis_points);
+    encode_end(encoder, POLICY_FIELD_RAMP, offset);
 }
 
 /* Adds the rules in force that the policy does not set itself. */
@@ -30,22 +18,22 @@ static void encode_inherited(struct encoder *encoder, const struct placement_rul
                              const struct placement_rules *rules)
 {
     if (set->mode == PLACEMENT_MODE_UNSPECIFIED) {
-        encode_uint(encoder, POLICY_MODE, rules->mode);
+        encode_uint(encoder, POLICY_FIELD_MODE, rules->mode);
     }
     if (set->selector == PLACEMENT_SELECTOR_UNSPECIFIED) {
-        encode_uint(encoder, POLICY_SELECTOR, rules->selector);
+        encode_uint(encoder, POLICY_FIELD_SELECTOR, rules->selector);
     }
     if (set->range.len == 0) {
-        encode_bytes(encoder, POLICY_RANGE, rules->range);
+        encode_bytes(encoder, POLICY_FIELD_RANGE, rules->range);
     }
     if (set->ramp_target.len == 0 && rules->ramp_target.len > 0) {
         encode_ramp(encoder, rules);
     }
     if (!set->has_min_ready) {
-        encode_note(encoder, wire_put_varint(encoder->out, POLICY_MIN_READY, rules->min_ready));
+        encode_note(encoder, wire_put_varint(encoder->out, POLICY_FIELD_MIN_READY, rules->min_ready));
     }
     if (!set->has_no_older) {
-        encode_note(encoder, wire_put_varint(encoder->out, POLICY_NO_OLDER, rules->no_older));
+        encode_note(encoder, wire_put_varint(encoder->out, POLICY_FIELD_NO_OLDER, rules->no_older));
     }
 }
 
@@ -53,8 +41,8 @@ static void encode_inherited(struct encoder *encoder, const struct placement_rul
 static int inherited_contents(const struct registry *registry)
 {
     const struct registry_policy *policy = registry_policy(registry, qvt_slice_text(""));
-    return policy != NULL && policy->other_contents != 0 ? policy->other_contents
-                                                         : QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_WARN;
+    return policy != NULL && policy->other_contents != OTHER_CONTENTS_UNSPECIFIED ? policy->other_contents
+                                                                                  : OTHER_CONTENTS_WARN;
 }
 
 static qvt_status get_policy(struct read *read, const void *message, qvt_error *error)
@@ -73,8 +61,8 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
         encode_note(encoder, buf_append_slice(encoder->out, image_value(policy->image)));
     }
     encode_inherited(encoder, policy == NULL ? &nothing : &policy->rules, &rules);
-    if (policy == NULL || policy->other_contents == 0) {
-        encode_uint(encoder, POLICY_OTHER_CONTENTS, (uint64_t)inherited_contents(read->registry));
+    if (policy == NULL || policy->other_contents == OTHER_CONTENTS_UNSPECIFIED) {
+        encode_uint(encoder, POLICY_FIELD_OTHER_CONTENTS, (uint64_t)inherited_contents(read->registry));
     }
     encode_end(encoder, ANSWER_BODY, offset);
     return QVT_OK;
@@ -91,7 +79,8 @@ static qvt_status list_policies(struct read *read, const void *message, qvt_erro
 {
     const Quark__Version__V1__ListPoliciesRequest *request = message;
     struct page page;
-    QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, 2), error));
+    QVT_TRY(
+        page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, PAGE_POLICIES), error));
     const struct registry_policy *policy = request->page_token[0] == '\0'
                                                ? first_policy(read->registry)
                                                : registry_policy_after(read->registry, page.after);

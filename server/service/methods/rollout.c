@@ -5,27 +5,13 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "base/wire.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/homes.h"
 #include "server/service/find/demand.h"
 #include "server/service/handlers.h"
 #include "server/service/methods/rollout_warnings.h"
 #include "server/service/page.h"
 #include "server/service/write.h"
-
-/* Of RolloutProgress and GetRolloutResponse (proto/quark/version/v1/version_tracker.proto). */
-enum {
-    ANSWER_PROGRESS = 5,
-    ANSWER_WARNINGS = 6,
-    PROGRESS_WAITS_FOR = 1,
-    PROGRESS_STEP_LEFT = 2,
-    PROGRESS_TARGET_SILOS = 3,
-    PROGRESS_TARGET_SILOS_NEEDED = 4,
-    PROGRESS_COMPARISONS = 5,
-    PROGRESS_STALLED = 6,
-    PROGRESS_CALLED_BASIS_POINTS = 7
-};
-
-enum { WRITE_WARNINGS = 5 };
 
 enum { WAIT_TEXT_MAX = 1024 };
 
@@ -159,13 +145,13 @@ static void encode_calls(struct encoder *encoder, const rollout_message *rollout
         struct comparison shown = type->verdict.step;
         struct rollout_comparison room;
         shown.verdict = finding != NULL ? (enum comparison_verdict)finding->verdict : shown.verdict;
-        encode_packed(encoder, PROGRESS_COMPARISONS,
+        encode_packed(encoder, ROLLOUT_PROGRESS_FIELD_COMPARISONS,
                       &rollout_comparison_make(&room, rollout->actor_types[i], &shown)->base);
         target += (double)comparison_count(&type->calls.target);
         all += (double)comparison_count(&type->calls.target) + (double)comparison_count(&type->calls.current);
     }
     if (all > 0) {
-        encode_note(encoder, wire_put_varint(encoder->out, PROGRESS_CALLED_BASIS_POINTS,
+        encode_note(encoder, wire_put_varint(encoder->out, ROLLOUT_PROGRESS_FIELD_CALLED_BASIS_POINTS,
                                              (uint64_t)(target / all * ROLLOUT_BASIS_POINTS_ALL + 0.5)));
     }
 }
@@ -177,13 +163,13 @@ static void encode_progress(struct encoder *encoder, const rollout_message *roll
     char words[WAIT_TEXT_MAX];
     size_t offset = encode_begin(encoder);
     describe_wait(words, rollout, view);
-    encode_bytes(encoder, PROGRESS_WAITS_FOR, qvt_slice_text(words));
-    encode_time_us(encoder, PROGRESS_STEP_LEFT, view->question.left_us > 0 ? view->question.left_us : 0);
-    encode_uint(encoder, PROGRESS_TARGET_SILOS, view->plan.silos);
-    encode_uint(encoder, PROGRESS_TARGET_SILOS_NEEDED, view->plan.needed);
-    encode_uint(encoder, PROGRESS_STALLED, status->is_stalled);
+    encode_bytes(encoder, ROLLOUT_PROGRESS_FIELD_WAITS_FOR, qvt_slice_text(words));
+    encode_time_us(encoder, ROLLOUT_PROGRESS_FIELD_STEP_LEFT, view->question.left_us > 0 ? view->question.left_us : 0);
+    encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_TARGET_SILOS, view->plan.silos);
+    encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_TARGET_SILOS_NEEDED, view->plan.needed);
+    encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_STALLED, status->is_stalled);
     encode_calls(encoder, rollout, view->evidence);
-    encode_end(encoder, ANSWER_PROGRESS, offset);
+    encode_end(encoder, GET_ROLLOUT_RESPONSE_FIELD_PROGRESS, offset);
 }
 
 static qvt_status add_progress(struct read *read, const rollout_message *rollout)
@@ -210,7 +196,7 @@ static qvt_status get_rollout(struct read *read, const void *message, qvt_error 
     if (rollout_is_open(rollout_state_of(image))) {
         encode_note(&read->encoder, add_progress(read, image_message(image)));
     }
-    rollout_warn_of_silos(&read->encoder, ANSWER_WARNINGS, read->registry, image_message(image));
+    rollout_warn_of_silos(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->registry, image_message(image));
     return QVT_OK;
 }
 
@@ -218,7 +204,7 @@ static qvt_status list_rollouts(struct read *read, const void *message, qvt_erro
 {
     const Quark__Version__V1__ListRolloutsRequest *request = message;
     struct page page;
-    uint64_t fingerprint = page_fingerprint(read, request->open_only ? 5 : 3);
+    uint64_t fingerprint = page_fingerprint(read, request->open_only ? PAGE_OPEN_ROLLOUTS : PAGE_ROLLOUTS);
     QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, fingerprint, error));
     struct image *image = registry_record_after(read->registry, RECORD_ROLLOUT, page.after);
     for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
@@ -352,8 +338,8 @@ static void answer_start(struct encoder *encoder, const struct cluster *cluster,
     (void)command;
     if (rollout != NULL) {
         encode_message(encoder, ANSWER_BODY, image_value(rollout));
-        rollout_warn_of_start(encoder, WRITE_WARNINGS, replica_registry(cluster->replica), finds_demand(cluster),
-                              image_message(rollout));
+        rollout_warn_of_start(encoder, START_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_registry(cluster->replica),
+                              finds_demand(cluster), image_message(rollout));
     }
 }
 
@@ -373,8 +359,8 @@ static void answer_control(struct encoder *encoder, const struct cluster *cluste
 {
     if (rollout != NULL) {
         encode_message(encoder, ANSWER_BODY, image_value(rollout));
-        rollout_warn_of_control(encoder, WRITE_WARNINGS, replica_registry(cluster->replica), image_message(rollout),
-                                (int)command->control_rollout->action, *command->ends_freeze);
+        rollout_warn_of_control(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_registry(cluster->replica),
+                                image_message(rollout), (int)command->control_rollout->action, *command->ends_freeze);
     }
 }
 

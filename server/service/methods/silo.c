@@ -4,13 +4,12 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
+#include "quark/version/v1/silo.fields.h"
 #include "rules/range.h"
 #include "server/mirror/many.h"
 #include "server/service/handlers.h"
 #include "server/service/page.h"
 #include "server/service/write.h"
-
-enum { SILO_SHARES_ADDRESS_WITH = 34 }; /* of SiloInfo */
 
 /* ---- reads ---- */
 
@@ -20,7 +19,7 @@ static void encode_silo(struct read *read, const struct registry_silo *silo)
     struct encoder *encoder = &read->encoder;
     size_t offset = encode_begin(encoder);
     encode_note(encoder, replica_append_volatile(read->cluster->replica, silo, encoder->out));
-    encode_bytes(encoder, SILO_SHARES_ADDRESS_WITH, registry_shares_address(silo));
+    encode_bytes(encoder, SILO_INFO_FIELD_SHARES_ADDRESS_WITH, registry_shares_address(silo));
     encode_end_with(encoder, ANSWER_BODY, offset, silo->image);
 }
 

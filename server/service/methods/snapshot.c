@@ -2,10 +2,13 @@
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "quark/version/v1/change.fields.h"
+#include "quark/version/v1/silo.fields.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/homes.h"
 #include "server/mirror/many.h"
 #include "server/mirror/registry.h"
-#include "server/record/change_fields.h"
 #include "server/record/silo_view.h"
 #include "server/record/table.h"
 #include "server/service/handlers.h"
@@ -115,30 +118,16 @@ static const struct change *silo_reasons_find(const struct silo_reasons *reasons
 
 /* ---- the records ---- */
 
-/* Of ActorTypeState (proto/quark/version/v1/upgrade.proto). */
-enum { TYPE_STATE_ROLLOUT = 3, TYPE_STATE_TARGET_VERSION, TYPE_STATE_BASIS_POINTS, TYPE_STATE_SIZE = 8 };
-
-/* Fields of Snapshot and SnapshotRecord (proto/quark/version/v1/version_tracker.proto). */
-enum {
-    SNAPSHOT_CLUSTER = 1,
-    SNAPSHOT_POSITION = 2,
-    SNAPSHOT_TIME = 3,
-    SNAPSHOT_RECORDS = 4,
-    ITEM_RECORD = 1,
-    ITEM_TIME = 2,
-    ITEM_WHO = 3,
-    ITEM_WHY = 4
-};
-
 static void encode_silo(struct encoder *encoder, const struct registry_silo *silo)
 {
-    encode_uint(encoder, KEY_KIND, RECORD_SILO);
-    encode_bytes(encoder, KEY_KEY, silo->id);
+    encode_uint(encoder, RECORD_FIELD_KIND, RECORD_SILO);
+    encode_bytes(encoder, RECORD_FIELD_KEY, silo->id);
     size_t offset = encode_begin(encoder);
-    encode_bytes(encoder, SILO_SILO_ID, silo->id);
-    encode_uint(encoder, SILO_INCARNATION, silo->incarnation);
-    encode_uint(encoder, SILO_SCHEDULING, (uint64_t)silo->scheduling);
-    encode_uint(encoder, SILO_AFTER_DRAIN, silo->scheduling == PLACEMENT_DRAINING ? (uint64_t)silo->mark : 0);
+    encode_bytes(encoder, SILO_INFO_FIELD_SILO_ID, silo->id);
+    encode_uint(encoder, SILO_INFO_FIELD_INCARNATION, silo->incarnation);
+    encode_uint(encoder, SILO_INFO_FIELD_SCHEDULING, (uint64_t)silo->scheduling);
+    encode_uint(encoder, SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN,
+                silo->scheduling == PLACEMENT_DRAINING ? (uint64_t)silo->mark : 0);
     encode_end(encoder, RECORD_FIELD_SILO, offset);
 }
 
@@ -147,12 +136,12 @@ static void encode_type(struct encoder *encoder, const struct image *image)
 {
     qvt_slice rest = image_value(image);
     struct wire_field field;
-    encode_uint(encoder, KEY_KIND, RECORD_ACTOR_TYPE);
-    encode_bytes(encoder, KEY_KEY, image_key(image));
+    encode_uint(encoder, RECORD_FIELD_KIND, RECORD_ACTOR_TYPE);
+    encode_bytes(encoder, RECORD_FIELD_KEY, image_key(image));
     size_t offset = encode_begin(encoder);
     while (wire_next(&rest, &field)) {
-        if (field.number != TYPE_STATE_ROLLOUT && field.number != TYPE_STATE_TARGET_VERSION &&
-            field.number != TYPE_STATE_BASIS_POINTS && field.number != TYPE_STATE_SIZE) {
+        if (field.number != ACTOR_TYPE_STATE_FIELD_ROLLOUT && field.number != ACTOR_TYPE_STATE_FIELD_TARGET_VERSION &&
+            field.number != ACTOR_TYPE_STATE_FIELD_BASIS_POINTS && field.number != ACTOR_TYPE_STATE_FIELD_SIZE) {
             encode_note(encoder, buf_append_slice(encoder->out, field.raw));
         }
     }
@@ -163,10 +152,10 @@ static void encode_type(struct encoder *encoder, const struct image *image)
 static void end_item(struct encoder *encoder, size_t offset, const struct change *change)
 {
     if (change != NULL) {
-        encode_bytes(encoder, ITEM_WHO, change->who);
-        encode_bytes(encoder, ITEM_WHY, change->why);
+        encode_bytes(encoder, SNAPSHOT_RECORD_FIELD_WHO, change->who);
+        encode_bytes(encoder, SNAPSHOT_RECORD_FIELD_WHY, change->why);
     }
-    encode_end(encoder, SNAPSHOT_RECORDS, offset);
+    encode_end(encoder, SNAPSHOT_FIELD_RECORDS, offset);
 }
 
 static void encode_silo_item(struct encoder *encoder, const struct silo_reasons *reasons,
@@ -176,9 +165,9 @@ static void encode_silo_item(struct encoder *encoder, const struct silo_reasons 
     size_t item = encode_begin(encoder);
     size_t offset = encode_begin(encoder);
     encode_silo(encoder, silo);
-    encode_end(encoder, ITEM_RECORD, offset);
+    encode_end(encoder, SNAPSHOT_RECORD_FIELD_RECORD, offset);
     if (change != NULL) {
-        encode_time_us(encoder, ITEM_TIME, change->time_us);
+        encode_time_us(encoder, SNAPSHOT_RECORD_FIELD_TIME, change->time_us);
     }
     end_item(encoder, item, change);
 }
@@ -192,8 +181,8 @@ static void encode_item(struct encoder *encoder, const struct registry *registry
     } else {
         encode_note(encoder, change_encode_record(image, encoder->out));
     }
-    encode_end(encoder, ITEM_RECORD, offset);
-    encode_time_us(encoder, ITEM_TIME, image_origin(image).time_us);
+    encode_end(encoder, SNAPSHOT_RECORD_FIELD_RECORD, offset);
+    encode_time_us(encoder, SNAPSHOT_RECORD_FIELD_TIME, image_origin(image).time_us);
     end_item(encoder, item, registry_change(registry, image_origin(image).revision));
 }
 
@@ -284,7 +273,7 @@ static qvt_status encode_some(struct read_rest *rest, struct read *read, bool *i
         return QVT_OK;
     }
     encode_note(&read->encoder, buf_append_slice(read->encoder.out, buf_slice(&snapshot->others)));
-    encode_end(&read->encoder, ANSWER_BODY, snapshot->offset);
+    encode_end(&read->encoder, GET_SNAPSHOT_RESPONSE_FIELD_SNAPSHOT, snapshot->offset);
     return check_size(read, error);
 }
 
@@ -300,9 +289,9 @@ static void free_snapshot(struct read_rest *rest)
 static void encode_head(struct read *read)
 {
     struct encoder *encoder = &read->encoder;
-    encode_bytes(encoder, SNAPSHOT_CLUSTER, qvt_slice_text(read->cluster_name));
-    answer_position(encoder, SNAPSHOT_POSITION, registry_head(read->registry));
-    encode_time_us(encoder, SNAPSHOT_TIME, store_wall_us(read->service->options.store));
+    encode_bytes(encoder, SNAPSHOT_FIELD_CLUSTER, qvt_slice_text(read->cluster_name));
+    answer_position(encoder, SNAPSHOT_FIELD_POSITION, registry_head(read->registry));
+    encode_time_us(encoder, SNAPSHOT_FIELD_TIME, store_wall_us(read->service->options.store));
 }
 
 static qvt_status get_snapshot(struct read *read, const void *message, qvt_error *error)

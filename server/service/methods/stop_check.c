@@ -4,26 +4,12 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "rules/rollout.h"
 #include "server/service/answer.h"
 #include "server/service/find/demand.h"
 #include "server/service/handlers.h"
 #include "server/service/read.h"
-
-/* Fields of StopCheckRow and Caller (proto/quark/version/v1/version_tracker.proto). */
-enum {
-    ROW_RESULT = 1,
-    ROW_ACTOR_TYPE = 2,
-    ROW_VERSION = 3,
-    ROW_RANGE = 4,
-    ROW_MODE = 5,
-    ROW_CALLERS = 6,
-    ROW_SILOS_BEFORE = 7,
-    ROW_SILOS_LEFT = 8,
-    ROW_ASSUMED = 9,
-    ROW_WHY = 10
-};
-enum { CALLER_NAME = 1, CALLER_FINDS = 2 };
 
 /* ---- asking the other trackers ---- */
 
@@ -87,8 +73,8 @@ qvt_status stop_judge(struct stop_check *out, const struct cluster *cluster, str
 void stop_encode_caller(struct encoder *encoder, uint32_t field, const struct question_caller *caller)
 {
     size_t offset = encode_begin(encoder);
-    encode_bytes(encoder, CALLER_NAME, caller->name);
-    encode_uint(encoder, CALLER_FINDS, caller->finds);
+    encode_bytes(encoder, CALLER_FIELD_NAME, caller->name);
+    encode_uint(encoder, CALLER_FIELD_FINDS, caller->finds);
     encode_end(encoder, field, offset);
 }
 
@@ -115,21 +101,21 @@ qvt_status stop_describe_cause(const struct stop_row *row, struct buf *out)
 
 static void encode_row(struct encoder *encoder, const struct stop_check *check, const struct stop_row *row)
 {
-    encode_uint(encoder, ROW_RESULT, row->result);
-    encode_bytes(encoder, ROW_ACTOR_TYPE, row->actor_type);
-    encode_bytes(encoder, ROW_VERSION, row->version);
-    encode_bytes(encoder, ROW_RANGE, row->range);
-    encode_uint(encoder, ROW_MODE, row->mode);
+    encode_uint(encoder, STOP_CHECK_ROW_FIELD_RESULT, row->result);
+    encode_bytes(encoder, STOP_CHECK_ROW_FIELD_ACTOR_TYPE, row->actor_type);
+    encode_bytes(encoder, STOP_CHECK_ROW_FIELD_VERSION, row->version);
+    encode_bytes(encoder, STOP_CHECK_ROW_FIELD_RANGE, row->range);
+    encode_uint(encoder, STOP_CHECK_ROW_FIELD_MODE, row->mode);
     for (size_t i = 0; i < row->caller_count; i++) {
-        stop_encode_caller(encoder, ROW_CALLERS, &check->callers[row->first_caller + i]);
+        stop_encode_caller(encoder, STOP_CHECK_ROW_FIELD_CALLERS, &check->callers[row->first_caller + i]);
     }
-    encode_uint(encoder, ROW_SILOS_BEFORE, row->silos_before);
-    encode_uint(encoder, ROW_SILOS_LEFT, row->silos_left);
-    encode_uint(encoder, ROW_ASSUMED, row->assumed);
+    encode_uint(encoder, STOP_CHECK_ROW_FIELD_SILOS_BEFORE, row->silos_before);
+    encode_uint(encoder, STOP_CHECK_ROW_FIELD_SILOS_LEFT, row->silos_left);
+    encode_uint(encoder, STOP_CHECK_ROW_FIELD_ASSUMED, row->assumed);
     if (row->cause != STOP_CAUSE_QUESTION) {
         size_t offset = encode_begin(encoder);
         encode_note(encoder, stop_describe_cause(row, encoder->out));
-        encode_end(encoder, ROW_WHY, offset);
+        encode_end(encoder, STOP_CHECK_ROW_FIELD_WHY, offset);
     }
 }
 
@@ -156,9 +142,6 @@ void stop_encode_warnings(struct encoder *encoder, uint32_t field, const struct 
 }
 
 typedef Quark__Version__V1__CheckStopRequest stop_request;
-
-/* Fields of CheckStopResponse (proto/quark/version/v1/version_tracker.proto). */
-enum { STOP_RESULT = 4, STOP_ROWS = 5, STOP_COUNTED_SINCE = 6, STOP_WARNINGS = 7 };
 
 /* ---- CheckStop: the request ---- */
 
@@ -232,7 +215,8 @@ static struct placement_candidate make_candidate(const Quark__Version__V1__SiloI
         .has_fingerprint = info->_contract_fingerprint_case !=
                            QUARK__VERSION__V1__ASSEMBLY_VERSION_INFO___CONTRACT_FINGERPRINT__NOT_SET,
         .has_schema = info->state_schema != NULL,
-        .status = silo->status == 0 ? PLACEMENT_ACTIVE : (enum placement_status)silo->status,
+        .status =
+            (int)silo->status == PLACEMENT_STATUS_UNSPECIFIED ? PLACEMENT_ACTIVE : (enum placement_status)silo->status,
         .scheduling = (enum placement_scheduling)silo->scheduling,
     };
     if (info->state_schema != NULL) {
@@ -320,16 +304,17 @@ static qvt_status judge(struct read *read, struct stop_plan *plan, bool has_hear
     struct stop_check check;
     struct encoder *encoder = &read->encoder;
     if (read->cluster == NULL) {
-        encode_uint(encoder, STOP_RESULT, STOP_SAFE);
+        encode_uint(encoder, CHECK_STOP_RESPONSE_FIELD_RESULT, STOP_SAFE);
         return QVT_OK;
     }
     QVT_TRY(stop_judge(&check, read->cluster, plan, error));
-    encode_uint(encoder, STOP_RESULT, check.result == STOP_SAFE && !has_heard ? STOP_DEGRADED : check.result);
-    stop_encode_rows(encoder, STOP_ROWS, &check);
-    encode_time_us(encoder, STOP_COUNTED_SINCE, check.counted_since_us);
-    stop_encode_warnings(encoder, STOP_WARNINGS, &check);
+    encode_uint(encoder, CHECK_STOP_RESPONSE_FIELD_RESULT,
+                check.result == STOP_SAFE && !has_heard ? STOP_DEGRADED : check.result);
+    stop_encode_rows(encoder, CHECK_STOP_RESPONSE_FIELD_ROWS, &check);
+    encode_time_us(encoder, CHECK_STOP_RESPONSE_FIELD_COUNTED_SINCE, check.counted_since_us);
+    stop_encode_warnings(encoder, CHECK_STOP_RESPONSE_FIELD_WARNINGS, &check);
     if (!has_heard) {
-        encode_bytes(encoder, STOP_WARNINGS,
+        encode_bytes(encoder, CHECK_STOP_RESPONSE_FIELD_WARNINGS,
                      qvt_slice_text("the store does not answer, so the callers of other trackers may be missing"));
     }
     stop_check_deinit(&check);

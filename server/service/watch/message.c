@@ -3,58 +3,46 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/record/change_fields.h"
+#include "quark/version/v1/change.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/service/answer.h"
-
-/* Field numbers of WatchResponse, WatchReset and WatchProgress (proto/quark/version/v1/version_tracker.proto). */
-enum {
-    RESPONSE_POSITION = 1,
-    RESPONSE_RESET = 2,
-    RESPONSE_RECORD = 3,
-    RESPONSE_REMOVED = 4,
-    RESPONSE_WALK_END = 5,
-    RESPONSE_CHANGE = 6,
-    RESPONSE_PROGRESS = 7,
-    RESET_POSITION = 1,
-    PROGRESS_AGE = 1
-};
 
 void watch_message_reset(struct encoder *encoder, const struct position *position)
 {
     size_t offset = encode_begin(encoder);
-    answer_position(encoder, RESET_POSITION, position);
-    encode_end(encoder, RESPONSE_RESET, offset);
+    answer_position(encoder, WATCH_RESET_FIELD_POSITION, position);
+    encode_end(encoder, WATCH_RESPONSE_FIELD_RESET, offset);
 }
 
 void watch_message_walk_end(struct encoder *encoder, const struct position *position)
 {
-    answer_position(encoder, RESPONSE_POSITION, position);
-    encode_message(encoder, RESPONSE_WALK_END, qvt_slice_make(NULL, 0));
+    answer_position(encoder, WATCH_RESPONSE_FIELD_POSITION, position);
+    encode_message(encoder, WATCH_RESPONSE_FIELD_WALK_END, qvt_slice_make(NULL, 0));
 }
 
 void watch_message_progress(struct encoder *encoder, const struct position *position, uint32_t age_ms)
 {
-    answer_position(encoder, RESPONSE_POSITION, position);
+    answer_position(encoder, WATCH_RESPONSE_FIELD_POSITION, position);
     size_t offset = encode_begin(encoder);
     if (age_ms > 0) {
-        encode_time_us(encoder, PROGRESS_AGE, (int64_t)age_ms * 1000);
+        encode_time_us(encoder, WATCH_PROGRESS_FIELD_AGE, (int64_t)age_ms * 1000);
     }
-    encode_end(encoder, RESPONSE_PROGRESS, offset);
+    encode_end(encoder, WATCH_RESPONSE_FIELD_PROGRESS, offset);
 }
 
 static void put_record(struct encoder *encoder, const struct image *image)
 {
     size_t offset = encode_begin(encoder);
     encode_note(encoder, change_encode_record(image, encoder->out));
-    encode_end(encoder, RESPONSE_RECORD, offset);
+    encode_end(encoder, WATCH_RESPONSE_FIELD_RECORD, offset);
 }
 
 static void put_removed(struct encoder *encoder, uint32_t kind, qvt_slice key)
 {
     size_t offset = encode_begin(encoder);
-    encode_uint(encoder, KEY_KIND, kind);
-    encode_bytes(encoder, KEY_KEY, key);
-    encode_end(encoder, RESPONSE_REMOVED, offset);
+    encode_uint(encoder, RECORD_KEY_FIELD_KIND, kind);
+    encode_bytes(encoder, RECORD_KEY_FIELD_KEY, key);
+    encode_end(encoder, WATCH_RESPONSE_FIELD_REMOVED, offset);
 }
 
 /* A silo that is gone, or that changed during the walk and does not match, may have been sent before. */
@@ -114,10 +102,10 @@ static void put_part(struct encoder *encoder, const struct watch_filter *filter,
         select_records(filter, change, &part);
     }
     if (encoder->status == QVT_OK && (part.put_count + part.delete_count > 0 || watch_names_nothing(filter->names))) {
-        answer_position(encoder, RESPONSE_POSITION, &change->position);
+        answer_position(encoder, WATCH_RESPONSE_FIELD_POSITION, &change->position);
         size_t offset = encode_begin(encoder);
         encode_note(encoder, change_encode(&part, CHANGE_FOR_CALLERS, encoder->out));
-        encode_end(encoder, RESPONSE_CHANGE, offset);
+        encode_end(encoder, WATCH_RESPONSE_FIELD_CHANGE, offset);
     }
     free(part.puts);
     free(part.deletes);
@@ -130,8 +118,8 @@ static void put_whole(struct encoder *encoder, struct change *change)
     qvt_status status = change_encoded(change, &encoded);
     encode_note(encoder, status);
     if (status == QVT_OK) {
-        answer_position(encoder, RESPONSE_POSITION, &change->position);
-        encode_message(encoder, RESPONSE_CHANGE, qvt_blob_slice(encoded));
+        answer_position(encoder, WATCH_RESPONSE_FIELD_POSITION, &change->position);
+        encode_message(encoder, WATCH_RESPONSE_FIELD_CHANGE, qvt_blob_slice(encoded));
     }
 }
 
