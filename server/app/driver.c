@@ -11,8 +11,8 @@ static void on_timer(uv_timer_t *timer)
     run(&driver->turn);
 }
 
-/* The timer only moves to an earlier time, because waking early is cheaper than arming it every turn. What is due already has
- * the next turn of the loop, after the requests that came meanwhile. */
+/* The timer only moves to an earlier time, because waking early is cheaper than arming it in every turn. Work that
+ * is due already runs in the next turn of the loop, after the requests that came meanwhile. */
 static void arm(struct driver *driver)
 {
     int64_t deadline_us = service_deadline_us(driver->service);

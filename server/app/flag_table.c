@@ -1,3 +1,6 @@
+/* The flags of qvtd and their defaults. Each row binds a name to a member of struct settings, with its kind, its
+ * bounds and its help. The command line, the environment, the file of settings and --help all use this table, so a
+ * new flag needs no code of its own. */
 #include "server/app/flag_table.h"
 
 #include <ctype.h>

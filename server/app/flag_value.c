@@ -1,3 +1,7 @@
+/* Reads and prints the value of one flag, by its kind.
+ *
+ * A number with its unit, a choice or a switch is stored in the flag's member of struct settings. A text is checked,
+ * and the member points to it. A bad value is INVALID_ARGUMENT, and the message says which rule it breaks. */
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>

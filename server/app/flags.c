@@ -1,3 +1,9 @@
+/* Reads the settings from the file of --config, the environment and the command line, and writes the help.
+ *
+ * Each source looks its names up in flag_table.c, and flag_value.c reads the values. A later source replaces an
+ * earlier one. The environment and the command line are read twice, because they name the file but must win over it.
+ *
+ * The first mistake ends the reading. The error names the flag, the variable, or the file and line. */
 #include "server/app/flags.h"
 
 #include <ctype.h>
@@ -68,7 +74,7 @@ static qvt_status set_flag(struct config *config, const struct flag *flag, char 
     return QVT_OK;
 }
 
-/* Variables write CACHE_TTL for cache-ttl. */
+/* A key may also be spelt like a variable: CACHE_TTL for cache-ttl. */
 static const struct flag *find_key(const char *key)
 {
     char name[FLAG_NAME_MAX];
@@ -163,7 +169,7 @@ void flags_locate_error(const struct settings *settings, qvt_error *error)
 
 /* ---- the environment ---- */
 
-/* The value in a text of the user, in memory of settings; NULL: out of memory. */
+/* Copies the text into the memory of settings, and trims it. NULL: out of memory. */
 static char *copy_value(struct settings *settings, const char *text)
 {
     size_t size = strlen(text) + 1;
@@ -195,8 +201,8 @@ static bool is_blank(const char *text)
     return trim_blanks(qvt_slice_text(text)).len == 0;
 }
 
-/* An empty variable counts as not set, because Compose passes one for each variable that its user left out. It is refused
- * if people could take the setting for given and be served without it. */
+/* An empty variable counts as not set, because Compose passes one for each variable that its user left out. An empty
+ * QVT_AUTH_FILE is refused, because its user would believe that the tracker is protected. */
 static qvt_status read_environment(struct settings *settings, char *(*environment)(const char *), qvt_error *error)
 {
     for (size_t i = 0; i < flag_count; i++) {

@@ -17,13 +17,13 @@ void listening_address(char out[LISTENING_ADDRESS_MAX], const char *text);
  * listening there. -1: errno says why. */
 int listening_hold(char out[LISTENING_ADDRESS_MAX], const char *text);
 
-/* FAILED_PRECONDITION when an address to listen on is no loopback address and neither --insecure nor what keeps
- * strangers out is set: the error says which address and what to do. A text that is no address passes: listening will
- * refuse it. */
+/* FAILED_PRECONDITION if an address to listen on is beyond loopback, and strangers could use it. TLS with
+ * credentials keeps them out, and --insecure allows them. The error says which address it is and what to do. A text
+ * that is no address passes, because listening will refuse it. */
 QVT_MUST_CHECK qvt_status listening_check(const struct settings *settings, qvt_error *error);
 
-/* Whether web pages could reach the HTTP port through a browser on this machine, and do what they like, once their name
- * points to a loopback address. TLS keeps them out, because the certificate does not have their name. */
+/* Whether a web page could use the HTTP port through a browser on this machine, by letting its name point to a
+ * loopback address. TLS prevents that, because the certificate does not have that name. */
 bool listening_is_open_to_pages(const struct settings *settings);
 
 #endif

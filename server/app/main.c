@@ -15,7 +15,7 @@ enum {
     EXIT_BAD_CONFIGURATION = 78 /* EX_CONFIG of sysexits.h */
 };
 
-/* With the same settings, another start would fail too if one of them is wrong, but not for another reason. */
+/* The exit code tells a supervisor whether a restart can help. It cannot if a setting is wrong. */
 static int fail(const qvt_error *error)
 {
     fprintf(stderr, "%sqvtd: %s\n", systemd_journal_reads(stderr) ? "<3>" : "", error->message);

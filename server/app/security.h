@@ -1,4 +1,5 @@
-/* Makes the server's guard, and reads its credentials from --auth-file, at the start and again later. */
+/* Reads the files that protect the server: --auth-file, and the certificate and key of TLS. They are read at the
+ * start, and again when they change. */
 #ifndef QVT_SERVER_APP_SECURITY_H
 #define QVT_SERVER_APP_SECURITY_H
 

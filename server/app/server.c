@@ -1,6 +1,14 @@
-/* Start: store → service → listeners → records loaded → ready. Lame duck: not ready, but everything is served for
- * lame_duck_ms, or until the next signal. Drain: listeners → watches → open calls → service →
- * store. Each step begins when the one before is done. Open calls have drain_grace_ms to end. */
+/* Starts the parts of qvtd in one event loop, and stops them.
+ *
+ * The start opens the store, then the service, then the listeners. The server is ready when all records are loaded.
+ * SIGHUP, or a change of the files, reads credentials and certificates again.
+ *
+ * After SIGTERM or SIGINT, health checks fail, but everything is served for --lame-duck or until the next signal.
+ * Then the server closes the listeners, ends the watches, gives open calls --drain-grace to end, and closes the
+ * service and the store. Each step begins when the one before is done.
+ *
+ * If a part cannot start, the parts before it are stopped in the same way, and server_run returns the error. If
+ * files cannot be read again, the old credentials and certificates stay in force. */
 #include "server/app/server.h"
 
 #include <signal.h>
@@ -83,8 +91,8 @@ static void release_port(struct server *server)
     }
 }
 
-/* A tracker that shares its store takes no gRPC calls before it can answer them: clients that are refused go to another
- * tracker, but those that are told to wait have lost a call. */
+/* A tracker that shares its store refuses gRPC connections until it is ready. A client that cannot connect tries
+ * another tracker, but a call that is answered with WARMING_UP has failed. */
 static qvt_status hold_or_open_port(struct server *server, qvt_error *error)
 {
     if (store_is_shared(server->store)) {
@@ -197,7 +205,7 @@ static void drain(struct server *server)
     }
     standard_drain(&server->standard);
     health_port_close(&server->health_port, server->settings->drain_grace_ms);
-    /* Clients learn first that the connection takes no new calls. So those whose streams end connect elsewhere. */
+    /* Clients first learn that the connection takes no new calls. So they connect elsewhere when their streams end. */
     if (server->grpc == NULL) {
         server->grpc_closed = true;
     } else {
@@ -409,7 +417,7 @@ static void serve(struct server *server)
     systemd_notify("", "loading records");
 }
 
-/* A setting is wrong, or a file that it names: the status says so. */
+/* Turns each failure but NO_MEMORY into INVALID_ARGUMENT, because a setting is wrong, or a file that it names. */
 static qvt_status blame_settings(qvt_status status, qvt_error *error)
 {
     bool is_fault = status != QVT_OK && status != QVT_NO_MEMORY;
@@ -417,7 +425,8 @@ static qvt_status blame_settings(qvt_status status, qvt_error *error)
     return is_fault ? QVT_INVALID_ARGUMENT : status;
 }
 
-/* Opens the store once nobody else holds it, or a port. server->store is NULL if a signal ended the wait. */
+/* Opens the store when no other process holds it or one of the ports. server->store is NULL if a signal ended the
+ * wait. */
 static qvt_status open_store_when_free(struct server *server, qvt_error *error)
 {
     const struct settings *settings = server->settings;

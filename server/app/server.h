@@ -6,10 +6,9 @@
 #include "qvt/error.h"
 #include "server/app/settings.h"
 
-/* Serves until SIGTERM or SIGINT has been answered and everything is drained; prints the ready line on stdout. Blocks.
- * From the end on SIGTERM, SIGINT and SIGHUP stay blocked in this thread.
- * OK: ended as asked. Else it could not start, *error says why in one line; INVALID_ARGUMENT: a setting is wrong, or a
- * file that it names. */
+/* Serves until SIGTERM or SIGINT has come and all calls have ended. Prints the ready line on stdout. SIGTERM, SIGINT
+ * and SIGHUP stay blocked in this thread afterwards. Any status but OK means that the server could not start, and
+ * *error says why in one line. INVALID_ARGUMENT: a setting is wrong, or a file that it names. */
 QVT_MUST_CHECK qvt_status server_run(const struct settings *settings, const struct log *log, qvt_error *error);
 
 #endif

@@ -37,8 +37,8 @@ struct settings {
     uint32_t start_wait_ms;
     uint32_t reload_interval_ms; /* 0: only SIGHUP reads files again */
 
-    /* What flags set of the options of each part. The function that starts the part sets the rest. The limits of `grpc`
-     * that have a counterpart in `http` or `service` count for these too. */
+    /* The options of each part, as far as flags set them. The function that starts the part sets the rest. Where
+     * `http` or `service` has the same limit as `grpc`, it gets the value of `grpc`. */
     struct guard_options guard;
     qvt_rpc_tls_server_options tls; /* without a certificate_file: cleartext */
     qvt_rpc_server_options grpc;
@@ -46,7 +46,7 @@ struct settings {
     struct service_options service;
 };
 
-/* What counts without flags. */
+/* The defaults. */
 extern const struct settings settings_default;
 
 #endif

@@ -21,10 +21,10 @@ QVT_MUST_CHECK qvt_status standard_start(struct standard *standard, qvt_rpc_serv
  * ("writes"). Cheap if nothing has changed. */
 void standard_tell(struct standard *standard, bool answers, bool writes);
 
-/* The server is about to stop; before standard_start is fine. */
+/* Says that the server is about to stop. May be called before standard_start. */
 void standard_drain(struct standard *standard);
 
-/* After the server. */
+/* Call this after the gRPC server is freed. */
 void standard_free(struct standard *standard);
 
 /* ---- --health-listen: a port with the health service alone, without TLS and tokens ---- */
@@ -35,9 +35,9 @@ struct health_port {
     bool closed;
 };
 
-/* Answers on settings->health_listen; without this setting, does nothing. Has the limits of the gRPC port. The health
- * service must outlive the port. NO_MEMORY, INVALID_ARGUMENT, UNAVAILABLE as qvt_rpc_server_listen. Free it also after an
- * error. */
+/* Answers health checks that can show neither a certificate nor a token, such as those of Docker and Kubernetes.
+ * Does nothing without settings->health_listen. The port has the limits of the gRPC port. The health service must
+ * outlive it. NO_MEMORY, and the errors of qvt_rpc_server_listen. Free the port also after an error. */
 QVT_MUST_CHECK qvt_status health_port_open(struct health_port *port, qvt_rpc_runtime *runtime, qvt_rpc_health *health,
                                            const struct settings *settings, qvt_error *error);
 

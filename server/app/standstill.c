@@ -29,7 +29,8 @@ static void on_look(uv_timer_t *timer)
     (void)net_timer_now_ms();
 }
 
-/* What a timer waited for may be in a socket that was not read yet. The timer keeps its own repetition. */
+/* Delays a timer that is about to fire, because what it waits for may be in a socket that was not read yet. The
+ * timer keeps its repeat interval. */
 static void postpone(uv_handle_t *handle, void *data)
 {
     (void)data;

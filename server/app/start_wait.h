@@ -1,4 +1,5 @@
-/* A tracker that is being replaced holds its database and its ports for a moment: the next one waits for them. */
+/* --start-wait. A tracker that is being replaced holds its database and its ports for a moment, and the next one
+ * waits for them. */
 #ifndef QVT_SERVER_APP_START_WAIT_H
 #define QVT_SERVER_APP_START_WAIT_H
 
@@ -17,8 +18,8 @@ struct start_wait {
     sigset_t mask;
 };
 
-/* From now on, waiting takes time_ms altogether. Until start_wait_end, SIGTERM and SIGINT are blocked in this thread, so that
- * none is lost before somebody handles them: the first process of a container ignores a signal without a handler. */
+/* All waits from now on may take time_ms together. SIGTERM and SIGINT are blocked in this thread until
+ * start_wait_end, so that none is lost: the first process of a container ignores a signal that has no handler. */
 void start_wait_begin(struct start_wait *start_wait, const struct log *log, uint32_t time_ms);
 
 void start_wait_end(const struct start_wait *start_wait);

@@ -1,4 +1,4 @@
-/* What systemd, which may have started this process, is told and wants to hear (sd_notify(3), sd-daemon(3)). */
+/* Tells systemd the state of this process, and writes log lines for its journal (sd_notify(3), sd-daemon(3)). */
 #ifndef QVT_SERVER_APP_SYSTEMD_H
 #define QVT_SERVER_APP_SYSTEMD_H
 
@@ -8,10 +8,9 @@
 #include "base/log.h"
 #include "qvt/status.h"
 
-/* Sends a state ("READY=1", "STOPPING=1", or "" for the one before) to the socket that NOTIFY_SOCKET names, and a status
- * for people: one line, which is cut if it is long. Error messages are one line. Without this variable nobody wants to
- * know, and nothing is sent. A state that cannot be sent is dropped: the manager then acts as if this process were
- * slow. */
+/* Sends a state and a status to the socket that NOTIFY_SOCKET names. Does nothing without this variable. The state
+ * is "READY=1", "STOPPING=1", or "" if it has not changed. The status is one line for people, and is cut if it is
+ * long. A message that cannot be sent is dropped, and systemd then acts as if this process were slow. */
 void systemd_notify(const char *state, const char *status_format, ...) QVT_PRINTF(2, 3);
 
 /* Whether what is written to the file goes straight to the journal (JOURNAL_STREAM). */

@@ -1,3 +1,12 @@
+/* Turns a complete HTTP request into a call of the service, and the service's answer into JSON.
+ *
+ * After the checks for browsers, pages.c serves the paths that are no methods. For a method, the generated routes
+ * match the path. The request message is filled from the body, the query, the path and the conditional headers. The
+ * guard admits it, and the same handler runs as for gRPC. Watch goes to watch.c. A long answer is written in several
+ * turns.
+ *
+ * Each failure is answered with google.rpc.Status as JSON: a foreign Host or Origin, a bad credential, an unknown
+ * path or verb, a body that is not JSON, a malformed field, or the method's own error. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -115,7 +124,7 @@ static qvt_status refuse_body_of_read(const struct request *request, qvt_error *
                                request->method);
 }
 
-/* The rule of a DELETE names no body. If one comes, it is read nevertheless, because it may have an if_match. */
+/* The route of a DELETE has no body. If one comes anyway, it is read, because it may have an if_match. */
 static qvt_status read_body(struct reading *reading, const struct json_route *route)
 {
     struct request *request = reading->request;
@@ -142,8 +151,9 @@ static qvt_status set_parameter(const char *name, const char *value, void *data)
     return json_message_set(&reading->reader, reading->request->binding->request, reading->message, name, value);
 }
 
-/* Whether the blank is the + of a version's build, which somebody has not encoded. A version has no blanks. In a range, a blank
- * parts comparators, and these begin with no letter but v or x. */
+/* Whether the blank stands for the + before a version's build, which the client has not percent-encoded. A version
+ * has no blanks. In a range, blanks separate comparators, and the only letters that can begin a comparator are v and
+ * x. */
 static bool is_plus(const char *name, const char *value, const char *blank)
 {
     if (blank == value || blank[-1] == ' ' || blank[1] == '\0' || blank[1] == ' ') {
@@ -227,7 +237,7 @@ static void call_method(struct request *request, const struct json_match *match,
         return;
     }
     request->served = true;
-    bool is_known; /* of no matter to a watch, which shows what changes */
+    bool is_known; /* a watch does not use it */
     if (match->route->method == QUARK_VERSION_V1_VERSION_TRACKER_WATCH &&
         precondition_check(request, qvt_slice_text(""), &is_known, &error) != QVT_OK) {
         request_fail(request, &error);
@@ -264,7 +274,7 @@ static bool is_json(const struct request *request)
            (len == 33 && strncasecmp(type, "application/x-www-form-urlencoded", len) == 0);
 }
 
-/* NULL: the body is as it is. */
+/* How the body is compressed; NULL: it is not. */
 static const char *find_encoding(const struct request *request)
 {
     const char *encoding = request->body.len == 0 ? NULL : request_header(request, MHD_HTTP_HEADER_CONTENT_ENCODING);

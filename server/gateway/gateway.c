@@ -1,3 +1,11 @@
+/* The HTTP port: its listener, its connections and the libmicrohttpd daemon.
+ *
+ * An accepted socket goes to the daemon, or with TLS to tls_front.c first. The daemon calls intake.c for each
+ * request. To stop, the owner calls gateway_leave, gateway_drain, gateway_refuse and gateway_close, in this order.
+ * The gateway frees itself when its last handle is closed.
+ *
+ * A connection beyond --max-http-connections, or without a file descriptor, is closed at once. That is logged at
+ * most once a second. */
 #include "server/gateway/gateway.h"
 
 #include <errno.h>
@@ -45,8 +53,8 @@ static size_t leave_encoded(void *data, struct MHD_Connection *connection, char 
     return strlen(text);
 }
 
-/* The daemon does not listen itself. It would stop listening at its connection limit or without descriptors, and begin
- * again only at another MHD_run, which nothing asks for. */
+/* The daemon does not listen itself. At its connection limit or without descriptors it would stop listening until
+ * the next MHD_run, and nothing would ask for that run. */
 static struct MHD_Daemon *start_daemon(struct gateway *gateway)
 {
     const struct gateway_options *options = &gateway->options;
@@ -223,7 +231,7 @@ void gateway_drain(struct gateway *gateway)
     if (!gateway->draining) {
         gateway->draining = true;
         if (gateway->daemon != NULL) {
-            /* The kernel would reset them. */
+            /* The kernel would reset the connections that wait to be accepted. */
             net_listener_take_waiting(&gateway->listener);
         }
         net_listener_close(&gateway->listener);

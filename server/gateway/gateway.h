@@ -58,7 +58,7 @@ void gateway_drain(struct gateway *gateway);
 /* Answers new requests with UNAVAILABLE, without the service. Call it before service_close. */
 void gateway_refuse(struct gateway *gateway);
 
-/* Whether no request is open, every answer has been sent, and nobody has just connected to ask. */
+/* Whether no request is open, every answer has been sent, and no client has just connected. */
 bool gateway_is_idle(const struct gateway *gateway);
 
 /* Closes every connection, then frees the gateway and calls on_closed. Every request must have been answered by the

@@ -1,10 +1,12 @@
-/* The headers say who calls and how much will come. Then the body is collected, and request_dispatch decides what
- * serves the request. The connection is suspended while the answer is not there.
+/* Receives HTTP requests from libmicrohttpd.
  *
- * Large bodies wait in line before they are read, because reading one takes some milliseconds.
+ * The headers say who calls and how much will come. Then the body is collected, and request_dispatch decides what
+ * serves the request. The connection is suspended until the answer is there. A large body waits in a queue before it
+ * is parsed, because that takes some milliseconds.
  *
- * A client may leave requests unfinished for as long as it likes. All their bodies together have a limit. Beyond it,
- * the gateway refuses requests that hold more than an equal share, so that small requests still get through. */
+ * A body over --max-message-bytes is refused. A client may leave requests unfinished for as long as it likes, so all
+ * their bodies together have a limit too. Beyond it, the gateway refuses requests that hold more than an equal
+ * share, so that small requests still get through. */
 #include "server/gateway/intake.h"
 
 #include <assert.h>
@@ -100,7 +102,7 @@ void *intake_on_target(void *data, const char *target, struct MHD_Connection *co
     return request;
 }
 
-/* The body is read now, or it is not kept. */
+/* Stops counting the body as unfinished, because it is parsed now or dropped. */
 static void leave_unfinished(struct request *request)
 {
     if (request->body.len > 0) {
@@ -133,8 +135,8 @@ static enum MHD_Result queue_answer(struct request *request)
     return result;
 }
 
-/* A client with a body that is too large is refused before it sends the body if it asks with Expect, or if the body is
- * too large to be read to its end. */
+/* Refuses a body that is too large before it is sent, if the client waits with Expect or the body is too large to
+ * discard. */
 static enum MHD_Result look_at_headers(struct request *request, struct MHD_Connection *connection, const char *method)
 {
     request->connection = connection;

@@ -13,7 +13,7 @@ void *intake_on_target(void *data, const char *target, struct MHD_Connection *co
 enum MHD_Result intake_on_request(void *data, struct MHD_Connection *connection, const char *url, const char *method,
                                   const char *version, const char *upload, size_t *upload_len, void **context);
 
-/* Serves a request that waited in line. */
+/* Serves a request that waited in gateway->large_requests. */
 void intake_on_turn(struct work_item *item);
 
 /* The answer is sent, or the client has left. */

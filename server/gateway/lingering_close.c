@@ -19,7 +19,7 @@ struct lingering {
     uv_timer_t timer;
     int fd;
     unsigned looks;
-    bool has_sent; /* the client has, since the last look */
+    bool has_sent; /* the client has sent bytes since the last look */
     unsigned open_handles;
 };
 
@@ -61,7 +61,7 @@ static void on_bytes(uv_poll_t *poll, int status, int events)
     (void)events;
     ssize_t len = status < 0 ? 0 : recv(lingering->fd, unwanted, sizeof(unwanted), 0);
     if (status == 0 && len == 0 && is_last_answer(lingering->gateway, lingering->fd)) {
-        /* Nothing more comes from the client. on_look ends the farewell when the client has the whole answer. */
+        /* Nothing more comes from the client. on_look closes the socket when the client has the whole answer. */
         uv_poll_stop(poll);
         return;
     }
@@ -80,8 +80,9 @@ static void on_look(uv_timer_t *timer)
     lingering->has_sent = false;
 }
 
-/* Not when the client has closed its side. When the gateway closes, the daemon has shut both sides, which looks the
- * same. Then only answers that are on their way matter: in a container, they are lost when the process ends. */
+/* A socket need not linger if the client has closed its side. When the gateway closes, the daemon shuts both sides,
+ * which looks the same. Then it lingers only while an answer is on its way, because in a container the answer is
+ * lost when the process ends. */
 static bool is_needed(const struct gateway *gateway, int fd)
 {
     char byte = 0;

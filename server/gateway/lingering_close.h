@@ -7,8 +7,8 @@
 
 #include "server/gateway/request.h"
 
-/* To be called before the caller closes the socket, of which a duplicate is kept when it is needed, for some seconds at
- * most. Counts in gateway->farewells and gateway->open_parts meanwhile. */
+/* Call this before you close the socket. If the client may still send, a duplicate of the socket stays open for some
+ * seconds at most. Meanwhile it counts in gateway->lingering_sockets and gateway->open_parts. */
 void lingering_close_begin(struct gateway *gateway, int fd);
 
 #endif

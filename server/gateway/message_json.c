@@ -1,3 +1,10 @@
+/* Turns encoded answers into JSON.
+ *
+ * A short message is decoded whole and then written. A long message is written field by field, a part in each call:
+ * its short fields are decoded together, a long list element by element, and a long submessage in the same way as
+ * the whole. Both ways give the same text.
+ *
+ * Writing fails without memory, and for a value that JSON cannot express. */
 #include "server/gateway/message_json.h"
 
 #include <stdlib.h>
@@ -175,7 +182,7 @@ static unsigned find_index(struct finder *finder, uint32_t number)
     return finder->index;
 }
 
-/* A message that occurs more than once in the place of one is merged by the decoder. */
+/* If a singular message occurs more than once, the decoder must merge the occurrences. So it does not count as long. */
 static bool is_long(const struct level *level, const struct long_field *field)
 {
     bool is_list = level->type->descriptor->fields[field->index].label == PROTOBUF_C_LABEL_REPEATED;

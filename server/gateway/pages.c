@@ -1,3 +1,10 @@
+/* The paths that are no methods of the service: /healthz, /readyz, /readyz/writes, /whoami, /openapi.json, /metrics
+ * and the console.
+ *
+ * The table at the end says for each page whether it needs a credential. intake.c asks it when the headers have
+ * come, and dispatch.c lets it serve the request. A page answers at once, from what the service knows.
+ *
+ * A verb other than GET or HEAD gets 405. /metrics is refused to callers who may not read every cluster. */
 #include "server/gateway/pages.h"
 
 #include <string.h>
@@ -124,7 +131,7 @@ static qvt_status write_readiness(struct buf *out, const struct readiness *readi
     return writer.status == QVT_OK ? buf_append_byte(out, '\n') : writer.status;
 }
 
-/* The body is the same for both pages. The code says whether the tracker does what the page is about. */
+/* The body is the same for both pages. The status code says whether the tracker can serve reads, or writes. */
 static void answer_readiness(struct request *request, bool for_writes)
 {
     const struct gateway *gateway = request->gateway;

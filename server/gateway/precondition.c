@@ -1,3 +1,10 @@
+/* If-Match and If-None-Match.
+ *
+ * The headers are first turned into a condition of rules/etag.h. A write gets the condition as its `if_match`, and
+ * server/propose checks it. A read is checked here, against the etag in its encoded answer.
+ *
+ * A malformed header is INVALID_ARGUMENT. A condition that is not met is ETAG_MISMATCH, which request.c answers with
+ * 412. A read whose record the client has already gets 304. */
 #include "server/gateway/precondition.h"
 
 #include <string.h>
@@ -34,7 +41,7 @@ static qvt_status add_etag(struct joining *joining, const char **at)
     QVT_TRY(is_weak && joining->header == MATCH ? buf_append_text(&joining->condition, "W/") : QVT_OK);
     bool is_any = !is_quoted && len == 1 && **at == '*';
     for (size_t i = 0; i < len; i++) {
-        /* What has a meaning in a condition is in no etag of the tracker. */
+        /* No etag of the tracker has these characters, and a condition would take them for its own syntax. */
         bool has_meaning = !is_any && strchr(", !*", (*at)[i]) != NULL;
         QVT_TRY(buf_append_byte(&joining->condition, (uint8_t)(has_meaning ? '?' : (*at)[i])));
     }
@@ -94,7 +101,7 @@ static qvt_status guard_write(struct request *request, ProtobufCMessage *message
     const ProtobufCFieldDescriptor *field =
         protobuf_c_message_descriptor_get_field_by_name(message->descriptor, "if_match");
     if (field == NULL) {
-        /* Such a method writes nothing that has an etag. If there is nothing at all, it says so itself. */
+        /* This method writes no record with an etag. If its target does not exist, the method reports that itself. */
         return etag_meets(condition, qvt_slice_text("none"))
                    ? QVT_OK
                    : qvt_error_set(error, QVT_ABORTED, "ETAG_MISMATCH",

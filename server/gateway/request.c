@@ -1,3 +1,10 @@
+/* Reads the headers of an HTTP request, and gives its answer.
+ *
+ * Every answer ends in request_answer_with, which adds the common headers and resumes the connection. intake.c then
+ * hands the response to the daemon. The end of a call is reported to the service for its metrics.
+ *
+ * An error is answered as google.rpc.Status in JSON, with the HTTP status of its code. Without memory for a
+ * response, the connection is closed. */
 #include "server/gateway/request.h"
 
 #include <inttypes.h>

@@ -21,7 +21,7 @@
 
 enum { GATEWAY_CODE_MIN = 100, GATEWAY_CODES = 500 };
 
-/* Since start, or of now. */
+/* The …_open ones are current values. The others count since the start. */
 struct gateway_counters {
     uint64_t connections_open;
     uint64_t connections_total;
@@ -39,8 +39,8 @@ struct gateway {
     struct gateway_counters counters;
     struct MHD_Daemon *daemon;
     struct http_loop loop;
-    struct work_queue large_requests; /* of requests with large bodies */
-    struct work_queue long_answers;   /* that are long: each turn writes a part of one */
+    struct work_queue large_requests; /* each turn parses some of their bodies */
+    struct work_queue long_answers;   /* each turn writes a part of one */
     struct net_listener listener;
     struct tls_front front;             /* used only with options.tls */
     struct log_pace refused;            /* connections that were refused for a limit */
@@ -48,11 +48,12 @@ struct gateway {
     uv_timer_t keepalive;
     struct list streams;        /* struct event_stream.in_gateway */
     uint64_t accepted_ms;       /* when the last connection came, uv_now */
-    uint64_t unfinished_bytes;  /* of bodies that have not arrived whole, or wait in line */
+    uint64_t unfinished_bytes;  /* of bodies that are incomplete or wait in the queue */
     size_t unfinished_requests; /* that hold some of these bytes */
-    unsigned lingering_sockets; /* sockets that still take what clients send */
-    unsigned
-        open_parts; /* the listener, handles of http_loop and line, keepalive, relays of TLS, farewells, polls of streams */
+    unsigned lingering_sockets; /* see lingering_close.h */
+    /* What must close before the gateway is freed: the listener, the handles of the loop and the queues, keepalive,
+     * TLS relays, lingering sockets, and the polls of streams. */
+    unsigned open_parts;
     bool leaving;  /* the tracker is about to stop */
     bool draining; /* no new connections */
     bool refusing; /* the service is being closed */
@@ -102,7 +103,7 @@ struct request {
     bool dispatched;   /* its body was complete, and it began to be served */
     bool is_page;      /* no method */
     bool served;       /* it reached its method */
-    bool is_paused;    /* it waits in line before it reads more of its body */
+    bool is_paused;    /* it waits in the queue before it reads more of its body */
     bool suspended;    /* in MHD */
 };
 
@@ -140,7 +141,7 @@ void request_fail(struct request *request, const qvt_error *error);
 void request_refuse(struct request *request, unsigned http_status, qvt_status status, const char *reason,
                     const char *format, ...) QVT_PRINTF(5, 6);
 
-/* The path is there, but only for the methods in this list. */
+/* Answers 405: the path exists, but only for the methods in this list. */
 void request_refuse_method(struct request *request, const char *allowed);
 
 /* Keeps the error as the request's refusal. */

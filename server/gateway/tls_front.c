@@ -1,3 +1,12 @@
+/* TLS in front of the HTTP daemon.
+ *
+ * Each connection has a relay with two sockets. The outer one is the client's, and completes the handshake. With the
+ * first byte of a request, the relay makes a socket pair, keeps one end as its inner socket, and gives the other end
+ * to the daemon. From then on it decrypts towards the daemon and encrypts towards the client. It reads a socket only
+ * while the other one has no bytes pending.
+ *
+ * The relay closes if the handshake fails or takes too long, if no request comes in time, if the client stops
+ * reading, or if a socket fails. If too many connections have sent no request, the oldest one is closed. */
 #include "server/gateway/tls_front.h"
 
 #include <errno.h>

@@ -1,5 +1,11 @@
-/* The watcher puts messages into a queue, and MHD's content reader takes them out. While the queue is empty, the
- * connection is suspended. MHD does not notice then that the client leaves, so a poll waits for UV_DISCONNECT. */
+/* Watch over HTTP, as Server-Sent Events or as lines of JSON.
+ *
+ * The watcher puts messages into a queue, and libmicrohttpd's content reader takes them out. While the queue is
+ * empty, the connection is suspended. The daemon does not notice then that the client leaves, so a poll waits for
+ * UV_DISCONNECT.
+ *
+ * A watch that cannot begin is answered with an ordinary error. If the service ends the watch later, the queued
+ * messages are still sent, and then the connection closes. The socket of a stalled client is shut down at once. */
 #include "server/gateway/watch.h"
 
 #include <stdlib.h>

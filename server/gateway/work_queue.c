@@ -12,7 +12,7 @@ static size_t serve_first(struct work_queue *queue)
 {
     struct work_item *item = LIST_ENTRY(queue->items.next, struct work_item, in_queue);
     list_remove(&item->in_queue);
-    size_t bytes = item->body_bytes; /* serving may free the place */
+    size_t bytes = item->body_bytes; /* serving may free the item */
     queue->used_bytes += bytes;
     queue->serve(item);
     return bytes;

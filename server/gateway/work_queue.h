@@ -1,6 +1,6 @@
-/* Requests with large bodies wait in line. Each turn of the loop serves some of them, so that other requests are served in
- * between. The line stands still while those that were served hold too much memory. After many of them, the process gives
- * free memory back to the system. */
+/* A queue for large work: requests with large bodies, or long answers. Each turn of the loop serves some items, so
+ * that other requests are served in between. The queue stops while the served items hold too much memory. After many
+ * of them, the process gives free memory back to the system. */
 #ifndef QVT_SERVER_GATEWAY_WORK_QUEUE_H
 #define QVT_SERVER_GATEWAY_WORK_QUEUE_H
 
@@ -35,16 +35,16 @@ void work_item_init(struct work_item *item);
 /* data is that of the turn's handles. Loop thread, like all of these. */
 void work_queue_init(struct work_queue *queue, uv_loop_t *loop, void (*serve)(struct work_item *item), void *data);
 
-/* Serves it in a later turn. */
+/* Serves the item in a later turn. */
 void work_queue_add(struct work_queue *queue, struct work_item *item, size_t body_bytes);
 
-/* It was served, and takes so much memory until it leaves. */
+/* The item was served, and holds so much memory until it is removed. */
 void work_queue_hold(struct work_queue *queue, struct work_item *item, size_t bytes);
 
-/* It is answered, or gone, and its memory is free. Nothing happens if it neither waits nor holds memory. */
+/* The item is answered or gone, and its memory is free. Does nothing if it neither waits nor holds memory. */
 void work_queue_remove(struct work_queue *queue, struct work_item *item);
 
-/* Serves all that wait, now. */
+/* Serves all items that wait, now. */
 void work_queue_finish(struct work_queue *queue);
 
 #endif

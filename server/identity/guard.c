@@ -1,3 +1,12 @@
+/* Decides who calls, and what this caller may do.
+ *
+ * guard_identify finds the credential for a token or for the names in a certificate, and gives the caller a number.
+ * The number stays the same when the credentials are read again, as long as the token or name is still among them.
+ * guard_admit then looks up what the method needs (permission.c), and searches the credential for a grant that
+ * allows it.
+ *
+ * Each refusal is counted by its reason, and at most one a second is logged. An address that fails to identify
+ * itself too often gets TOO_MANY_FAILURES (limiter.c). */
 #include "server/identity/guard.h"
 
 #include <stdlib.h>
@@ -268,7 +277,7 @@ static const struct proof *find_any(const struct guard *guard, const char *const
     return proof;
 }
 
-/* The common name comes last, because the type of the other names says what they are. */
+/* The common name is tried last, because only URIs and DNS names say what kind of name they are. */
 static const struct proof *find_names(const struct guard *guard, const qvt_rpc_peer_names *names)
 {
     if (guard->credentials == NULL) {
@@ -341,7 +350,7 @@ static bool may_act_for(const struct grant *grant, const struct action *action)
     return action->silo_id == NULL || grant->role == ROLE_ADMIN || grant_fits(grant, action->silo_id);
 }
 
-/* The highest grant that allows the wish. NULL: none does, and *reason says what is missing. */
+/* The highest grant that allows the action. NULL: none does, and *reason says what is missing. */
 static const struct grant *find_grant(const struct credential *credential, const struct action *action,
                                       enum guard_reason *reason)
 {

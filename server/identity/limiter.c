@@ -12,10 +12,11 @@ enum { WAYS = 8, MINUTE_US = 60 * 1000 * 1000, PREFIX6_BYTES = 8 };
 /* The failures of one address. Each one moves full_us by MINUTE_US / failures_a_minute. key 0: free. */
 struct bucket {
     uint64_t key;
-    int64_t full_us; /* when the address may fail as often as at first again */
+    int64_t full_us; /* when the bucket is full again, as if the address had never failed */
 };
 
-/* Set-associative: an address has WAYS places. The seed keeps an attacker from choosing addresses that share them. */
+/* Set-associative: an address can be in one of WAYS buckets. The seed keeps an attacker from choosing addresses that
+ * share them. */
 struct limiter {
     uint64_t seed;
     int64_t cost_us; /* 0: any number of failures */

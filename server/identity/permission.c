@@ -69,8 +69,8 @@ static bool masks(REQUEST(UpdateSilo) request, const char *path)
     return request->update_mask == NULL || request->update_mask->n_paths == 0;
 }
 
-/* Operators set the scheduling of a silo. The silo itself may only set DRAINING. What is neither named by the mask nor
- * set in a request without a mask is not changed. */
+/* Operators set the scheduling of a silo. The silo itself may only set DRAINING. An update changes the scheduling if
+ * its mask names it, or if it has no mask and sets it. */
 static const char *operators_scheduling(const ProtobufCMessage *request)
 {
     REQUEST(UpdateSilo) update = (REQUEST(UpdateSilo))request;

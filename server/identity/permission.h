@@ -1,4 +1,4 @@
-/* Who may call what: the one table. A method without a rule is refused to everybody. Pure. */
+/* What a caller needs for each method. A method that is not in the table is refused to everybody. Pure. */
 #ifndef QVT_SERVER_IDENTITY_PERMISSION_H
 #define QVT_SERVER_IDENTITY_PERMISSION_H
 
@@ -17,10 +17,11 @@ enum permission_kind {
 
 struct permission {
     enum permission_kind kind;
-    /* The actor types that the request offers: the one at `index`, NULL behind the last. NULL: it offers none. */
+    /* Returns the actor type at `index` among those that the request offers, or NULL behind the last. The member is
+     * NULL if the method offers none. */
     const char *(*actor_type)(const ProtobufCMessage *request, size_t index);
-    /* The path of a field that the request sets and that operators keep for themselves, or NULL. NULL: it has no such
-     * field. */
+    /* Returns the path of a field that the request sets although only operators may, or NULL. The member is NULL if
+     * the method has no such field. */
     const char *(*operators_field)(const ProtobufCMessage *request);
 };
 

@@ -43,7 +43,8 @@ struct position answer_read_position(const Quark__Version__V1__Position *positio
     return position_make(position->store_id, position->revision, position->token);
 }
 
-/* Whether the numbers say the same as the text, or nothing. A double, which JavaScript has for numbers, keeps 53 bits. */
+/* Whether the numbers are missing, or are those of the text after rounding. JavaScript keeps numbers in doubles,
+ * which have 53 bits. */
 static bool is_rounded(const Quark__Version__V1__Position *position, const struct position *named)
 {
     double token = (double)named->token;

@@ -29,8 +29,8 @@ void answer_fail_without_memory(qvt_rpc_unary *unary);
 /* A Position as field `field`. */
 void answer_position(struct encoder *encoder, uint32_t field, const struct position *position);
 
-/* Sets the numbers of a position that a request names by its text. position may be NULL. INVALID_ARGUMENT: the text is no
- * position; field: its path in the request. */
+/* If a request gives a position as text, sets its revision and token from the text. position may be NULL. field: its
+ * path in the request. INVALID_ARGUMENT: the text is no position. */
 QVT_MUST_CHECK qvt_status answer_settle_position(Quark__Version__V1__Position *position, const char *field,
                                                  qvt_error *error);
 

@@ -1,3 +1,10 @@
+/* Writes the changes of a cluster to the log of the process.
+ *
+ * The replica applies a change before its writer gets the outcome. The change waits here until then, so that its
+ * line can name the caller. Changes of other trackers are written in the cluster's next turn. Drains, suspicions,
+ * crashes and overflows get lines of their own at once.
+ *
+ * Nothing here fails. Without memory, a line may lack its caller, be missing, or come twice. */
 #include "server/service/change_log.h"
 
 #include <stdio.h>
@@ -64,13 +71,14 @@ static const char *const SCHEDULINGS[] = {
 
 #define NAME_IN(names, value) ((size_t)(value) < sizeof(names) / sizeof((names)[0]) ? (names)[value] : "")
 
-/* One that a newer version made has no name here. */
+/* An event of a newer tracker has no name here, and is logged as "change". */
 static uint32_t event_of(const struct change *change)
 {
     return change->event < sizeof(EVENTS) / sizeof(EVENTS[0]) && EVENTS[change->event].name != NULL ? change->event : 0;
 }
 
-/* Somebody may register a silo that is cordoned, or operators cordoned its id before. */
+/* Whether a silo registered that is not SCHEDULABLE. It may have asked for that, or operators cordoned its id
+ * before. */
 static bool is_held_back(const struct change *change)
 {
     struct registry_silo room;
@@ -133,8 +141,8 @@ static void add_silo(struct line *line, struct image *image, char types[TYPES_MA
     add_field(line, log_text("scheduling", NAME_IN(SCHEDULINGS, silo->scheduling)));
 }
 
-/* What the change says of the writer is what the credential says, or without credentials what the writer claims. The
- * connection tells the rest. */
+/* `who` is the name of the credential, or without credentials what the writer claims. Certificate and peer are from
+ * the connection. */
 static void add_writer(struct line *line, const struct change *change, const struct service_caller *caller)
 {
     add_field(line, log_slice("who", change->who));
@@ -149,7 +157,7 @@ static void add_writer(struct line *line, const struct change *change, const str
     add_field(line, log_optional(TRACE_HEADER, change->traceparent));
 }
 
-/* Without the audit entries, which say the same as the line. */
+/* Does not count audit entries, because they say the same as the line. */
 static size_t count_records(const struct change *change)
 {
     size_t count = 0;

@@ -4,8 +4,7 @@
 
 #include "server/service/service.h"
 
-/* The replica shows a change before its writer gets the outcome. The change waits here until then, so that its line can
- * name the caller. Starts from all zero; change_log_flush frees what it holds. */
+/* The changes whose lines are not written yet. Start from all zero. change_log_flush frees what it holds. */
 struct change_log {
     struct change **waiting; /* in the order of their revisions */
     size_t count;

@@ -1,3 +1,11 @@
+/* The clusters that the service has open, sorted by name. Each has a replica and an upgrade.
+ *
+ * A cluster is opened because the store lists it, or because a request names it. Its replica then reports each
+ * change here. The change goes to the log and to the upgrade, makes cached answers stale, and wakes the watchers.
+ * There may be thousands of clusters, so a turn of the service visits only those that were touched or have a
+ * deadline. A cluster that nobody created is closed again when nobody waits for it.
+ *
+ * Opening fails without memory, and with TOO_MANY_CLUSTERS beyond --max-clusters. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -124,7 +132,8 @@ static void on_ready(void *data)
     note_store_id(cluster);
     const struct store *store = cluster->service->options.store;
     if (!store_is_shared(store) && registry_head(replica_registry(cluster->replica))->revision > 0) {
-        /* Watchers of the process before may still answer finds. On a shared store, that process has told of them. */
+        /* Watchers of the previous process may still answer finds. On a shared store, that process has reported them
+         * itself. */
         cluster->left_us = store_monotonic_us(store);
     }
     upgrade_note(cluster->upgrade, NULL);
@@ -133,7 +142,7 @@ static void on_ready(void *data)
     write_release_waiting(cluster);
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 static void take_out(struct cluster *cluster)
 {
@@ -251,7 +260,8 @@ static qvt_status refuse_to_create(const struct service *service, const char *na
                          service->options.clusters_max);
 }
 
-/* Clusters that are only watched must not keep others from creating theirs: each kind has the whole limit. */
+/* Clusters that exist and clusters that are only watched are counted apart, each up to the limit. So watchers cannot
+ * keep others from creating a cluster. */
 static qvt_status check_limit(const struct service *service, const char *name, enum cluster_use use, qvt_error *error)
 {
     uint32_t max = service->options.clusters_max;
@@ -384,7 +394,8 @@ void clusters_begin_turn(struct service *service, int64_t now_us)
     }
 }
 
-/* What touched the cluster during its turn is in its deadline. Only if it was woken, it has another turn. */
+/* The new deadline covers whatever touched the cluster during its turn. So it stays in service->touched only if it
+ * was woken. */
 static void end_turn(struct service *service, struct cluster *cluster)
 {
     int64_t due_us = deadline_us(cluster);

@@ -1,12 +1,12 @@
-/* Writes protobuf fields straight into a buffer and remembers the first failure, so that an answer is made without a
- * message tree and without a check a field. */
+/* Writes protobuf fields straight into a buffer, without a tree of messages. The encoder remembers its first
+ * failure, so callers need not check each field. */
 #ifndef QVT_SERVER_SERVICE_ENCODE_H
 #define QVT_SERVER_SERVICE_ENCODE_H
 
 #include "base/buf.h"
 #include "server/record/image.h"
 
-/* The value of an image that is sent as it lies in memory, borrowed. */
+/* The value of an image that is sent without a copy. The image is borrowed. */
 struct encode_share {
     size_t offset; /* in the encoded bytes, where it belongs */
     const struct image *image;

@@ -1,4 +1,5 @@
-/* Which handler serves which method. */
+/* Connects the methods of the contract to their handlers in methods/, find/ and watch/. The guard admits each
+ * request before its handler runs. */
 #include "server/service/handlers.h"
 
 #include "base/check.h"

@@ -1,4 +1,4 @@
-/* Private to server/service: what serves the methods. */
+/* Private to server/service: the handler of each method. */
 #ifndef QVT_SERVER_SERVICE_HANDLERS_H
 #define QVT_SERVER_SERVICE_HANDLERS_H
 

@@ -1,3 +1,8 @@
+/* Collects the numbers that server/gateway/metrics shows.
+ *
+ * Each call is counted when it ends, in tables of fixed size, and is logged at DEBUG. The numbers of clusters,
+ * rollouts and current versions are read from the mirrors when somebody asks for them. Only rollout_metrics_read
+ * allocates, so only it can fail. */
 #include "server/service/metrics.h"
 
 #include <inttypes.h>

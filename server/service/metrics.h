@@ -1,5 +1,4 @@
-/* Calls that have ended: their numbers by method, protocol and code, and how long they took. Fixed tables, nothing
- * allocated. */
+/* The numbers of calls, rollouts and current versions, for /metrics. */
 #ifndef QVT_SERVER_SERVICE_METRICS_H
 #define QVT_SERVER_SERVICE_METRICS_H
 
@@ -19,7 +18,7 @@ enum {
     CALL_CODES = 17 /* gRPC's */
 };
 
-/* Start from all zero. */
+/* The calls that have ended, by protocol, method and code, and how long they took. Start from all zero. */
 struct call_metrics {
     uint64_t ended[CALL_PROTOCOLS][CALL_ROWS][CALL_CODES];
     struct histogram took_us[CALL_PROTOCOLS][CALL_METHODS]; /* histogram_times_us; of the calls that were timed */
@@ -78,7 +77,8 @@ struct rollout_metrics {
     size_t current_count;
 };
 
-/* Reads all clusters. End `out` with rollout_metrics_deinit, also after a failure. NO_MEMORY. */
+/* Reads all clusters. Texts are borrowed until the service's next turn. End `out` with rollout_metrics_deinit, also
+ * after a failure. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_metrics_read(struct rollout_metrics *out, const struct service *service);
 void rollout_metrics_deinit(struct rollout_metrics *metrics);
 

@@ -1,4 +1,5 @@
-/* Lists are in the order of keys. A page token is the last key given, so pages stay right while records come and go. */
+/* The pages of lists. A list is in the order of its keys, and a page token holds the last key of its page. So pages
+ * stay right while records come and go. */
 #ifndef QVT_SERVER_SERVICE_PAGE_H
 #define QVT_SERVER_SERVICE_PAGE_H
 
@@ -33,8 +34,8 @@ uint64_t page_fingerprint(const struct read *read, uint64_t list);
 QVT_MUST_CHECK qvt_status page_begin(struct page *page, struct read *read, uint32_t page_size, const char *token,
                                      uint64_t fingerprint, qvt_error *error);
 
-/* Whether the entry just encoded, which began at `offset`, still belongs to the page. The first one always does. If not,
- * the entry is taken back, and next_page_token says that it comes next. */
+/* Whether the entry that was just encoded from `offset` on still fits into the page. The first one always does. If
+ * it does not, it is removed again and next_page_token is written. */
 bool page_takes(struct page *page, size_t offset, qvt_slice key);
 
 #endif

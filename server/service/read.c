@@ -1,3 +1,12 @@
+/* Serves the methods that read.
+ *
+ * A read finds its cluster, checks min_position, and lets its method encode the answer from the mirror. On a shared
+ * store, a read that is linearizable or has a min_position first waits until the mirror is current. If the method
+ * needs more than one turn, the read becomes a slow read: it pins the silos, takes a buffer of its own, and encodes
+ * one part in each of its turns. If too many slow reads are under way, it waits and begins anew.
+ *
+ * The call fails if the cluster is not loaded, if the mirror does not have min_position, if the method refuses, or
+ * if there is no memory. A slow read also ends when its client has left or the tracker stops. */
 #include "server/service/read.h"
 
 #include <stdlib.h>
@@ -59,7 +68,7 @@ static qvt_status begin_answer(struct read *read, bool from_mirror, qvt_error *e
     return QVT_OK;
 }
 
-/* Sends the answer as copied bytes and shared values by turns. */
+/* Sends the answer in parts: encoded bytes alternate with the shared values of records. */
 static qvt_status send_parts(const struct encoder *encoder, qvt_rpc_server_call *call)
 {
     const struct encode_share *shares = (const void *)encoder->shares->list.data;
@@ -108,7 +117,7 @@ static void end_answer(struct read *read, qvt_rpc_unary *unary, qvt_status statu
 
 /* ---- answers that take several turns ---- */
 
-/* Each holds its answer as far as it is encoded. Others wait. */
+/* The limit of slow reads, because each holds the part of its answer that it has encoded. */
 enum { UNDER_WAY_MAX = 16 };
 
 struct slow_read {
@@ -141,7 +150,7 @@ static void free_slow(struct slow_read *slow)
     free(slow);
 }
 
-/* What the read has encoded lies in buffers that the next answer needs. */
+/* Moves what the read has encoded out of the service's buffers, because the next answer needs them. */
 static qvt_status take_over(struct slow_read *slow)
 {
     struct encoder *encoder = &slow->read.encoder;

@@ -28,10 +28,10 @@ struct read_plan {
                         .answer = (by),                                                                                \
                         .request = (asked)})
 
-/* An answer that is encoded in several turns of the loop, so that other requests are served in between. The method that makes
- * it puts its own state behind these members. */
+/* The rest of an answer that is encoded in several turns of the loop, so that other requests are served in between.
+ * A method embeds this as the first member of its own state. */
 struct read_rest {
-    /* Encodes what service->silos_a_turn silos need. *is_done: the answer is complete. */
+    /* Encodes the part for the next service->silos_a_turn silos. *is_done: the answer is complete. */
     qvt_status (*encode)(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error);
     void (*free)(struct read_rest *rest);
 };
@@ -53,8 +53,9 @@ struct read {
  * HISTORY_LOST: min_position is not in this history, and no other replica can have it. */
 void read_serve(struct service *service, qvt_rpc_unary *unary, const struct read_plan *plan);
 
-/* Encodes the first part now, and leaves the others to later turns, if there are any. Takes the rest. Meanwhile, the method
- * may use the silos that it has seen, as registry_pin_new says, but nothing else that it has from the registry. */
+/* Encodes the first part now, and any further parts in later turns. Takes ownership of `rest`. In later turns, the
+ * method may use the silos that it has seen, as registry_pin_new says. All other pointers into the registry are
+ * invalid then. */
 QVT_MUST_CHECK qvt_status read_in_turns(struct read *read, struct read_rest *rest, qvt_error *error);
 
 /* Whether so many reads take several turns that the next such read has to wait, and then begins anew. */

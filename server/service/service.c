@@ -1,3 +1,12 @@
+/* The life of the service, and its turns.
+ *
+ * At the start, the service asks the store for its clusters and opens each of them. It is ready when all are loaded.
+ * A shared store is asked again every second, because other trackers create clusters too. A turn runs the replicas
+ * and upgrades of the clusters that have work, then the watches, then one slow read.
+ *
+ * If a shared store does not answer, the service logs that and asks again. If a store of its own cannot list its
+ * clusters, or a cluster cannot be loaded at the start, the observer gets the error. Closing refuses all calls that
+ * wait, and frees the service after its last replica has closed. */
 #include "server/service/service.h"
 
 #include <stdlib.h>
@@ -16,7 +25,7 @@
 #define LIST_AGAIN_US INT64_C(200000)
 #define REFUSAL_KEPT_US INT64_C(10000000)
 
-/* They take about a millisecond. */
+/* A read handles so many silos in one turn. That takes about a millisecond. */
 enum { SILOS_A_TURN = 2000 };
 
 void service_wake(struct service *service)
@@ -89,7 +98,7 @@ void service_note_store(struct service *service)
     }
 }
 
-/* A pause that silos begin is a change, which has its own line. */
+/* Logs that all leases began anew. A pause of expiry because of silent silos is a change, and is logged as one. */
 static void note_new_leases(struct cluster *cluster)
 {
     int64_t renewed_us = replica_renewed_us(cluster->replica);
@@ -146,7 +155,7 @@ static void take_list(struct service *service, const char *const *names, size_t 
     }
 }
 
-/* A shared store may be out of reach for a while, so it is asked again. If our own store fails, something is wrong. */
+/* A shared store may be out of reach for a while, so it is asked again. A failure of any other store is a fault. */
 static void on_list(void *data, qvt_status status, const char *const *names, size_t count, const qvt_error *error)
 {
     struct service *service = data;
@@ -202,8 +211,8 @@ qvt_status service_ready(const struct service *service, qvt_error *error)
     return QVT_UNAVAILABLE;
 }
 
-/* Until when a store of our own counts as refusing writes; 0: it does not. After this time another write has to find out,
- * because load balancers may send none before. */
+/* Until when a store that is not shared counts as refusing writes; 0: it does not. The refusal must end by itself:
+ * while it lasts, load balancers may send no write that could show that the store works again. */
 static int64_t refuses_until_us(const struct service *service)
 {
     const struct store *store = service->options.store;
@@ -213,8 +222,8 @@ static int64_t refuses_until_us(const struct service *service)
     return refuses && until_us > store_monotonic_us(store) ? until_us : 0;
 }
 
-/* Whether the store answers for at least one cluster. A Redis that takes no writes does not answer the look at the head
- * either, because that look writes the time. */
+/* Whether the store answers for at least one cluster. A Redis that takes no writes also fails the check of the head,
+ * because that check writes the time. */
 static bool is_store_there(const struct service *service)
 {
     bool is_any_loaded = false;
@@ -259,8 +268,8 @@ static void check_loading(struct service *service)
     }
 }
 
-/* Fails the writes that wait for a new cluster if its replica could not load it. They go on waiting for a while if the
- * next try may help, because a node of the store is down or has told where the right one is. */
+/* Fails the writes that wait for a new cluster if its replica could not load it. If the next try may succeed, they
+ * wait a while longer. That is so when a node of the store is down, or has redirected to another node. */
 static void check_waiting(struct cluster *cluster, int64_t now_us)
 {
     qvt_error error;
@@ -335,7 +344,7 @@ int64_t service_deadline_us(const struct service *service)
     return earlier(deadline_us, clusters_deadline_us(service));
 }
 
-/* ---- life ---- */
+/* ---- start and end ---- */
 
 qvt_status service_refuse_stopping(qvt_error *error)
 {

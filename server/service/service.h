@@ -1,6 +1,7 @@
-/* The version tracker as its callers see it: clusters by name, every method of the contract, whatever carries it.
+/* The version tracker as its callers see it: clusters by name, and every method of the contract, over gRPC or HTTP.
  *
- * Sans-I/O: time comes from the store, the driver calls service_turn when asked. Everything on one thread. */
+ * The service does no I/O. It reads the time from the store, and its driver calls service_turn when the service asks
+ * for that. Everything runs on one thread. */
 #ifndef QVT_SERVER_SERVICE_SERVICE_H
 #define QVT_SERVER_SERVICE_SERVICE_H
 
@@ -23,9 +24,9 @@
 struct service;
 struct guard;
 
-/* Called by the service; none may free it. */
+/* The service calls these. They must not free it. */
 struct service_observer {
-    /* Call service_turn once this loop turn's input has been read. Asked at most once until the turn. */
+    /* Asks for a service_turn after the loop has read its current input. Called at most once between two turns. */
     void (*on_wake)(void *data);
     /* Every stored cluster is loaded, or error says why one is not. Once. */
     void (*on_ready)(void *data, const qvt_error *error);
@@ -43,7 +44,7 @@ struct service_options {
     struct store *store;           /* outlives the service */
     const struct entropy *entropy; /* outlives the service */
     const struct log *log;         /* outlives the service; may be NULL */
-    struct guard *guard;           /* who may do what; outlives the service; NULL: everybody everything */
+    struct guard *guard;           /* who may do what; outlives the service; NULL: all is allowed */
     struct registry_limits limits;
     uint32_t clusters_max;
     uint32_t page_size_max;
@@ -74,20 +75,20 @@ qvt_status service_refuse_stopping(qvt_error *error);
 /* OK, or UNAVAILABLE reason WARMING_UP until everything is loaded, or why loading failed. error may be NULL. */
 QVT_MUST_CHECK qvt_status service_ready(const struct service *service, qvt_error *error);
 
-/* Whether writes have a chance: the service is ready, and the store takes them for at least one cluster. */
+/* Whether writes can succeed: the service is ready, and the store takes them for at least one cluster. */
 bool service_is_writable(const struct service *service);
 
-/* Does what waits: appends, expiry, watchers. */
+/* Does the work that is due: appends, expiry, messages to watchers. */
 void service_turn(struct service *service);
 
 /* When service_turn must be called next even if nobody asks, store_monotonic_us; INT64_MAX: never. */
 int64_t service_deadline_us(const struct service *service);
 
-/* The handlers of the unary methods, for any carrier. Their data is the service. Static. */
+/* The handlers of the unary methods, for gRPC and HTTP. Their data is the service. Static. */
 const quark_version_v1_version_tracker_handlers *service_handlers(void);
 
-/* Serves every method on the gRPC server, also the streams. Finds that come again are answered by their bytes.
- * NO_MEMORY, ALREADY_EXISTS. */
+/* Serves every method on the gRPC server, also the streams. A find whose bytes came before is answered from the
+ * cache. NO_MEMORY, ALREADY_EXISTS. */
 QVT_MUST_CHECK qvt_status service_serve(struct service *service, qvt_rpc_server *server);
 
 /* The on_headers of a gRPC server: lets the guard find out who calls. data is the service, which must have a guard. */
@@ -96,7 +97,7 @@ qvt_status service_on_headers(void *data, qvt_rpc_server_call *call, const qvt_r
 /* Ends the watches of callers who may no longer watch. Call this when the guard has got other credentials. */
 void service_recheck(struct service *service);
 
-/* ---- numbers since start, and of now ---- */
+/* ---- metrics ---- */
 
 struct service_metrics {
     struct call_metrics calls;
@@ -115,7 +116,7 @@ struct service_metrics {
 const struct service_metrics *service_metrics(const struct service *service);
 const struct store_metrics *service_store_metrics(const struct service *service);
 
-/* A call that has ended, over any carrier. */
+/* A call that has ended, over gRPC or HTTP. */
 struct service_call {
     enum call_protocol protocol;
     uint64_t id;                  /* among those of the protocol */
@@ -148,7 +149,7 @@ struct service_cluster {
     struct replica_rest rest;
     struct registry_home_counts slots;
     uint32_t rollouts[ROLLOUT_ROLLED_BACK + 1]; /* by enum rollout_state */
-    uint32_t drains[DRAIN_CANCELLED + 1];       /* by enum drain_phase; ends count only while the silo still drains */
+    uint32_t drains[DRAIN_CANCELLED + 1]; /* by enum drain_phase; an ended one counts while its silo is DRAINING */
     bool ready;
     qvt_error fault; /* unless ready: why not */
 };

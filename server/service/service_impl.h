@@ -14,7 +14,7 @@
 #include "base/deadlines.h"
 #include "server/upgrade/upgrade.h"
 
-/* Something that fails. The log tells of it once, after a while. */
+/* A failure that lasts. It is logged once, after a while. */
 struct outage {
     int64_t since_us; /* 0: it works */
     bool told;
@@ -27,11 +27,11 @@ struct cluster {
     struct upgrade *upgrade;
     char name[CLUSTER_NAME_MAX + 1];
     char store_id[STORE_ID_LEN + 1]; /* of the mirror that was loaded last */
-    uint64_t generation; /* counts up when a read may be answered differently, so also when answers get an age */
-    bool listed;         /* opened because the store has it */
+    uint64_t generation;             /* grows whenever a read may get another answer, or one with an age */
+    bool listed;                     /* opened because the store has it */
     bool known_empty;    /* the store did not have it at the last listing: until it is loaded, it reads as empty */
     bool woken;          /* it needs a turn */
-    struct list touched; /* in service->touched: what is due may have changed */
+    struct list touched; /* in service->touched, if its next deadline may have changed */
     struct list in_turn; /* in service->turning */
     struct deadline due; /* in service->due, as it was after its last turn */
     bool degraded;       /* the log says that the store is out of reach */
@@ -49,9 +49,9 @@ struct cluster {
     uint64_t silos_expired; /* since this tracker started */
 
     struct list watchers; /* struct watcher.in_cluster */
-    int64_t left_us;      /* when one that answers finds last left, store_monotonic_us; INT64_MIN: never */
-    bool has_news;        /* changes that were not offered to the watchers */
-    uint64_t round;       /* counts how often news were offered to all */
+    int64_t left_us;      /* when a watcher that answers finds last left, monotonic; INT64_MIN: never */
+    bool has_news;        /* there are changes that the watchers were not offered yet */
+    uint64_t round;       /* how often changes were offered to all watchers */
 };
 
 /* The text form of a position. All zero: that of a cluster that nobody created, which has none. */
@@ -68,8 +68,8 @@ struct service {
     char tracker[17];       /* the name of this process among the trackers on the store: 16 random hex digits */
     struct cluster **clusters;
     size_t cluster_count;
-    struct list touched;  /* struct cluster.touched: they have a turn with the next one of the service */
-    struct list turning;  /* struct cluster.in_turn: they have a turn now */
+    struct list touched;  /* struct cluster.touched: they take part in the service's next turn */
+    struct list turning;  /* struct cluster.in_turn: they take part in the current turn */
     struct deadlines due; /* of all clusters */
     uint64_t visits;      /* how many turns clusters had */
     struct service_metrics metrics;
@@ -84,11 +84,11 @@ struct service {
     int64_t heard_us; /* when the store last told its clusters */
     struct outage list_outage;
     bool store_fails;   /* the log says that the store refuses writes */
-    bool foreign_noted; /* the log says that the store has names that are no cluster's */
+    bool foreign_noted; /* the log says that the store has invalid names of clusters */
 
     uint64_t finds_placed; /* finds that were answered, but not from the cache */
-    uint64_t finds_seen;   /* all that were answered until the last look */
-    int64_t found_us;      /* when a look found more of them than the one before; INT64_MIN: never */
+    uint64_t finds_seen;   /* all finds until the last call of service_found_us */
+    int64_t found_us;      /* when that number last grew; INT64_MIN: never */
 
     struct answer_cache cache;
     int64_t finds_counted_us;           /* when the finds that the cache answered were last counted */
@@ -99,7 +99,7 @@ struct service {
     struct buf candidates;              /* of the find that is being answered */
     uint32_t silos_a_turn;              /* a read looks at so many silos before others are served */
     struct list slow_reads;             /* struct slow_read: reads that need more turns */
-    struct list late_reads;             /* those that begin when one of the others has ended */
+    struct list late_reads;             /* struct slow_read: they wait until one of slow_reads has ended */
     size_t slow_read_count;             /* in slow_reads */
 
     struct list ticking; /* struct watcher.in_service */
@@ -115,6 +115,8 @@ struct service {
     void *on_closed_data;
 };
 
+/* ---- cluster.c ---- */
+
 /* The cluster with this name, or NULL: nobody created it. Touches it, because whoever looks for a cluster may change it. */
 struct cluster *cluster_find(const struct service *service, const char *name);
 
@@ -129,12 +131,16 @@ enum cluster_use {
     CLUSTER_WRITE
 };
 
-/* The cluster, made when missing: it exists for others once a change is committed. CLUSTER_LOAD has no limit, because
- * the cluster exists. RESOURCE_EXHAUSTED: for CLUSTER_WATCH, too many are open that nobody created; for CLUSTER_WRITE,
- * too many exist. A store that others share may have the cluster without our knowledge, so there it is opened all the
- * same, and cluster_check_write decides. */
+/* Finds or opens the cluster. Other trackers see a new one when its first change is committed.
+ *
+ * RESOURCE_EXHAUSTED for CLUSTER_WATCH: too many clusters are open that nobody created. For CLUSTER_WRITE: too many
+ * exist. CLUSTER_LOAD has no limit. A shared store may have a cluster that this tracker does not know yet, so there
+ * it is opened anyway, and cluster_check_write decides. */
 QVT_MUST_CHECK qvt_status cluster_open(struct service *service, const char *name, enum cluster_use use,
                                        struct cluster **out, qvt_error *error);
+
+/* Removes the cluster from the service and closes its replica. When that is done, service_closed_one is called. */
+void cluster_close(struct cluster *cluster);
 
 /* Whether a write may go to the cluster, which is loaded or loading. RESOURCE_EXHAUSTED: the write would create one
  * more cluster than the limit allows. */
@@ -143,24 +149,28 @@ QVT_MUST_CHECK qvt_status cluster_check_write(const struct cluster *cluster, qvt
 /* Whether a write that may create the cluster is on its way. */
 bool cluster_is_being_created(const struct cluster *cluster);
 
-/* What is due in the cluster may have changed: it has a turn with the next one of the service. */
+/* Lets the cluster take part in the service's next turn, because its deadline may have changed. */
 void cluster_touch(struct cluster *cluster);
 
-/* The cluster needs a turn, and the service too. */
+/* Asks for a turn of the service, in which the cluster's replica runs. */
 void cluster_wake(struct cluster *cluster);
 
 /* Lists in service->turning the clusters that were touched or are due. */
 void clusters_begin_turn(struct service *service, int64_t now_us);
 
-/* Notes what is due next in those clusters. Closes the ones that nobody created and nobody waits for. Do not call this from
- * a callback of a replica. */
+/* Notes the next deadline of each of these clusters. Closes those that nobody created and nobody waits for. Do not
+ * call this from a callback of a replica. */
 void clusters_end_turn(struct service *service, int64_t now_us);
 
 /* When a cluster needs its next turn; INT64_MAX: never. */
 int64_t clusters_deadline_us(const struct service *service);
 
-/* The cluster's mirror is at the change. Warns of silos that are in each other's way, and counts them. */
+/* ---- silo_conflicts.c ---- */
+
+/* Warns of silos that share an id or an address, and counts them. The change has just been applied to the mirror. */
 void conflicts_note(struct cluster *cluster, const struct change *change);
+
+/* ---- change_log.c ---- */
 
 /* Logs that drains begin and end with the change. */
 void drain_log_note(const struct cluster *cluster, const struct change *change);
@@ -171,26 +181,30 @@ void rollout_log_note(struct cluster *cluster, const struct change *change);
 /* Frees what rollout_log_note keeps. */
 void rollout_log_forget(struct cluster *cluster);
 
+/* ---- methods/drain.c ---- */
+
 /* The functions of a drains_gate, whose data is the cluster. */
 void drain_check_stop(void *data, struct open_drain *open);
 void drain_ask_others(void *data, exchange_on_heard on_heard, void *on_heard_data);
 
-/* Removes the cluster from the service and closes its replica. When that is done, service_closed_one is called. */
-void cluster_close(struct cluster *cluster);
+/* ---- methods/cluster.c ---- */
+
+/* Whether a call of ListClusters waits until the store is asked for its clusters again. */
+bool cluster_lists_want_listing(const struct service *service);
+
+/* Answers those calls if the store has listed its clusters, and they are loaded. With an error, all calls fail. */
+void cluster_lists_settle(struct service *service, const qvt_error *error);
+
+/* ---- service.c ---- */
 
 /* Counts down service->closing. The last call after service_close frees the service. */
 void service_closed_one(struct service *service);
 
-/* handle_clusters.c: whether a call waits until the store is asked for its clusters again. */
-bool cluster_lists_want_listing(const struct service *service);
-
-/* Answers the calls for which the store has said enough. error: fails all of them. */
-void cluster_lists_settle(struct service *service, const qvt_error *error);
-
 /* Logs that the store begins to refuse writes, such as when the disk is full, and that it takes them again. */
 void service_note_store(struct service *service);
 
-/* When a find was last answered, store_monotonic_us; maybe a bit later than it was. INT64_MIN: never. Looked at in every turn. */
+/* When a find was last answered, store_monotonic_us; INT64_MIN: never. Finds do not read the clock, so this is the
+ * time of the first turn or call after the find. */
 int64_t service_found_us(struct service *service);
 
 /* How old the list of clusters is; 0 while the store answers. */

@@ -1,4 +1,5 @@
-/* Silos that are in each other's way. docs/reference/silos.md says what operators do then. */
+/* Notices silos that share an id or an address, or that offer one version with different contents.
+ * docs/reference/silos.md says what operators do then. */
 #include <stdlib.h>
 
 #include "rules/address.h"
@@ -33,8 +34,8 @@ static void on_offered(void *data, const struct replica_outcome *outcome)
     free(data);
 }
 
-/* Trackers of earlier versions know nothing of displaced silos. When such a silo sends them heartbeats, they clear its mark
- * `suspect`. That shows that it lives. */
+/* Trackers of earlier versions do not know displaced silos. When such a silo sends them a heartbeat, they only clear
+ * `suspect`. So the silo is alive, and callers may be offered it again. */
 static void offer_again(struct cluster *cluster, const struct registry_silo *silo)
 {
     struct offer *offer = malloc(sizeof *offer + silo->id.len);
@@ -63,7 +64,7 @@ static void note_silo(struct cluster *cluster, const struct registry_silo *silo)
     }
 }
 
-/* Whoever asks for this version gets one contract or the other. */
+/* A caller that asks for this version may get either of two contracts. */
 static void note_contents(const struct cluster *cluster, const struct registry_silo *silo)
 {
     struct registry_other_contents other;

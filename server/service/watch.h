@@ -1,5 +1,5 @@
 /* A watcher is a cursor in a cluster's history. If the history does not reach back far enough, it walks through the
- * records first. gRPC and HTTP use the same watchers. Nobody waits for a slow one. */
+ * records first. gRPC and HTTP use the same watchers. A slow watcher delays nobody else. */
 #ifndef QVT_SERVER_SERVICE_WATCH_H
 #define QVT_SERVER_SERVICE_WATCH_H
 
@@ -48,8 +48,9 @@ struct watch_query {
     uint64_t caller;                     /* who watches, for the guard */
 };
 
-/* Begins a watch; messages may be sent before it returns, on_end not. INVALID_ARGUMENT, UNAVAILABLE (not loaded,
- * shutting down, or cut from the store and behind the caller), RESOURCE_EXHAUSTED, NO_MEMORY. */
+/* Begins a watch. It may send messages before it returns, but does not call on_end. INVALID_ARGUMENT,
+ * RESOURCE_EXHAUSTED, NO_MEMORY. UNAVAILABLE: the cluster is not loaded, the tracker stops, or it is cut off from
+ * the store and knows less than the caller. */
 QVT_MUST_CHECK qvt_status watcher_new(struct watcher **out, struct service *service, const struct watch_query *query,
                                       const struct watch_sink *sink, qvt_error *error);
 
@@ -59,8 +60,9 @@ void watcher_free(struct watcher *watcher);
 /* The cluster that it watches. */
 struct cluster *watcher_cluster(const struct watcher *watcher);
 
-/* The client answered finds for these actor types from what the watch delivers. If the tracker knows states of them that the
- * client does not, the watch is ended with UNIMPLEMENTED and freed: then the client asks for each find. */
+/* The client has answered finds for these actor types from what the watch delivers. If such a type has a kind of
+ * record that the client does not know, the watch is ended with UNIMPLEMENTED and freed. The client then asks the
+ * tracker for each find. */
 void watcher_take_counts(struct watcher *watcher, Quark__Version__V1__DemandCount *const *counts, size_t count);
 
 /* The sink takes messages again. */
@@ -77,7 +79,7 @@ void watcher_acknowledge(struct watcher *watcher, const struct position *positio
 /* What the callers of a cluster (data) may still know: the `look` of an acks_source. */
 void watch_look_at_callers(void *data, struct acks_state *out);
 
-/* Offers news to watchers, sends progress, ends the stalled. */
+/* Sends new changes and progress messages, and ends stalled watches. */
 void watch_turn(struct service *service, int64_t now_us);
 
 /* When watch_turn must be called next, store_monotonic_us; INT64_MAX: never. */

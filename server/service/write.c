@@ -1,5 +1,12 @@
-/* A write is submitted to the replica of its cluster, and answered with position, cache_ttl, age, and the record, if
- * there is one. While a new cluster loads, its writes wait here. */
+/* Serves the methods that write.
+ *
+ * A write opens its cluster and submits its command to the replica. When the outcome is known, the write is logged
+ * and answered with position, cache_ttl, age, and what its handler encodes. While a new cluster loads, its writes
+ * wait here. If the store is not shared, a command for an unknown cluster is first tried on the empty registry. So a
+ * write that is refused or changes nothing opens no cluster.
+ *
+ * The call fails if the command is refused or the store fails, if there would be too many clusters, or if a new
+ * cluster cannot be loaded in time. */
 #include "server/service/write.h"
 
 #include <stdio.h>

@@ -1,3 +1,4 @@
+/* The metrics of each cluster. */
 #include <stddef.h>
 #include <stdlib.h>
 
@@ -76,7 +77,7 @@ static void write_expired(struct prometheus *prometheus, const struct service_cl
     }
 }
 
-static void write_rests(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+static void write_expiry_pauses(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
 {
     static const char *const REASONS[] = {[REPLICA_REST_SILENT_SILOS] = "silent_silos",
                                           [REPLICA_REST_STORE_SILENT] = "store_silent",
@@ -147,7 +148,7 @@ static void write_all(struct prometheus *prometheus, const struct service_cluste
     write_silos(prometheus, clusters, count);
     write_expired(prometheus, clusters, count);
     write_ages(prometheus, clusters, count);
-    write_rests(prometheus, clusters, count);
+    write_expiry_pauses(prometheus, clusters, count);
     write_rollouts(prometheus, clusters, count);
     write_drains(prometheus, clusters, count);
     write_slots(prometheus, clusters, count);

@@ -1,3 +1,6 @@
+/* GET /metrics. Writes all families into one buffer, in Prometheus' text format: build, calls, clusters (cluster.c),
+ * rollouts (rollout.c), credentials, store, connections and process. All numbers are read in one turn. Without
+ * memory, the client gets an error and no part of the page. */
 #include "server/gateway/metrics/metrics.h"
 
 #include <stdio.h>

@@ -8,7 +8,7 @@
 /* Answers with everything that is counted. */
 void metrics_serve(struct request *request);
 
-/* ---- its parts, each some whole families ---- */
+/* ---- parts of the page; each writes whole families ---- */
 
 /* Silos, leases, watchers, revision and history of every cluster; NO_MEMORY in its status. */
 void metrics_clusters_write(struct prometheus *prometheus, const struct service *service);

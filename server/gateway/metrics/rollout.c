@@ -1,3 +1,4 @@
+/* The metrics of the last rollout and of the current version of each actor type. */
 #include "server/gateway/metrics/metrics.h"
 #include "server/service/metrics.h"
 

@@ -77,7 +77,7 @@ static bool is_for(const struct cached_answer *cached, uint64_t hash, qvt_slice 
            memcmp(cached->bytes, request.data, request.len) == 0;
 }
 
-static bool is_true(const struct cached_answer *cached)
+static bool is_current(const struct cached_answer *cached)
 {
     return cached->generation == cached->cluster->generation;
 }
@@ -92,7 +92,7 @@ const struct cluster *answer_cache_get(struct answer_cache *cache, uint64_t call
     for (uint64_t i = 0; i < PROBES; i++) {
         struct cached_answer *cached = cache->slots[(hash + i) % SLOTS];
         if (is_for(cached, hash, request)) {
-            if (!is_true(cached)) {
+            if (!is_current(cached)) {
                 return NULL;
             }
             cached->served++;
@@ -109,7 +109,7 @@ static int suitability(const struct cached_answer *cached, uint64_t hash, qvt_sl
     if (is_for(cached, hash, request)) {
         return 3;
     }
-    return cached == NULL ? 2 : is_true(cached) ? 0 : 1;
+    return cached == NULL ? 2 : is_current(cached) ? 0 : 1;
 }
 
 static struct cached_answer **choose_slot(const struct answer_cache *cache, uint64_t hash, qvt_slice request)

@@ -20,8 +20,9 @@ struct answer_cache {
 
 void answer_cache_deinit(struct answer_cache *cache);
 
-/* The cluster that gave this caller an answer to exactly these request bytes and has the same generation as then, or
- * NULL. *answer is borrowed until the next put. Counts the answer as given once more. Allocates nothing. */
+/* Looks for this caller's answer to exactly these request bytes. Returns its cluster, or NULL if there is no answer
+ * or the cluster has changed since. *answer is borrowed until the next put. Counts the answer as given once more.
+ * Allocates nothing. */
 const struct cluster *answer_cache_get(struct answer_cache *cache, uint64_t caller, qvt_slice request,
                                        qvt_slice *answer);
 

@@ -1,11 +1,12 @@
-/* Hands finds over to the demand of their cluster, whoever answered them. */
+/* Counts finds in the demand of their cluster: those that were placed, those from the cache, and those that watchers
+ * answered themselves. */
 #ifndef QVT_SERVER_SERVICE_FIND_DEMAND_H
 #define QVT_SERVER_SERVICE_FIND_DEMAND_H
 
 #include "server/service/service_impl.h"
 
-/* Counts a find that was answered and not cached. cluster NULL: nobody created it, and nothing is counted. caller: a number
- * of the guard; its name counts if the request names nobody. */
+/* Counts a find that was answered and not cached. cluster NULL: nobody created it, and nothing is counted. If the
+ * request names no caller, the name of the credential `caller` counts. */
 void finds_count(struct cluster *cluster, uint64_t caller,
                  const Quark__Version__V1__FindCompatibleSilosRequest *request);
 

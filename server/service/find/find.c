@@ -1,6 +1,12 @@
-/* A find has four steps: decode the request, admit the caller, place, encode. For JSON the gateway takes the first two.
+/* FindCompatibleSilos. A find has four steps: decode the request, admit the caller, place, encode. For JSON, the
+ * gateway takes the first two.
  *
- * An answer to a gRPC request is kept for the request's bytes until the cluster changes. Most finds end there. */
+ * The answer to a gRPC request is cached by the request's bytes until the cluster changes, and most finds end there.
+ * Otherwise rules/placement chooses among the silos that have the type. An actor with a home gets the holder of its
+ * slot instead, and many_silos.c answers for a type with very many silos. Each find is counted as demand.
+ *
+ * A find that no silo can serve succeeds, and says why. The call fails if the request is malformed, if the caller is
+ * not admitted, or for the reasons of any read (read.h). */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -187,7 +193,7 @@ static bool keep(struct read *read)
                             read->cluster);
 }
 
-/* ---- the way of a find ---- */
+/* ---- the handlers ---- */
 
 static qvt_status find(struct read *read, const void *message, qvt_error *error)
 {

@@ -1,3 +1,10 @@
+/* Answers a find for a type that has more silos than one turn may look at.
+ *
+ * Silos that differ only in id and address form a group, and rules/placement judges one silo for each group. Groups
+ * that it ranks equally are merged in the order of their silos' ids, until the limit is reached. With `explain`, all
+ * other silos follow, also in the order of their ids. A long answer takes several turns.
+ *
+ * The only failure is NO_MEMORY. */
 #include "server/service/find/many_silos.h"
 
 #include <stdlib.h>
@@ -11,14 +18,14 @@
 
 /* ---- merging sorted lists of silos ---- */
 
-/* A list of silos in order of ids, and what its owner knows it by. */
+/* The silos of one group, in order of their ids. */
 struct silo_list {
     const struct registry_silo *const *at;
     const struct registry_silo *const *end;
     size_t group_index;
 };
 
-/* A heap: the run whose first silo has the lowest id is at 0. The owner gives the room, for as many runs as are added. */
+/* A heap: the list whose first silo has the lowest id is at 0. The owner allocates room for all lists that it adds. */
 struct silo_merge {
     struct silo_list *lists;
     size_t count;
@@ -89,7 +96,7 @@ struct group {
     struct silo_list silos;
     struct registry_version version;
     enum placement_drop drop;
-    uint32_t rank; /* of those that may be chosen; groups of one rank differ only in the ids of their silos */
+    uint32_t rank; /* if they may be chosen; placement ranks the groups of one rank equally */
 };
 
 /* Everything lies in `memory`. */
@@ -213,7 +220,7 @@ static qvt_status prepare(struct many *many, const struct read *read, const stru
 
 /* ---- the answer ---- */
 
-/* Begins with the next groups if those before are used up. */
+/* Adds the groups of the next rank to the merge, if it is empty. */
 static void load_rank(struct many *many)
 {
     size_t first = many->next;
@@ -236,8 +243,8 @@ static const struct registry_silo *next_chosen(struct many *many, size_t *group_
     return silo_merge_next(&many->merge, group_index);
 }
 
-/* All silos that were not chosen come now, in order of their ids, so that the same question has the same answer on every
- * replica. Those that were cut by the limit are still in the merge. */
+/* Adds all silos that were not chosen to the merge. They come in order of their ids, so that every replica gives the
+ * same answer. Those that the limit cut off are still in the merge. */
 static void begin_to_explain(struct many *many)
 {
     for (size_t i = 0; i < many->kept; i++) {
@@ -249,7 +256,7 @@ static void begin_to_explain(struct many *many)
     many->is_explaining = true;
 }
 
-/* False: it was the last one. */
+/* Encodes the next silo. False: none was left, and the answer is complete. */
 static bool encode_silo(struct many *many, struct encoder *encoder)
 {
     size_t group_index = 0;

@@ -1,5 +1,4 @@
-/* Answers a find among many silos. Its cost grows with the answer, not with the silos that have the type: silos that differ
- * only in their ids are judged together. A long answer is encoded in several turns. */
+/* Answers a find among many silos. Its cost grows with the answer, not with the silos that have the type. */
 #ifndef QVT_SERVER_SERVICE_FIND_MANY_SILOS_H
 #define QVT_SERVER_SERVICE_FIND_MANY_SILOS_H
 

@@ -1,4 +1,4 @@
-/* The silos of an answer to FindCompatibleSilos, encoded. */
+/* Encodes the silos and the home in an answer to FindCompatibleSilos. */
 #ifndef QVT_SERVER_SERVICE_FIND_RESPONSE_H
 #define QVT_SERVER_SERVICE_FIND_RESPONSE_H
 

@@ -1,3 +1,7 @@
+/* The methods about actor types: ListVersions, GetActorTypeState and SetStateFloor.
+ *
+ * ListVersions sorts the types, and asks server/upgrade/versions for the versions of each, with their silos and
+ * callers. A page may end within a type. The list fails for a bad actor type or page token, and without memory. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -9,7 +13,8 @@
 #include "server/service/write.h"
 #include "server/upgrade/versions.h"
 
-/* A list under way. The keys of the page are "TYPE\0VERSION"; the last one must stay while the next is made. */
+/* A list under way. The key of an entry is "TYPE\0VERSION". There are two buffers for keys, because the page still
+ * points to the last key while the next one is made. */
 struct listing {
     struct page page;
     struct versions versions;
@@ -41,7 +46,7 @@ static qvt_slice type_of(qvt_slice key)
     return end == NULL ? key : qvt_slice_make(key.data, (size_t)(end - key.data));
 }
 
-/* Whether the page before had the version already: it was this one or a newer one of the type. */
+/* Whether an earlier page had the version. Versions are listed newest first. */
 static bool was_given(qvt_slice after, qvt_slice actor_type, const struct version *version)
 {
     qvt_slice type = type_of(after);
@@ -124,7 +129,7 @@ static qvt_status list_types(struct listing *listing, qvt_slice only)
     return status;
 }
 
-/* ---- the answer ---- */
+/* ---- ListVersions ---- */
 
 static qvt_status answer_list(struct read *read, struct listing *listing, qvt_slice only, qvt_error *error)
 {

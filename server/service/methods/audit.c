@@ -1,4 +1,4 @@
-/* The audit log, and what the tracker remembers of an actor type. */
+/* ListAuditEntries. */
 #include <inttypes.h>
 #include <stdio.h>
 

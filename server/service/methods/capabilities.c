@@ -1,3 +1,4 @@
+/* The methods about the actor types and versions that one silo offers, and the list of these for all silos. */
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/capabilities.h"

@@ -1,3 +1,8 @@
+/* The methods about whole clusters: ListClusters, GetClusterStatus, ResumeExpiry and DeleteCluster.
+ *
+ * ListClusters shows the open clusters that the caller may read. On a shared store, a linearizable list first waits
+ * until the store has listed its clusters anew and they are loaded. It fails with UNAVAILABLE if the store does not
+ * answer or the tracker stops. */
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/identity/guard.h"
@@ -69,14 +74,14 @@ static void answer_list(struct service *service, qvt_rpc_unary *unary, const lis
     answer_end(&read.encoder, unary);
 }
 
-/* ---- lists that must have every cluster ---- */
+/* ---- linearizable lists of clusters ---- */
 
 /* Lives in the call's memory. */
 struct waiting_list {
     struct list link; /* in service->cluster_lists */
     qvt_rpc_unary *unary;
     const list_request *request;
-    uint64_t listing; /* the first one that began after the call */
+    uint64_t listing; /* the number of the first listing that begins after the call */
 };
 
 bool cluster_lists_want_listing(const struct service *service)
@@ -141,7 +146,7 @@ SERVICE_HANDLER(handle_list_clusters, ListClusters)
 
 /* ---- GetClusterStatus ---- */
 
-static void encode_rest(struct read *read)
+static void encode_expiry_pause(struct read *read)
 {
     struct replica_rest rest = {.reason = REPLICA_REST_NONE};
     if (read->cluster != NULL) {
@@ -170,7 +175,7 @@ static qvt_status get_status(struct read *read, const void *message, qvt_error *
     encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_ACTOR_TYPES, counts->actor_types);
     encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_POLICIES, counts->policies);
     encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSED, counts->expiry_paused);
-    encode_rest(read);
+    encode_expiry_pause(read);
     rollout_warn_of_types(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_WARNINGS, read->registry);
     return QVT_OK;
 }

@@ -1,3 +1,12 @@
+/* The methods about drains: DrainSilo, CancelDrain, GetDrain and ListDrains. Also the stop check that server/upgrade
+ * asks for before a queued drain begins.
+ *
+ * DrainSilo runs the stop check for its silo, and then submits the command. A careful request first asks the other
+ * trackers for their callers. The answer has the drain's record, its position in the queue, and the result of the
+ * check.
+ *
+ * Unless it is forced, a careful drain is refused with BLOCKED if the check says so, and with STORE_UNAVAILABLE if
+ * the other trackers cannot be asked. A drain that is queued already is not refused with BLOCKED. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,8 +87,8 @@ static void describe_blocked(const struct stop_check *check, char out[OPEN_DRAIN
     buf_deinit(&text);
 }
 
-/* Whether a caller may still need the silo, although the tracker does not know the caller any more. Another silo of the same
- * version could serve that caller, whatever it asked. */
+/* Whether a caller that the tracker no longer knows may still need the silo. This matters only for the last silo of
+ * a version, because any other silo of that version could serve the caller. */
 static bool may_have_lost_caller(const struct cluster *cluster, const struct registry_drain *drain,
                                  const struct stop_check *check)
 {
@@ -232,7 +241,7 @@ SERVICE_HANDLER(handle_list_drains, ListDrains)
 
 /* ---- writes ---- */
 
-/* The fields of the answer that tell of the check. They live as long as the call. */
+/* Encodes the result of the check as fields of the answer, into the call's memory. */
 static qvt_status keep_check(struct service *service, qvt_rpc_unary *unary, const struct stop_check *check,
                              qvt_slice *out, qvt_error *error)
 {
@@ -259,7 +268,8 @@ static bool is_to_check(const struct registry_silo *silo, const struct registry_
     return silo != NULL && !is_running && !registry_silo_drains(silo);
 }
 
-/* Runs the stop check. FAILED_PRECONDITION, reason BLOCKED: it says so, and the request is careful. */
+/* Runs the stop check. FAILED_PRECONDITION, reason BLOCKED: the check says BLOCKED, and the request is careful and
+ * not forced. */
 static qvt_status check_stop(struct service *service, qvt_rpc_unary *unary, struct drain_command *command,
                              qvt_error *error)
 {

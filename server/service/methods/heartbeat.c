@@ -1,3 +1,11 @@
+/* Heartbeat and HeartbeatStream.
+ *
+ * A heartbeat is checked and handed to the replica, which renews the lease. When the replica answers, the calls that
+ * the silo reported are counted. A silo that drains is also told the phase of its drain. A stream hands one request
+ * at a time to the replica, and is not read while too many answers wait to be sent.
+ *
+ * A heartbeat fails if it is malformed, if its cluster is unknown or not loaded, or if the replica refuses it. On a
+ * stream, the first failure ends the call. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -11,7 +19,7 @@ typedef Quark__Version__V1__HeartbeatRequest heartbeat_request;
 /* If a stream has so many bytes of answers that are not sent, it is read no further. */
 enum { QUEUED_MAX = 64 * 1024 };
 
-/* A heartbeat at the replica. Lives in the call's memory. */
+/* A heartbeat that waits for the replica. Lives in the call's memory. */
 struct beat {
     struct cluster *cluster;
     qvt_rpc_unary *unary;
@@ -98,7 +106,7 @@ SERVICE_HANDLER(handle_heartbeat, Heartbeat)
 /* Each request gets an answer, in order; the first refusal ends the stream. At most one request is with the replica:
  * the call is held meanwhile. */
 struct stream {
-    struct beat beat;        /* the one at hand */
+    struct beat beat;        /* the current one */
     heartbeat_request *copy; /* of its request, until it is answered */
     qvt_rpc_server_call *call;
     bool asked; /* the replica owes an answer */

@@ -1,4 +1,4 @@
-/* The methods about homes. */
+/* The methods about homes: GetHomes, EndMoves and MoveActor. */
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/homes.h"

@@ -1,3 +1,4 @@
+/* The methods about policies. GetPolicy answers with the rules in force, also those that a policy inherits. */
 #include "base/check.h"
 #include "base/wire.h"
 #include "quark/version/v1/policy.fields.h"
@@ -37,7 +38,7 @@ static void encode_inherited(struct encoder *encoder, const struct placement_rul
     }
 }
 
-/* What policies that do not say it themselves do with other contents. */
+/* The other_contents of a policy that does not set it. */
 static int inherited_contents(const struct registry *registry)
 {
     const struct registry_policy *policy = registry_policy(registry, qvt_slice_text(""));

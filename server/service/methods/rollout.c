@@ -1,3 +1,12 @@
+/* The methods about rollouts: start, control, get and list.
+ *
+ * GetRollout sends the stored record. For an open rollout it adds what this tracker measures, and a sentence on what
+ * the rollout waits for. StartRollout first checks that no caller of a type with homes would be cut off. It then
+ * gets the other trackers' counts of calls, and submits the command. rollout_warnings.c adds the warnings to the
+ * answers.
+ *
+ * StartRollout fails with CALLERS_CUT_OFF, and GetRollout fails for a type without a rollout. server/propose makes
+ * all other refusals of writes. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -242,7 +251,7 @@ struct outlook {
     uint32_t silo_count;
 };
 
-/* A question that no silo can serve now loses nothing. */
+/* Whether the question is served now, but the target could not serve it. */
 static bool is_cut_off(const struct outlook *outlook, const struct demand_question *question)
 {
     const struct placement_request request = demand_request(question);
@@ -284,7 +293,7 @@ static qvt_status check_demand(const struct outlook *outlook, struct demand *dem
     return QVT_OK;
 }
 
-/* If the type has an open rollout, the request is a repetition, or the registry refuses it. */
+/* A type with an open rollout passes, because the request then repeats an earlier one, or propose refuses it. */
 static qvt_status check_type(const struct cluster *cluster, qvt_slice actor_type, const struct semver *target,
                              qvt_error *error)
 {

@@ -1,4 +1,8 @@
-/* What operators should know when they start a rollout, control it, or look at it. */
+/* The warnings in answers about rollouts and about the status of a cluster.
+ *
+ * Each function reads the mirror, and appends one sentence for each problem: a version has too few silos, calls
+ * cannot be compared, or a policy keeps callers from the target. A warning never refuses a request. Without memory,
+ * the encoder fails. */
 #include "server/service/methods/rollout_warnings.h"
 
 #include <inttypes.h>
@@ -9,11 +13,11 @@
 #include "server/mirror/version_facts.h"
 #include "server/upgrade/questions.h"
 
-/* So many callers are named. */
+/* A warning names at most CALLERS_NAMED callers, of the first CALLERS_READ that it finds. */
 #define CALLERS_NAMED 5u
 #define CALLERS_READ 256u
 
-/* The status of a cluster names so many types. */
+/* The status of a cluster warns of at most so many types. */
 #define TYPES_NAMED 100u
 
 typedef Quark__Version__V1__RolloutType type_message;
@@ -25,9 +29,9 @@ typedef Quark__Version__V1__RolloutType type_message;
         encode_end(encoder, field, offset_);                                                                           \
     } while (0)
 
-/* ---- callers who do not come along ---- */
+/* ---- callers that cannot get the target ---- */
 
-/* A type's policy, and the target that callers may not get by it. */
+/* A type's policy, which may keep callers from the target. */
 struct barrier {
     qvt_slice actor_type;
     struct placement_rules rules;
@@ -88,7 +92,7 @@ static bool is_policy_unused(const struct barrier *barrier, const struct demande
     return asked.count > 0;
 }
 
-/* Those with a name who asked. */
+/* Collects the named callers that the policy keeps from the target, ranked by their finds. */
 static size_t read_callers(const struct barrier *barrier, const struct demanded *demanded,
                            struct question_caller callers[CALLERS_READ])
 {

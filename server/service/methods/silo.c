@@ -1,3 +1,11 @@
+/* The methods about silos: get, list, register, update, unregister, and CheckSiloReady.
+ *
+ * A read sends the stored record, and adds what changes with heartbeats. ListSilos filters the silos in the order of
+ * their ids. If there are many, it goes on in later turns. CheckSiloReady is a write until the silo was ready once,
+ * and a read from then on.
+ *
+ * A read fails for a bad id, filter or page token, and GetSilo for an unknown silo. server/propose decides whether a
+ * write is refused. */
 #include <stdlib.h>
 
 #include <xxhash.h>
@@ -57,7 +65,7 @@ static qvt_status read_statuses(struct silo_filter *filter, qvt_error *error)
     return QVT_OK;
 }
 
-/* No silo can have such a label. The client must learn of its mistake, so it gets no empty answer. */
+/* No silo can have a label without a key. An empty answer would hide the mistake, so the request is refused. */
 static qvt_status check_labels(const Quark__Version__V1__ListSilosRequest *request, qvt_error *error)
 {
     for (size_t i = 0; i < request->n_labels; i++) {
@@ -173,8 +181,8 @@ static void free_listing(struct read_rest *rest)
     free(listing);
 }
 
-/* The page's token lies in the service's buffer and names what the page before gave. It is needed only until this page has
- * given something. */
+/* Goes on with the list in later turns. It copies page->after, which may lie in a buffer of the service that the
+ * next list overwrites. */
 static qvt_status list_on(struct read *read, const struct silo_filter *filter, const struct page *page, qvt_slice after,
                           qvt_error *error)
 {
@@ -262,7 +270,8 @@ static qvt_status check_ready_before(struct read *read, const void *message, qvt
     return silo == NULL ? QVT_OK : registry_check_rolled_back(read->registry, silo, error);
 }
 
-/* What the mirror knows is enough for a silo that was ready before, so its probes succeed also while the store is out of reach. */
+/* If a silo was ready before, the mirror alone can answer. So its probes also succeed while the store is out of
+ * reach. */
 static bool was_ready(const struct service *service, const Quark__Version__V1__CheckSiloReadyRequest *request)
 {
     struct cluster *cluster = NULL;

@@ -1,3 +1,10 @@
+/* GetSnapshot and RestoreSnapshot. A snapshot has what operators decided: policies, settings, the states of actor
+ * types, and the silos that are cordoned, staged or draining.
+ *
+ * GetSnapshot first picks these silos from all silos. It then searches the history for who changed each of them and
+ * why. Last it encodes the silos and appends the other records. With many silos, this takes several turns.
+ *
+ * It fails without memory, if a record of the history cannot be read, and with SNAPSHOT_TOO_LARGE. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -24,7 +31,7 @@ struct silo_reasons {
 
 struct reason {
     const struct registry_silo *silo;
-    struct change *change; /* NULL: the silo was not so, or its change is not known */
+    struct change *change; /* NULL: the silo had another scheduling, or the change is not known */
 };
 
 /* Whether operators have cordoned or staged the silo, or it drains. Only such silos belong to a snapshot. */
@@ -57,7 +64,7 @@ static qvt_status silo_reasons_add(struct silo_reasons *reasons, const struct re
     return QVT_OK;
 }
 
-/* Registrations and the tracker's own marks leave as it is what operators set. */
+/* Whether an operator made the change. Registrations and changes of the tracker itself keep what operators set. */
 static bool is_operators(const struct change *change)
 {
     return change->event == CHANGE_SILO_UPDATED || change->event == CHANGE_SNAPSHOT_RESTORED;
@@ -131,7 +138,7 @@ static void encode_silo(struct encoder *encoder, const struct registry_silo *sil
     encode_end(encoder, RECORD_FIELD_SILO, offset);
 }
 
-/* Without what an open rollout says: it is about the silos of this moment. */
+/* Leaves out the fields of an open rollout, because they are true only for the silos that run now. */
 static void encode_type(struct encoder *encoder, const struct image *image)
 {
     qvt_slice rest = image_value(image);
@@ -148,7 +155,7 @@ static void encode_type(struct encoder *encoder, const struct image *image)
     encode_end(encoder, RECORD_FIELD_ACTOR_TYPE, offset);
 }
 
-/* change: what made the record so; NULL: nobody knows. */
+/* change: the last one of the record; NULL: it is not known. */
 static void end_item(struct encoder *encoder, size_t offset, const struct change *change)
 {
     if (change != NULL) {
@@ -186,7 +193,8 @@ static void encode_item(struct encoder *encoder, const struct registry *registry
     end_item(encoder, item, registry_change(registry, image_origin(image).revision));
 }
 
-/* Without silos. A pause of expiry, a rollout and a drain are about the silos of this moment. */
+/* Encodes the records that are not silos. A pause of expiry, rollouts and drains are left out, because they are true
+ * only for the silos that run now. */
 static void encode_others(struct encoder *encoder, const struct registry *registry)
 {
     /* No silo id has this byte, because it is not UTF-8. */
@@ -201,13 +209,13 @@ static void encode_others(struct encoder *encoder, const struct registry *regist
 
 /* ---- the answer, in turns ---- */
 
-/* First it looks for the silos that belong to the snapshot. Most do not. Then it encodes those. */
+/* A snapshot that is being encoded. */
 struct snapshot {
     struct read_rest rest;
     const struct registry_silo **silos;
     size_t count;
     size_t next;
-    size_t found; /* so many in front belong to the snapshot */
+    size_t found; /* the first so many of `silos` belong to the snapshot */
     bool is_encoding;
     struct silo_reasons reasons;
     uint64_t revision;
@@ -215,7 +223,7 @@ struct snapshot {
     struct buf others; /* the records that come behind the silos */
 };
 
-/* A larger one could not be restored either. */
+/* A snapshot that is larger than a message could not be restored. */
 static qvt_status check_size(const struct read *read, qvt_error *error)
 {
     size_t bytes = read->encoder.out->len;

@@ -1,3 +1,10 @@
+/* CheckStop, and the parts of the stop check that DrainSilo uses too.
+ *
+ * The tracker first asks the other trackers for the callers that they know. It then reads the request into a plan,
+ * lets server/upgrade/stop_check judge the plan, and encodes the rows.
+ *
+ * If the other trackers cannot be asked, SAFE becomes DEGRADED, with a warning. The call fails for an unknown silo
+ * or a malformed plan, without memory, and if the tracker stops while it waits. */
 #include "server/service/methods/stop_check.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* The stop check as answers show it. */
+/* The parts of the stop check that several methods use. */
 #ifndef QVT_SERVER_SERVICE_METHODS_STOP_CHECK_H
 #define QVT_SERVER_SERVICE_METHODS_STOP_CHECK_H
 
@@ -16,8 +16,8 @@ void stop_ask_others(struct service *service, qvt_rpc_unary *unary, const char *
 /* Appends why the row is not SAFE, as a sentence without a full stop. Not for STOP_CAUSE_QUESTION. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status stop_describe_cause(const struct stop_row *row, struct buf *out);
 
-/* Judges the plan, whose registry is set, by every find that this tracker has answered until now. Fills in demand and
- * wall_us. NO_MEMORY: there is nothing to deinit. */
+/* Judges the plan by every find that this tracker has answered until now. The caller sets plan->registry; this sets
+ * demand and wall_us. After NO_MEMORY there is nothing to deinit. */
 QVT_MUST_CHECK qvt_status stop_judge(struct stop_check *out, const struct cluster *cluster, struct stop_plan *plan,
                                      qvt_error *error);
 

@@ -12,7 +12,7 @@
 
 enum { WATCH_FILTER_FORMATS = 3 };
 
-/* One change as one format of this filter; message NULL: nothing in it matches. */
+/* One change, encoded for this filter in one format. message NULL: nothing in it matches. */
 struct watch_filter_message {
     const struct watch_format *format;
     const struct change *change; /* compared, never followed */
@@ -36,8 +36,8 @@ QVT_MUST_CHECK qvt_status watch_filter_get(struct watch_filter **out, struct lis
                                            const struct watch_query *query, qvt_error *error);
 void watch_filter_unref(struct watch_filter *filter);
 
-/* What the filter's watchers are told of a record that was put or deleted (image NULL). had_type: a silo had, or perhaps had,
- * an actor type that they ask for. */
+/* Whether the watchers are told of a record, and if as a put or a delete. image NULL: the record was deleted.
+ * had_type: the silo may have had an actor type that they ask for. */
 enum watch_report watch_filter_report(const struct watch_filter *filter, uint32_t kind, qvt_slice key,
                                       const struct image *image, bool had_type);
 

@@ -1,4 +1,10 @@
-/* Watch over gRPC. The first request says what to watch and from where on. Later ones only report counts. */
+/* Watch over gRPC.
+ *
+ * The first request says what to watch and from where on, and makes a watcher whose sink is the call. Later requests
+ * only report the finds that the client answered itself, and acknowledge changes. The client may close its side
+ * after the first request.
+ *
+ * A malformed request ends the call, and so does a later request that names a cluster, a filter or a position. */
 #include "base/check.h"
 #include "base/utf8.h"
 #include "rules/range.h"
@@ -69,7 +75,7 @@ static void count(const struct watcher *watcher, qvt_rpc_server_call *call, cons
     }
 }
 
-/* Programs of before do not say that they answer finds, but they count those finds. */
+/* Older clients do not say that they answer finds, but they report counts of such finds. */
 static void note_caller(struct watcher *watcher, const watch_request *request)
 {
     if (request->answers_finds || request->n_counts > 0) {

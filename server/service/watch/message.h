@@ -9,7 +9,7 @@
 /* Each encodes one WatchResponse. */
 void watch_message_reset(struct encoder *encoder, const struct position *position);
 
-/* A step of a walk that began at revision `began`, as the filter sees it. Encodes nothing if it does not. */
+/* A step of a walk that began at revision `began`. Encodes nothing if the record does not match the filter. */
 void watch_message_step(struct encoder *encoder, const struct watch_filter *filter, const struct registry_step *step,
                         uint64_t began);
 

@@ -1,7 +1,13 @@
-/* A watcher waits until its cluster is loaded. Then it walks through the records, or follows the changes.
+/* The watchers of all clusters.
  *
- * From then on it is in service->ticking. The watcher that was looked at or sent something longest ago is the first there.
- * After one progress interval it is sent its position, or ended because it takes nothing. */
+ * A watcher waits until its cluster is loaded. If the history has the change after its position, it follows the
+ * changes from there. Otherwise it first walks through all records. It sends only while its sink takes messages, and
+ * one turn serves only a limited number of watchers and messages. A started watcher is in service->ticking, the one
+ * that was quiet longest first. After one progress interval without a message, it is sent its position.
+ *
+ * A watch is ended if its client reads nothing for too long, if its credential no longer allows it, if the tracker
+ * stops, or without memory. It ends with UNIMPLEMENTED if its client answers finds itself but does not know a kind
+ * of record that these finds need. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -12,19 +18,19 @@
 #include "server/service/watch/filter.h"
 #include "server/service/watch/message.h"
 
-/* The steps of all watchers, and the watchers that are offered news in one turn of the loop. Then others are served, so
- * that calls do not wait for all watchers. */
+/* One turn takes about so many steps for the watchers of a cluster, and offers changes to at most so many of them.
+ * Then other calls are served. */
 enum { PUMP_STEPS_MAX = 1000, OFFERED_MAX = 128 };
 
 struct watcher {
     struct list in_cluster;
-    struct list in_service; /* ticking; alone until it is started */
+    struct list in_service; /* in service->ticking once it is started */
     struct service *service;
     struct cluster *cluster;
     struct watch_filter *filter;
     struct watch_sink sink;
     struct registry_walk *walk; /* NULL: live or waiting */
-    struct position seen;       /* where it stands; if not has_seen, it walks or will walk */
+    struct position seen;       /* the last change that it passed; only valid if has_seen */
     uint64_t caller;
     uint64_t offered; /* the cluster's round in which it was last offered news */
     int64_t since_us; /* when it was sent something, or ticked */
@@ -94,13 +100,13 @@ static qvt_status begin_walk(struct watcher *watcher)
     QVT_TRY(registry_walk_begin(watcher_registry(watcher), &watcher->walk));
     /* The reset makes the client forget what it saw. If the walk is broken off, it must begin again. */
     watcher->has_seen = false;
-    watcher->acknowledged = 0; /* it may be of a store that was emptied since */
+    watcher->acknowledged = 0; /* it may be from a history that the store has lost */
     struct encoder encoder = begin_message(watcher);
     watch_message_reset(&encoder, registry_walk_position(watcher->walk));
     return send_message(watcher, &encoder, NULL);
 }
 
-/* UNIMPLEMENTED: the client answers finds, and does not know this state of an actor type that it watches. */
+/* UNIMPLEMENTED: the client answers finds for this actor type, but does not know this kind of record. */
 static qvt_status check_known_kind(const struct watcher *watcher, const struct image *image)
 {
     if (!watcher->lacks_kinds || watch_filter_knows(watcher->filter, image_kind(image))) {
@@ -245,8 +251,8 @@ static bool takes_progress(const struct watcher *watcher)
     return !watcher_has_more(watcher) && watcher->sink.is_open(watcher->sink.data);
 }
 
-/* Sends until nothing is left, or the sink is full. If that fails, or if `status`, the result of the message before, is
- * not OK, the watcher is ended and freed. Returns the steps. */
+/* Sends until nothing is left or the sink is full. `status` is the result of the message before. If that or a later
+ * message failed, the watcher is ended and freed. Returns the number of steps. */
 static unsigned pump(struct watcher *watcher, qvt_status status)
 {
     unsigned steps = 0;
@@ -384,7 +390,7 @@ void watch_stop_cluster(struct cluster *cluster)
 
 /* ---- turns ---- */
 
-/* The watcher that was offered news longest ago stands first. NULL: all were offered those of this round. */
+/* The watcher that has waited longest for an offer of changes. NULL: all have had theirs in this round. */
 static struct watcher *next_to_offer(const struct cluster *cluster)
 {
     struct watcher *watcher = LIST_ENTRY(cluster->watchers.next, struct watcher, in_cluster);
@@ -499,7 +505,8 @@ void watcher_acknowledge(struct watcher *watcher, const struct position *positio
     }
 }
 
-/* Changes that do not match its filter are not sent to it, so there is nothing to wait for. */
+/* The revision up to which the watcher's client knows the cluster. If it has acknowledged all that it was sent, the
+ * changes that its filter left out count as known too. */
 static uint64_t known_to(const struct watcher *watcher)
 {
     bool is_up_to_date = watcher->has_seen && watcher->acknowledged >= watcher->told;
