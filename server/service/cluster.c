@@ -253,6 +253,12 @@ static bool exists(const struct cluster *cluster)
     return cluster->listed || !cluster->known_empty || registry_head(replica_registry(cluster->replica))->revision > 0;
 }
 
+/* Whether a write that may create the cluster is on its way. */
+static bool is_being_created(const struct cluster *cluster)
+{
+    return cluster->submitted > 0 || !list_is_empty(&cluster->waiting);
+}
+
 static qvt_status refuse_to_create(const struct service *service, const char *name, qvt_error *error)
 {
     return qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_CLUSTERS",
@@ -273,7 +279,7 @@ static qvt_status check_limit(const struct service *service, const char *name, e
     for (size_t i = 0; i < service->cluster_count; i++) {
         bool is_missing = !exists(service->clusters[i]);
         missing += is_missing ? 1 : 0;
-        watched += is_missing && !cluster_is_being_created(service->clusters[i]) ? 1 : 0;
+        watched += is_missing && !is_being_created(service->clusters[i]) ? 1 : 0;
     }
     if (use == CLUSTER_WATCH && watched >= max) {
         return qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_CLUSTERS",
@@ -308,7 +314,7 @@ qvt_status cluster_open(struct service *service, const char *name, enum cluster_
     if (!is_new && use != CLUSTER_LOAD) {
         cluster_touch(*out);
     }
-    if (is_new || (use == CLUSTER_WRITE && !exists(*out) && !cluster_is_being_created(*out))) {
+    if (is_new || (use == CLUSTER_WRITE && !exists(*out) && !is_being_created(*out))) {
         QVT_TRY(check_limit(service, name, use, error));
     }
     if (!is_new) {
@@ -336,11 +342,6 @@ void cluster_wake(struct cluster *cluster)
     service_wake(cluster->service);
 }
 
-bool cluster_is_being_created(const struct cluster *cluster)
-{
-    return cluster->submitted > 0 || !list_is_empty(&cluster->waiting);
-}
-
 /* If a heartbeat came while the cluster was being opened, the silo asks again before this time is over. */
 #define ASKED_KEPT_US INT64_C(5000000)
 
@@ -354,7 +355,7 @@ static bool is_idle(const struct cluster *cluster)
 {
     return !cluster->listed && cluster->known_empty && replica_ready(cluster->replica, NULL) == QVT_OK &&
            registry_head(replica_registry(cluster->replica))->revision == 0 && list_is_empty(&cluster->watchers) &&
-           !cluster_is_being_created(cluster) && cluster->reading == 0 && !replica_has_remains(cluster->replica);
+           !is_being_created(cluster) && cluster->reading == 0 && !replica_has_remains(cluster->replica);
 }
 
 static int64_t earlier(int64_t a_us, int64_t b_us)

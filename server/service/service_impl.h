@@ -146,9 +146,6 @@ void cluster_close(struct cluster *cluster);
  * more cluster than the limit allows. */
 QVT_MUST_CHECK qvt_status cluster_check_write(const struct cluster *cluster, qvt_error *error);
 
-/* Whether a write that may create the cluster is on its way. */
-bool cluster_is_being_created(const struct cluster *cluster);
-
 /* Lets the cluster take part in the service's next turn, because its deadline may have changed. */
 void cluster_touch(struct cluster *cluster);
 
