@@ -9,7 +9,7 @@
 #include "server/gateway/turn.h"
 #include "server/service/service.h"
 
-/* Caller's memory, in place from driver_init until the loop has ended. */
+/* The caller owns it. It must not move from driver_init until the loop has ended. */
 struct driver {
     struct service *service; /* NULL until driver_start */
     struct store *store;

@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 
-/* Caller's memory, in place from standstill_init until the loop has ended. */
+/* The caller owns it. It must not move from standstill_init until the loop has ended. */
 struct standstill {
     uv_timer_t look;
     uv_check_t check;

@@ -10,8 +10,8 @@
 
 enum { HTTP_LOOP_HANDLES = 2 + TURN_HANDLES };
 
-/* Caller's memory, in place from start until all handles are closed. Invariant: MHD_run is never entered from its own
- * callbacks. */
+/* The caller owns it. It must not move from http_loop_start until all handles are closed. Invariant: MHD_run is
+ * never entered from its own callbacks. */
 struct http_loop {
     struct MHD_Daemon *daemon; /* NULL: stopped */
     uv_poll_t poll;

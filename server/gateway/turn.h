@@ -7,7 +7,7 @@
 
 enum { TURN_HANDLES = 2 };
 
-/* Caller's memory, in place from turn_init until both handles are closed. */
+/* The caller owns it. It must not move from turn_init until both handles are closed. */
 struct turn {
     uv_idle_t idle; /* active while the run is wanted: the loop does not sleep before it */
     uv_check_t check;

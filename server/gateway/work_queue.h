@@ -21,7 +21,7 @@ struct work_item {
     size_t held_bytes; /* what it takes until it is answered */
 };
 
-/* Caller's memory, in place from work_queue_init until TURN_HANDLES handles are closed. */
+/* The caller owns it. It must not move from work_queue_init until TURN_HANDLES handles are closed. */
 struct work_queue {
     struct turn turn;
     struct list items;                     /* struct work_item.in_queue */
