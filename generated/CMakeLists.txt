@@ -93,8 +93,3 @@ qvt_library(qvt_json_messages GENERATED
         qvt/quark/version/v1/version_tracker.json.c
         qvt/quark/version/v1/version_tracker.routes.c
     LINK qvt_json qvt_messages qvt_tables)
-
-# Client stubs on nanopb messages.
-qvt_library(qvt_client_stubs GENERATED
-    SOURCES qvt/quark/version/v1/version_tracker.client.c
-    LINK qvt_messages_nanopb qvt_tables qvt_rpc)

@@ -16,7 +16,6 @@
 #include "quark/version/v1/policy.json.h"
 #include "quark/version/v1/silo.json.h"
 #include "quark/version/v1/version_tracker.bindings.h"
-#include "quark/version/v1/version_tracker.client.h"
 #include "quark/version/v1/version_tracker.json.h"
 #include "quark/version/v1/version_tracker.methods.h"
 #include "quark/version/v1/version_tracker.routes.h"

@@ -36,7 +36,11 @@ protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-nanopb=/usr/bin/protoc
 
 # shellcheck disable=SC2086
 protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" \
-    --qvt_opt=emit=methods+server+client+descriptor+json,openapi=openapi.json,reference=reference.md $contract $carried
+    --qvt_opt=emit=methods+server+json,openapi=openapi.json,reference=reference.md $contract $carried
+
+# For reflection. A descriptor has the imports of its file too.
+protoc -I. -I"$include" --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" \
+    --qvt_opt=emit=descriptor quark/version/v1/version_tracker.proto google/rpc/error_details.proto
 
 # shellcheck disable=SC2086
 protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" \
