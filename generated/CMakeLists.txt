@@ -44,7 +44,7 @@ qvt_library(qvt_messages_plugin GENERATED
         protobuf-c/google/api/http.pb-c.c
         protobuf-c/google/protobuf/compiler/plugin.pb-c.c
         protobuf-c/google/protobuf/descriptor.pb-c.c
-    INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/protobuf-c"
+    INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/protobuf-c" "${CMAKE_CURRENT_SOURCE_DIR}/qvt"
     LINK dep::protobuf_c)
 
 # The method tables of every service.

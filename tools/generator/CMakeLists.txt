@@ -3,7 +3,6 @@ qvt_require(protobuf_c xxhash)
 qvt_library(qvt_generator
     SOURCES
         emit.c
-        emit_bindings.c
         emit_client.c
         emit_contract.c
         emit_descriptor.c
@@ -12,19 +11,11 @@ qvt_library(qvt_generator
         emit_json.c
         emit_methods.c
         emit_openapi.c
-        emit_openapi_paths.c
-        emit_openapi_schemas.c
         emit_reference.c
-        emit_routes.c
         emit_server.c
         generate.c
-        location.c
+        http_rule.c
         model.c
-        model_check.c
-        model_http.c
-        model_services.c
-        model_template.c
-        model_types.c
         names.c
         request.c
         set.c

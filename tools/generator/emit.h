@@ -44,13 +44,11 @@ bool emit_is_unary(const struct model_method *method);
 /* One emitter a file. Each writes what the file asks for, nothing when there is nothing. */
 void emit_methods(struct emit *emit, const struct model_file *file);
 void emit_server(struct emit *emit, const struct model_file *file);
-void emit_bindings(struct emit *emit, const struct model_file *file);
 void emit_client(struct emit *emit, const struct model_file *file);
 void emit_descriptor(struct emit *emit, const struct model_file *file);
 void emit_contract(struct emit *emit, const struct model_file *file);
 void emit_fields(struct emit *emit, const struct model_file *file);
 void emit_json(struct emit *emit, const struct model_file *file);
-void emit_routes(struct emit *emit, const struct model_file *file);
 void emit_encode(struct emit *emit);
 void emit_openapi(struct emit *emit);
 void emit_reference(struct emit *emit);

@@ -34,7 +34,7 @@ struct reach {
     struct set enums;
 };
 
-/* A map's entry is no message of its own: what it holds is. */
+/* The entry of a map does not count as a message, but its value does. */
 static void reach_message(struct reach *reach, const struct model_message *message)
 {
     if (!message->map_entry && !set_add(reach->arena, &reach->messages, message)) {

@@ -18,8 +18,7 @@ static const struct model_file *find_file(const struct model *model, const char 
     return NULL;
 }
 
-/* The files that reflection has to hand out with one of them, itself first. What was added last has its own imports still to
- * be looked at. */
+/* The file and all that it imports, however deep. The loop also visits the files that it adds. */
 static struct set close_over(struct emit *emit, const struct model_file *file)
 {
     struct set closure = {0};
@@ -36,7 +35,7 @@ static struct set close_over(struct emit *emit, const struct model_file *file)
     return closure;
 }
 
-/* Comments and positions are of no use to who reads a descriptor, and most of its size. */
+/* Comments and positions are left out. They are most of the size, and clients of reflection do not need them. */
 static void define_bytes(struct emit *emit, struct buf *out, const struct model_file *file, size_t index)
 {
     Google__Protobuf__FileDescriptorProto proto = *file->proto;

@@ -48,7 +48,7 @@ static void collect(struct arena *arena, struct set *messages, const struct mode
     }
     for (size_t i = 0; i < message->field_count; i++) {
         const struct model_field *field = &message->fields[i];
-        collect(arena, messages, (field->is_map ? map_value(field) : field)->message);
+        collect(arena, messages, model_held_message(field));
     }
 }
 
@@ -83,7 +83,7 @@ static bool is_supported(const struct model_field *field)
 static void check_input(struct model *model, const struct model_field *input)
 {
     struct set inside = {NULL, 0};
-    collect(model->arena, &inside, (input->is_map ? map_value(input) : input)->message);
+    collect(model->arena, &inside, model_held_message(input));
     for (size_t i = 0; i < inside.count; i++) {
         const struct model_message *message = inside.items[i];
         for (size_t j = 0; j < message->field_count; j++) {
@@ -110,7 +110,7 @@ void emit_check_encode(struct model *model, const char *full_name)
         const struct model_message *message = messages.items[i];
         for (size_t j = 0; j < message->field_count; j++) {
             const struct model_field *field = &message->fields[j];
-            if (!is_supported(field) || (field->is_map ? map_value(field) : field)->message == root) {
+            if (!is_supported(field) || model_held_message(field) == root) {
                 model_error(model, message->file, field->line, "%s.%s: the encoder does not support this kind of field",
                             message->full_name, field->name);
             } else if (message == root && !is_output_only(field)) {

@@ -1,10 +1,404 @@
-/* openapi.json (OpenAPI 3.0.3), and the same bytes as a C array next to the first service. */
-#include "tools/generator/emit_openapi.h"
-
+/* Writes the OpenAPI 3.0.3 document of all services with routes, and the same bytes as a C array beside the first service.
+ *
+ * The paths come first. They note each message and enum that they refer to. The schemas of these follow, and may note more.
+ * Without the option openapi=FILE, or without a route, nothing is written. Nothing fails here, because the model has been
+ * checked. */
+#include <ctype.h>
 #include <string.h>
 
+#include "tools/generator/emit.h"
 #include "tools/generator/names.h"
+#include "tools/generator/set.h"
 #include "tools/generator/text.h"
+
+struct openapi {
+    struct emit *emit;
+    struct buf *out;
+    /* What the document refers to, in the order in which it was met. */
+    struct set messages;
+    struct set enums;
+};
+
+/* ---- schemas ---- */
+
+/* The members of a schema, without braces. */
+static const char *scalar_schema(enum model_type type)
+{
+    switch (type) {
+    case TYPE_DOUBLE: return "\"type\": \"number\", \"format\": \"double\"";
+    case TYPE_FLOAT: return "\"type\": \"number\", \"format\": \"float\"";
+    case TYPE_INT64:
+    case TYPE_SFIXED64:
+    case TYPE_SINT64: return "\"type\": \"string\", \"format\": \"int64\"";
+    case TYPE_UINT64:
+    case TYPE_FIXED64: return "\"type\": \"string\", \"format\": \"uint64\"";
+    case TYPE_INT32:
+    case TYPE_SFIXED32:
+    case TYPE_SINT32: return "\"type\": \"integer\", \"format\": \"int32\"";
+    case TYPE_UINT32:
+    case TYPE_FIXED32: return "\"type\": \"integer\", \"format\": \"int64\", \"minimum\": 0, \"maximum\": 4294967295";
+    case TYPE_BOOL: return "\"type\": \"boolean\"";
+    case TYPE_BYTES: return "\"type\": \"string\", \"format\": \"byte\"";
+    default: return "\"type\": \"string\"";
+    }
+}
+
+static const char *well_known_schema(struct openapi *doc, const struct model_message *message)
+{
+    static const struct {
+        const char *name;
+        const char *schema;
+    } schemas[] = {
+        {"Timestamp", "\"type\": \"string\", \"format\": \"date-time\""},
+        {"Duration", "\"type\": \"string\", \"pattern\": \"^-?[0-9]+(\\\\.[0-9]{1,9})?s$\", \"example\": \"1.5s\""},
+        {"FieldMask", "\"type\": \"string\", \"description\": \"Field names joined by commas.\""},
+        {"Any",
+         "\"type\": \"object\", \"properties\": {\"@type\": {\"type\": \"string\"}}, \"additionalProperties\": true"},
+        {"Empty", "\"type\": \"object\""},
+    };
+    for (size_t i = 0; i < sizeof(schemas) / sizeof(schemas[0]); i++) {
+        if (strcmp(schemas[i].name, message->name) == 0) {
+            return schemas[i].schema;
+        }
+    }
+    /* The others are wrappers of one value. */
+    return text_format(doc->emit->arena, "%s, \"nullable\": true", scalar_schema(message->fields[0].type));
+}
+
+/* Writes `{"$ref": …}` and notes that the document needs the schema. A well-known type is written in place. */
+static void openapi_message(struct openapi *doc, const struct model_message *message)
+{
+    if (model_is_well_known(message)) {
+        text_add(doc->out, "{%s}", well_known_schema(doc, message));
+        return;
+    }
+    (void)set_add(doc->emit->arena, &doc->messages, message);
+    text_add(doc->out, "{\"$ref\": \"#/components/schemas/%s\"}", message->full_name);
+}
+
+static void write_value(struct openapi *doc, const struct model_field *field)
+{
+    if (field->message != NULL) {
+        openapi_message(doc, field->message);
+    } else if (field->enumeration != NULL) {
+        (void)set_add(doc->emit->arena, &doc->enums, field->enumeration);
+        text_add(doc->out, "{\"$ref\": \"#/components/schemas/%s\"}", field->enumeration->full_name);
+    } else {
+        text_add(doc->out, "{%s}", scalar_schema(field->type));
+    }
+}
+
+/* Comments name fields between backticks, as the .proto file spells them: `silo_id`. In JSON, it is `siloId`. */
+static const char *spell_as_json(struct openapi *doc, const char *comment)
+{
+    char *text = text_format(doc->emit->arena, "%s", comment);
+    char *out = text;
+    bool is_quoted = false;
+    for (const char *at = comment; *at != '\0'; at++) {
+        is_quoted = is_quoted != (*at == '`');
+        bool is_joint = is_quoted && *at == '_' && islower((unsigned char)at[1]);
+        at += is_joint ? 1 : 0;
+        *out++ = is_joint ? (char)toupper((unsigned char)*at) : *at;
+    }
+    *out = '\0';
+    return text;
+}
+
+/* Writes a comma, `indent` and the comment as the member `name`. Writes nothing if the comment is empty. */
+static void openapi_comment(struct openapi *doc, const char *indent, const char *name, const char *comment)
+{
+    if (*comment != '\0') {
+        text_add(doc->out, ",%s\"%s\": ", indent, name);
+        text_json_literal(doc->out, spell_as_json(doc, comment));
+    }
+}
+
+/* Writes the schema of a field's value, with the comment: a reference, or the JSON form of a scalar, list or map. */
+static void openapi_field(struct openapi *doc, const struct model_field *field, const char *comment)
+{
+    bool refers = field->enumeration != NULL || field->message != NULL;
+    if (field->is_map) {
+        text_raw(doc->out, "{\"type\": \"object\", \"additionalProperties\": ");
+        write_value(doc, &field->message->fields[1]);
+    } else if (field->repeated) {
+        text_raw(doc->out, "{\"type\": \"array\", \"items\": ");
+        write_value(doc, field);
+    } else if (refers && *comment != '\0') {
+        /* Readers ignore the members beside $ref, so the description needs a schema around it. */
+        text_raw(doc->out, "{\"allOf\": [");
+        write_value(doc, field);
+        text_raw(doc->out, "]");
+    } else if (refers) {
+        write_value(doc, field);
+        return;
+    } else {
+        text_add(doc->out, "{%s", scalar_schema(field->type));
+    }
+    openapi_comment(doc, " ", "description", comment);
+    text_raw(doc->out, "}");
+}
+
+static void write_message(struct openapi *doc, const struct model_message *message)
+{
+    text_add(doc->out, "      \"%s\": {\n        \"type\": \"object\"", message->full_name);
+    openapi_comment(doc, "\n        ", "description", message->comment);
+    text_raw(doc->out, message->field_count == 0 ? "\n      }" : ",\n        \"properties\": {\n");
+    for (size_t i = 0; i < message->field_count; i++) {
+        text_raw(doc->out, "          ");
+        text_json_literal(doc->out, message->fields[i].json_name);
+        text_raw(doc->out, ": ");
+        openapi_field(doc, &message->fields[i], message->fields[i].comment);
+        text_raw(doc->out, i + 1 < message->field_count ? ",\n" : "\n        }\n      }");
+    }
+}
+
+static void add_value_comments(struct openapi *doc, const struct model_enum *enumeration)
+{
+    struct buf text = BUF_INIT;
+    text_raw(&text, enumeration->comment);
+    for (size_t i = 0; i < enumeration->value_count; i++) {
+        if (*enumeration->values[i].comment != '\0') {
+            text_add(&text, "%s%s: %s", text.len > 0 ? "\n" : "", enumeration->values[i].name,
+                     enumeration->values[i].comment);
+        }
+    }
+    text_add(&text, "%c", '\0');
+    openapi_comment(doc, "\n        ", "description", (const char *)text.data);
+    buf_deinit(&text);
+}
+
+static void write_enum(struct openapi *doc, const struct model_enum *enumeration)
+{
+    text_add(doc->out, "      \"%s\": {\n        \"type\": \"string\",\n        \"enum\": [", enumeration->full_name);
+    for (size_t i = 0; i < enumeration->value_count; i++) {
+        text_add(doc->out, "%s\"%s\"", i == 0 ? "" : ", ", enumeration->values[i].name);
+    }
+    text_raw(doc->out, "]");
+    add_value_comments(doc, enumeration);
+    text_raw(doc->out, "\n      }");
+}
+
+/* Writes `"components": {…}` with all that the paths refer to, and all that these schemas refer to. */
+static void openapi_schemas(struct openapi *doc)
+{
+    text_raw(doc->out, "  \"components\": {\n    \"securitySchemes\": {\n"
+                       "      \"token\": {\"type\": \"http\", \"scheme\": \"bearer\"}\n    },\n    \"schemas\": {\n");
+    for (size_t i = 0; i < doc->messages.count; i++) {
+        write_message(doc, doc->messages.items[i]);
+        text_raw(doc->out, ",\n");
+    }
+    for (size_t i = 0; i < doc->enums.count; i++) {
+        write_enum(doc, doc->enums.items[i]);
+        text_raw(doc->out, ",\n");
+    }
+    text_raw(
+        doc->out,
+        "      \"google.rpc.Status\": {\n        \"type\": \"object\",\n"
+        "        \"description\": \"The error of a call.\",\n        \"properties\": {\n"
+        "          \"code\": {\"type\": \"integer\", \"format\": \"int32\", \"description\": \"A google.rpc.Code.\"},\n"
+        "          \"message\": {\"type\": \"string\", \"description\": \"For people.\"},\n"
+        "          \"details\": {\"type\": \"array\", \"items\": {\"type\": \"object\", \"properties\": "
+        "{\"@type\": {\"type\": \"string\"}}, \"additionalProperties\": true}, \"description\": "
+        "\"google.rpc.ErrorInfo, "
+        "BadRequest, RetryInfo.\"}\n        }\n      }\n    }\n  }\n");
+}
+
+/* ---- paths ---- */
+
+static struct set collect_routes(struct emit *emit)
+{
+    struct set routes = {0};
+    for (size_t i = 0; i < emit->model->file_count; i++) {
+        const struct model_file *file = &emit->model->files[i];
+        for (size_t j = 0; j < file->service_count; j++) {
+            for (size_t k = 0; k < file->services[j].method_count; k++) {
+                const struct model_method *method = &file->services[j].methods[k];
+                for (size_t r = 0; r < method->route_count; r++) {
+                    (void)set_add(emit->arena, &routes, &method->routes[r]);
+                }
+            }
+        }
+    }
+    return routes;
+}
+
+static void write_path(struct openapi *doc, const struct model_route *route)
+{
+    for (size_t i = 0; i < route->segment_count; i++) {
+        const struct model_segment *segment = &route->segments[i];
+        text_add(doc->out, segment->literal != NULL ? "/%s" : "/{%s}",
+                 segment->literal != NULL ? segment->literal : segment->field_path);
+    }
+}
+
+/* OpenAPI groups by path. */
+static bool same_path(const struct model_route *a, const struct model_route *b)
+{
+    if (a->segment_count != b->segment_count) {
+        return false;
+    }
+    for (size_t i = 0; i < a->segment_count; i++) {
+        const char *left = a->segments[i].literal != NULL ? a->segments[i].literal : a->segments[i].field_path;
+        const char *right = b->segments[i].literal != NULL ? b->segments[i].literal : b->segments[i].field_path;
+        if ((a->segments[i].literal == NULL) != (b->segments[i].literal == NULL) || strcmp(left, right) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_captured(const struct model_route *route, const char *path)
+{
+    for (size_t i = 0; i < route->segment_count; i++) {
+        if (route->segments[i].field_path != NULL && strcmp(route->segments[i].field_path, path) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void write_parameter(struct openapi *doc, const char *place, const char *name, const struct model_field *field,
+                            size_t *count)
+{
+    text_add(doc->out, "%s          {\"name\": ", (*count)++ == 0 ? "        \"parameters\": [\n" : ",\n");
+    text_json_literal(doc->out, name);
+    text_add(doc->out, ", \"in\": \"%s\"%s", place, strcmp(place, "path") == 0 ? ", \"required\": true" : "");
+    openapi_comment(doc, " ", "description", field->comment);
+    text_raw(doc->out, ", \"schema\": ");
+    openapi_field(doc, field, "");
+    text_raw(doc->out, "}");
+}
+
+/* A message's field as a query names it, by both spellings. */
+struct query_name {
+    const char *proto;
+    const char *json;
+};
+
+static struct query_name join(struct emit *emit, const struct query_name *parent, const struct model_field *field)
+{
+    return parent == NULL ? (struct query_name){field->name, field->json_name}
+                          : (struct query_name){text_format(emit->arena, "%s.%s", parent->proto, field->name),
+                                                text_format(emit->arena, "%s.%s", parent->json, field->json_name)};
+}
+
+/* Query parameters: every field that is no capture; messages by their fields, two levels deep. */
+static void write_query(struct openapi *doc, const struct model_route *route, const struct model_message *message,
+                        const struct query_name *parent, size_t *count)
+{
+    for (size_t i = 0; i < message->field_count; i++) {
+        const struct model_field *field = &message->fields[i];
+        const struct query_name name = join(doc->emit, parent, field);
+        if (is_captured(route, name.proto) || (field->repeated && field->message != NULL)) {
+            continue;
+        }
+        if (field->message == NULL || model_is_well_known(field->message)) {
+            write_parameter(doc, "query", name.json, field, count);
+        } else if (parent == NULL) {
+            write_query(doc, route, field->message, &name, count);
+        }
+    }
+}
+
+static void write_parameters(struct openapi *doc, const struct model_route *route)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < route->segment_count; i++) {
+        if (route->segments[i].field_path != NULL) {
+            write_parameter(doc, "path", route->segments[i].field_path, route->segments[i].field, &count);
+        }
+    }
+    if (*route->body == '\0') {
+        write_query(doc, route, route->method->input, NULL, &count);
+    }
+    text_raw(doc->out, count > 0 ? "\n        ],\n" : "");
+}
+
+static void write_body(struct openapi *doc, const struct model_route *route)
+{
+    if (*route->body == '\0') {
+        return;
+    }
+    text_raw(doc->out,
+             "        \"requestBody\": {\"required\": true, \"content\": {\"application/json\": {\"schema\": ");
+    openapi_message(doc, route->body_field == NULL ? route->method->input : route->body_field->message);
+    text_raw(doc->out, "}}},\n");
+}
+
+static void write_responses(struct openapi *doc, const struct model_route *route)
+{
+    bool stream = route->method->server_streaming;
+    text_raw(doc->out, "        \"responses\": {\n          \"200\": {\"description\": \"OK\", \"content\": {");
+    text_add(doc->out, "\"%s\": {\"schema\": ", stream ? "text/event-stream" : "application/json");
+    openapi_message(doc, route->method->output);
+    if (stream) {
+        text_raw(doc->out, "}, \"application/x-ndjson\": {\"schema\": ");
+        openapi_message(doc, route->method->output);
+    }
+    text_raw(
+        doc->out,
+        "}}},\n          \"default\": {\"description\": \"An error\", \"content\": {\"application/json\": {\"schema\": "
+        "{\"$ref\": \"#/components/schemas/google.rpc.Status\"}}}}\n        }\n      }");
+}
+
+/* The first sentence of a comment. */
+static const char *summary_of(struct emit *emit, const char *comment)
+{
+    size_t len = 0;
+    while (comment[len] != '\0' && comment[len] != '\n' && !(comment[len] == '.' && comment[len + 1] <= ' ')) {
+        len++;
+    }
+    return text_format(emit->arena, "%.*s", (int)len, comment);
+}
+
+static void write_operation(struct openapi *doc, const struct model_route *route)
+{
+    const struct model_method *method = route->method;
+    text_add(doc->out, "      \"%s\": {\n        \"operationId\": \"%s", names_symbol(doc->emit->arena, route->verb),
+             method->name);
+    if (route->is_additional) {
+        text_add(doc->out, "_%td", route - method->routes);
+    }
+    text_add(doc->out, "\",\n        \"tags\": [\"%s\"]", method->service->name);
+    openapi_comment(doc, "\n        ", "summary", summary_of(doc->emit, method->comment));
+    openapi_comment(doc, "\n        ", "description", method->comment);
+    text_raw(doc->out, ",\n");
+    text_raw(doc->out, method->deprecated ? "        \"deprecated\": true,\n" : "");
+    write_parameters(doc, route);
+    write_body(doc, route);
+    write_responses(doc, route);
+}
+
+/* Writes `"paths": {…},` for all services of the files to generate. */
+static void openapi_paths(struct openapi *doc)
+{
+    const struct set list = collect_routes(doc->emit);
+    bool first = true;
+    text_raw(doc->out, "  \"paths\": {");
+    for (size_t i = 0; i < list.count; i++) {
+        bool seen = false;
+        for (size_t j = 0; j < i; j++) {
+            seen = seen || same_path(list.items[j], list.items[i]);
+        }
+        if (seen) {
+            continue;
+        }
+        text_raw(doc->out, first ? "\n    \"" : ",\n    \"");
+        write_path(doc, list.items[i]);
+        text_raw(doc->out, "\": {\n");
+        first = false;
+        for (size_t j = i; j < list.count; j++) {
+            if (same_path(list.items[j], list.items[i])) {
+                text_raw(doc->out, j == i ? "" : ",\n");
+                write_operation(doc, list.items[j]);
+            }
+        }
+        text_raw(doc->out, "\n    }");
+    }
+    text_raw(doc->out, "\n  },\n");
+}
+
+/* ---- the document ---- */
 
 /* The first of the files to generate that has routes: it names the document. */
 static const struct model_service *main_service(const struct model *model)

@@ -1,4 +1,8 @@
-/* <proto>.server.{h,c}: the handler interface of a service on qvt/rpc/server.h. */
+/* <proto>.server.{h,c}: the handler interface of a service on qvt/rpc/server.h.
+ *
+ * The header has a struct of typed handlers for each service. The source has the functions that the runtime calls: they unpack
+ * a request with protobuf-c, ask `admit`, and call the handler. A file without services gets neither. Nothing fails here,
+ * because the model has been checked. */
 #include "tools/generator/emit.h"
 #include "tools/generator/names.h"
 #include "tools/generator/text.h"
@@ -94,7 +98,7 @@ static const char take_block_source[] = "/* A decoded message is one block. */\n
                                         "    return *block;\n"
                                         "}\n\n";
 
-/* Two a service, because its handlers are a type of their own. */
+/* Each service gets its own admit_ and take_ function, because its handlers have a type of their own. */
 static void define_admission(struct emit *emit, struct buf *out, const struct model_service *service, bool takes_whole)
 {
     const char *name = names_snake(emit->arena, service->name);
@@ -125,7 +129,7 @@ static void define_admission(struct emit *emit, struct buf *out, const struct mo
 }
 
 /* The static function that stands between the server and one callback: "version_tracker__watch", and
- * "version_tracker__heartbeat__on_begin", which no method in the style of protobuf is called. */
+ * "version_tracker__heartbeat__on_begin". No method name in the style of protobuf has two underscores in a row. */
 static const char *local(struct emit *emit, const struct model_method *method, const char *callback)
 {
     return text_format(emit->arena, "%s__%s%s%s", names_snake(emit->arena, method->service->name), method->snake,

@@ -8,25 +8,18 @@
 
 enum { ARENA_CAP = 1 << 30 };
 
-static void emit_json_code(struct emit *emit, const struct model_file *file)
-{
-    emit_bindings(emit, file);
-    emit_json(emit, file);
-    emit_routes(emit, file);
-}
-
 /* What may be written for a file; a bit of `kinds` for each, in this order. */
 static const struct {
     const char *name;
     void (*emit)(struct emit *emit, const struct model_file *file);
 } emitters[] = {
-    {"methods", emit_methods},   {"server", emit_server},  {"client", emit_client}, {"descriptor", emit_descriptor},
-    {"contract", emit_contract}, {"json", emit_json_code}, {"fields", emit_fields},
+    {"methods", emit_methods},   {"server", emit_server}, {"client", emit_client}, {"descriptor", emit_descriptor},
+    {"contract", emit_contract}, {"json", emit_json},     {"fields", emit_fields},
 };
 
 enum { EMITTER_COUNT = sizeof(emitters) / sizeof(emitters[0]), JSON = 1 << 5, FIELDS = 1 << 6 };
 
-/* "server+client" → kinds; both stand on the methods. */
+/* "server+client" → kinds. */
 static bool read_kinds(struct emit *emit, char *text)
 {
     char *rest = NULL;
@@ -119,10 +112,10 @@ static bool run(struct emit *emit, struct model *model, const Google__Protobuf__
     }
     model->with_json = (emit->kinds & JSON) != 0 || emit->openapi != NULL || emit->reference != NULL;
     model_build(model, emit->arena, request);
-    if ((emit->kinds & FIELDS) != 0) {
+    if (model->error_count == 0 && (emit->kinds & FIELDS) != 0) {
         emit_check_fields(model);
     }
-    if (emit->encode != NULL) {
+    if (model->error_count == 0 && emit->encode != NULL) {
         emit_check_encode(model, emit->encode);
     }
     if (model->error_count > 0) {

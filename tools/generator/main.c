@@ -1,6 +1,6 @@
 /* protoc-gen-qvt: reads a CodeGeneratorRequest from stdin, writes a CodeGeneratorResponse to stdout.
  *
- *   protoc --qvt_out=DIR [--qvt_opt=emit=KIND+KIND…,openapi=FILE,reference=FILE] FILE.proto…
+ *   protoc --qvt_out=DIR [--qvt_opt=emit=KIND+KIND…,openapi=FILE,reference=FILE,encode=MESSAGE] FILE.proto…
  *
  * Faults of the input go to stderr as `file:line: error: …`, exit status 1. */
 #include <stdio.h>
@@ -30,7 +30,7 @@ static int explain(const char *word)
 {
     bool asked = strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
     fputs("usage: protoc --qvt_out=DIR [--qvt_opt=emit=KIND+KIND,openapi=FILE,reference=FILE] FILE.proto...\n"
-          "KIND: methods, server, client, descriptor, contract (these five by default), json\n"
+          "KIND: methods, server, client, descriptor, contract (these five by default), json, fields\n"
           "protoc-gen-qvt is a plugin of protoc: a request comes on stdin, there are no arguments.\n",
           asked ? stdout : stderr);
     return asked ? 0 : 2;

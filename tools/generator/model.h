@@ -204,6 +204,9 @@ const struct model_field **model_sort_fields(struct arena *arena, const struct m
 /* The type of the field, or of its elements, as a .proto file has it; messages and enums by full name. */
 const char *model_type_name(const struct model_field *field);
 
+/* The message that the field holds, or that the values of a map are. NULL if there is none. */
+const struct model_message *model_held_message(const struct model_field *field);
+
 /* Whether the message is one of those google.protobuf types that JSON writes in a form of their own. */
 bool model_is_well_known(const struct model_message *message);
 

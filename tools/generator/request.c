@@ -1,3 +1,6 @@
+/* Reads protoc's request. It first checks how deep the messages nest, because protobuf-c unpacks them by recursion. It then
+ * unpacks the request, and checks the names and indexes that the generator relies on. A request that fails a check is refused
+ * as a whole. */
 #include "tools/generator/request.h"
 
 #include <ctype.h>
@@ -6,6 +9,8 @@
 #include <string.h>
 
 #include "base/wire.h"
+#include "google/protobuf/compiler/plugin.fields.h"
+#include "google/protobuf/descriptor.fields.h"
 #include "tools/generator/model.h"
 
 enum { FIELD_NUMBER_MAX = (1 << 29) - 1 };
@@ -23,7 +28,7 @@ static bool is_identifier(const char *name)
     return true;
 }
 
-/* What stands in comments, in #include lines and in C literals. */
+/* The name must be safe in comments, in #include lines and in C literals. */
 static bool is_file_name(const char *name)
 {
     if (name == NULL || *name == '\0' || strstr(name, "*/") != NULL || strstr(name, "/*") != NULL) {
@@ -124,9 +129,6 @@ static bool is_sound_file(const Google__Protobuf__FileDescriptorProto *file)
     return sound;
 }
 
-/* CodeGeneratorRequest.proto_file, FileDescriptorProto.message_type, DescriptorProto.nested_type. */
-enum { REQUEST_FILE = 15, FILE_MESSAGE = 4, MESSAGE_NESTED = 3 };
-
 enum { REQUEST_DEPTH_MAX = 64 };
 
 /* Moves to the next length-delimited field with that number; false: no more, or no protobuf. */
@@ -145,7 +147,7 @@ static bool next(qvt_slice *rest, uint32_t number, qvt_slice *out)
 static bool is_shallow(qvt_slice message, unsigned depth)
 {
     qvt_slice nested;
-    while (next(&message, MESSAGE_NESTED, &nested)) {
+    while (next(&message, DESCRIPTOR_PROTO_FIELD_NESTED_TYPE, &nested)) {
         if (depth == REQUEST_DEPTH_MAX || !is_shallow(nested, depth + 1)) {
             return false;
         }
@@ -153,13 +155,13 @@ static bool is_shallow(qvt_slice message, unsigned depth)
     return true;
 }
 
-/* Whether protobuf-c can recurse into the message types. What is no protobuf is left to it. */
+/* Whether protobuf-c can recurse into the message types. protobuf-c itself refuses broken bytes. */
 static bool is_request_shallow(qvt_slice request)
 {
     qvt_slice file;
     qvt_slice message;
-    while (next(&request, REQUEST_FILE, &file)) {
-        while (next(&file, FILE_MESSAGE, &message)) {
+    while (next(&request, CODE_GENERATOR_REQUEST_FIELD_PROTO_FILE, &file)) {
+        while (next(&file, FILE_DESCRIPTOR_PROTO_FIELD_MESSAGE_TYPE, &message)) {
             if (!is_shallow(message, 1)) {
                 return false;
             }
