@@ -10,7 +10,7 @@ endif()
 
 set(fixture "${CMAKE_CURRENT_BINARY_DIR}/fixture")
 set(messages)
-foreach(name IN ITEMS every legacy odd)
+foreach(name IN ITEMS every legacy odd record)
     list(APPEND messages "${fixture}/protobuf-c/golden/v1/${name}.pb-c.c")
 endforeach()
 set(nanopb_messages "${fixture}/nanopb/golden/v1/every.pb.c" "${fixture}/nanopb/golden/v1/legacy.pb.c")
@@ -23,6 +23,7 @@ add_custom_command(OUTPUT ${messages} ${nanopb_messages}
         proto/golden/v1/every.proto
         proto/golden/v1/legacy.proto
         proto/golden/v1/odd.proto
+        proto/golden/v1/record.proto
     COMMENT "Generating the messages of the golden fixtures"
     VERBATIM)
 # protobuf-c initialises a oneof that starts with bytes without its inner braces.
@@ -39,6 +40,7 @@ qvt_library(golden_messages GENERATED
         expected/golden/v1/every.server.c
         expected/golden/v1/legacy.json.c
         expected/golden/v1/odd.json.c
+        expected/golden/v1/record.encode.c
     INCLUDE "${fixture}/protobuf-c" "${CMAKE_CURRENT_SOURCE_DIR}/expected"
     LINK qvt_json qvt_json_messages)
 
@@ -51,6 +53,10 @@ add_dependencies(golden_client golden_fixture)
 qvt_test(golden_stubs_test
     SOURCES stubs_test.c
     LINK test_support golden_client golden_messages qvt_rpc_codec qvt_rpc)
+
+qvt_test(golden_encode_test
+    SOURCES encode_test.c
+    LINK test_support test_alloc golden_messages qvt_silo_encoder)
 
 # Every emitted header, as C++.
 if(CMAKE_CXX_COMPILER)

@@ -82,6 +82,18 @@ CASES = {
                                         method('get: "/v1/{b}"', 'request: "b"', name="Two")),
 }
 
+# With the options that find the fault.
+CASES_OF_OPTIONS = {
+    "constants_with_one_name": ("emit=fields", HEAD + "message A { message B { int32 c = 1; } } "
+                                "message A_B { int32 c = 1; } // ERROR: have the same name in C: A_B_FIELD_C\n"),
+    "kind_without_encoder": ("encode=bad.v1.M", HEAD + "message M {\n"
+                             "  repeated int32 a = 1; // ERROR: M.a: the encoder does not support\n"
+                             "  map<int32, string> b = 2; // ERROR: M.b: the encoder does not support\n"
+                             "  M c = 3; // ERROR: M.c: the encoder does not support\n}\n"),
+    "output_inside_input": ("encode=bad.v1.M", HEAD + "message M { Part part = 1; }\nmessage Part {\n  // Output only.\n"
+                            "  int32 a = 1; // ERROR: Part.a: is output only, but lies inside the input field part\n}\n"),
+}
+
 
 def run(plugin, directory, name, text, options=""):
     path = os.path.join(directory, f"{name}.proto")
@@ -95,10 +107,10 @@ def run(plugin, directory, name, text, options=""):
     return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
-def check(plugin, directory, name, text):
+def check(plugin, directory, name, text, options="emit=methods+server+client+json"):
     wanted = [(number, line.split("// ERROR: ", 1)[1])
               for number, line in enumerate(text.split("\n"), 1) if "// ERROR: " in line]
-    done = run(plugin, directory, name, text, options="emit=methods+server+client+json")
+    done = run(plugin, directory, name, text, options)
     found = [(int(match[1]), match[2]) for match in
              re.finditer(rf"^{name}\.proto:(\d+): error: (.*)$", done.stderr, re.MULTILINE)]
     problems = []
@@ -142,6 +154,8 @@ def main():
     plugin = os.path.abspath(sys.argv[1])
     with tempfile.TemporaryDirectory() as directory:
         results = [check(plugin, directory, name, text) for name, text in CASES.items()]
+        results += [check(plugin, directory, name, text, options) for name, (options, text) in CASES_OF_OPTIONS.items()]
+        results.append(check_option(plugin, directory, "encode=bad.v1.Other", 'no message "bad.v1.Other" to encode'))
         results.append(check_option(plugin, directory, "colour=blue", 'unknown option "colour=blue"'))
         results.append(check_option(plugin, directory, "emit=server+clinet", 'nothing called "clinet" to emit'))
         results += [check_without_json(plugin, directory, name)

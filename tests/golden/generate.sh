@@ -15,6 +15,9 @@ if [ $# -eq 2 ]; then
     plugin=$(cd "$(dirname "$2")" && pwd)/$(basename "$2")
     cd "$root/proto"
     # shellcheck disable=SC2086 # lists of words without blanks
+    protoc $import --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out" \
+        --qvt_opt=emit=fields,encode=golden.v1.Ledger golden/v1/record.proto
+    # shellcheck disable=SC2086
     exec protoc $import --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out" \
         --qvt_opt=emit=methods+server+client+contract+json+fields,openapi=openapi.json,reference=reference.md $serving golden/v1/odd.proto
 fi
@@ -23,7 +26,7 @@ mkdir -p "$out/protobuf-c" "$out/nanopb"
 cd "$root/proto"
 # shellcheck disable=SC2086
 protoc $import --plugin=protoc-gen-c="$root/tools/generator/protoc-gen-c-optional" --c_out="$out/protobuf-c" \
-    $serving golden/v1/odd.proto
+    $serving golden/v1/odd.proto golden/v1/record.proto
 # shellcheck disable=SC2086
 protoc $import --plugin=protoc-gen-nanopb=/usr/bin/protoc-gen-nanopb --nanopb_out="$out/nanopb" \
     --nanopb_opt="$options" $serving

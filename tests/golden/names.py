@@ -70,6 +70,11 @@ message Order {
 }
 message OrderLine { repeated int32 items = 1; }
 service S { rpc Get(Order) returns (OrderLine) { option (google.api.http) = { post: "/v1/x" body: "*" }; } }""",
+    "enums_whose_values_have_no_prefix": """
+enum Color { RED = 0; Color_Green = 1; COLOR_BLUE = 2; COLORFUL = -1; }
+enum Size { option allow_alias = true; SMALL = 0; TINY = 0; HUGE_ONE = 2147483647; }
+message Shirt { enum Size { SMALL = 0; } Size size = 1; }
+message Nothing {}""",
     "services_whose_names_meet": f"""
 message M {{ int32 a = 1; }}
 service Order {{ {methods("Get", "LineGet")} }}
@@ -117,7 +122,8 @@ def protobuf_c(directory, names):
 def compiled(directory):
     includes = [f"-I{ROOT}/{path}" for path in INCLUDES]
     return subprocess.run(["gcc", "-std=gnu17", "-fsyntax-only", "-Wall", "-Wno-missing-braces", "-Werror", f"-I{directory}",
-                           *includes, *sorted(glob.glob(f"{directory}/*.c"))], capture_output=True, text=True, check=False)
+                           *includes, *sorted(glob.glob(f"{directory}/*.c") + glob.glob(f"{directory}/*.fields.h"))],
+                          capture_output=True, text=True, check=False)
 
 
 def generate(plugin, directory):
@@ -126,7 +132,7 @@ def generate(plugin, directory):
     yield protoc(directory, served, f"--nanopb_out={directory}",
                  "--nanopb_opt=-q --no-timestamp -x google/api/annotations.proto")
     yield protoc(directory, CASES, f"--plugin=protoc-gen-qvt={plugin}", f"--qvt_out={directory}",
-                 "--qvt_opt=emit=methods+server+client+descriptor+contract+json")
+                 "--qvt_opt=emit=methods+server+client+descriptor+contract+json+fields")
     yield compiled(directory)
 
 
