@@ -9,8 +9,6 @@ set(contract
     google/protobuf/field_mask
     google/protobuf/timestamp
     google/protobuf/wrappers
-    google/rpc/error_details
-    google/rpc/status
     quark/version/v1/change
     quark/version/v1/homes
     quark/version/v1/policy
@@ -22,7 +20,7 @@ set(contract
 list(TRANSFORM contract PREPEND protobuf-c/ OUTPUT_VARIABLE sources)
 list(TRANSFORM sources APPEND .pb-c.c)
 qvt_library(qvt_messages GENERATED
-    SOURCES ${sources}
+    SOURCES ${sources} protobuf-c/google/rpc/error_details.pb-c.c protobuf-c/google/rpc/status.pb-c.c
     INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/protobuf-c" "${CMAKE_CURRENT_SOURCE_DIR}/qvt"
     LINK dep::protobuf_c)
 

@@ -32,7 +32,7 @@ protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-c="$root/tools/generat
 protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-nanopb=/usr/bin/protoc-gen-nanopb \
     --nanopb_out="$out/nanopb" \
     --nanopb_opt="-q --no-timestamp --options-path=$root/tools/generator --options-file=nanopb.options -x google/api/annotations.proto" \
-    $contract $carried $well_known
+    $contract $well_known
 
 # shellcheck disable=SC2086
 protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" \
