@@ -19,6 +19,7 @@
 #include "qvt/client.h"
 #include "qvt/error.h"
 #include "qvt/record.h"
+#include "base/buf.h"
 #include "client/core/link.h"
 
 struct registration;
@@ -71,6 +72,10 @@ void lease_end(struct lease *lease);
 /* Whether the lease is over by the clock, even if the loop has not noticed: after a process was stopped, any thread may run
  * first. Any thread. */
 bool lease_has_lapsed(const struct lease *lease);
+
+/* Appends a HeartbeatRequest with the registration's report of calls. If the last report was answered, it opens the next one.
+ * NO_MEMORY. */
+QVT_MUST_CHECK qvt_status lease_encode_heartbeat(qvt_client *client, struct buf *out);
 
 /* Closes the timers. */
 void lease_close(struct lease *lease);

@@ -3,6 +3,9 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "qvt/init.h"
+#include "base/defaults.h"
+
 qvt_status options_read(void *known, size_t known_size, const void *given, const char *name, qvt_error *error)
 {
     uint32_t size;
@@ -34,3 +37,16 @@ qvt_status options_write(void *out, const void *known, size_t known_size)
     memcpy(out, &size, sizeof size);
     return QVT_OK;
 }
+
+/* --- the defaults, for callers that cannot use the _INIT macros --- */
+
+DEFINE_INIT(qvt_activity_options, QVT_ACTIVITY_OPTIONS_INIT)
+DEFINE_INIT(qvt_client_options, QVT_CLIENT_OPTIONS_INIT)
+DEFINE_INIT(qvt_call_options, QVT_CALL_OPTIONS_INIT)
+DEFINE_INIT(qvt_find_request, QVT_FIND_REQUEST_INIT)
+DEFINE_INIT(qvt_homes_options, QVT_HOMES_OPTIONS_INIT)
+DEFINE_INIT(qvt_homes_report, QVT_HOMES_REPORT_INIT)
+DEFINE_INIT(qvt_life_options, QVT_LIFE_OPTIONS_INIT)
+DEFINE_INIT(qvt_silo_options, QVT_SILO_OPTIONS_INIT)
+DEFINE_INIT(qvt_registration, QVT_REGISTRATION_INIT)
+DEFINE_INIT(qvt_watch_options, QVT_WATCH_OPTIONS_INIT)

@@ -1,9 +1,153 @@
 #include "client/core/registration.h"
 
+#include <string.h>
+
 #include "base/check.h"
 #include "base/entropy.h"
 #include "client/core/client.h"
 #include "client/core/tracker_error.h"
+
+/* --- the request of a write --- */
+
+static bool is_other_silo(const struct silo_copy *known, const struct silo_copy *given)
+{
+    return known != NULL && given != NULL && given->options.silo_id != NULL &&
+           strcmp(known->options.silo_id, given->options.silo_id) != 0;
+}
+
+/* Whether the write has to be sent; if not, *error is how it ends. */
+static bool must_send(const struct registration *registration, const struct write *write, qvt_error *error)
+{
+    const struct version_set *versions = write->silo != NULL ? write->silo->versions : write->versions;
+    struct hooks *homes = registration->client->homes;
+    if (homes != NULL && versions != NULL && homes->check_versions(homes, versions, error) != QVT_OK) {
+        return false;
+    }
+    switch (write->kind) {
+    case WRITE_REGISTER:
+        if (is_other_silo(registration->silo, write->silo)) {
+            qvt_error_set(error, QVT_ALREADY_EXISTS, NULL, "this client has registered silo %s; one silo a client",
+                          registration->silo->options.silo_id);
+            return false;
+        }
+        if (write->silo == NULL && registration->shown.state != QVT_SILO_LOST) {
+            qvt_error_set(error, QVT_CANCELLED, NULL, "the silo is not lost");
+            return false;
+        }
+        return true;
+    case WRITE_VERSIONS:
+    case WRITE_PHASE:
+        if (registration->silo == NULL) {
+            qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL, "this client has registered no silo");
+            return false;
+        }
+        return true;
+    case WRITE_UNREGISTER: break;
+    }
+    return registration->silo != NULL && registration->shown.state != QVT_SILO_SUPERSEDED;
+}
+
+/* Appends the request of a write that is about to be sent. NO_MEMORY. */
+static qvt_status encode_write(struct registration *registration, const struct write *write, struct buf *out,
+                               const qvt_rpc_method **method)
+{
+    const char *cluster = registration->client->cluster;
+    struct hooks *homes = registration->client->homes;
+    const struct silo_copy *silo = write->silo != NULL ? write->silo : registration->silo;
+    struct silo_name name = {
+        .cluster = cluster, .silo_id = silo->options.silo_id, .incarnation = registration->held.incarnation};
+    if (homes != NULL) {
+        homes->add_to_write(homes, &name.homes);
+    }
+    switch (write->kind) {
+    case WRITE_VERSIONS:
+        *method = METHOD(REGISTER_SILO_VERSIONS);
+        return silo_encode_versions(out, &name, write->versions);
+    case WRITE_PHASE: *method = METHOD(UPDATE_SILO); return silo_encode_phase(out, &name, write->phase);
+    case WRITE_UNREGISTER: *method = METHOD(UNREGISTER_SILO); return silo_encode_unregister(out, &name);
+    case WRITE_REGISTER: break;
+    }
+    *method = METHOD(REGISTER_SILO);
+    if (homes != NULL) {
+        QVT_TRY(homes->add_to_registration(homes, &name.homes, out));
+    }
+    return silo_encode_register(out, &name, silo, registration->instance_id, &registration->held);
+}
+
+/* --- the last reports of calls --- */
+
+#define LAST_REPORTS_MS 1000u
+
+static void send_report(struct registration *registration);
+
+static qvt_status ignore_answer(struct unary *unary, qvt_slice answer, qvt_error *error)
+{
+    (void)unary, (void)answer, (void)error;
+    return QVT_OK;
+}
+
+static void on_reported(struct unary *unary, const qvt_error *error)
+{
+    struct registration *registration = LIST_ENTRY(unary, struct registration, last_reports.call);
+    struct last_reports *last = &registration->last_reports;
+    last->is_asking = false;
+    if (error->status == QVT_OK) {
+        call_report_answered(&registration->report, last->number);
+    }
+    if (error->status == QVT_OK && last->is_repeated) {
+        send_report(registration);
+    } else {
+        last->on_done(registration, error);
+    }
+}
+
+/* False: there is nothing to report, or no way to. An open report without calls is skipped, because no tracker misses it. */
+static bool prepare_report(struct registration *registration, struct buf *request)
+{
+    struct call_report *report = &registration->report;
+    if (registration->shown.state != QVT_SILO_REGISTERED || !link_is_connected(&registration->client->link)) {
+        return false;
+    }
+    if (!report->has_calls) {
+        call_report_answered(report, report->number);
+    }
+    registration->last_reports.is_repeated = report->is_open;
+    return lease_encode_heartbeat(registration->client, request) == QVT_OK && report->has_calls;
+}
+
+static void send_report(struct registration *registration)
+{
+    struct last_reports *last = &registration->last_reports;
+    struct buf request = BUF_INIT;
+    const int64_t left_ms = (last->until_us - monotonic_us()) / 1000;
+    if (left_ms > 0 && prepare_report(registration, &request)) {
+        last->number = registration->report.number;
+        last->is_asking = true;
+        unary_start(&last->call, &registration->client->link, METHOD(HEARTBEAT), buf_slice(&request), (uint32_t)left_ms,
+                    true);
+    } else {
+        qvt_error none;
+        qvt_error_clear(&none);
+        last->on_done(registration, &none);
+    }
+    buf_deinit(&request);
+}
+
+/* Sends the open report again, and then the newer calls. Sends nothing if there are no calls. This takes at most half of timeout_ms, because a silo that
+ * fails to unregister counts as crashed. Calls on_done once, possibly before it returns. */
+static void send_last_reports(struct registration *registration, uint32_t timeout_ms,
+                              void (*on_done)(struct registration *registration, const qvt_error *error))
+{
+    struct last_reports *last = &registration->last_reports;
+    const uint32_t time_ms = timeout_ms / 2 < LAST_REPORTS_MS ? timeout_ms / 2 : LAST_REPORTS_MS;
+    last->call.decode = ignore_answer;
+    last->call.on_done = on_reported;
+    last->until_us = monotonic_us() + (int64_t)time_ms * 1000;
+    last->on_done = on_done;
+    send_report(registration);
+}
+
+/* --- the state of the silo, and its writes --- */
 
 static void pump(struct registration *registration);
 static void send_current(struct registration *registration);
@@ -201,7 +345,7 @@ static void send_write(struct registration *registration, const struct write *wr
 {
     struct buf request = BUF_INIT;
     const qvt_rpc_method *method;
-    if (registration_encode(registration, write, &request, &method) != QVT_OK) {
+    if (encode_write(registration, write, &request, &method) != QVT_OK) {
         qvt_error error;
         qvt_error_set(&error, QVT_NO_MEMORY, NULL, "no memory for the request");
         finish(registration, &error);
@@ -243,10 +387,10 @@ static void begin(struct registration *registration, struct write *write)
     registration->current = write;
     registration->write_timeout_ms = 0;
     registration->write_detours = 0;
-    if (!registration_is_due(registration, write, &error)) {
+    if (!must_send(registration, write, &error)) {
         finish(registration, &error);
     } else if (write->kind == WRITE_UNREGISTER) {
-        last_reports_send(registration, write_begin_time(write), on_last_reports);
+        send_last_reports(registration, write_begin_time(write), on_last_reports);
     } else {
         send_current(registration);
     }

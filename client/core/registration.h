@@ -16,12 +16,21 @@
 #include "qvt/silo.h"
 #include "base/buf.h"
 #include "client/core/call_report.h"
-#include "client/core/last_reports.h"
 #include "client/core/lease.h"
 #include "client/codec/silo_copy.h"
 #include "client/codec/silo_messages.h"
 #include "client/core/link.h"
 #include "client/core/write_queue.h"
+
+/* Before a silo unregisters, it reports the calls that no heartbeat has delivered yet. */
+struct last_reports {
+    struct unary call;
+    uint64_t number;  /* of the report under way */
+    int64_t until_us; /* by the monotonic clock */
+    bool is_repeated; /* the report under way was sent before, so newer calls may wait */
+    bool is_asking;
+    void (*on_done)(struct registration *registration, const qvt_error *error);
+};
 
 /* Invariants: silo is NULL exactly in UNREGISTERED; at most one write is under way. */
 struct registration {
@@ -55,13 +64,6 @@ void registration_init(struct registration *registration, qvt_client *client);
 
 /* Queues a write, which is the caller's again when on_done is called, possibly before this returns. */
 void registration_write(struct registration *registration, struct write *write);
-
-/* Whether the write has to be sent; if not, *error is how it ends. */
-bool registration_is_due(const struct registration *registration, const struct write *write, qvt_error *error);
-
-/* Appends the request of a write that is about to be sent. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status registration_encode(struct registration *registration, const struct write *write,
-                                              struct buf *out, const qvt_rpc_method **method);
 
 /* An attempt to connect failed: ends the queued writes that do not wait for a connection. */
 void registration_not_connected(struct registration *registration);

@@ -48,20 +48,7 @@ struct qvt_watch {
     qvt_error end;
 };
 
-/* Calls back with the argument when there is a callback. */
-#define WATCH_TELL(watch, callback, argument)                                                                          \
-    do {                                                                                                               \
-        if ((watch)->options.callback != NULL) {                                                                       \
-            (watch)->options.callback((watch)->options.data, (argument));                                              \
-        }                                                                                                              \
-    } while (0)
-
-/* --- watch_stream.c --- */
-
-/* Opens the stream; the timer must be ready. */
-void watch_stream_start(struct qvt_watch *watch);
-
-/* Tells the tracker that the position is applied, once a turn of the loop. */
+/* Tells the tracker that the position is applied. Sends at most one acknowledgement in a turn of the loop. */
 void watch_stream_acknowledge(struct qvt_watch *watch, const qvt_position *position);
 
 /* Forgets the position and opens the stream again after a pause: a walk comes. From within a callback too. */
@@ -69,8 +56,6 @@ void watch_stream_walk_again(struct qvt_watch *watch);
 
 /* The client goes to another endpoint: open watches go along. */
 void watch_restart_all(qvt_client *client);
-
-/* --- watch.c --- */
 
 /* As qvt_client_watch, for a watch that finds are answered from. */
 QVT_MUST_CHECK qvt_status watch_open_for_finds(qvt_watch **out, qvt_client *client, const qvt_watch_options *options,

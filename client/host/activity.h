@@ -61,24 +61,11 @@ int64_t activity_call_began(qvt_actor *actor);
 /* As qvt_actor_call_ended, and counts how the call ended. */
 void activity_call_over(qvt_actor *actor, int64_t began_us, bool failed);
 
-/* The milliseconds since called_ms or waiting_ms. Another thread may have set them after now_ms. */
-static inline uint64_t activity_since_ms(const _Atomic(uint32_t) *moment_ms, int64_t now_ms)
-{
-    const uint32_t since_ms = (uint32_t)now_ms - atomic_load_explicit(moment_ms, memory_order_relaxed);
-    return since_ms > INT32_MAX ? 0 : since_ms;
-}
-
-/* Sets activity->hooks. */
-void activity_init_hooks(qvt_activity *activity);
-
 /* Nobody has a handle of the actor, nothing of it is open, and its last event was not after before_ms. *seen is for
  * activity_end. */
 bool activity_is_idle(const qvt_actor *actor, int64_t before_ms, uint64_t *seen);
 
 /* The idle actor is gone. False: somebody has had a handle since it was seen. */
 bool activity_end(qvt_actor *actor, uint64_t seen);
-
-/* Removes an actor that has ended, when its last handle was released. */
-void activity_remove(qvt_actor *actor);
 
 #endif

@@ -1,9 +1,109 @@
-/* The table of actors and their mailboxes. */
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/utf8.h"
 #include "client/host/homes/state.h"
 #include "rules/validate.h"
+
+/* --- timers --- */
+
+/* Frees the timer too, unless the actor is handling it. */
+static void timer_remove(struct letter *timer)
+{
+    struct host *host = actor_host(timer->actor);
+    deadlines_remove(&host->timers, &timer->due);
+    list_remove(&timer->node);
+    list_remove(&timer->in_timers);
+    host->timer_count--;
+    if (timer->actor->letter != timer) {
+        free(timer);
+    }
+}
+
+static struct letter *find_timer(const struct actor *actor, qvt_slice name)
+{
+    for (struct list *node = actor->timers.next; node != &actor->timers; node = node->next) {
+        struct letter *timer = LIST_ENTRY(node, struct letter, in_timers);
+        if (qvt_slice_equal(qvt_slice_make(timer->bytes, timer->len), name)) {
+            return timer;
+        }
+    }
+    return NULL;
+}
+
+static struct letter *add_timer(struct actor *actor, qvt_slice name)
+{
+    struct host *host = actor_host(actor);
+    const bool has_room = deadlines_reserve(&host->timers, host->timer_count + 1) == QVT_OK;
+    struct letter *timer = has_room ? letter_new(LETTER_TIMER, name) : NULL;
+    if (timer != NULL) {
+        timer->actor = actor;
+        list_push_back(&actor->timers, &timer->in_timers);
+        host->timer_count++;
+    }
+    return timer;
+}
+
+struct letter *timer_set(struct actor *actor, qvt_slice name, int64_t due_us, uint32_t period_ms)
+{
+    struct host *host = actor_host(actor);
+    struct letter *timer = find_timer(actor, name);
+    timer = timer != NULL ? timer : add_timer(actor, name);
+    if (timer != NULL) {
+        list_remove(&timer->node);
+        timer->period_ms = period_ms;
+        host_set_due(host, &host->timers, &timer->due, due_us);
+    }
+    return timer;
+}
+
+void timer_fire(struct letter *timer, struct list *position)
+{
+    deadlines_remove(&actor_host(timer->actor)->timers, &timer->due);
+    list_insert_before(position, &timer->node);
+}
+
+/* The actor begins to handle the timer: sets it for its next period, or removes it.
+ * A timer keeps its rhythm. Periods that the actor has missed are left out. */
+static void timer_repeat(struct letter *timer, int64_t now_us)
+{
+    struct host *host = actor_host(timer->actor);
+    const int64_t period_us = (int64_t)timer->period_ms * 1000;
+    if (period_us == 0) {
+        timer_remove(timer);
+    } else {
+        host_set_due(host, &host->timers, &timer->due, now_us + period_us - (now_us - timer->due.due_us) % period_us);
+    }
+}
+
+qvt_status qvt_homed_set_timer(qvt_homed_actor *shown, const char *name, uint32_t delay_ms, uint32_t period_ms)
+{
+    struct actor *actor = LIST_ENTRY(shown, struct actor, shown);
+    struct host *host = actor_host(actor);
+    const qvt_slice text = qvt_slice_text(name);
+    if (text.len == 0 || !utf8_is_valid(text)) {
+        return QVT_INVALID_ARGUMENT;
+    }
+    pthread_mutex_lock(&host->lock);
+    const int64_t due_us = host_now_us(host) + (int64_t)delay_ms * 1000;
+    const bool has_failed = !actor->must_end && timer_set(actor, text, due_us, period_ms) == NULL;
+    pthread_mutex_unlock(&host->lock);
+    return has_failed ? QVT_NO_MEMORY : QVT_OK;
+}
+
+void qvt_homed_cancel_timer(qvt_homed_actor *shown, const char *name)
+{
+    struct actor *actor = LIST_ENTRY(shown, struct actor, shown);
+    struct host *host = actor_host(actor);
+    pthread_mutex_lock(&host->lock);
+    struct letter *timer = actor->must_end ? NULL : find_timer(actor, qvt_slice_text(name));
+    if (timer != NULL) {
+        timer_remove(timer);
+    }
+    pthread_mutex_unlock(&host->lock);
+}
+
+/* --- the table of actors --- */
 
 static struct actor *find_actor(const struct host_type *type, const char *actor_id)
 {
@@ -33,7 +133,8 @@ struct actor *actor_get(struct slot *slot, const char *actor_id)
     return actor;
 }
 
-void actor_free_if_idle(struct actor *actor)
+/* Frees the actor if it does not run and nothing waits for it. */
+static void actor_free_if_idle(struct actor *actor)
 {
     if (!actor->is_running && !actor->is_busy && actor->returning == 0 && !actor_has_belongings(actor)) {
         text_map_remove(&actor->slot->type->actors, &actor->node);
@@ -43,7 +144,8 @@ void actor_free_if_idle(struct actor *actor)
     }
 }
 
-void actor_outdate(struct actor *actor)
+/* Ends the actor's object without saving it, and removes its timers. Its messages stay. */
+static void actor_outdate(struct actor *actor)
 {
     actor->must_end = actor->is_running || actor->is_busy;
     actor->is_saved = false;
@@ -62,8 +164,9 @@ static void queue_return(struct actor *actor, struct letter *letter)
     pthread_cond_signal(&host->has_work);
 }
 
-/* The application does not hear of messages that only pass through this silo. */
-void actor_clear(struct actor *actor)
+/* As actor_outdate, but returns its messages.
+ * The application does not hear of messages that only pass through this silo. */
+static void actor_clear(struct actor *actor)
 {
     struct host *host = actor_host(actor);
     struct list *next;
@@ -111,7 +214,8 @@ void actor_queue(struct actor *actor, struct list *position, struct letter *lett
     actor_host(actor)->counts.waiting++;
 }
 
-struct letter *actor_take(struct actor *actor)
+/* Takes the oldest letter out of the mailbox, which is not empty. */
+static struct letter *actor_take(struct actor *actor)
 {
     struct letter *letter = LIST_ENTRY(actor->mailbox.next, struct letter, node);
     list_remove(&letter->node);
@@ -141,7 +245,8 @@ static void give_back(const struct slot *slot, const char *actor_id, struct lett
     pthread_mutex_lock(&host->lock);
 }
 
-void actor_return_next(struct host *host)
+/* Passes the first of host.returns to the driver. Releases the lock meanwhile. */
+static void actor_return_next(struct host *host)
 {
     struct letter *letter = LIST_ENTRY(host->returns.next, struct letter, node);
     struct actor *actor = letter->actor;
@@ -206,4 +311,237 @@ qvt_status host_post(struct host *host, const char *actor_type, const char *acto
     }
     pthread_mutex_unlock(&host->lock);
     return status;
+}
+
+/* --- turns --- */
+
+enum turn { TURN_NONE, TURN_RESTORE, TURN_HANDLE, TURN_SAVE, TURN_END };
+
+static enum turn next_turn(const struct actor *actor)
+{
+    const struct slot *slot = actor->slot;
+    if (actor->must_end) {
+        return TURN_END;
+    }
+    if (slot->phase < SLOT_HELD || !host_type_may_run(slot->type)) {
+        return TURN_NONE;
+    }
+    if (actor_host(actor)->is_closing) {
+        return actor->is_running ? TURN_SAVE : TURN_NONE;
+    }
+    if (slot->phase != SLOT_HELD) {
+        const bool is_stopping = slot->phase == SLOT_STOPPING && !slot->has_failed_save;
+        return is_stopping && actor->is_running && !actor->is_saved ? TURN_SAVE : TURN_NONE;
+    }
+    if (!actor->is_running) {
+        return actor_has_belongings(actor) ? TURN_RESTORE : TURN_NONE;
+    }
+    return actor->must_retire ? TURN_SAVE : list_is_empty(&actor->mailbox) ? TURN_NONE : TURN_HANDLE;
+}
+
+/* A silo that closes does not save an actor twice, because the first etag may be in a packet. */
+void actor_settle(struct actor *actor)
+{
+    struct host *host = actor_host(actor);
+    if (actor->is_busy) {
+        return;
+    }
+    if (host->is_closing && (!actor->is_running || actor->is_saved || !host_type_may_run(actor->slot->type))) {
+        host->counts.report.actors_saved += actor->is_saved;
+        actor_clear(actor);
+    } else if (actor->is_saved && actor->slot->phase == SLOT_HELD) {
+        actor->is_saved = false;
+        actor_set_state(actor, NULL);
+    }
+    if (next_turn(actor) == TURN_NONE) {
+        actor_free_if_idle(actor);
+    } else if (list_is_empty(&actor->in_ready)) {
+        list_push_back(&host->ready, &actor->in_ready);
+        pthread_cond_signal(&host->has_work);
+    }
+}
+
+/* Counts the turn as a call, unless host_survey has counted it. Without the lock. */
+static void count_call(struct host *host, struct actor *actor, uint64_t latency_us, bool failed)
+{
+    if (!atomic_exchange_explicit(&actor->is_counted, true, memory_order_relaxed)) {
+        host->driver.note_call(host->driver.data, actor->shown.actor_type, latency_us, failed);
+    }
+}
+
+static void count_failure(struct host *host, struct actor *actor, qvt_status status)
+{
+    if (status != QVT_OK) {
+        count_call(host, actor, CALL_LATENCY_UNKNOWN, true);
+    }
+}
+
+/* --- The four turns. Each releases the lock while the application runs. If must_end is set meanwhile, the actor's
+ * belongings are for its next object, and the turn leaves them alone. --- */
+
+static void turn_restore(struct host *host, struct actor *actor, const qvt_homed_type *type)
+{
+    qvt_homed_state *state = actor->state;
+    actor->state = NULL;
+    actor->must_retire = false;
+    pthread_mutex_unlock(&host->lock);
+    actor->shown.object = NULL;
+    qvt_status status = type->restore(&actor->shown, state);
+    if (status != QVT_OK && state != NULL) {
+        actor->shown.object = NULL;
+        status = type->restore(&actor->shown, NULL);
+    }
+    free(state);
+    count_failure(host, actor, status);
+    pthread_mutex_lock(&host->lock);
+    if (status == QVT_OK) {
+        actor->is_running = true;
+        host->counts.report.actors++;
+    } else if (!actor->must_end) {
+        actor_clear(actor);
+    }
+}
+
+static void turn_handle(struct host *host, struct actor *actor, const qvt_homed_type *type)
+{
+    struct letter *letter = actor_take(actor);
+    qvt_homed_message message = {qvt_slice_make(letter->bytes, letter->len), letter->context, NULL};
+    actor->letter = letter;
+    if (letter->kind == LETTER_TIMER) {
+        message = (qvt_homed_message){qvt_slice_make("", 0), NULL, letter->bytes};
+        timer_repeat(letter, actor->began_us);
+    }
+    list_remove(&actor->in_slot);
+    list_push_back(&actor->slot->actors, &actor->in_slot);
+    pthread_mutex_unlock(&host->lock);
+    const qvt_status status = type->handle(&actor->shown, &message);
+    const int64_t took_us = host_now_us(host) - actor->began_us;
+    count_call(host, actor, (uint64_t)took_us, status != QVT_OK);
+    pthread_mutex_lock(&host->lock);
+    actor->letter = NULL;
+    if (list_is_empty(&letter->in_timers)) {
+        free(letter);
+    }
+    if (status == QVT_ABORTED && !actor->must_end) {
+        actor_outdate(actor);
+    }
+}
+
+static void note_failed_save(struct host *host, struct actor *actor, qvt_status status)
+{
+    host->counts.report.saves_failed++;
+    host->counts.unsaved += host->is_closing;
+    actor->must_retire = false;
+    if (status == QVT_ABORTED || host->is_closing) {
+        actor_clear(actor);
+    } else if (actor->slot->phase == SLOT_STOPPING) {
+        actor->slot->has_failed_save = true;
+    }
+}
+
+static void turn_save(struct host *host, struct actor *actor, const qvt_homed_type *type)
+{
+    pthread_mutex_unlock(&host->lock);
+    const qvt_status status = type->save(&actor->shown);
+    count_failure(host, actor, status);
+    pthread_mutex_lock(&host->lock);
+    if (actor->must_end) {
+        return;
+    }
+    if (status != QVT_OK) {
+        note_failed_save(host, actor, status);
+    } else if (actor->must_retire) {
+        host->counts.report.actors_saved++;
+        actor_outdate(actor);
+    } else {
+        actor->is_saved = true;
+        actor_set_state(actor, actor->packed);
+        actor->packed = NULL;
+    }
+}
+
+static void turn_end(struct host *host, struct actor *actor, const qvt_homed_type *type)
+{
+    pthread_mutex_unlock(&host->lock);
+    type->end(&actor->shown);
+    pthread_mutex_lock(&host->lock);
+    actor->is_running = false;
+    host->counts.report.actors--;
+}
+
+static void take_turn(struct host *host, struct actor *actor, enum turn turn)
+{
+    static void (*const turns[])(struct host *, struct actor *, const qvt_homed_type *) = {
+        [TURN_RESTORE] = turn_restore, [TURN_HANDLE] = turn_handle, [TURN_SAVE] = turn_save, [TURN_END] = turn_end};
+    struct slot *slot = actor->slot;
+    if (turn != TURN_END) {
+        actor->shown.term = slot->record.term;
+    }
+    if (turn == TURN_RESTORE || turn == TURN_HANDLE) {
+        census_mark(&slot->type->called, actor->node.hash);
+    }
+    actor->is_busy = true;
+    atomic_store_explicit(&actor->is_counted, false, memory_order_relaxed);
+    list_push_back(&host->busy, &actor->in_ready);
+    actor->began_us = host_now_us(host);
+    host->counts.busy++;
+    turns[turn](host, actor, slot->type->functions);
+    host->counts.busy--;
+    list_remove(&actor->in_ready);
+    actor->is_busy = false;
+    actor->must_end = actor->must_end && actor->is_running;
+    free(actor->packed);
+    actor->packed = NULL;
+    if (slot->phase == SLOT_STOPPING) {
+        move_hurry(slot);
+    }
+}
+
+/* The lease and the slot are looked at again, because the actor has waited in the queue. */
+static void run_next_actor(struct host *host)
+{
+    struct actor *actor = LIST_ENTRY(host->ready.next, struct actor, in_ready);
+    const enum turn turn = next_turn(actor);
+    list_remove(&actor->in_ready);
+    if (turn != TURN_NONE) {
+        take_turn(host, actor, turn);
+    }
+    actor_settle(actor);
+}
+
+/* One thread at a time returns messages, so that they keep their order. */
+static bool may_return(const struct host *host)
+{
+    return !host->is_returning && !list_is_empty(&host->returns);
+}
+
+bool host_work(struct host *host, bool waits)
+{
+    bool has_worked = true;
+    pthread_mutex_lock(&host->lock);
+    while (waits && !host->is_ended && !may_return(host) && list_is_empty(&host->ready)) {
+        pthread_cond_wait(&host->has_work, &host->lock);
+    }
+    if (may_return(host)) {
+        actor_return_next(host);
+    } else if (!list_is_empty(&host->ready)) {
+        run_next_actor(host);
+    } else {
+        has_worked = false;
+    }
+    pthread_mutex_unlock(&host->lock);
+    return has_worked;
+}
+
+qvt_status qvt_homed_pack(qvt_homed_actor *shown, const qvt_homed_state *state)
+{
+    struct actor *actor = LIST_ENTRY(shown, struct actor, shown);
+    free(actor->packed);
+    actor->packed = packet_state_new(state->bytes, qvt_slice_text(state->etag), state->schema);
+    return actor->packed == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+void qvt_homed_retire(qvt_homed_actor *shown)
+{
+    LIST_ENTRY(shown, struct actor, shown)->must_retire = true;
 }

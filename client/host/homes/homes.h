@@ -67,20 +67,6 @@ bool homes_may_log(struct homes *homes);
 /* One of homes.open has closed. Loop thread. */
 void homes_on_closed(void *homes);
 
-/* --- types.c --- */
-
-/* Sets homes.options, with copies of the given or the declared types. INVALID_ARGUMENT, NO_MEMORY. */
-QVT_MUST_CHECK qvt_status homes_read_options(struct homes *homes, const qvt_homes_options *given,
-                                             const struct version_set *versions, qvt_error *error);
-
-/* --- tracker.c; loop thread --- */
-
-extern const struct hooks homes_hooks;
-
-/* host_driver.end_move: collects what homes_send_ends sends. */
-void homes_end_move(void *homes, const struct move_name *move, bool is_given_up);
-void homes_send_ends(struct homes *homes);
-
 /* --- peers.c; loop thread --- */
 
 /* Takes the record of a silo. NO_MEMORY. */

@@ -1,5 +1,9 @@
-/* What a new record of a slot means for the slot's actors. */
+#include <inttypes.h>
+
+#include "base/check.h"
 #include "client/host/homes/state.h"
+
+/* --- following the record --- */
 
 void slot_each_actor(struct slot *slot, void (*visit)(struct actor *actor))
 {
@@ -15,7 +19,7 @@ static bool is_moving(enum slot_phase phase)
     return phase == SLOT_COMING || phase > SLOT_HELD;
 }
 
-void slot_enter(struct slot *slot, enum slot_phase phase)
+static void slot_enter(struct slot *slot, enum slot_phase phase)
 {
     qvt_homes_report *report = &slot->type->host->counts.report;
     const uint32_t gained = (uint32_t)((phase >= SLOT_HELD) - (slot->phase >= SLOT_HELD));
@@ -26,7 +30,8 @@ void slot_enter(struct slot *slot, enum slot_phase phase)
     slot->move.pause_ms = 0;
 }
 
-void slot_tell(struct slot *slot, qvt_move_step step)
+/* Calls on_move for the move that the record shows. Releases the lock meanwhile. */
+static void slot_tell(struct slot *slot, qvt_move_step step)
 {
     struct host *host = slot->type->host;
     const qvt_move move = {step, slot->type->functions->actor_type, slot_index(slot), slot->record.target_term,
@@ -110,4 +115,253 @@ void slot_follow(struct slot *slot, const struct home_slot *record)
         slot_each_actor(slot, actor_settle);
         move_hurry(slot);
     }
+}
+
+/* --- the steps of a move --- */
+
+#define CHUNK_BYTES (1u << 20)
+#define RETRY_BYTES 4096u /* a chunk after a failure is small, because it may well fail too */
+
+/* The first pause after a failed chunk is short, because mostly the target just has not seen the move yet. */
+#define CHUNK_PAUSE_FIRST_MS 2u
+#define END_PAUSE_FIRST_MS 250u
+
+static void step_at(struct slot *slot, int64_t due_us)
+{
+    struct host *host = slot->type->host;
+    host_set_due(host, &host->moves, &slot->due, due_us);
+}
+
+void move_hurry(struct slot *slot)
+{
+    step_at(slot, host_now_us(slot->type->host));
+}
+
+static void step_after_pause(struct slot *slot, uint32_t first_ms)
+{
+    const uint32_t next_ms = slot->move.pause_ms == 0 ? first_ms : slot->move.pause_ms * 2;
+    slot->move.pause_ms = next_ms < HOST_PAUSE_MAX_MS ? next_ms : HOST_PAUSE_MAX_MS;
+    step_at(slot, host_now_us(slot->type->host) + (int64_t)slot->move.pause_ms * 1000);
+}
+
+static struct move_name name_of(const struct slot *slot)
+{
+    return (struct move_name){slot->type->functions->actor_type, slot_index(slot), slot->record.target_term};
+}
+
+/* NULL: the slot is not in this phase of this move. */
+static struct slot *find_move(const struct host *host, const struct move_name *move, enum slot_phase phase)
+{
+    struct host_type *type = host_type_find(host, move->actor_type);
+    struct slot *slot = type == NULL || move->slot >= HOME_SLOTS ? NULL : &type->slots[move->slot];
+    return slot != NULL && slot->phase == phase && slot->record.target_term == move->term ? slot : NULL;
+}
+
+/* --- the holder --- */
+
+static void give_up(struct slot *slot, const char *why)
+{
+    slot->move.why = why;
+    slot_enter(slot, SLOT_GIVING_UP);
+}
+
+const char *host_why_given_up(const struct host *host, const struct move_name *move)
+{
+    const struct slot *slot = find_move(host, move, SLOT_GIVING_UP);
+    return slot == NULL ? NULL : slot->move.why;
+}
+
+/* The actors are saved from the front, so the search from the back ends soon. */
+static bool has_stopped(const struct slot *slot)
+{
+    for (struct list *node = slot->actors.prev; node != &slot->actors; node = node->prev) {
+        const struct actor *actor = LIST_ENTRY(node, struct actor, in_slot);
+        if (actor->is_busy || (actor->is_running && !actor->is_saved)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* When the oldest call that runs has taken too long, or a call that begins now. */
+static int64_t first_timeout_us(const struct slot *slot, int64_t now_us)
+{
+    int64_t oldest_us = now_us;
+    for (struct list *node = slot->actors.next; node != &slot->actors; node = node->next) {
+        const struct actor *actor = LIST_ENTRY(node, struct actor, in_slot);
+        oldest_us = actor->is_busy && actor->began_us < oldest_us ? actor->began_us : oldest_us;
+    }
+    return oldest_us + (int64_t)slot->type->host->options.call_timeout_ms * 1000;
+}
+
+static void await_calls(struct slot *slot)
+{
+    const int64_t now_us = host_now_us(slot->type->host);
+    if (slot->move.check_us <= now_us) {
+        slot->move.check_us = first_timeout_us(slot, now_us);
+    }
+    if (slot->move.check_us <= now_us) {
+        give_up(slot, "a call takes longer than call_timeout_ms");
+    } else {
+        step_at(slot, slot->move.check_us);
+    }
+}
+
+static void stop_actors(struct slot *slot)
+{
+    if (!has_stopped(slot)) {
+        await_calls(slot);
+    } else if (packets_write(slot) != QVT_OK) {
+        give_up(slot, "no memory for the packets");
+    } else {
+        slot->move.actors = packets_count(buf_slice(&slot->move.packets));
+        slot_enter(slot, SLOT_SENDING);
+        slot_tell(slot, QVT_MOVE_PACKED);
+    }
+}
+
+static void send_packets(struct slot *slot)
+{
+    struct host *host = slot->type->host;
+    struct move *move = &slot->move;
+    const size_t left = move->packets.len - move->taken;
+    if (left == 0) {
+        slot_enter(slot, SLOT_RELEASING);
+        slot_tell(slot, QVT_MOVE_SENT);
+        return;
+    }
+    const size_t most = move->pause_ms == 0 ? CHUNK_BYTES : RETRY_BYTES;
+    const qvt_slice data = qvt_slice_make(move->packets.data + move->taken, left < most ? left : most);
+    const struct chunk chunk = {name_of(slot), host->incarnation, move->packets.len, move->taken, data};
+    pthread_mutex_unlock(&host->lock);
+    host->driver.send(host->driver.data, slot->record.target, &chunk);
+    pthread_mutex_lock(&host->lock);
+}
+
+static void ask_for_end(struct slot *slot)
+{
+    struct host *host = slot->type->host;
+    const struct move_name name = name_of(slot);
+    buf_deinit(&slot->move.packets);
+    step_after_pause(slot, END_PAUSE_FIRST_MS);
+    pthread_mutex_unlock(&host->lock);
+    host->driver.end_move(host->driver.data, &name, slot->phase == SLOT_GIVING_UP);
+    pthread_mutex_lock(&host->lock);
+}
+
+/* A silo that closes leaves its moves to the tracker, which ends them when the silo unregisters. */
+void move_step(struct slot *slot)
+{
+    if (slot->type->host->is_closing) {
+        return;
+    }
+    if (slot->phase < SLOT_RELEASING && (slot->record.is_cancelled || slot->has_failed_save)) {
+        give_up(slot, slot->has_failed_save ? "an actor could not be saved" : "an operator cancelled it");
+    }
+    if (slot->phase == SLOT_STOPPING) {
+        stop_actors(slot);
+    }
+    if (slot->phase == SLOT_SENDING) {
+        send_packets(slot);
+    }
+    if (slot->phase >= SLOT_RELEASING) {
+        ask_for_end(slot);
+    }
+}
+
+void host_chunk_taken(struct host *host, const struct move_name *move, uint64_t received)
+{
+    pthread_mutex_lock(&host->lock);
+    struct slot *slot = find_move(host, move, SLOT_SENDING);
+    if (slot != NULL && received > slot->move.taken && received <= slot->move.packets.len) {
+        slot->move.taken = received;
+        slot->move.pause_ms = 0;
+        move_hurry(slot);
+    } else if (slot != NULL) {
+        slot->move.taken = 0;
+        step_after_pause(slot, CHUNK_PAUSE_FIRST_MS);
+    }
+    pthread_mutex_unlock(&host->lock);
+}
+
+uint32_t host_chunk_failed(struct host *host, const struct move_name *move)
+{
+    pthread_mutex_lock(&host->lock);
+    struct slot *slot = find_move(host, move, SLOT_SENDING);
+    if (slot != NULL) {
+        step_after_pause(slot, CHUNK_PAUSE_FIRST_MS);
+    }
+    pthread_mutex_unlock(&host->lock);
+    return slot == NULL ? 0 : slot->move.pause_ms;
+}
+
+void host_chunk_refused(struct host *host, const struct move_name *move)
+{
+    pthread_mutex_lock(&host->lock);
+    struct slot *slot = find_move(host, move, SLOT_SENDING);
+    if (slot != NULL) {
+        give_up(slot, "the target is ending");
+        move_hurry(slot);
+    }
+    pthread_mutex_unlock(&host->lock);
+}
+
+/* --- the target --- */
+
+/* One slot always fits, so that every move ends. */
+static qvt_status make_room(struct slot *slot, uint64_t total, qvt_error *error)
+{
+    struct host *host = slot->type->host;
+    const uint64_t most = host->options.max_arriving_bytes;
+    if (host->arriving_bytes > 0 && (total > most || host->arriving_bytes > most - total)) {
+        return qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, NULL,
+                             "%" PRIu64 " bytes of packets wait in the target (max_arriving_bytes)",
+                             host->arriving_bytes);
+    }
+    host->arriving_bytes += total;
+    slot->move.total = total;
+    slot->move.came_us = host_now_us(host);
+    return QVT_OK;
+}
+
+static qvt_status put_aside(struct slot *slot, const struct chunk *chunk, qvt_error *error)
+{
+    struct move *move = &slot->move;
+    if (chunk->data.len == 0 || chunk->offset > chunk->total || chunk->data.len > chunk->total - chunk->offset ||
+        (move->total != 0 && move->total != chunk->total)) {
+        return qvt_error_field(error, "data", "the chunk is empty, or does not fit the total of its slot");
+    }
+    if (chunk->offset != move->packets.len) {
+        return QVT_OK; /* the answer says where to go on */
+    }
+    if (move->total == 0) {
+        QVT_TRY(make_room(slot, chunk->total, error));
+    }
+    if (buf_append_slice(&move->packets, chunk->data) != QVT_OK) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "the target has no memory for the packets");
+    }
+    if (move->packets.len == move->total) {
+        move->actors = packets_count(buf_slice(&move->packets));
+        slot_tell(slot, QVT_MOVE_RECEIVED);
+    }
+    return QVT_OK;
+}
+
+qvt_status host_receive(struct host *host, const struct chunk *chunk, uint64_t *received, qvt_error *error)
+{
+    qvt_status status;
+    pthread_mutex_lock(&host->lock);
+    struct slot *slot = find_move(host, &chunk->move, SLOT_COMING);
+    if (slot == NULL || slot->record.holder != chunk->sender) {
+        status = qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the target does not see this move");
+    } else if (host->refuses_packets || host->is_closing) {
+        status = qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL, "the target is ending");
+    } else if (!host_has_lease(host)) {
+        status = qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the target has no lease");
+    } else {
+        status = put_aside(slot, chunk, error);
+        *received = slot->move.packets.len;
+    }
+    pthread_mutex_unlock(&host->lock);
+    return status;
 }

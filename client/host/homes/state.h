@@ -174,15 +174,8 @@ void host_set_due(struct host *host, struct deadlines *heap, struct deadline *it
 /* Calls the function for each actor of the slot. The function may free its actor. */
 void slot_each_actor(struct slot *slot, void (*visit)(struct actor *actor));
 
-void slot_enter(struct slot *slot, enum slot_phase phase);
-
 /* Acts on the record, and on host.incarnation. Releases the lock meanwhile. */
 void slot_follow(struct slot *slot, const struct home_slot *record);
-
-/* Calls on_move for the move that the record shows. Releases the lock meanwhile. */
-void slot_tell(struct slot *slot, qvt_move_step step);
-
-/* --- move.c --- */
 
 /* Lets the next host_advance take a step of the move. */
 void move_hurry(struct slot *slot);
@@ -195,16 +188,7 @@ void move_step(struct slot *slot);
 /* Finds or makes the actor. Call actor_settle afterwards. NULL: out of memory. */
 struct actor *actor_get(struct slot *slot, const char *actor_id);
 
-/* Frees the actor if it does not run and nothing waits for it. */
-void actor_free_if_idle(struct actor *actor);
-
-/* Ends the actor's object without saving it, and removes its timers. Its messages stay. */
-void actor_outdate(struct actor *actor);
-
-/* The same, and returns its messages. */
-void actor_clear(struct actor *actor);
-
-/* actor_clear, then actor_settle. */
+/* Ends the actor's object without saving it, removes its timers, and returns its messages. May free the actor. */
 void actor_drop(struct actor *actor);
 
 /* NULL: out of memory. Needs no lock. */
@@ -213,27 +197,11 @@ struct letter *letter_new(enum letter_kind kind, qvt_slice bytes);
 /* Puts a message into the mailbox, in front of the position. */
 void actor_queue(struct actor *actor, struct list *position, struct letter *letter);
 
-/* Takes the oldest letter out of the mailbox, which is not empty. */
-struct letter *actor_take(struct actor *actor);
-
-/* Passes the first of host.returns to the driver. Releases the lock meanwhile. */
-void actor_return_next(struct host *host);
-
-/* --- timer.c --- */
-
 /* Sets or replaces a timer. NULL: out of memory. */
 struct letter *timer_set(struct actor *actor, qvt_slice name, int64_t due_us, uint32_t period_ms);
 
-/* Frees the timer too, unless the actor is handling it. */
-void timer_remove(struct letter *timer);
-
 /* Puts the timer into its actor's mailbox, in front of the position. */
 void timer_fire(struct letter *timer, struct list *position);
-
-/* The actor begins to handle the timer: sets it for its next period, or removes it. */
-void timer_repeat(struct letter *timer, int64_t now_us);
-
-/* --- turn.c --- */
 
 /* Call this after anything about the actor has changed. Queues it for a turn, or frees it, or does nothing. */
 void actor_settle(struct actor *actor);

@@ -148,7 +148,7 @@ static qvt_status prepare(qvt_silo *silo, qvt_error *error)
     if (!silo->options.ignores_signals) {
         QVT_TRY(life_take_signals(silo, error));
     }
-    if (life_start_hand(silo) != QVT_OK || pthread_create(&silo->thread, NULL, life_run, silo) != 0) {
+    if (callback_thread_start(silo) != QVT_OK || pthread_create(&silo->thread, NULL, silo_thread_run, silo) != 0) {
         return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the system refuses a thread");
     }
     return QVT_OK;
@@ -161,7 +161,7 @@ void life_destroy(struct qvt_silo *silo)
         client_free_within(silo->client, silo->report.is_late ? 1 : silo->client->options.default_timeout_ms);
     }
     homes_free(silo->homes);
-    life_forget_actors(silo);
+    callback_thread_forget_actors(silo);
     silo_copy_free(silo->copy);
     pthread_cond_destroy(&silo->changed);
     pthread_mutex_destroy(&silo->lock);
@@ -207,13 +207,13 @@ static void release(qvt_silo *silo)
     homes_stop(silo->homes);
     /* If the application's threads have left calls of end or on_returned, these still need the client. */
     while (silo->homes != NULL && silo->homes->host != NULL && host_work(silo->homes->host, false)) {}
-    if (life_is_stuck(silo)) {
+    if (callback_thread_is_stuck(silo)) {
         silence_client(silo);
-        if (life_leave_to_hand(silo)) {
+        if (callback_thread_take_silo(silo)) {
             return;
         }
     }
-    life_end_hand(silo);
+    callback_thread_end(silo);
     life_destroy(silo);
 }
 
@@ -311,6 +311,35 @@ bool qvt_silo_may_activate(const qvt_silo *silo)
 {
     qvt_phase phase = qvt_silo_phase(silo);
     return (phase == QVT_PHASE_ACTIVE || phase == QVT_PHASE_JOINING) && qvt_silo_may_deliver(silo);
+}
+
+qvt_status qvt_silo_post(qvt_silo *silo, const char *actor_type, const char *actor_id, qvt_slice bytes, void *context)
+{
+    if (client_is_foreign(silo->client)) {
+        return QVT_FAILED_PRECONDITION;
+    }
+    return silo->homes == NULL ? QVT_NOT_FOUND : host_post(silo->homes->host, actor_type, actor_id, bytes, context);
+}
+
+void qvt_silo_work(qvt_silo *silo)
+{
+    if (silo->homes == NULL || client_is_foreign(silo->client)) {
+        qvt_silo_wait(silo, NULL);
+        return;
+    }
+    while (host_work(silo->homes->host, true)) {}
+}
+
+qvt_status qvt_silo_read_homes(qvt_silo *silo, qvt_homes_report *out)
+{
+    qvt_homes_report report = QVT_HOMES_REPORT_INIT;
+    if (client_is_foreign(silo->client)) {
+        return QVT_FAILED_PRECONDITION;
+    }
+    if (silo->homes != NULL) {
+        report = host_count(silo->homes->host).report;
+    }
+    return options_write(out, &report, sizeof report);
 }
 
 void qvt_silo_wait(qvt_silo *silo, qvt_silo_report *report)

@@ -1,4 +1,4 @@
-/* A silo's life: one thread that registers, waits for the signal to stop, and leaves. Another one, the hand, calls
+/* A silo's life: one thread that registers, waits for the signal to stop, and leaves. Another one, the callback thread, calls
  * the application. */
 #ifndef QVT_CLIENT_HOST_LIFE_LIFE_H
 #define QVT_CLIENT_HOST_LIFE_LIFE_H
@@ -14,8 +14,8 @@
 #include "client/codec/silo_copy.h"
 #include "client/core/text_map.h"
 
-/* What the hand does. */
-enum life_task { LIFE_NOTHING, LIFE_WARM_UP, LIFE_TELL, LIFE_EMPTY, LIFE_RETURN, LIFE_END };
+/* What the callback thread does. */
+enum callback_task { TASK_NONE, TASK_WARM_UP, TASK_PROGRESS, TASK_EMPTY, TASK_RETURN, TASK_END };
 
 /* How far the silo follows a drain that somebody else began.
  *
@@ -38,7 +38,7 @@ struct qvt_silo {
     atomic_bool is_hurried; /* by a second signal: it waits for no actor any more */
     atomic_bool is_superseded;
     atomic_bool is_lease_lost;
-    atomic_bool is_alone; /* no other process of the silo id delivers, or that does not matter; life_predecessor.c */
+    atomic_bool is_alone; /* no other process of the silo id delivers, or that does not matter */
     atomic_bool has_new_modules;
     _Atomic(int) drain_phase;     /* qvt_drain_phase, as the tracker says */
     atomic_uint answers;          /* to what the silo's thread told the tracker while it left */
@@ -48,13 +48,13 @@ struct qvt_silo {
     pthread_cond_t changed;
     qvt_silo_report report;
     unsigned under_way; /* deactivations */
-    enum life_task task;
-    bool is_telling;      /* on_progress is under way while the silo is emptied */
-    bool has_given_up;    /* the hand begins no callback any more */
-    bool is_called_off;   /* the hand begins no deactivation any more, because the drain is cancelled */
-    bool is_leaving;      /* the silo ends, so it does not go back to work */
-    bool is_left_to_hand; /* the hand frees the silo */
-    bool is_settled;      /* ACTIVE was reached, or never will be */
+    enum callback_task task;
+    bool is_telling;    /* on_progress is under way while the silo is emptied */
+    bool has_given_up;  /* the callback thread begins no callback any more */
+    bool is_called_off; /* the callback thread begins no deactivation any more, because the drain is cancelled */
+    bool is_leaving;    /* the silo ends, so it does not go back to work */
+    bool is_abandoned;  /* the callback thread frees the silo */
+    bool is_settled;    /* ACTIVE was reached, or never will be */
     bool is_ended;
     qvt_error error; /* for which it never became ACTIVE */
     int64_t stopped_us;
@@ -65,10 +65,10 @@ struct qvt_silo {
     unsigned told;               /* how often it told the tracker something while it left */
     int64_t looked_us;           /* when it last looked for a predecessor */
     uint32_t predecessor_ttl_ms; /* the lease time of the process that had the silo id; 0: there was none */
-    /* The hand: */
-    pthread_t hand;
-    bool has_hand;
-    struct text_map asked; /* qvt_deactivation.node; the hand's alone */
+    /* The callback thread: */
+    pthread_t callback_thread;
+    bool has_callback_thread;
+    struct text_map asked; /* qvt_deactivation.node; the callback thread's alone */
 };
 
 /* The moment so long from now, for waits by CLOCK_MONOTONIC. */
@@ -80,87 +80,41 @@ void life_signal(struct qvt_silo *silo);
 /* Frees the silo with its client. No thread uses it any more, but the one that calls. */
 void life_destroy(struct qvt_silo *silo);
 
-/* --- life_run.c --- */
-
-/* Sleeps until something happens. False: it is later than until_us, by the monotonic clock. The silo's thread. */
-bool life_rest(struct qvt_silo *silo, int64_t until_us);
+/* --- silo_thread.c --- */
 
 /* The silo's thread; data is the silo. */
-void *life_run(void *data);
+void *silo_thread_run(void *data);
 
-/* Enters the phase, and tells the application. The hand must be free. The silo's thread. */
-void life_enter(struct qvt_silo *silo, qvt_phase phase);
-
-/* --- life_follow.c --- */
-
-/* Does what the drain asks for now. The silo's thread. */
-void life_follow_drain(struct qvt_silo *silo);
-
-/* The silo leaves, whatever becomes of the drain: the hand deactivates actors again, or still. The silo's thread. */
-void life_stop_following(struct qvt_silo *silo);
-
-/* --- life_hand.c --- */
+/* --- callback_thread.c --- */
 
 /* UNAVAILABLE: there is no thread. */
-QVT_MUST_CHECK qvt_status life_start_hand(struct qvt_silo *silo);
+QVT_MUST_CHECK qvt_status callback_thread_start(struct qvt_silo *silo);
 
-/* Gives the hand a task, and does not wait. False: the silo has given up. The silo's thread, as the next three. */
-bool life_begin(struct qvt_silo *silo, enum life_task task);
+/* Gives the callback thread a task, and does not wait. False: the silo has given up. The silo's thread, as the next three. */
+bool callback_thread_begin(struct qvt_silo *silo, enum callback_task task);
 
-/* Whether the hand has done its task. silo->wake tells when. */
-bool life_is_done(struct qvt_silo *silo);
+/* Whether the callback thread has done its task. silo->wake tells when. */
+bool callback_thread_is_idle(struct qvt_silo *silo);
 
 /* Waits until the task is done, by the silo's thread itself if it has given up. */
-void life_do(struct qvt_silo *silo, enum life_task task);
+void callback_thread_do(struct qvt_silo *silo, enum callback_task task);
 
 /* Waits no longer for the task. */
-void life_give_up(struct qvt_silo *silo);
+void callback_thread_give_up(struct qvt_silo *silo);
 
 /* Whether a callback or a deactivation is unfinished. After the silo's thread ended, as the next two. */
-bool life_is_stuck(struct qvt_silo *silo);
+bool callback_thread_is_stuck(struct qvt_silo *silo);
 
-/* If the silo is stuck, it is the hand's from now on, and nobody else may touch it. False: it is not. */
-bool life_leave_to_hand(struct qvt_silo *silo);
+/* If the silo is stuck, it is the callback thread's from now on, and nobody else may touch it. False: it is not. */
+bool callback_thread_take_silo(struct qvt_silo *silo);
 
-/* Ends the hand of a silo that is not stuck. */
-void life_end_hand(struct qvt_silo *silo);
-
-/* Calls on_progress with the report as it is. The hand. */
-void life_tell(struct qvt_silo *silo);
-
-/* --- life_drain.c --- */
-
-/* Deactivates actors until none is left or the silo gives up. The hand. */
-void life_empty(struct qvt_silo *silo);
-
-/* Waits until no deactivation is under way, and forgets which actors were deactivated. Does nothing if the silo leaves
- * before. The hand. */
-void life_return(struct qvt_silo *silo);
+/* Ends the callback thread of a silo that is not stuck. */
+void callback_thread_end(struct qvt_silo *silo);
 
 /* Frees what deactivations refer to. */
-void life_forget_actors(struct qvt_silo *silo);
+void callback_thread_forget_actors(struct qvt_silo *silo);
 
-/* --- life_homes.c; the silo's thread --- */
-
-/* With the local tracker, waits until the silo holds all slots, so that its first message is handled. */
-void life_await_local_slots(struct qvt_silo *silo);
-
-/* Waits while the slots move to other silos, at most until that moment. Then the actors that are left are saved and ended. */
-void life_close_homes(struct qvt_silo *silo, int64_t until_us);
-
-/* Waits until they are. False: the time is over, or a second signal came. */
-bool life_await_homes(struct qvt_silo *silo, int64_t until_us);
-
-/* --- life_predecessor.c --- */
-
-/* Before each attempt to register: looks who has the silo id, if two processes of one id must not both deliver. The errors
- * are those of the tracker. */
-QVT_MUST_CHECK qvt_status life_look_for_predecessor(struct qvt_silo *silo, uint32_t timeout_ms, qvt_error *error);
-
-/* Right after the registration: waits until that process has stopped for sure. False: the silo has to leave before. */
-bool life_await_predecessor(struct qvt_silo *silo);
-
-/* --- life_signals.c --- */
+/* --- signals.c --- */
 
 /* SIGTERM and SIGINT stop the silo from now on. FAILED_PRECONDITION: they stop another one. */
 QVT_MUST_CHECK qvt_status life_take_signals(struct qvt_silo *silo, qvt_error *error);

@@ -4,8 +4,28 @@
 
 #include "base/check.h"
 #include "client/core/client.h"
-#include "client/host/life/life.h"
 #include "client/core/text_map.h"
+#include "client/host/life/life.h"
+
+static qvt_silo_report read_report(struct qvt_silo *silo)
+{
+    pthread_mutex_lock(&silo->lock);
+    qvt_silo_report report = silo->report;
+    pthread_mutex_unlock(&silo->lock);
+    report.phase = qvt_silo_phase(silo);
+    return report;
+}
+
+/* Calls on_progress with the report as it is. The callback thread. */
+static void tell_progress(struct qvt_silo *silo)
+{
+    if (silo->options.on_progress != NULL) {
+        qvt_silo_report report = read_report(silo);
+        silo->options.on_progress(silo->options.data, &report);
+    }
+}
+
+/* --- deactivating actors --- */
 
 /* Freed with the silo. The actor's texts are in the key, so that they live as long. */
 struct qvt_deactivation {
@@ -76,7 +96,7 @@ static bool wait_for_room(struct qvt_silo *silo, unsigned most)
     return !is_over(silo);
 }
 
-/* Both: whether the hand may begin the callback. The silo's thread gives up before that or after. */
+/* Both: whether the callback thread may begin the callback. The silo's thread gives up before that or after. */
 static bool begin_deactivation(struct qvt_silo *silo)
 {
     pthread_mutex_lock(&silo->lock);
@@ -124,7 +144,7 @@ static bool ask(struct qvt_silo *silo, const qvt_actor_activity *actor)
     if (!begin_progress(silo)) {
         return false;
     }
-    life_tell(silo);
+    tell_progress(silo);
     end_progress(silo);
     return true;
 }
@@ -143,8 +163,9 @@ static bool ask_all(struct qvt_silo *silo, const qvt_activity_list *list)
     return goes_on;
 }
 
-/* Actors that appear meanwhile come with the next list. */
-void life_empty(struct qvt_silo *silo)
+/* Deactivates actors until none is left or the silo gives up. The callback thread.
+ * Actors that appear meanwhile come with the next list. */
+static void empty_silo(struct qvt_silo *silo)
 {
     bool goes_on = silo->options.deactivate != NULL && silo->options.activity != NULL;
     while (goes_on) {
@@ -163,12 +184,14 @@ static void free_deactivation(struct text_node *node)
     free(LIST_ENTRY(node, qvt_deactivation, node));
 }
 
-void life_forget_actors(struct qvt_silo *silo)
+void callback_thread_forget_actors(struct qvt_silo *silo)
 {
     text_map_deinit(&silo->asked, free_deactivation);
 }
 
-void life_return(struct qvt_silo *silo)
+/* Waits until no deactivation is under way, and forgets which actors were deactivated. Does nothing if the silo leaves
+ * before. The callback thread. */
+static void return_to_work(struct qvt_silo *silo)
 {
     pthread_mutex_lock(&silo->lock);
     while (silo->under_way > 0 && !silo->has_given_up && !silo->is_leaving) {
@@ -180,7 +203,136 @@ void life_return(struct qvt_silo *silo)
     }
     pthread_mutex_unlock(&silo->lock);
     if (returns) {
-        life_forget_actors(silo);
+        callback_thread_forget_actors(silo);
         silo->asked = (struct text_map){.count = 0};
+    }
+}
+
+/* --- tasks --- */
+
+static void carry_out(struct qvt_silo *silo, enum callback_task task)
+{
+    const qvt_life_options *options = &silo->options;
+    if (task == TASK_WARM_UP && options->on_warm_up != NULL) {
+        options->on_warm_up(options->data);
+    } else if (task == TASK_PROGRESS) {
+        tell_progress(silo);
+    } else if (task == TASK_EMPTY) {
+        empty_silo(silo);
+    } else if (task == TASK_RETURN) {
+        return_to_work(silo);
+    } else if (task == TASK_END && options->on_end != NULL) {
+        qvt_silo_report report = read_report(silo);
+        options->on_end(options->data, &report);
+    }
+}
+
+static void *work(void *data)
+{
+    struct qvt_silo *silo = data;
+    pthread_mutex_lock(&silo->lock);
+    while (!silo->has_given_up) {
+        if (silo->task == TASK_NONE) {
+            pthread_cond_wait(&silo->changed, &silo->lock);
+            continue;
+        }
+        enum callback_task task = silo->task;
+        pthread_mutex_unlock(&silo->lock);
+        carry_out(silo, task);
+        pthread_mutex_lock(&silo->lock);
+        silo->task = TASK_NONE;
+        sem_post(&silo->wake);
+    }
+    while (silo->under_way > 0) {
+        pthread_cond_wait(&silo->changed, &silo->lock);
+    }
+    bool is_owner = silo->is_abandoned;
+    pthread_mutex_unlock(&silo->lock);
+    if (is_owner) {
+        life_destroy(silo);
+    }
+    return NULL;
+}
+
+qvt_status callback_thread_start(struct qvt_silo *silo)
+{
+    silo->has_callback_thread = pthread_create(&silo->callback_thread, NULL, work, silo) == 0;
+    return silo->has_callback_thread ? QVT_OK : QVT_UNAVAILABLE;
+}
+
+bool callback_thread_begin(struct qvt_silo *silo, enum callback_task task)
+{
+    pthread_mutex_lock(&silo->lock);
+    bool begins = !silo->has_given_up;
+    if (begins) {
+        silo->task = task;
+        pthread_cond_broadcast(&silo->changed);
+    }
+    pthread_mutex_unlock(&silo->lock);
+    return begins;
+}
+
+bool callback_thread_is_idle(struct qvt_silo *silo)
+{
+    pthread_mutex_lock(&silo->lock);
+    bool is_done = silo->task == TASK_NONE;
+    pthread_mutex_unlock(&silo->lock);
+    return is_done;
+}
+
+void callback_thread_do(struct qvt_silo *silo, enum callback_task task)
+{
+    if (!callback_thread_begin(silo, task)) {
+        carry_out(silo, task);
+        return;
+    }
+    while (!callback_thread_is_idle(silo)) {
+        (void)sem_wait(&silo->wake);
+    }
+}
+
+/* Waits for an on_progress that is under way, so that nothing is called beside it. */
+void callback_thread_give_up(struct qvt_silo *silo)
+{
+    pthread_mutex_lock(&silo->lock);
+    silo->has_given_up = true;
+    pthread_cond_broadcast(&silo->changed);
+    while (silo->is_telling) {
+        pthread_cond_wait(&silo->changed, &silo->lock);
+    }
+    pthread_mutex_unlock(&silo->lock);
+}
+
+/* With the lock. */
+static bool has_unfinished(const struct qvt_silo *silo)
+{
+    return silo->under_way > 0 || silo->task != TASK_NONE;
+}
+
+bool callback_thread_is_stuck(struct qvt_silo *silo)
+{
+    pthread_mutex_lock(&silo->lock);
+    bool is_stuck = has_unfinished(silo);
+    pthread_mutex_unlock(&silo->lock);
+    return is_stuck;
+}
+
+bool callback_thread_take_silo(struct qvt_silo *silo)
+{
+    pthread_mutex_lock(&silo->lock);
+    bool is_left = has_unfinished(silo);
+    silo->is_abandoned = is_left;
+    if (is_left) {
+        pthread_detach(silo->callback_thread);
+    }
+    pthread_mutex_unlock(&silo->lock);
+    return is_left;
+}
+
+void callback_thread_end(struct qvt_silo *silo)
+{
+    if (silo->has_callback_thread) {
+        callback_thread_give_up(silo);
+        pthread_join(silo->callback_thread, NULL);
     }
 }
