@@ -1,4 +1,11 @@
-/* Both ends of SiloPeer (proto/quark/peer/v1/silo_peer.proto). */
+/* Both ends of SiloPeer (proto/quark/peer/v1/silo_peer.proto), which carries the packets of a slot from its holder to
+ * its target.
+ *
+ * The holder opens a TLS channel that trusts only the target's certificate. It sends each chunk with a proof of who it
+ * is, and with a checksum. The target checks both, passes the chunk to its host, and answers how many bytes it has.
+ *
+ * If the target answers FAILED_PRECONDITION, the holder's host gives the move up. After any other failure, it sends the
+ * chunk again later. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,10 +18,11 @@
 #include "base/wire.h"
 #include "base/wire_write.h"
 #include "client/host/homes/homes.h"
+#include "qvt/quark/peer/v1/silo_peer.fields.h"
 #include "rules/address.h"
 
-enum { ACTOR_TYPE = 1, SLOT, TARGET_TERM, SENDER, PROOF, TOTAL, OFFSET, DATA, CHECKSUM, CHUNK_FIELDS };
-enum { RECEIVED = 1, TAKEN_FIELDS };
+/* The sizes of arrays for wire_read_fields. */
+enum { CHUNK_FIELDS = CHUNK_FIELD_CHECKSUM + 1, TAKEN_FIELDS = CHUNK_TAKEN_FIELD_RECEIVED + 1 };
 
 #define SEND_CHUNK (&quark_peer_v1_silo_peer_methods[QUARK_PEER_V1_SILO_PEER_SEND_CHUNK])
 #define CHUNK_TIMEOUT_MS 20000
@@ -68,19 +76,19 @@ static qvt_status take_chunk(struct homes *homes, qvt_slice request, uint64_t *r
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "the request is not a Chunk");
     }
     const struct chunk chunk = {
-        .move = {own_type_name(homes, fields[ACTOR_TYPE].bytes), (uint32_t)fields[SLOT].value,
-                 fields[TARGET_TERM].value},
-        .sender = fields[SENDER].value,
-        .total = fields[TOTAL].value,
-        .offset = fields[OFFSET].value,
-        .data = fields[DATA].bytes,
+        .move = {own_type_name(homes, fields[CHUNK_FIELD_ACTOR_TYPE].bytes), (uint32_t)fields[CHUNK_FIELD_SLOT].value,
+                 fields[CHUNK_FIELD_TARGET_TERM].value},
+        .sender = fields[CHUNK_FIELD_SENDER].value,
+        .total = fields[CHUNK_FIELD_TOTAL].value,
+        .offset = fields[CHUNK_FIELD_OFFSET].value,
+        .data = fields[CHUNK_FIELD_DATA].bytes,
     };
     struct peer *peer = peers_find(homes, chunk.sender);
     const uint64_t own = homes->client->registration.held.incarnation;
-    if (peer == NULL || !is_proven(peer, own, fields[PROOF].bytes)) {
+    if (peer == NULL || !is_proven(peer, own, fields[CHUNK_FIELD_PROOF].bytes)) {
         return qvt_error_set(error, QVT_UNAUTHENTICATED, NULL, "no living silo of this cluster made the proof");
     }
-    if (checksum_of(chunk.data) != fields[CHECKSUM].value) {
+    if (checksum_of(chunk.data) != fields[CHUNK_FIELD_CHECKSUM].value) {
         return qvt_error_set(error, QVT_DATA_LOSS, NULL, "the data of the chunk does not have its checksum");
     }
     return host_receive(homes->host, &chunk, received, error);
@@ -93,7 +101,8 @@ static void on_chunk(qvt_rpc_server_call *call, qvt_slice request, void *data)
     qvt_error error;
     qvt_status status = take_chunk(data, request, &received, &error);
     if (status == QVT_OK) {
-        const qvt_slice answer = qvt_slice_make(room, (size_t)(wire_write_uint(room, RECEIVED, received) - room));
+        const qvt_slice answer =
+            qvt_slice_make(room, (size_t)(wire_write_uint(room, CHUNK_TAKEN_FIELD_RECEIVED, received) - room));
         if (qvt_rpc_server_call_send(call, &answer, 1) != QVT_OK) {
             status = qvt_error_set(&error, QVT_UNAVAILABLE, NULL, "the target cannot send its answer");
         }
@@ -161,7 +170,7 @@ static void on_taken(qvt_rpc_client_call *call, qvt_slice message, void *data)
     struct sending *sending = data;
     struct wire_field fields[TAKEN_FIELDS];
     (void)call;
-    sending->received = wire_read_fields(message, fields, TAKEN_FIELDS) ? fields[RECEIVED].value : 0;
+    sending->received = wire_read_fields(message, fields, TAKEN_FIELDS) ? fields[CHUNK_TAKEN_FIELD_RECEIVED].value : 0;
 }
 
 /* A connection that stays silent may be dead, so the next attempt gets a new one. */
@@ -210,15 +219,15 @@ static qvt_status write_chunk(struct buf *out, const struct homes *homes, struct
         QVT_TRY(identity_prove(homes->identity, chunk->sender, peer->image->incarnation, proof->bytes));
         proof->own = chunk->sender;
     }
-    QVT_TRY(wire_put_text(out, ACTOR_TYPE, qvt_slice_text(chunk->move.actor_type)));
-    QVT_TRY(wire_put_uint(out, SLOT, chunk->move.slot));
-    QVT_TRY(wire_put_uint(out, TARGET_TERM, chunk->move.term));
-    QVT_TRY(wire_put_uint(out, SENDER, chunk->sender));
-    QVT_TRY(wire_put_bytes(out, PROOF, qvt_slice_make(proof->bytes, sizeof proof->bytes)));
-    QVT_TRY(wire_put_uint(out, TOTAL, chunk->total));
-    QVT_TRY(wire_put_uint(out, OFFSET, chunk->offset));
-    QVT_TRY(wire_put_bytes(out, DATA, chunk->data));
-    return wire_put_uint(out, CHECKSUM, checksum_of(chunk->data));
+    QVT_TRY(wire_put_text(out, CHUNK_FIELD_ACTOR_TYPE, qvt_slice_text(chunk->move.actor_type)));
+    QVT_TRY(wire_put_uint(out, CHUNK_FIELD_SLOT, chunk->move.slot));
+    QVT_TRY(wire_put_uint(out, CHUNK_FIELD_TARGET_TERM, chunk->move.term));
+    QVT_TRY(wire_put_uint(out, CHUNK_FIELD_SENDER, chunk->sender));
+    QVT_TRY(wire_put_bytes(out, CHUNK_FIELD_PROOF, qvt_slice_make(proof->bytes, sizeof proof->bytes)));
+    QVT_TRY(wire_put_uint(out, CHUNK_FIELD_TOTAL, chunk->total));
+    QVT_TRY(wire_put_uint(out, CHUNK_FIELD_OFFSET, chunk->offset));
+    QVT_TRY(wire_put_bytes(out, CHUNK_FIELD_DATA, chunk->data));
+    return wire_put_uint(out, CHUNK_FIELD_CHECKSUM, checksum_of(chunk->data));
 }
 
 static qvt_status start_call(struct homes *homes, uint64_t target, const struct chunk *chunk, qvt_error *error)

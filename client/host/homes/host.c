@@ -1,12 +1,19 @@
-/* The host as a whole: its incarnation, its lease, its time and its end. */
+/* The host as a whole: its incarnation, its lease, its time and its end.
+ *
+ * Before each registration, the host writes its claims: the records of all slots as it knows them. The answer gives it
+ * an incarnation and a lease, and heartbeats extend the lease. Newer records from the watch go to slot.c. host_advance
+ * fires the timers and takes the steps of moves that are due.
+ *
+ * If the silo registers after its lease has lapsed, or gets another incarnation, the host drops all actors. If the
+ * tracker's store has not seen the claims, or shows an older record than the host knows, a renewal does not count, and
+ * the silo registers again. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "base/wire.h"
 #include "client/host/homes/state.h"
-
-enum { CLAIM_ACTOR_TYPE = 1, CLAIM_BLOCKS }; /* of HomeClaim */
+#include "qvt/quark/version/v1/homes.fields.h"
 
 static qvt_status add_type(struct host *host, struct host_type *type, const qvt_homed_type *functions)
 {
@@ -132,7 +139,7 @@ bool host_registers(struct host *host)
 {
     pthread_mutex_lock(&host->lock);
     host->store_id[0] = '\0';
-    host->knows_more = false;
+    host->has_newer_record = false;
     if (!host_has_lease(host)) {
         give_up_incarnation(host);
     }
@@ -143,16 +150,16 @@ bool host_registers(struct host *host)
 
 static qvt_status write_claim(const struct host_type *type, struct buf *out)
 {
-    QVT_TRY(wire_put_text(out, CLAIM_ACTOR_TYPE, qvt_slice_text(type->functions->actor_type)));
+    QVT_TRY(wire_put_text(out, HOME_CLAIM_FIELD_ACTOR_TYPE, qvt_slice_text(type->functions->actor_type)));
     for (uint32_t block = 0; block < HOME_BLOCKS; block++) {
         struct home_slot records[HOME_BLOCK_SLOTS];
-        size_t mark;
+        size_t offset;
         for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
             records[i] = type->slots[block * HOME_BLOCK_SLOTS + i].record;
         }
-        QVT_TRY(wire_open(out, CLAIM_BLOCKS, &mark));
+        QVT_TRY(wire_open(out, HOME_CLAIM_FIELD_BLOCKS, &offset));
         QVT_TRY(home_block_write(out, records));
-        QVT_TRY(wire_close(out, mark));
+        QVT_TRY(wire_close(out, offset));
     }
     return QVT_OK;
 }
@@ -161,10 +168,10 @@ qvt_status host_write_claims(const struct host *host, uint32_t number, struct bu
 {
     const bool was_registered = host->incarnation != 0 || host->given_up != 0;
     for (size_t i = 0; was_registered && i < host->options.type_count; i++) {
-        size_t mark;
-        QVT_TRY(wire_open(request, number, &mark));
+        size_t offset;
+        QVT_TRY(wire_open(request, number, &offset));
         QVT_TRY(write_claim(&host->types[i], request));
-        QVT_TRY(wire_close(request, mark));
+        QVT_TRY(wire_close(request, offset));
     }
     return QVT_OK;
 }
@@ -197,7 +204,7 @@ static bool has_claims(const struct host *host, const char *store_id)
 bool host_renewed(struct host *host, const char *store_id, int64_t lease_until_us)
 {
     pthread_mutex_lock(&host->lock);
-    const bool counts = has_claims(host, store_id) && !host->knows_more;
+    const bool counts = has_claims(host, store_id) && !host->has_newer_record;
     if (counts) {
         extend_lease(host, lease_until_us);
     }
@@ -220,7 +227,7 @@ void host_see(struct host *host, const char *store_id, const char *actor_type, u
         if (home_slot_is_newer(&slots[i], &slot->record)) {
             slot_follow(slot, &slots[i]);
         } else if (home_slot_is_newer(&slot->record, &slots[i])) {
-            host->knows_more = true;
+            host->has_newer_record = true;
         } else {
             slot->record = slots[i];
             if (slots[i].is_cancelled && slot->phase > SLOT_HELD) {

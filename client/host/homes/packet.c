@@ -4,12 +4,15 @@
 #include "base/check.h"
 #include "base/wire.h"
 #include "client/host/homes/state.h"
+#include "qvt/quark/peer/v1/silo_peer.fields.h"
 #include "rules/validate.h"
 
-enum { PACKETS_PACKET = 1 };
-enum { PACKET_ACTOR_ID = 1, PACKET_STATE, PACKET_MESSAGE, PACKET_TIMER, PACKET_FIELDS };
-enum { STATE_DATA = 1, STATE_ETAG, STATE_SCHEMA, STATE_FIELDS };
-enum { TIMER_NAME = 1, TIMER_LEFT_MS, TIMER_PERIOD_MS, TIMER_FIELDS };
+/* The sizes of arrays for wire_read_fields. */
+enum {
+    PACKET_FIELDS = PACKET_FIELD_TIMERS + 1,
+    STATE_FIELDS = STATE_FIELD_SCHEMA + 1,
+    TIMER_FIELDS = TIMER_FIELD_PERIOD_MS + 1,
+};
 
 qvt_homed_state *packet_state_new(qvt_slice bytes, qvt_slice etag, uint32_t schema)
 {
@@ -27,30 +30,30 @@ qvt_homed_state *packet_state_new(qvt_slice bytes, qvt_slice etag, uint32_t sche
 
 static qvt_status write_state(struct buf *out, const qvt_homed_state *state)
 {
-    size_t mark;
-    QVT_TRY(wire_open(out, PACKET_STATE, &mark));
-    QVT_TRY(wire_put_text(out, STATE_DATA, state->bytes));
-    QVT_TRY(wire_put_text(out, STATE_ETAG, qvt_slice_text(state->etag)));
-    QVT_TRY(wire_put_uint(out, STATE_SCHEMA, state->schema));
-    return wire_close(out, mark);
+    size_t offset;
+    QVT_TRY(wire_open(out, PACKET_FIELD_STATE, &offset));
+    QVT_TRY(wire_put_text(out, STATE_FIELD_DATA, state->bytes));
+    QVT_TRY(wire_put_text(out, STATE_FIELD_ETAG, qvt_slice_text(state->etag)));
+    QVT_TRY(wire_put_uint(out, STATE_FIELD_SCHEMA, state->schema));
+    return wire_close(out, offset);
 }
 
 static qvt_status write_timer(struct buf *out, const struct letter *timer, int64_t now_us)
 {
     const int64_t left_us = timer->due.due_us - now_us;
-    size_t mark;
-    QVT_TRY(wire_open(out, PACKET_TIMER, &mark));
-    QVT_TRY(wire_put_text(out, TIMER_NAME, qvt_slice_make(timer->bytes, timer->len)));
-    QVT_TRY(wire_put_uint(out, TIMER_LEFT_MS, left_us > 0 ? (uint64_t)(left_us + 999) / 1000 : 0));
-    QVT_TRY(wire_put_uint(out, TIMER_PERIOD_MS, timer->period_ms));
-    return wire_close(out, mark);
+    size_t offset;
+    QVT_TRY(wire_open(out, PACKET_FIELD_TIMERS, &offset));
+    QVT_TRY(wire_put_text(out, TIMER_FIELD_NAME, qvt_slice_make(timer->bytes, timer->len)));
+    QVT_TRY(wire_put_uint(out, TIMER_FIELD_LEFT_MS, left_us > 0 ? (uint64_t)(left_us + 999) / 1000 : 0));
+    QVT_TRY(wire_put_uint(out, TIMER_FIELD_PERIOD_MS, timer->period_ms));
+    return wire_close(out, offset);
 }
 
 static qvt_status write_packet(struct buf *out, struct actor *actor, int64_t now_us)
 {
-    size_t mark;
-    QVT_TRY(wire_open(out, PACKETS_PACKET, &mark));
-    QVT_TRY(wire_put_text(out, PACKET_ACTOR_ID, qvt_slice_text(actor->id)));
+    size_t offset;
+    QVT_TRY(wire_open(out, PACKETS_FIELD_PACKETS, &offset));
+    QVT_TRY(wire_put_text(out, PACKET_FIELD_ACTOR_ID, qvt_slice_text(actor->id)));
     if (actor->state != NULL && out->len + actor->state->bytes.len <= actor_host(actor)->options.max_slot_bytes) {
         QVT_TRY(write_state(out, actor->state));
     }
@@ -58,13 +61,13 @@ static qvt_status write_packet(struct buf *out, struct actor *actor, int64_t now
         struct letter *letter = LIST_ENTRY(node, struct letter, node);
         if (letter->kind != LETTER_TIMER) {
             letter->has_travelled = true;
-            QVT_TRY(wire_put_bytes(out, PACKET_MESSAGE, qvt_slice_make(letter->bytes, letter->len)));
+            QVT_TRY(wire_put_bytes(out, PACKET_FIELD_MESSAGES, qvt_slice_make(letter->bytes, letter->len)));
         }
     }
     for (struct list *node = actor->timers.next; node != &actor->timers; node = node->next) {
         QVT_TRY(write_timer(out, LIST_ENTRY(node, struct letter, in_timers), now_us));
     }
-    return wire_close(out, mark);
+    return wire_close(out, offset);
 }
 
 /* An actor that has not started here yet travels on with what it came with. */
@@ -102,7 +105,7 @@ uint32_t packets_count(qvt_slice packets)
 {
     qvt_slice packet;
     uint32_t count = 0;
-    while (next_element(&packets, PACKETS_PACKET, &packet)) {
+    while (next_element(&packets, PACKETS_FIELD_PACKETS, &packet)) {
         count++;
     }
     return count;
@@ -125,8 +128,9 @@ static void open_state(struct actor *actor, qvt_slice state)
 {
     struct wire_field fields[STATE_FIELDS];
     if (wire_read_fields(state, fields, STATE_FIELDS)) {
-        const uint32_t schema = (uint32_t)fields[STATE_SCHEMA].value;
-        actor_set_state(actor, packet_state_new(fields[STATE_DATA].bytes, fields[STATE_ETAG].bytes, schema));
+        const uint32_t schema = (uint32_t)fields[STATE_FIELD_SCHEMA].value;
+        actor_set_state(actor,
+                        packet_state_new(fields[STATE_FIELD_DATA].bytes, fields[STATE_FIELD_ETAG].bytes, schema));
     }
 }
 
@@ -136,8 +140,9 @@ static void open_timer(struct actor *actor, struct list *position, qvt_slice wir
     if (!wire_read_fields(wire, fields, TIMER_FIELDS)) {
         return;
     }
-    const int64_t due_us = actor->slot->move.came_us + (int64_t)(uint32_t)fields[TIMER_LEFT_MS].value * 1000;
-    struct letter *timer = timer_set(actor, fields[TIMER_NAME].bytes, due_us, (uint32_t)fields[TIMER_PERIOD_MS].value);
+    const int64_t due_us = actor->slot->move.came_us + (int64_t)(uint32_t)fields[TIMER_FIELD_LEFT_MS].value * 1000;
+    struct letter *timer =
+        timer_set(actor, fields[TIMER_FIELD_NAME].bytes, due_us, (uint32_t)fields[TIMER_FIELD_PERIOD_MS].value);
     if (timer != NULL && due_us <= host_now_us(actor_host(actor))) {
         timer_fire(timer, position);
     }
@@ -150,22 +155,22 @@ static void open_packet(struct slot *slot, qvt_slice packet)
     struct list newer;
     qvt_slice element;
     const bool is_sound = wire_read_fields(packet, fields, PACKET_FIELDS);
-    struct actor *actor = is_sound ? actor_of(slot, fields[PACKET_ACTOR_ID].bytes) : NULL;
+    struct actor *actor = is_sound ? actor_of(slot, fields[PACKET_FIELD_ACTOR_ID].bytes) : NULL;
     if (actor == NULL) {
         return;
     }
-    if (fields[PACKET_STATE].type == WIRE_BYTES) {
-        open_state(actor, fields[PACKET_STATE].bytes);
+    if (fields[PACKET_FIELD_STATE].type == WIRE_BYTES) {
+        open_state(actor, fields[PACKET_FIELD_STATE].bytes);
     }
     list_push_front(&actor->mailbox, &newer);
-    for (qvt_slice rest = packet; next_element(&rest, PACKET_MESSAGE, &element);) {
+    for (qvt_slice rest = packet; next_element(&rest, PACKET_FIELD_MESSAGES, &element);) {
         struct letter *letter = letter_new(LETTER_ARRIVED, element);
         if (letter == NULL) {
             break;
         }
         actor_queue(actor, &newer, letter);
     }
-    for (qvt_slice rest = packet; next_element(&rest, PACKET_TIMER, &element);) {
+    for (qvt_slice rest = packet; next_element(&rest, PACKET_FIELD_TIMERS, &element);) {
         open_timer(actor, &newer, element);
     }
     list_remove(&newer);
@@ -174,7 +179,7 @@ static void open_packet(struct slot *slot, qvt_slice packet)
 void packets_open(struct slot *slot)
 {
     qvt_slice packet;
-    for (qvt_slice rest = buf_slice(&slot->move.packets); next_element(&rest, PACKETS_PACKET, &packet);) {
+    for (qvt_slice rest = buf_slice(&slot->move.packets); next_element(&rest, PACKETS_FIELD_PACKETS, &packet);) {
         open_packet(slot, packet);
     }
 }
