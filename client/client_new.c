@@ -1,4 +1,5 @@
-/* Makes a client, and chooses its transport: the endpoints of the options, else those of QVT_ENDPOINTS, else the local tracker. */
+/* Makes a client, and chooses its transport: the endpoints of the options, else those of QVT_ENDPOINTS, else the local
+ * tracker. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -21,18 +21,18 @@ static uint8_t take_cell(_Atomic(uint8_t) *cell)
     return atomic_load_explicit(cell, memory_order_relaxed) == 0 ? 0 : atomic_exchange(cell, 0);
 }
 
-void census_move_marks(struct census_marks *to, struct census_marks *from)
+void census_move(struct census_sketch *to, struct census_sketch *from)
 {
     for (size_t i = 0; i < CENSUS_CELLS; i++) {
         census_raise(&to->cells[i], take_cell(&from->cells[i]));
     }
 }
 
-void census_take(struct census *census, struct census_marks *marks)
+void census_take(struct census *census, struct census_sketch *sketch)
 {
     uint8_t *cells = census->cells[census->period % CENSUS_PERIODS];
     for (size_t i = 0; i < CENSUS_CELLS; i++) {
-        const uint8_t rank = take_cell(&marks->cells[i]);
+        const uint8_t rank = take_cell(&sketch->cells[i]);
         cells[i] = rank > cells[i] ? rank : cells[i];
     }
 }

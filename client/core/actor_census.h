@@ -10,13 +10,13 @@
 
 enum { CENSUS_CELLS = 256, CENSUS_PERIODS = 4, CENSUS_PERIOD_MS = 20000 };
 
-/* The actors that were called since somebody took the marks. An actor's hash chooses a cell and a rank. The cell keeps the
+/* The actors that were called since the last census_take. An actor's hash chooses a cell and a rank. The cell keeps the
  * highest rank. Starts zeroed. */
-struct census_marks {
+struct census_sketch {
     _Atomic(uint8_t) cells[CENSUS_CELLS];
 };
 
-/* The marks of the period that runs, and of the minute before it. Starts zeroed. */
+/* The sketches of the current period, and of the minute before it. Starts zeroed. */
 struct census {
     int64_t period;
     uint8_t cells[CENSUS_PERIODS][CENSUS_CELLS];
@@ -30,21 +30,21 @@ static inline void census_raise(_Atomic(uint8_t) *cell, uint8_t rank)
     }
 }
 
-static inline void census_mark(struct census_marks *marks, uint64_t actor_hash)
+static inline void census_add(struct census_sketch *sketch, uint64_t actor_hash)
 {
     const uint64_t bits = text_mix(actor_hash, 0);
-    census_raise(&marks->cells[bits >> 56], (uint8_t)(1 + __builtin_ctz((uint32_t)bits | UINT32_C(1) << 31)));
+    census_raise(&sketch->cells[bits >> 56], (uint8_t)(1 + __builtin_ctz((uint32_t)bits | UINT32_C(1) << 31)));
 }
 
-void census_move_marks(struct census_marks *to, struct census_marks *from);
+void census_move(struct census_sketch *to, struct census_sketch *from);
 
 /* Forgets the periods that are too old. */
 void census_advance(struct census *census, int64_t now_ms);
 
-/* Moves the marks into the period that runs. */
-void census_take(struct census *census, struct census_marks *marks);
+/* Moves the sketch into the current period. */
+void census_take(struct census *census, struct census_sketch *sketch);
 
-/* 0: no actor was marked. */
+/* 0: no actor was added. */
 uint32_t census_estimate(const struct census *census);
 
 #endif

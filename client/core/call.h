@@ -22,11 +22,11 @@ struct call {
  * that was forked since the client was made. If a function here does not return OK, the call is finished. */
 QVT_MUST_CHECK qvt_status call_read(struct call *call, qvt_client *client, const qvt_call_options *options);
 
-/* Whether the call may begin on this thread. On the loop thread one that waits would never end (FAILED_PRECONDITION), and
- * nothing begins while the client is being freed (CANCELLED). */
+/* Checks that the call may begin on this thread. FAILED_PRECONDITION: it would wait on the loop thread, and so never
+ * end. CANCELLED: this is the loop thread, and the client is being freed. */
 QVT_MUST_CHECK qvt_status call_allow(struct call *call, bool waits);
 
-/* Both. */
+/* call_read, then call_allow. */
 QVT_MUST_CHECK qvt_status call_begin(struct call *call, qvt_client *client, const qvt_call_options *options,
                                      bool waits);
 

@@ -9,12 +9,13 @@
 
 _Static_assert((int)CALL_BUCKETS == (int)COMPARISON_BUCKETS, "the tracker keeps as many buckets");
 
-/* A thread that began more calls than this in a window measures about so many in the next one. */
+/* If a thread began more than MEASURED_MAX calls in one window, it measures the latency of about that many in the next
+ * one. */
 #define WINDOW_MS 64
 #define MEASURED_MAX 64u
 
 struct caller {
-    uint32_t stripe; /* and 1 more; 0: none yet */
+    uint32_t stripe; /* its index plus 1; 0: none yet */
     uint32_t random;
     uint32_t calls; /* begun in this window */
     unsigned shift; /* one of 2^shift calls is measured */
@@ -25,7 +26,7 @@ struct caller {
 static _Thread_local struct caller mine __attribute__((tls_model("initial-exec")));
 static _Atomic(uint32_t) callers;
 
-/* Of types beyond the limit. */
+/* The counts that all types beyond the limit share. */
 static struct call_counts unreported;
 static struct call_type others = {.owner = &unreported};
 

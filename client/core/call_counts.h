@@ -9,8 +9,8 @@
 
 #include "client/core/actor_census.h"
 
-/* A call is in one bucket. Bucket i has those of less than 2^i ms that are in no bucket before; the last one of these also has
- * all longer calls. One more bucket has the calls of unknown latency. */
+/* A call is in one bucket. Bucket i has those of less than 2^i ms that are in no bucket before; the last one of these
+ * also has all longer calls. One more bucket has the calls of unknown latency. */
 enum { CALL_BUCKETS = 24, CALL_LISTS = CALL_BUCKETS + 1, CALL_STRIPES = 16 };
 
 /* The names may come from callers, so their number has a limit. */
@@ -18,7 +18,7 @@ enum { CALL_TYPE_CHAINS = 64, CALL_TYPES_MAX = 4096 };
 
 #define CALL_HANG_DEFAULT_MS 30000u
 
-/* Each thread has one of few stripes, so that threads seldom write to the same cache line. */
+/* Each thread writes to one of a few stripes, so that threads seldom share a cache line. */
 struct call_stripe {
     _Alignas(64) _Atomic(uint64_t) ok[CALL_LISTS];
     _Atomic(uint64_t) failed[CALL_LISTS];
@@ -39,7 +39,7 @@ struct call_type {
     struct call_type *next;
     uint64_t hash;
     const struct call_counts *owner;
-    struct census_marks marks;
+    struct census_sketch sketch;
     /* For call_report.c, and only in the counts of a client: */
     struct call_sums sums;
     struct census census;
@@ -55,7 +55,7 @@ struct call_counts {
     _Atomic(uint64_t) hang_ms; /* 0: the default */
 };
 
-/* A call that takes so long has failed. */
+/* A call that takes this long counts as failed. */
 static inline uint64_t call_counts_hang_ms(const struct call_counts *counts)
 {
     const uint64_t hang_ms = atomic_load_explicit(&counts->hang_ms, memory_order_relaxed);

@@ -13,7 +13,7 @@ void call_report_take(struct call_counts *counts, struct call_counts *from, int6
         if (own != NULL) {
             call_type_take(type, &own->sums);
             census_advance(&own->census, now_ms);
-            census_take(&own->census, &type->marks);
+            census_take(&own->census, &type->sketch);
         }
     }
 }

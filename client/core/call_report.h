@@ -24,7 +24,8 @@ struct call_report {
 QVT_MUST_CHECK qvt_status call_report_open(struct call_report *report, struct call_counts *counts,
                                            const struct version_set *versions, int64_t now_ms);
 
-/* Keeps what `from` has counted in the client's counts, for the next report. Any thread, but not beside call_report_open. */
+/* Moves the counts of `from` into the client's counts, for the next report. Any thread, but not at the same time as
+ * call_report_open. */
 void call_report_take(struct call_counts *counts, struct call_counts *from, int64_t now_ms);
 
 /* Tells the next report that so many calls of the type hang now. It counts each of them as failed only once. */

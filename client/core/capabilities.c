@@ -1,3 +1,8 @@
+/* Reads which actor types and versions one silo or all silos have (qvt/capabilities.h).
+ *
+ * A blocking question about one silo is answered from the cache's snapshot, if that has the silo. Every other question
+ * goes to the tracker as a query (query.h). A list is read page by page within one deadline. If a page fails, or if
+ * memory is out, the caller gets the error and no partial result. */
 #include "qvt/capabilities.h"
 
 #include <stdlib.h>
@@ -158,7 +163,8 @@ static void on_waited(void *data, qvt_capabilities *result, const qvt_error *err
     call_end(data, error, result);
 }
 
-/* From the snapshot; false: only the tracker can answer, such as for a silo that is not watched or has no versions. */
+/* Answers from the snapshot. False: only the tracker can answer, for example because the silo is not watched or has no
+ * versions. */
 static bool find_in_snapshot(qvt_capabilities **out, qvt_client *client, const char *silo_id)
 {
     qvt_answer answer;

@@ -1,8 +1,8 @@
 /* The transport to the trackers of a cluster: calls and streams over one gRPC channel, with the client's TLS and token.
  *
- * The channel connects by itself, and again after each failure. A call waits for the connection until its deadline, unless it
- * is to fail fast. A stream waits without a limit. If an endpoint is silent, refuses, or is cut from its store, the callers ask
- * this file to leave it. The channel then goes to the next endpoint, and the watches go along. */
+ * * The channel connects by itself, and again after each failure. A call waits for the connection until its deadline,
+ * unless it is to fail fast. A stream waits without a limit. If an endpoint is silent, refuses, or is cut from its
+ * store, the callers ask this file to leave it. The channel then goes to the next endpoint, and the watches go along. */
 #include "client/core/channel.h"
 
 #include <stdio.h>

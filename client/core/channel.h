@@ -5,8 +5,8 @@
 #include "qvt/client.h"
 #include "base/environment.h"
 
-/* Opens the client's link to these endpoints; count > 0. The environment gives what the client's options leave out of TLS and
- * the token. Before the loop's thread runs. */
+/* Opens the client's link to these endpoints; count > 0. The environment gives what the client's options leave out of
+ * TLS and the token. Before the loop's thread runs. */
 QVT_MUST_CHECK qvt_status channel_open(qvt_client *client, const char *const *endpoints, size_t count,
                                        const struct environment *environment, qvt_error *error);
 

@@ -1,3 +1,12 @@
+/* Makes and frees a client.
+ *
+ * client_new checks the options, prepares the loop, opens the link, and starts the loop thread. If a step fails, it
+ * undoes the earlier ones on the caller's thread.
+ *
+ * Freeing runs on the loop thread. It closes the watches, cancels the writes that wait, unregisters the silo (the
+ * farewell), and closes the link. The caller waits for the thread. If the caller is a callback, the thread frees the
+ * client by itself and then calls on_freed. If the tracker does not answer the farewell in time, the client ends all
+ * the same. */
 #include "client/core/client.h"
 
 #include <stdlib.h>
@@ -18,7 +27,7 @@ static void on_begin(struct job *job)
     cache_start(&client->cache);
 }
 
-/* Types to cache from the start. */
+/* Tells the cache which types the options want from the start. */
 static qvt_status want_types(qvt_client *client, qvt_error *error)
 {
     const qvt_client_options *options = &client->options;
@@ -36,7 +45,7 @@ static qvt_status want_types(qvt_client *client, qvt_error *error)
     return QVT_OK;
 }
 
-/* The last step of the loop: nothing of ours is left on it afterwards. */
+/* The last step on the loop. It closes all handles that the client still has. */
 static void on_link_closed(void *data)
 {
     qvt_client *client = data;
@@ -130,8 +139,9 @@ qvt_status client_new(qvt_client **out, const qvt_client_options *given, link_op
     return QVT_OK;
 }
 
-/* If the tracker did not get the farewell, the lease ends by itself. The answer may say that another process took the silo
- * id. Then the client says farewell again after the notice, which ends at once. */
+/* If the tracker did not get the farewell, the lease ends by itself. The answer may say that another process took the
+ * silo id. Then the client first logs who took it (holder.h), and client_on_notice repeats the farewell, which ends at
+ * once. */
 static void on_farewell(struct write *write, const qvt_error *error)
 {
     qvt_client *client = LIST_ENTRY(write, struct qvt_client, farewell);
@@ -181,7 +191,7 @@ static void on_orphan(struct loop *loop)
     }
 }
 
-/* In a forked process there is no thread to end, and what the client holds is shared with the one that has it. */
+/* In a forked process this does nothing: there is no thread to end, and the parent still uses the client's descriptors. */
 void qvt_client_free(qvt_client *client)
 {
     if (client != NULL) {

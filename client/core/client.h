@@ -1,4 +1,4 @@
-/* The client itself: the loop thread, the channel, the silo's registration, and what they share. */
+/* The client: its loop thread, its link to the tracker, the silo's registration, and what they share. */
 #ifndef QVT_CLIENT_CORE_CLIENT_H
 #define QVT_CLIENT_CORE_CLIENT_H
 
@@ -18,16 +18,16 @@
 #include "base/log.h"
 
 /* What was printed on stderr, because the application takes no log. Each line is printed once, until something changes. */
-enum { SAID_MAX = 16 };
-struct said {
-    char *lines[SAID_MAX];
+enum { PRINTED_LINES_MAX = 16 };
+struct printed_lines {
+    char *lines[PRINTED_LINES_MAX];
     size_t count;
 };
 
-/* After qvt_client_new returned: options and cluster are constant; loop and facts lock themselves; the rest belongs to the
- * loop thread. */
+/* After qvt_client_new has returned, options and cluster are constant. loop and facts have their own locks. The rest
+ * belongs to the loop thread. */
 struct qvt_client {
-    struct qvt_client_options options; /* endpoints and cluster are not used from here: they were the caller's */
+    struct qvt_client_options options; /* its endpoints and cluster point to the caller's memory: do not read them */
     char *cluster;
     struct loop loop;
     struct facts facts;
@@ -38,9 +38,9 @@ struct qvt_client {
     int64_t hops_until_us;  /* each move away from a cut tracker adds to this moment; see client_leave_cut_tracker */
     struct registration registration;
     struct holder_notice notice;
-    struct said said;
+    struct printed_lines printed;
     struct list watches;  /* qvt_watch.node */
-    struct list pursuits; /* that pause */
+    struct list pursuits; /* finds that wait for their next attempt (cache/pursuit.h) */
     struct cache cache;
     struct hooks *homes; /* NULL: its silo has no homed types */
     struct job beginning;
@@ -53,8 +53,8 @@ struct qvt_client {
     bool is_saying_farewell;
 };
 
-/* Whether this process was forked since the client was made. Its thread is not here then, and a lock that another thread
- * held at the fork stays locked for ever: nothing of the client may be used. */
+/* Whether this process was forked since the client was made. Then nothing of the client may be used: its thread does
+ * not exist here, and a lock that another thread held at the fork stays locked for ever. */
 static inline bool client_is_foreign(const qvt_client *client)
 {
     return client->forks != fork_count();
@@ -67,13 +67,13 @@ typedef qvt_status link_opener(qvt_client *client, qvt_error *error);
 QVT_MUST_CHECK qvt_status client_new(qvt_client **out, const qvt_client_options *options, link_opener *open_link,
                                      qvt_error *error);
 
-/* As qvt_client_free, but unregisters the silo in that time or not at all. */
+/* As qvt_client_free, but waits at most farewell_ms for the silo to be unregistered. */
 void client_free_within(qvt_client *client, uint32_t farewell_ms);
 
 /* FAILED_PRECONDITION, reason FORKED. */
 qvt_status client_foreign_error(qvt_error *error);
 
-/* Keeps an error as the client's last; OK, or a client that is foreign: nothing. Any thread. */
+/* Keeps an error as the client's last one. Does nothing for OK, or in a forked process. Any thread. */
 void client_note_error(qvt_client *client, const qvt_error *error);
 
 /* The client's log, for log_write. Any thread; on_log is called on the loop thread. */
@@ -103,24 +103,27 @@ void log_lease_lost(qvt_client *client, const char *silo_id);
 /* Logs that another process took the silo id, and what to do about it. taken_by may be "". Loop thread. */
 void log_silo_taken(qvt_client *client, const char *silo_id, const char *address, const char *taken_by);
 
-/* The notice of who took the silo id is written: a client that is being freed has waited for it. Loop thread. */
+/* The log now says who took the silo id. If the client is being freed, it has waited for this, and goes on. Loop
+ * thread. */
 void client_on_notice(qvt_client *client);
 
-/* Goes to the next endpoint, with the watches, when there is a connection or an attempt to leave. Loop thread. */
+/* Moves the channel and the watches to the next endpoint. Does nothing unless the channel is connected, or is
+ * connecting to one of several endpoints. Loop thread. */
 void client_leave_endpoint(qvt_client *client);
 
 /* The tracker says that it is cut from its store. Moves watches, questions and heartbeats to another tracker, if there may
  * be one. If all are cut, it moves only every few seconds. Loop thread. */
 void client_leave_cut_tracker(qvt_client *client);
 
-/* Tries to connect now, where a pause is kept between attempts. Loop thread. */
+/* If the channel pauses between two attempts to connect, this ends the pause. Loop thread. */
 void client_connect(qvt_client *client);
 
-/* A call that began when the channel had made so many moves got no answer in its time. If that was long, the endpoint may
- * be standing still, or the connection dead: it is left. Loop thread. */
+/* A call got no answer within timeout_ms. `moves` is channel_moves from when it began. If the timeout was long and the
+ * channel has not moved since, the endpoint may hang or the connection may be dead. Then the client leaves the
+ * endpoint. Loop thread. */
 void client_blame_endpoint(qvt_client *client, uint32_t timeout_ms, unsigned moves);
 
-/* Functions that only look take a const client; what they look at locks itself. */
+/* For functions that only read, and so take a const client. The facts are not const, because reading takes their lock. */
 static inline struct facts *facts_of(const qvt_client *client)
 {
     return (struct facts *)(uintptr_t)&client->facts;

@@ -1,4 +1,4 @@
-/* What application threads read of the loop thread's state without waiting for it. */
+/* The state that the loop thread shares with application threads, so that they never wait for the loop. */
 #ifndef QVT_CLIENT_CORE_FACTS_H
 #define QVT_CLIENT_CORE_FACTS_H
 
@@ -33,7 +33,7 @@ struct facts {
     uv_mutex_t lock;           /* guards what follows; held for a few instructions */
     qvt_registration registration;
     const struct version_set *versions; /* of the registered silo; NULL: none is registered */
-    const char *silo_id;                /* likewise */
+    const char *silo_id;                /* NULL if versions is NULL */
     qvt_health health;                  /* to report; while has_health */
     bool has_health;
     atomic_bool is_empty; /* to report: the silo drains and has no actors left */

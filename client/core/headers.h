@@ -18,8 +18,8 @@ struct headers {
 QVT_MUST_CHECK qvt_status headers_init(struct headers *headers, const struct environment *environment,
                                        const char *token, bool has_tls, qvt_error *error);
 
-/* The headers of a call that begins now; borrowed until the next one. Reads the token again if its file has changed. While
- * the file holds no token, the one before stays. trace may be NULL. */
+/* The headers of a call that begins now; borrowed until the next call. Reads the token again if its file has changed.
+ * If the file holds no token, the previous token stays. trace may be NULL. */
 qvt_rpc_metadata headers_for_call(struct headers *headers, const struct trace *trace);
 
 /* Overwrites the token. */

@@ -24,7 +24,7 @@ struct holder_notice {
     char address[SILO_ADDRESS_BYTES]; /* of this process */
 };
 
-/* The silo, which another process has superseded, is borrowed. Loop thread. */
+/* Asks the tracker who has superseded this silo, and logs it. The silo is borrowed. Loop thread. */
 void holder_notice_write(struct holder_notice *notice, qvt_client *client, const qvt_silo_options *silo);
 
 #endif

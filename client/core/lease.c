@@ -1,3 +1,11 @@
+/* Sends the heartbeats of a registered silo, and knows until when its lease is held. lease.h has the states.
+ *
+ * A heartbeat carries the silo's health, its load and a report of calls. Its answer extends the lease, counted from the
+ * moment when the heartbeat was sent. The answer also says whether the silo drains.
+ *
+ * If no answer comes within a sixth of the lease, the heartbeat is repeated, at another endpoint if there is one.
+ * NOT_FOUND and ABORTED go to registration_refused. Other errors are logged, and the heartbeat is repeated after a
+ * pause. A second timer tells the application when the lease is over, whatever the reason. */
 #include "client/core/lease.h"
 
 #include "base/buf.h"
@@ -100,7 +108,7 @@ bool lease_has_lapsed(const struct lease *lease)
     return lapses_us != 0 && monotonic_us() >= lapses_us;
 }
 
-/* Whether the lease is held, and for how long. */
+/* Updates is_held, and sets the timer for the end of the lease. */
 static void check_expiry(struct lease *lease)
 {
     int64_t left_us = lease->held_until_us - monotonic_us();
@@ -115,12 +123,13 @@ static void on_expiry(uv_timer_t *timer)
     check_expiry(timer->data);
 }
 
-/* The tracker confirmed this much of the lease to what was sent then; its clock may run a little ahead of ours. */
+/* The tracker confirmed remaining_ms of the lease. They count from when the request was sent, so the lease ends here no
+ * later than at the tracker. */
 static void hold(struct lease *lease, int64_t sent_us, uint32_t remaining_ms)
 {
     int64_t until_us = sent_us + (int64_t)remaining_ms * 1000;
     if (lease->is_held && lease_has_lapsed(lease)) {
-        /* The loop stood still, and the answer was quicker than the timer. */
+        /* The loop was stalled, and the answer came before the timer fired. */
         set_held(lease, false);
     }
     lease->held_until_us = until_us > lease->held_until_us ? until_us : lease->held_until_us;
@@ -190,7 +199,7 @@ static void ask(struct lease *lease)
     tick_in(lease, ttl_ms(lease) / 6);
 }
 
-/* No answer for a sixth of the lease. A channel that went elsewhere meanwhile gets another sixth. */
+/* No answer came for a sixth of the lease. If the channel has moved meanwhile, it gets another sixth. */
 static void on_silence(struct lease *lease)
 {
     qvt_client *client = client_of(lease);
@@ -217,7 +226,7 @@ static void on_tick(uv_timer_t *timer)
     }
 }
 
-/* Half of the lease is gone although the tracker is there: it cannot reach its store, another one may. */
+/* The tracker answers, but confirms less than half of the lease. So it cannot reach its store. Another tracker may. */
 static void leave_weak_endpoint(struct lease *lease)
 {
     stream_drop(&lease->stream);

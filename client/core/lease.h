@@ -1,12 +1,12 @@
-/* Keeps the lease of a registered silo: a heartbeat every third of it on one long stream, another endpoint
- * when this one is silent or cannot confirm, and the moment at which it is lost. While the silo drains, a heartbeat comes every
+/* Keeps the lease of a registered silo: a heartbeat every third of it on one long stream, and another endpoint
+ * if this one is silent or cannot confirm the lease. While the silo drains, a heartbeat comes every
  * second, because the drain waits for what it says. Loop thread.
  *
  *   IDLE --begin--> RESTING --third of the TTL--> ASKING --answer--> RESTING
  *                                                 ASKING --sixth of the TTL--> ASKING, elsewhere
  *   any --retry--> RETRYING --sixth of the TTL--> the registration tries again, or ASKING
  *
- * Beside that, held: from a confirmed renewal until a TTL after it was sent. */
+ * In any of these states the lease may be held: from a confirmed renewal until a TTL after that was sent. */
 #ifndef QVT_CLIENT_CORE_LEASE_H
 #define QVT_CLIENT_CORE_LEASE_H
 
@@ -41,16 +41,17 @@ struct lease {
 
 void lease_init(struct lease *lease, struct registration *registration);
 
-/* The lease was granted by an answer to what was sent then. */
+/* The tracker granted the lease to a registration that was sent at sent_us. */
 void lease_begin(struct lease *lease, int64_t sent_us);
 
-/* Something failed that may succeed later: again after a sixth. */
+/* Tries again after a sixth of the lease. */
 void lease_retry(struct lease *lease);
 
 /* The next heartbeat is due now. */
 void lease_hurry(struct lease *lease);
 
-/* The channel has gone to another tracker. If heartbeats still go to the one before, the next one goes to the new one now. */
+/* The channel has gone to another tracker. If heartbeats still go to the one before, the next one goes to the new one
+ * now. */
 void lease_follow_channel(struct lease *lease);
 
 /* A watch delivered this record, which may be NULL. If it says that the client's silo drains, the next heartbeat is due now,
@@ -63,18 +64,18 @@ void lease_retry_after(struct lease *lease, const char *event, const qvt_error *
 /* As lease_retry, at a random moment within a sixth, so that silos that a tracker lost together do not return at once. */
 void lease_retry_spread(struct lease *lease);
 
-/* The tracker says that the lease is over: no heartbeats until lease_begin; tells the application. */
+/* The tracker says that the lease is over. Tells the application, and sends no heartbeat until lease_begin. */
 void lease_lose(struct lease *lease);
 
-/* Nobody wants the lease any more: nothing until lease_begin. */
+/* The silo gives the lease up. Nothing is sent until lease_begin, and the application is not told. */
 void lease_end(struct lease *lease);
 
 /* Whether the lease is over by the clock, even if the loop has not noticed: after a process was stopped, any thread may run
  * first. Any thread. */
 bool lease_has_lapsed(const struct lease *lease);
 
-/* Appends a HeartbeatRequest with the registration's report of calls. If the last report was answered, it opens the next one.
- * NO_MEMORY. */
+/* Appends a HeartbeatRequest with the registration's report of calls. If the last report was answered, it opens the
+ * next one. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status lease_encode_heartbeat(qvt_client *client, struct buf *out);
 
 /* Closes the timers. */

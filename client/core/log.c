@@ -15,31 +15,32 @@ struct log_line {
     char text[];
 };
 
-/* Whether stderr has the line already. While something fails, each attempt writes the same, but for the pause behind it. */
-static bool was_said(struct said *said, const char *text)
+/* Whether this line was printed already. Repeated attempts write lines that differ only in retry_ms, so that field is
+ * ignored. */
+static bool was_printed(struct printed_lines *printed, const char *text)
 {
     const char *pause = strstr(text, " retry_ms=");
     size_t len = pause != NULL ? (size_t)(pause - text) : strlen(text);
-    for (size_t i = 0; i < said->count; i++) {
-        if (strlen(said->lines[i]) == len && memcmp(said->lines[i], text, len) == 0) {
+    for (size_t i = 0; i < printed->count; i++) {
+        if (strlen(printed->lines[i]) == len && memcmp(printed->lines[i], text, len) == 0) {
             return true;
         }
     }
-    if (said->count == SAID_MAX) {
-        free(said->lines[0]);
-        memmove(said->lines, said->lines + 1, --said->count * sizeof said->lines[0]);
+    if (printed->count == PRINTED_LINES_MAX) {
+        free(printed->lines[0]);
+        memmove(printed->lines, printed->lines + 1, --printed->count * sizeof printed->lines[0]);
     }
     char *line = strndup(text, len);
-    said->lines[said->count] = line;
-    said->count += line != NULL ? 1 : 0;
+    printed->lines[printed->count] = line;
+    printed->count += line != NULL ? 1 : 0;
     return false;
 }
 
 void log_forget(qvt_client *client)
 {
-    struct said *said = &client->said;
-    while (said->count > 0) {
-        free(said->lines[--said->count]);
+    struct printed_lines *printed = &client->printed;
+    while (printed->count > 0) {
+        free(printed->lines[--printed->count]);
     }
 }
 
@@ -47,7 +48,7 @@ void log_line(qvt_client *client, qvt_log_level level, const char *text)
 {
     if (client->options.on_log != NULL) {
         client->options.on_log(client->options.data, level, text);
-    } else if (level >= QVT_LOG_INFO && !was_said(&client->said, text)) {
+    } else if (level >= QVT_LOG_INFO && !was_printed(&client->printed, text)) {
         (void)fprintf(stderr, "libqvt: %s\n", text);
     }
 }

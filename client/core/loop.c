@@ -53,8 +53,8 @@ static void run(void *data)
     }
 }
 
-/* Signals are the application's: a thread of a library that receives them would hide them from it. SIGPIPE, raised in the
- * thread that writes, stays blocked too. */
+/* The thread blocks all signals, because they are meant for the application's threads. This includes SIGPIPE, which is
+ * raised in the thread that writes. */
 qvt_status loop_start(struct loop *loop)
 {
     sigset_t all, before;

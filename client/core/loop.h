@@ -1,7 +1,7 @@
 /* The background thread: one libuv loop, and an inbox through which other threads hand it jobs.
  *
- * The inbox has a lock, and so has what facts.h shares with other threads. No lock of the library is held while a callback or
- * a free function runs. Everything else of a client belongs to the loop thread alone. */
+ * * The inbox has a lock, and so has what facts.h shares with other threads. No lock of the library is held while a
+ * callback or a free function runs. Everything else of a client belongs to the loop thread alone. */
 #ifndef QVT_CLIENT_CORE_LOOP_H
 #define QVT_CLIENT_CORE_LOOP_H
 
@@ -28,7 +28,7 @@ static inline int64_t coarse_now_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* Embedded in what waits for it; run is called once, on the loop thread. */
+/* Work for the loop thread, embedded in its owner. run is called once. */
 struct job {
     struct list node;
     void (*run)(struct job *job);

@@ -12,8 +12,8 @@
 QVT_MUST_CHECK qvt_status options_read(void *known, size_t known_size, const void *given, const char *name,
                                        qvt_error *error);
 
-/* Fills the caller's struct, which starts with its size, with as much of `known` as it has room for. INVALID_ARGUMENT for the
- * size. */
+/* Fills the caller's struct, which starts with its size, with as much of `known` as it has room for. INVALID_ARGUMENT
+ * for the size. */
 QVT_MUST_CHECK qvt_status options_write(void *out, const void *known, size_t known_size);
 
 #endif

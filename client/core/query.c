@@ -56,7 +56,7 @@ static void ask_again(struct query *query)
 }
 
 /* Whether the tracker says that it is starting or stopping. */
-static bool is_in_passing(const qvt_error *error)
+static bool is_starting_or_stopping(const qvt_error *error)
 {
     return error->reason != NULL &&
            (strcmp(error->reason, "WARMING_UP") == 0 || strcmp(error->reason, "SHUTTING_DOWN") == 0);
@@ -66,7 +66,7 @@ static bool may_retry(struct query *query, const qvt_error *error)
 {
     bool has_others = query->client->options.endpoint_count > 1;
     return error->status == QVT_UNAVAILABLE && !query->fail_fast && !query->is_answered && query->attempts_left > 0 &&
-           (error->reason == NULL || (is_in_passing(error) && has_others)) && has_time(query);
+           (error->reason == NULL || (is_starting_or_stopping(error) && has_others)) && has_time(query);
 }
 
 static void retry(struct query *query, const qvt_error *error)

@@ -1,3 +1,13 @@
+/* Sends the silo's writes to the tracker (register, versions, phase, unregister), and keeps the silo's state.
+ * registration.h has the states.
+ *
+ * Writes wait in a queue and are sent one at a time. A write is checked, encoded and sent. If the tracker accepts it,
+ * it is applied to the client's copy of the silo. A registration also begins the lease. Before the silo unregisters, it
+ * reports its last calls.
+ *
+ * A write that fails ends with its error, and is not repeated. There are two exceptions. If the tracker has lost the
+ * silo (NOT_FOUND), the client registers it again until that succeeds. If an endpoint refuses to unregister the silo,
+ * the client tries the other endpoints. ABORTED means that another process has the silo id. */
 #include "client/core/registration.h"
 
 #include <string.h>
@@ -15,7 +25,7 @@ static bool is_other_silo(const struct silo_copy *known, const struct silo_copy 
            strcmp(known->options.silo_id, given->options.silo_id) != 0;
 }
 
-/* Whether the write has to be sent; if not, *error is how it ends. */
+/* Whether the write has to be sent. If not, it ends with *error, which may be OK. */
 static bool must_send(const struct registration *registration, const struct write *write, qvt_error *error)
 {
     const struct version_set *versions = write->silo != NULL ? write->silo->versions : write->versions;
@@ -133,8 +143,9 @@ static void send_report(struct registration *registration)
     buf_deinit(&request);
 }
 
-/* Sends the open report again, and then the newer calls. Sends nothing if there are no calls. This takes at most half of timeout_ms, because a silo that
- * fails to unregister counts as crashed. Calls on_done once, possibly before it returns. */
+/* Sends the open report again, and then the newer calls. Sends nothing if there are no calls. This takes at most half
+ * of timeout_ms, because a silo that fails to unregister counts as crashed. Calls on_done once, possibly before it
+ * returns. */
 static void send_last_reports(struct registration *registration, uint32_t timeout_ms,
                               void (*on_done)(struct registration *registration, const qvt_error *error))
 {
@@ -149,7 +160,7 @@ static void send_last_reports(struct registration *registration, uint32_t timeou
 
 /* --- the state of the silo, and its writes --- */
 
-static void pump(struct registration *registration);
+static void send_queued(struct registration *registration);
 static void send_current(struct registration *registration);
 
 void registration_publish(struct registration *registration)
@@ -264,7 +275,8 @@ static void apply(struct registration *registration, struct write *write)
     }
 }
 
-/* A registered silo leaves bad endpoints when heartbeats fail. Others leave them here. */
+/* A registered silo leaves a bad endpoint when its heartbeats fail. An unregistered one has no heartbeats, so it leaves
+ * the endpoint here. */
 static bool may_register_elsewhere(const struct registration *registration, const struct write *write,
                                    const qvt_error *error)
 {
@@ -290,7 +302,7 @@ static void finish(struct registration *registration, const qvt_error *error)
     }
     write->on_done(write, error);
     registration->current = NULL;
-    pump(registration);
+    send_queued(registration);
 }
 
 static void on_recovered(struct write *write, const qvt_error *error)
@@ -318,7 +330,7 @@ static qvt_status on_write_answer(struct unary *unary, qvt_slice answer, qvt_err
     return homes->registered(homes, &registration->granted, registration->write_sent_us, error);
 }
 
-/* A silo that fails to unregister counts as crashed. So it goes once round the trackers, while it has time. */
+/* A silo that fails to unregister counts as crashed. So it tries each tracker once, while it has time. */
 static bool may_unregister_elsewhere(const struct registration *registration, const qvt_error *error)
 {
     const struct write *write = registration->current;
@@ -396,18 +408,19 @@ static void begin(struct registration *registration, struct write *write)
     }
 }
 
-/* If a write ends at once, finish calls this function while its loop runs; then the loop goes on. */
-static void pump(struct registration *registration)
+/* If a write ends at once, finish calls this function again. That call returns, and the outer loop takes the next
+ * write. */
+static void send_queued(struct registration *registration)
 {
     struct write *next;
-    if (registration->is_pumping) {
+    if (registration->is_sending_queued) {
         return;
     }
-    registration->is_pumping = true;
+    registration->is_sending_queued = true;
     while (registration->current == NULL && (next = write_queue_pop(&registration->queue)) != NULL) {
         begin(registration, next);
     }
-    registration->is_pumping = false;
+    registration->is_sending_queued = false;
 }
 
 static void explain_failure(const struct registration *registration, qvt_error *error)
@@ -424,7 +437,7 @@ void registration_write(struct registration *registration, struct write *write)
         return;
     }
     write_queue_push(&registration->queue, write);
-    pump(registration);
+    send_queued(registration);
 }
 
 void registration_not_connected(struct registration *registration)

@@ -35,7 +35,7 @@ struct last_reports {
 /* Invariants: silo is NULL exactly in UNREGISTERED; at most one write is under way. */
 struct registration {
     qvt_client *client;
-    uint8_t instance_id[INSTANCE_ID_BYTES]; /* picked at start, makes retries harmless */
+    uint8_t instance_id[INSTANCE_ID_BYTES]; /* random; the tracker recognises a repeated registration by it */
     struct silo_copy *silo;
     struct silo_grant held;
     qvt_registration shown;
@@ -44,8 +44,8 @@ struct registration {
     struct last_reports last_reports;
 
     struct write_queue queue;
-    struct write *current; /* the write under way, until its on_done returned; NULL: none */
-    bool is_pumping;       /* the loop that takes writes from the queue runs */
+    struct write *current;  /* the write under way, until its on_done returned; NULL: none */
+    bool is_sending_queued; /* the loop that takes writes from the queue runs */
     struct unary write_call;
     int64_t write_sent_us;     /* by the monotonic clock */
     uint32_t write_timeout_ms; /* that it was sent with; 0: it was not sent */
@@ -53,10 +53,10 @@ struct registration {
     size_t write_detours;      /* how often it was sent again, to another endpoint */
     struct silo_grant granted; /* by the answer to the write under way */
 
-    struct write recovery; /* the library's own */
+    struct write recovery; /* registers a lost silo again */
     bool is_recovering;    /* recovery waits or is under way */
     bool is_stopped;
-    uv_timer_t patience; /* stopped, and a registration is under way */
+    uv_timer_t patience; /* limits the wait for a registration after registration_stop */
 };
 
 /* The client's loop must be ready. */
@@ -77,9 +77,9 @@ void registration_retry(struct registration *registration);
 /* For the lease: a heartbeat or write was refused with this error, which may mean LOST or SUPERSEDED. */
 void registration_refused(struct registration *registration, const qvt_error *error);
 
-/* No more heartbeats and attempts of its own; the write under way and those that wait end CANCELLED, soon. A registration
- * under way that the tracker may have got is waited for, at most default_timeout_ms: a write queued afterwards is still sent,
- * and can only undo what is known. */
+/* Stops heartbeats and recovery. The writes that wait, and the one under way, soon end with CANCELLED. The exception is
+ * a registration that the tracker may have received: it gets up to default_timeout_ms, because the client needs its
+ * answer to unregister. Writes that are queued afterwards are still sent. */
 void registration_stop(struct registration *registration);
 
 /* Closes the timers, after the channel has closed. */

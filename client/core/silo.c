@@ -1,3 +1,8 @@
+/* The functions of qvt/silo.h, which any thread may call.
+ *
+ * A write copies its arguments, and goes as a job to the loop thread, where registration.c sends it. The blocking form
+ * waits for its end. Bad arguments and a lack of memory fail at once, without a callback. The other functions only read
+ * or set the facts (facts.h). */
 #include "qvt/silo.h"
 
 #include <stdlib.h>
@@ -9,7 +14,7 @@
 #include "client/core/options.h"
 
 /* A write under way. */
-struct asked_write {
+struct pending_write {
     struct job job;
     struct write write;
     qvt_client *client;
@@ -19,7 +24,7 @@ struct asked_write {
 
 static void on_written(struct write *write, const qvt_error *error)
 {
-    struct asked_write *asked = LIST_ENTRY(write, struct asked_write, write);
+    struct pending_write *asked = LIST_ENTRY(write, struct pending_write, write);
     client_note_error(asked->client, error);
     silo_copy_free(write->silo);
     version_set_free(write->versions);
@@ -29,7 +34,7 @@ static void on_written(struct write *write, const qvt_error *error)
 
 static void on_submit(struct job *job)
 {
-    struct asked_write *asked = LIST_ENTRY(job, struct asked_write, job);
+    struct pending_write *asked = LIST_ENTRY(job, struct pending_write, job);
     if (asked->client->is_leaving) {
         qvt_error error;
         qvt_error_set(&error, QVT_CANCELLED, NULL, "the client is being freed");
@@ -47,13 +52,13 @@ static void on_waited(void *data, const qvt_error *error)
 /* Takes over what the write owns, also when it fails. NO_MEMORY, in the call. */
 static qvt_status submit(struct call *call, struct write write, qvt_silo_done *on_done, void *data)
 {
-    struct asked_write *asked = malloc(sizeof *asked);
+    struct pending_write *asked = malloc(sizeof *asked);
     if (asked == NULL) {
         silo_copy_free(write.silo);
         version_set_free(write.versions);
         return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the request");
     }
-    *asked = (struct asked_write){.job.run = on_submit, .write = write, call->client, on_done, data};
+    *asked = (struct pending_write){.job.run = on_submit, .write = write, call->client, on_done, data};
     asked->write.deadline_us = monotonic_us() + (int64_t)call->timeout_ms * 1000;
     asked->write.trace = trace_read(qvt_slice_text(call->traceparent));
     asked->write.fail_fast = call->fail_fast;

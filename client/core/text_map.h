@@ -1,4 +1,4 @@
-/* A hash map from texts to structs that embed their node: what the mirror finds silos, types and policies by. */
+/* A hash map from texts to structs that embed their node. */
 #ifndef QVT_CLIENT_CORE_TEXT_MAP_H
 #define QVT_CLIENT_CORE_TEXT_MAP_H
 

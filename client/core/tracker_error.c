@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* What the tracker says in ErrorInfo, and the runtime on its own. */
+/* The reasons that a tracker puts into ErrorInfo, and those of the gRPC runtime. */
 static const char *const reasons[] = {
     "ACTOR_TYPE_NOT_ALLOWED",
     "ACTOR_TYPE_NOT_FOUND",

@@ -1,3 +1,11 @@
+/* Keeps each watch of a client open. watch.h has the states.
+ *
+ * A watch sends its filter, and the last position if it has one. Each message is decoded and passed to the callbacks.
+ * Then its position is remembered and acknowledged.
+ *
+ * If the stream ends or a message cannot be decoded, the watch opens a new stream after a pause. The pause doubles up
+ * to reconnect_max_ms. If the tracker is silent or cut from its store, the client moves to another endpoint. A watch
+ * ends only if the application closes it, the client is freed, or the tracker says that the request is wrong. */
 #include "client/core/watch.h"
 
 #include <stdlib.h>
@@ -177,7 +185,7 @@ static void on_reset(struct qvt_watch *watch, const qvt_position *position)
 {
     qvt_watch_reset reset = {*position, false};
     reset.is_new_store = watch->store_id[0] != '\0' && strcmp(watch->store_id, position->store_id) != 0;
-    /* Until the walk is over there is nothing to go on after. */
+    /* Until the walk is over, there is no position to resume from. */
     memset(&watch->position, 0, sizeof watch->position);
     memcpy(watch->store_id, position->store_id, sizeof watch->store_id);
     if (watch->options.on_reset != NULL) {
@@ -248,8 +256,9 @@ static void close_refused(struct qvt_watch *watch, const qvt_error *error)
     WATCH_TELL(watch, on_closed, error);
 }
 
-/* Every tracker has this call, so UNIMPLEMENTED comes from something in between, and passes like other errors. A tracker
- * reads its credentials anew while it runs, and counts failures: a caller that it refuses asks seldom, but for ever. */
+/* Every tracker has this method, so UNIMPLEMENTED comes from a proxy, and the watch tries again. A tracker reloads its
+ * credentials while it runs, but it also counts failed attempts. So a caller that it refuses keeps trying, with the
+ * longest pause. */
 static void on_end(struct stream *stream, const qvt_error *error)
 {
     struct qvt_watch *watch = LIST_ENTRY(stream, struct qvt_watch, stream);

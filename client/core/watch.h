@@ -26,16 +26,16 @@ typedef void watch_on_state(void *data, const struct told_state *state);
 struct qvt_watch {
     struct list node;
     qvt_client *client;
-    qvt_watch_options options; /* its arrays were the caller's */
+    qvt_watch_options options; /* its arrays point to the caller's memory: do not read them */
     watch_on_state *on_state;  /* NULL: an application's watch */
     struct buf filter;         /* the first request without the position */
     struct stream stream;
-    struct arena arena; /* of the message at hand */
+    struct arena arena; /* for the message that is being delivered */
     uv_timer_t timer;
     unsigned moves;        /* of the channel when the stream was opened, or first heard */
     bool is_heard;         /* the stream brought a message */
     uint32_t age_ms;       /* of the last message; 0 unless the tracker is cut from its store */
-    qvt_position position; /* goes on after it; without store_id: a walk */
+    qvt_position position; /* a new stream resumes after it; without store_id, it gets all records */
     char store_id[QVT_STORE_ID_MAX + 1];
     qvt_position acknowledged; /* on this stream */
     struct job acknowledging;
@@ -51,7 +51,8 @@ struct qvt_watch {
 /* Tells the tracker that the position is applied. Sends at most one acknowledgement in a turn of the loop. */
 void watch_stream_acknowledge(struct qvt_watch *watch, const qvt_position *position);
 
-/* Forgets the position and opens the stream again after a pause: a walk comes. From within a callback too. */
+/* Forgets the position, and opens the stream again after a pause. The tracker then sends all records. A callback may
+ * call this. */
 void watch_stream_walk_again(struct qvt_watch *watch);
 
 /* The client goes to another endpoint: open watches go along. */

@@ -79,13 +79,13 @@ uint32_t write_begin_time(struct write *write)
     return write_time_left(write, NULL);
 }
 
-void write_queue_end(struct write_queue *queue, bool only_hasty, const qvt_error *error)
+void write_queue_end(struct write_queue *queue, bool only_fail_fast, const qvt_error *error)
 {
     struct list *next;
     for (struct list *node = queue->waiting.next; node != &queue->waiting; node = next) {
         struct write *write = LIST_ENTRY(node, struct write, node);
         next = node->next;
-        if (write->fail_fast || !only_hasty) {
+        if (write->fail_fast || !only_fail_fast) {
             list_remove(node);
             write->on_done(write, error);
         }

@@ -19,8 +19,8 @@ struct write {
     struct list node;
     enum write_kind { WRITE_REGISTER, WRITE_VERSIONS, WRITE_PHASE, WRITE_UNREGISTER } kind;
     qvt_phase phase;              /* PHASE */
-    struct silo_copy *silo;       /* REGISTER; the registration's once it succeeded. NULL: a lost silo comes back */
-    struct version_set *versions; /* VERSIONS; likewise */
+    struct silo_copy *silo;       /* REGISTER; on success the registration takes it. NULL: recovery */
+    struct version_set *versions; /* VERSIONS; on success the registration takes it */
     int64_t deadline_us;          /* by the monotonic clock; 0: timeout_ms begins when the write is sent */
     uint32_t timeout_ms;          /* without deadline_us */
     bool fail_fast;
@@ -50,7 +50,7 @@ uint32_t write_time_left(const struct write *write, qvt_error *error);
 uint32_t write_begin_time(struct write *write);
 
 /* Ends the writes that wait with this error: all, or only those with fail_fast. */
-void write_queue_end(struct write_queue *queue, bool only_hasty, const qvt_error *error);
+void write_queue_end(struct write_queue *queue, bool only_fail_fast, const qvt_error *error);
 
 /* Closes the timer. Nothing may wait any more. */
 void write_queue_close(struct write_queue *queue);

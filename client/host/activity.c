@@ -1,3 +1,11 @@
+/* The table of a silo's actors and what each of them is doing (qvt/activity.h). No function takes a lock.
+ *
+ * qvt_activity_actor finds or adds an actor, and returns a handle. Events only change the actor's atomic counters.
+ * Lists, totals and the client's reports walk the whole table. An actor is removed when it has ended and its last
+ * handle is released, or when qvt_activity_clean finds it idle. Its memory is freed later, when no thread can be
+ * reading it.
+ *
+ * If memory is out, adding an actor or making a list returns NO_MEMORY. Events never fail. */
 #include "client/host/activity.h"
 
 #include <stdlib.h>
@@ -30,7 +38,7 @@ static void free_actor(struct retired *retired)
     free(LIST_ENTRY(retired, struct qvt_actor, retired));
 }
 
-/* Cuts the actor out of its chain; only heads change under the cleaner, and only by growing. */
+/* Cuts the actor out of its chain. Other threads may meanwhile add actors, but only at the head. */
 static void cut(_Atomic(qvt_actor *) *head, qvt_actor *actor)
 {
     qvt_actor *first = actor;
@@ -393,7 +401,7 @@ void qvt_activity_free(qvt_activity *activity)
 
 /* --- finding an actor --- */
 
-/* A handle on an actor that is not gone. */
+/* Takes a handle. False: the actor is gone. */
 static bool take_handle(qvt_actor *actor)
 {
     uint64_t handles = atomic_load_explicit(&actor->handles, memory_order_relaxed);
@@ -409,11 +417,11 @@ struct actor_key {
     const char *type, *id;
     size_t type_size, id_size;
     uint64_t hash;
-    struct call_type *counts; /* for a new actor, as the next one */
+    struct call_type *counts; /* this and activity are for a new actor */
     qvt_activity *activity;
 };
 
-/* Takes the actor with this key between two places of a chain. */
+/* Searches a chain from `actor` up to `end`, and takes a handle of the actor with this key. */
 static qvt_actor *find_between(qvt_actor *actor, const qvt_actor *end, const struct actor_key *key)
 {
     for (; actor != end && actor != NULL; actor = atomic_load(&actor->next)) {
@@ -574,7 +582,7 @@ void qvt_actor_call_began(qvt_actor *actor)
         atomic_store_explicit(&actor->waiting_ms, now_ms, memory_order_relaxed);
     }
     atomic_fetch_add_explicit(&actor->calls, 1, memory_order_release);
-    census_mark(&actor->counts->marks, actor->hash);
+    census_add(&actor->counts->sketch, actor->hash);
 }
 
 static inline int64_t end_call(qvt_actor *actor)
@@ -615,7 +623,7 @@ void activity_call_over(qvt_actor *actor, int64_t began_us, bool failed)
 void qvt_actor_note_call(qvt_actor *actor, uint64_t latency_us, bool failed)
 {
     if (actor != NULL) {
-        census_mark(&actor->counts->marks, actor->hash);
+        census_add(&actor->counts->sketch, actor->hash);
         call_type_note(actor->counts, latency_us, failed);
     }
 }

@@ -1,5 +1,5 @@
-/* The table behind qvt/activity.h. Threads add actors at the heads of its chains by compare-and-set. One cleaner at a time
- * (activity_clean.c) removes actors, and frees them as readers.h says. */
+/* The table behind qvt/activity.h. Threads add actors at the heads of its chains by compare-and-set. One thread at a
+ * time, the cleaner, removes actors, and frees them as cache/readers.h says. */
 #ifndef QVT_CLIENT_HOST_ACTIVITY_H
 #define QVT_CLIENT_HOST_ACTIVITY_H
 
@@ -49,7 +49,7 @@ struct qvt_activity {
     struct hooks hooks;
     size_t bucket_count;             /* a power of two */
     _Atomic(uint32_t) cleaner;       /* 0: nobody cleans; else 1 + fork_count of the process where somebody does */
-    struct retire_list retired;      /* the cleaner's, and so is the next one */
+    struct retire_list retired;      /* only the cleaner uses this and unswept */
     uint32_t unswept;                /* how many were retired since the last sweep */
     _Atomic(struct retired *) ended; /* actors that have ended and have no handle, but are still in their chains */
     _Atomic(struct qvt_actor *) buckets[];

@@ -21,7 +21,7 @@ struct slot {
     void *message;
 };
 
-/* Senders count themselves in before they take a ticket, so that a ticket's slot is always free. */
+/* A sender increments count before it takes a ticket. So the slot of a ticket is always free. */
 struct qvt_mailbox {
     _Alignas(LINE_BYTES) _Atomic(uint32_t) count; /* messages put or being put, and CLOSED */
     _Alignas(LINE_BYTES) _Atomic(uint32_t) ticket;
@@ -154,8 +154,8 @@ static qvt_mailbox_next look(const qvt_mailbox *mailbox)
     return is_over ? QVT_MAILBOX_CLOSED : QVT_MAILBOX_IDLE;
 }
 
-/* News that come after the look keep the worker, so none is lost. Once the turn is given back, the mailbox is not read any
- * more: another worker may have it, close it and free it. */
+/* If a sender sets NEWS after the look, the worker looks again, so no message is missed. After the worker has cleared
+ * SCHEDULED, it must not read the mailbox: another worker may take it, close it and free it. */
 qvt_mailbox_next qvt_mailbox_leave(qvt_mailbox *mailbox)
 {
     uint32_t unchanged;

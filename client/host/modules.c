@@ -1,3 +1,8 @@
+/* The actor types that the program and its shared libraries declare (qvt/actor_type.h).
+ *
+ * Each module adds its declarations from a constructor, and removes them from a destructor. Listeners hear of both.
+ * qvt_declared_types_new collects the declarations of all modules, sorts them and drops duplicates. It fails with
+ * ALREADY_EXISTS if two declarations of one type differ in more than the build. */
 #include "client/host/modules.h"
 
 #include <pthread.h>
@@ -61,7 +66,8 @@ static void tell(void)
     }
 }
 
-/* Every declaration of a module calls: the first counts. Without memory a constructor can only give up. */
+/* Each declaration of a module calls this, and only the first call adds the module. A constructor cannot return an
+ * error, so the process aborts if memory is out. */
 void qvt_module_add(entry_list first, entry_list last)
 {
     if (first == NULL || first == last) {
@@ -173,7 +179,7 @@ static int by_type(const void *left, const void *right)
     return strcmp(a->actor_type, b->actor_type);
 }
 
-/* Builds may differ. */
+/* Ignores the build id. */
 static bool is_same(const qvt_actor_version *a, const qvt_actor_version *b)
 {
     qvt_actor_version same_build = *b;
@@ -181,7 +187,7 @@ static bool is_same(const qvt_actor_version *a, const qvt_actor_version *b)
     return version_equal(a, &same_build);
 }
 
-/* Sorts, and drops what is said twice. */
+/* Sorts the versions, and drops duplicates. */
 static qvt_status merge(qvt_actor_version *versions, size_t *count, qvt_error *error)
 {
     size_t kept = 0;
@@ -202,7 +208,7 @@ static qvt_status merge(qvt_actor_version *versions, size_t *count, qvt_error *e
     return QVT_OK;
 }
 
-/* Under the lock: the texts are the modules'. */
+/* Needs the lock, because the texts belong to modules that may be unloaded. */
 static qvt_status copy_all(struct version_set **out, qvt_error *error)
 {
     struct buf collected = BUF_INIT;

@@ -1,6 +1,6 @@
-/* Carries a client's calls to the local tracker, on the loop thread. A unary call is answered at once. A stream delivers its
- * messages from a job of the loop, one at a time, so no callback runs inside the function that sent the request. If the tracker
- * refuses a request, or if memory is out, the stream ends with that error. */
+/* Carries a client's calls to the local tracker, on the loop thread. A unary call is answered at once. A stream
+ * delivers its messages from a job of the loop, one at a time, so no callback runs inside the function that sent the
+ * request. If the tracker refuses a request, or if memory is out, the stream ends with that error. */
 #include "client/local/transport.h"
 
 #include <stdlib.h>

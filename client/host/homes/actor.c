@@ -1,3 +1,12 @@
+/* The homed actors of a host: their mailboxes, their timers and their turns.
+ *
+ * host_post puts a message into an actor's mailbox, and a timer enters it when it fires. After each change,
+ * actor_settle queues the actor if it has something to do. Threads of the application take actors from that queue in
+ * host_work. In one turn, such a thread calls one function of the actor without the lock: restore, handle, save or end.
+ *
+ * A message goes back to the application if its slot is elsewhere, the host closes, the type may not run without a
+ * lease, or restore fails. If handle answers ABORTED, the actor ends without a save. If a save fails while the slot is
+ * moving, the move is given up. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -63,8 +72,7 @@ void timer_fire(struct letter *timer, struct list *position)
     list_insert_before(position, &timer->node);
 }
 
-/* The actor begins to handle the timer: sets it for its next period, or removes it.
- * A timer keeps its rhythm. Periods that the actor has missed are left out. */
+/* The next period counts from when the timer was due, not from now. Periods that the actor has missed are left out. */
 static void timer_repeat(struct letter *timer, int64_t now_us)
 {
     struct host *host = actor_host(timer->actor);
@@ -478,7 +486,7 @@ static void take_turn(struct host *host, struct actor *actor, enum turn turn)
         actor->shown.term = slot->record.term;
     }
     if (turn == TURN_RESTORE || turn == TURN_HANDLE) {
-        census_mark(&slot->type->called, actor->node.hash);
+        census_add(&slot->type->called, actor->node.hash);
     }
     actor->is_busy = true;
     atomic_store_explicit(&actor->is_counted, false, memory_order_relaxed);

@@ -1,3 +1,12 @@
+/* Connects a silo's host (host.h) to the client's loop and to the tracker.
+ *
+ * homes_start checks and copies the homed types, makes the host, listens for other silos, and sets the client's hooks.
+ * Through these, each registration carries the host's claims, and each answer extends its lease. After each
+ * registration a new watch brings the records of slots and of other silos. A timer runs host_advance, and sends the
+ * ends of moves to the tracker.
+ *
+ * The start fails if the options are wrong or the silo cannot listen. A registration fails if the tracker does not know
+ * homes. If EndMoves fails, that is only logged, because the host repeats it. */
 #include "client/host/homes/homes.h"
 
 #include <stdlib.h>

@@ -45,7 +45,7 @@ struct homes {
     unsigned open;     /* handles, channels and the server */
     struct job stopping;
     uv_sem_t is_stopped;
-    bool is_running; /* of the thread that starts and stops it */
+    bool is_running; /* only the thread that starts and stops the driver uses it */
 };
 
 /* --- homes.c; not on the loop thread --- */

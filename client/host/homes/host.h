@@ -1,7 +1,8 @@
-/* The host: the homed actors of one silo, and the silo's rules of docs/guide/homes.md. It opens no socket and starts no thread. A
- * driver tells it what the tracker and other silos say, and sends what it has to say. So the simulation runs it unchanged.
+/* The host: the homed actors of one silo, and the silo's rules of docs/guide/homes.md. It opens no socket and starts no
+ * thread. A driver tells it what the tracker and other silos say, and sends what it has to say. So the simulation runs
+ * it unchanged.
  *
- * The host locks itself. Functions are for the driver's thread, unless they say otherwise. */
+ * * The host locks itself. Functions are for the driver's thread, unless they say otherwise. */
 #ifndef QVT_CLIENT_HOST_HOMES_HOST_H
 #define QVT_CLIENT_HOST_HOMES_HOST_H
 

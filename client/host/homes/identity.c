@@ -29,7 +29,8 @@ struct identity {
     char certificate[PEM_MAX];
 };
 
-/* The certificate has no end, so that the clocks of two silos need not agree. It is worthless once its incarnation is gone. */
+/* The certificate has no end, so that the clocks of two silos need not agree. It is worthless once its incarnation is
+ * gone. */
 static int fill_certificate(struct identity *identity, gnutls_x509_crt_t certificate)
 {
     size_t size = sizeof identity->certificate - 1;

@@ -1,3 +1,11 @@
+/* Each slot of a host follows its record at the tracker, and moves between silos. state.h has the phases.
+ *
+ * slot_follow takes a new record. It ends the move under way, and then keeps or drops the slot's actors. In a move, the
+ * holder saves the actors, sends their packets in chunks, and asks the tracker for the release. The target keeps the
+ * packets aside, and opens them when the record names it as the holder.
+ *
+ * The holder repeats a chunk that fails, and its request to the tracker, with growing pauses. It gives the move up if a
+ * call takes too long, a save fails, memory is out, the target is ending, or an operator cancels. The slot then stays. */
 #include <inttypes.h>
 
 #include "base/check.h"

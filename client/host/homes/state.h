@@ -44,7 +44,7 @@ struct host_type {
     const qvt_homed_type *functions;
     struct text_map actors; /* actor.node */
     uint32_t held;          /* slots */
-    struct census_marks called;
+    struct census_sketch called;
     struct slot slots[HOME_SLOTS];
 };
 
@@ -94,9 +94,9 @@ struct host {
     pthread_mutex_t lock; /* guards what follows, and all slots, actors and letters */
     pthread_cond_t has_work;
     uint64_t incarnation;                /* 0: none yet, or it was given up */
-    uint64_t given_up;                   /* the last incarnation that was */
+    uint64_t given_up;                   /* the last incarnation that was given up */
     char store_id[QVT_STORE_ID_MAX + 1]; /* that has the claims; "": the silo is registering */
-    bool knows_more;                     /* than a record that the watch has shown since */
+    bool has_newer_record;               /* the watch has shown an older record than the host has */
     int64_t lease_until_us;
     struct list ready;   /* actors that wait for a turn */
     struct list busy;    /* actors that have a turn */

@@ -18,7 +18,7 @@ void host_survey(struct host *host, struct call_counts *counts)
     for (struct host_type *type = host->types; type < host->types + host->options.type_count; type++) {
         struct call_type *counted = call_counts_type(counts, type->functions->actor_type);
         if (counted != NULL) {
-            census_move_marks(&counted->marks, &type->called);
+            census_move(&counted->sketch, &type->called);
         }
     }
     pthread_mutex_lock(&host->lock);

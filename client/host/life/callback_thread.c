@@ -1,3 +1,11 @@
+/* The thread that calls the application for a silo: on_warm_up, on_progress, deactivate and on_end.
+ *
+ * The silo's thread gives it one task at a time. To empty the silo, it lists the actors, the least active first, and
+ * asks the application to deactivate a few at a time. It repeats this until a list has no new actor.
+ *
+ * A callback may never return. So the silo's thread waits only until its deadline, and then gives up. After that, the
+ * callback thread begins no callback, and the silo's thread makes the remaining ones. If the callback thread is still
+ * stuck when the application frees the silo, it takes the silo over and frees it later. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +24,7 @@ static qvt_silo_report read_report(struct qvt_silo *silo)
     return report;
 }
 
-/* Calls on_progress with the report as it is. The callback thread. */
+/* Calls on_progress with the report as it is. */
 static void tell_progress(struct qvt_silo *silo)
 {
     if (silo->options.on_progress != NULL) {
@@ -60,7 +68,7 @@ void qvt_deactivation_done(qvt_deactivation *deactivation, qvt_status status)
     pthread_mutex_unlock(&silo->lock);
 }
 
-/* NULL: it was asked before, or out of memory, and then comes with the next list. */
+/* NULL: the actor was asked before, or memory is out. In the second case, the next list has the actor again. */
 static qvt_deactivation *new_deactivation(struct qvt_silo *silo, const qvt_actor_activity *actor)
 {
     size_t type_size = strlen(actor->actor_type) + 1;
@@ -96,7 +104,8 @@ static bool wait_for_room(struct qvt_silo *silo, unsigned most)
     return !is_over(silo);
 }
 
-/* Both: whether the callback thread may begin the callback. The silo's thread gives up before that or after. */
+/* This function and the next one return whether the callback may begin. They decide under the lock, so no callback
+ * begins after the silo's thread has given up. */
 static bool begin_deactivation(struct qvt_silo *silo)
 {
     pthread_mutex_lock(&silo->lock);
@@ -114,7 +123,7 @@ static bool begin_progress(struct qvt_silo *silo)
 {
     pthread_mutex_lock(&silo->lock);
     bool begins = !silo->has_given_up;
-    silo->is_telling = begins;
+    silo->is_in_progress_callback = begins;
     pthread_mutex_unlock(&silo->lock);
     return begins;
 }
@@ -122,7 +131,7 @@ static bool begin_progress(struct qvt_silo *silo)
 static void end_progress(struct qvt_silo *silo)
 {
     pthread_mutex_lock(&silo->lock);
-    silo->is_telling = false;
+    silo->is_in_progress_callback = false;
     pthread_cond_broadcast(&silo->changed);
     pthread_mutex_unlock(&silo->lock);
 }
@@ -149,7 +158,7 @@ static bool ask(struct qvt_silo *silo, const qvt_actor_activity *actor)
     return true;
 }
 
-/* Asks everyone who was not asked before, and waits for them. False: as above. */
+/* Deactivates the actors that were not asked before, and waits for them. False: as for ask. */
 static bool ask_all(struct qvt_silo *silo, const qvt_activity_list *list)
 {
     for (size_t i = 0; i < qvt_activity_list_count(list); i++) {
@@ -163,8 +172,7 @@ static bool ask_all(struct qvt_silo *silo, const qvt_activity_list *list)
     return goes_on;
 }
 
-/* Deactivates actors until none is left or the silo gives up. The callback thread.
- * Actors that appear meanwhile come with the next list. */
+/* Deactivates actors until none is left or the silo gives up. Actors that appear meanwhile come with the next list. */
 static void empty_silo(struct qvt_silo *silo)
 {
     bool goes_on = silo->options.deactivate != NULL && silo->options.activity != NULL;
@@ -190,7 +198,7 @@ void callback_thread_forget_actors(struct qvt_silo *silo)
 }
 
 /* Waits until no deactivation is under way, and forgets which actors were deactivated. Does nothing if the silo leaves
- * before. The callback thread. */
+ * before. */
 static void return_to_work(struct qvt_silo *silo)
 {
     pthread_mutex_lock(&silo->lock);
@@ -291,13 +299,13 @@ void callback_thread_do(struct qvt_silo *silo, enum callback_task task)
     }
 }
 
-/* Waits for an on_progress that is under way, so that nothing is called beside it. */
+/* Waits for an on_progress that is under way, so that no other callback runs at the same time. */
 void callback_thread_give_up(struct qvt_silo *silo)
 {
     pthread_mutex_lock(&silo->lock);
     silo->has_given_up = true;
     pthread_cond_broadcast(&silo->changed);
-    while (silo->is_telling) {
+    while (silo->is_in_progress_callback) {
         pthread_cond_wait(&silo->changed, &silo->lock);
     }
     pthread_mutex_unlock(&silo->lock);

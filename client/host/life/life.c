@@ -1,3 +1,12 @@
+/* The functions of qvt/life.h, which the application's threads call.
+ *
+ * qvt_silo_start copies the options, makes a client, starts the homes, takes the signals, and starts two threads: the
+ * silo's thread (silo_thread.c) and the callback thread (callback_thread.c). Then it waits until the silo is ACTIVE, or
+ * until start_timeout_ms is over. The client's callbacks only set flags and wake the silo's thread, and call the
+ * application's callbacks.
+ *
+ * If a step of the start fails, or if the tracker refuses the silo, everything is freed again. If a callback of the
+ * application has not returned by qvt_silo_free, the callback thread frees the silo later. */
 #include "client/host/life/life.h"
 
 #include <stdlib.h>
@@ -188,7 +197,7 @@ static void on_silence(struct job *job)
     uv_sem_post(&silencing->is_done);
 }
 
-/* The client stays for deactivations that are unfinished. The application hears nothing more of it, and no lease is renewed. */
+/* Unfinished deactivations still need the client. But it calls the application no more, and renews no lease. */
 static void silence_client(qvt_silo *silo)
 {
     struct silencing silencing = {.job.run = on_silence, .silo = silo};
@@ -245,7 +254,7 @@ struct timespec life_moment(int64_t after_us)
     return (struct timespec){(time_t)(until_us / 1000000), (long)(until_us % 1000000) * 1000};
 }
 
-/* Until the silo is ACTIVE, cannot become it, or the time is over. */
+/* Waits until the silo is ACTIVE, cannot become ACTIVE, or the time is over. */
 static qvt_status await_active(qvt_silo *silo, qvt_error *error)
 {
     const struct timespec until = life_moment((int64_t)silo->options.start_timeout_ms * 1000);
@@ -360,7 +369,7 @@ void qvt_silo_wait(qvt_silo *silo, qvt_silo_report *report)
     pthread_mutex_unlock(&silo->lock);
 }
 
-/* In a forked process there is no thread to end, as with the client. */
+/* In a forked process there is no thread to end, so this only restores the signal handlers. */
 void qvt_silo_free(qvt_silo *silo)
 {
     if (silo == NULL) {

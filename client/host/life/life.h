@@ -1,5 +1,5 @@
-/* A silo's life: one thread that registers, waits for the signal to stop, and leaves. Another one, the callback thread, calls
- * the application. */
+/* What the threads of a silo share. The silo's thread registers it, waits for the signal to stop, and leaves. The
+ * callback thread calls the application. */
 #ifndef QVT_CLIENT_HOST_LIFE_LIFE_H
 #define QVT_CLIENT_HOST_LIFE_LIFE_H
 
@@ -24,14 +24,14 @@ enum callback_task { TASK_NONE, TASK_WARM_UP, TASK_PROGRESS, TASK_EMPTY, TASK_RE
 enum life_drain { LIFE_WORKING, LIFE_EMPTYING, LIFE_EMPTIED, LIFE_RETURNING };
 
 struct qvt_silo {
-    qvt_life_options options; /* client and silo are the caller's no longer */
-    qvt_client_options user;  /* whose callbacks are called behind ours */
+    qvt_life_options options; /* its client and silo may be gone after the start */
+    qvt_client_options user;  /* the application's; the callbacks in life.c call its callbacks */
     struct silo_copy *copy;
     qvt_client *client;
     struct homes *homes; /* NULL: it has no homed types */
     struct module_listener modules;
     pthread_t thread;
-    sem_t wake; /* posted by whatever below changes; also from signal handlers */
+    sem_t wake; /* posted when something below changes; also by signal handlers */
     pid_t pid;  /* of the process whose signals it handles */
     atomic_bool is_stopping;
     atomic_bool is_signalled;
@@ -41,7 +41,7 @@ struct qvt_silo {
     atomic_bool is_alone; /* no other process of the silo id delivers, or that does not matter */
     atomic_bool has_new_modules;
     _Atomic(int) drain_phase;     /* qvt_drain_phase, as the tracker says */
-    atomic_uint answers;          /* to what the silo's thread told the tracker while it left */
+    atomic_uint answers;          /* how many of the `told` requests the tracker has answered */
     _Atomic(qvt_status) answered; /* the last one */
     _Atomic(int) phase;
     pthread_mutex_t lock; /* guards what follows */
@@ -49,14 +49,14 @@ struct qvt_silo {
     qvt_silo_report report;
     unsigned under_way; /* deactivations */
     enum callback_task task;
-    bool is_telling;    /* on_progress is under way while the silo is emptied */
-    bool has_given_up;  /* the callback thread begins no callback any more */
+    bool is_in_progress_callback; /* on_progress is under way while the silo is emptied */
+    bool has_given_up;            /* the callback thread begins no callback any more */
     bool is_called_off; /* the callback thread begins no deactivation any more, because the drain is cancelled */
     bool is_leaving;    /* the silo ends, so it does not go back to work */
     bool is_abandoned;  /* the callback thread frees the silo */
     bool is_settled;    /* ACTIVE was reached, or never will be */
     bool is_ended;
-    qvt_error error; /* for which it never became ACTIVE */
+    qvt_error error; /* why it never became ACTIVE */
     int64_t stopped_us;
     /* The silo's thread alone: */
     enum life_drain drain;
@@ -71,13 +71,13 @@ struct qvt_silo {
     struct text_map asked; /* qvt_deactivation.node; the callback thread's alone */
 };
 
-/* The moment so long from now, for waits by CLOCK_MONOTONIC. */
+/* The moment after_us from now, for waits by CLOCK_MONOTONIC. */
 struct timespec life_moment(int64_t after_us);
 
 /* A signal came: the first one stops the silo, the second one ends it without waiting for actors. Async-signal-safe. */
 void life_signal(struct qvt_silo *silo);
 
-/* Frees the silo with its client. No thread uses it any more, but the one that calls. */
+/* Frees the silo with its client. No other thread may still use it. */
 void life_destroy(struct qvt_silo *silo);
 
 /* --- silo_thread.c --- */
@@ -90,22 +90,25 @@ void *silo_thread_run(void *data);
 /* UNAVAILABLE: there is no thread. */
 QVT_MUST_CHECK qvt_status callback_thread_start(struct qvt_silo *silo);
 
-/* Gives the callback thread a task, and does not wait. False: the silo has given up. The silo's thread, as the next three. */
+/* Gives the callback thread a task, and does not wait. False: the silo has given up. Only the silo's thread calls this
+ * function and the next three. */
 bool callback_thread_begin(struct qvt_silo *silo, enum callback_task task);
 
 /* Whether the callback thread has done its task. silo->wake tells when. */
 bool callback_thread_is_idle(struct qvt_silo *silo);
 
-/* Waits until the task is done, by the silo's thread itself if it has given up. */
+/* Has the task done, and waits for it. If the silo has given up, the calling thread does the task itself. */
 void callback_thread_do(struct qvt_silo *silo, enum callback_task task);
 
-/* Waits no longer for the task. */
+/* Stops waiting for the task. The callback thread begins no callback afterwards. */
 void callback_thread_give_up(struct qvt_silo *silo);
 
-/* Whether a callback or a deactivation is unfinished. After the silo's thread ended, as the next two. */
+/* Whether a callback or a deactivation is unfinished. This function and the next two are called after the silo's thread
+ * has ended. */
 bool callback_thread_is_stuck(struct qvt_silo *silo);
 
-/* If the silo is stuck, it is the callback thread's from now on, and nobody else may touch it. False: it is not. */
+/* If the callback thread is stuck, it owns the silo from now on, and nobody else may touch the silo. False: it is not
+ * stuck. */
 bool callback_thread_take_silo(struct qvt_silo *silo);
 
 /* Ends the callback thread of a silo that is not stuck. */
@@ -119,8 +122,8 @@ void callback_thread_forget_actors(struct qvt_silo *silo);
 /* SIGTERM and SIGINT stop the silo from now on. FAILED_PRECONDITION: they stop another one. */
 QVT_MUST_CHECK qvt_status life_take_signals(struct qvt_silo *silo, qvt_error *error);
 
-/* Puts back what handled the signals before, where the application has not replaced our handler. Afterwards no handler uses the
- * silo. */
+/* Puts back what handled the signals before, where the application has not replaced our handler. Afterwards no handler
+ * uses the silo. */
 void life_give_signals(struct qvt_silo *silo);
 
 #endif

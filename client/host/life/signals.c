@@ -16,8 +16,8 @@ static struct sigaction before_term, before_int;
 /* Puts back what handled the signal before. False: somebody else has replaced our handler. */
 static bool give(int number);
 
-/* Without a silo in this process the signal is what it was before. That is so in a forked process, which has the handler
- * but not the silo's thread, and when the application puts our handler back after the silo has ended. */
+/* If this process has no silo, the previous handler gets the signal. This happens in a forked process, which has the
+ * handler but not the silo's thread. It also happens if the application puts our handler back after the silo has ended. */
 static void on_signal(int number)
 {
     int kept = errno;

@@ -1,3 +1,12 @@
+/* The silo's thread, which takes a silo through its phases. silo_thread_run at the end of this file shows the order.
+ *
+ * The thread registers the silo, waits for a predecessor and for the warm-up, and makes the silo ACTIVE. Then it
+ * follows drains, and tells the tracker of actor types that come and go. When the silo is stopped, the thread lets the
+ * homed slots move away, has the actors deactivated, and unregisters the silo.
+ *
+ * An attempt that fails is logged and repeated after a pause. A refusal ends the silo only while it registers. The silo
+ * also ends if another process takes its id. Leaving takes no longer than deadline_ms, even if the tracker or the
+ * application does not answer. A second signal shortens it. */
 #define _GNU_SOURCE /* sem_clockwait */
 #include <errno.h>
 #include <string.h>
@@ -9,7 +18,7 @@
 #include "client/host/homes/homes.h"
 #include "client/host/life/life.h"
 
-/* Sleeps until something happens. False: it is later than until_us, by the monotonic clock. The silo's thread. */
+/* Sleeps until something happens. False: it is later than until_us, by the monotonic clock. */
 static bool sleep_until(struct qvt_silo *silo, int64_t until_us)
 {
     int failed;
@@ -20,7 +29,7 @@ static bool sleep_until(struct qvt_silo *silo, int64_t until_us)
     return failed == 0;
 }
 
-/* Enters the phase, and tells the application. The callback thread must be free. The silo's thread. */
+/* Enters the phase, and tells the application. The callback thread must be free. */
 static void enter_phase(struct qvt_silo *silo, qvt_phase phase)
 {
     atomic_store(&silo->phase, (int)phase);
@@ -116,7 +125,8 @@ static void await_local_slots(struct qvt_silo *silo)
            wait_a_moment(silo, until_us)) {}
 }
 
-/* Heartbeats keep the rest of a lease above a half. Below a third the tracker is away, and the rest is needed for saving. */
+/* Heartbeats keep more than half of the lease. If less than a third is left, the tracker is out of reach, and the silo
+ * needs that time to save its actors. */
 static bool is_lease_ending(struct qvt_silo *silo, const struct host_counts *counts)
 {
     qvt_registration registration;
@@ -150,7 +160,7 @@ static void close_homes(struct qvt_silo *silo, int64_t until_us)
     }
 }
 
-/* Waits until they are. False: the time is over, or a second signal came. */
+/* Waits until all homed actors have ended. False: the time is over, or a second signal came. */
 static bool await_homes(struct qvt_silo *silo, int64_t until_us)
 {
     while (silo->homes != NULL && !host_count(silo->homes->host).is_closed) {
@@ -163,9 +173,9 @@ static bool await_homes(struct qvt_silo *silo, int64_t until_us)
 
 /* --- a drain that somebody else began --- */
 
-/* Somebody else may drain the silo, for example with `qvtctl silo drain`. Once its callers know that, the silo deactivates its
- * actors as at its end, and says that it is empty. It stays registered until somebody stops it
- * or cancels the drain. */
+/* Somebody else may drain the silo, for example with `qvtctl silo drain`. Once its callers know that, the silo
+ * deactivates its actors as at its end, and says that it is empty. It stays registered until somebody stops it or
+ * cancels the drain. */
 
 static bool must_be_empty(struct qvt_silo *silo)
 {
@@ -221,7 +231,7 @@ static bool take_drain_step(struct qvt_silo *silo)
     return true;
 }
 
-/* Does what the drain asks for now. The silo's thread.
+/* Does what the drain asks for now.
  * Waiting for the callback thread may swallow a wake-up, so everything is looked at again after each step. */
 static void follow_drain(struct qvt_silo *silo)
 {
@@ -232,7 +242,7 @@ static void follow_drain(struct qvt_silo *silo)
     } while (callback_thread_is_idle(silo) && take_drain_step(silo));
 }
 
-/* The silo leaves, whatever becomes of the drain: the callback thread deactivates actors again, or still. The silo's thread. */
+/* The silo leaves now. The callback thread deactivates its actors, even if the drain was cancelled. */
 static void stop_following_drain(struct qvt_silo *silo)
 {
     pthread_mutex_lock(&silo->lock);
@@ -246,7 +256,7 @@ static void stop_following_drain(struct qvt_silo *silo)
 
 #define PAUSE_FIRST_MS 1000u
 #define ATTEMPT_MS 5000u
-/* Of the time for leaving, so much is kept for unregistering: a tenth, and no more than this. */
+/* A tenth of the time for leaving is kept for unregistering, but no more than this. */
 #define FAREWELL_MAX_MS 1000u
 
 static void settle(qvt_silo *silo, const qvt_error *error)
@@ -265,7 +275,8 @@ static bool is_over(const qvt_silo *silo)
     return atomic_load(&silo->is_stopping) || atomic_load(&silo->is_superseded);
 }
 
-/* The pause doubles up to reconnect_max_ms. It does not after a call that ran out of time, which was a pause itself. */
+/* The pause doubles up to reconnect_max_ms. After a call that ran out of time it starts anew, because that call was a
+ * pause itself. */
 static uint32_t next_pause_ms(qvt_silo *silo, const qvt_error *error)
 {
     uint32_t longest = silo->user.reconnect_max_ms;
@@ -287,8 +298,8 @@ static void rest(qvt_silo *silo, const char *event, const qvt_error *error)
     (void)sleep_until(silo, monotonic_us() + (int64_t)pause_ms * 1000);
 }
 
-/* Registers the silo in its phase. When it is registered already, the tracker changes only what differs. A silo that somebody
- * else drains is ACTIVE for the tracker. */
+/* Registers the silo in its phase. When it is registered already, the tracker changes only what differs. A silo that
+ * somebody else drains is ACTIVE for the tracker. */
 static qvt_status register_with(qvt_silo *silo, const qvt_actor_version *versions, size_t count, qvt_error *error)
 {
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
@@ -377,8 +388,7 @@ static void note_stop(qvt_silo *silo)
     }
 }
 
-/* Waits until the callback thread has done its task; from the moment when the silo has to leave, no longer than until the deadline or a
- * second signal. */
+/* Waits for on_warm_up. If the silo has to leave meanwhile, this waits only until the deadline or a second signal. */
 static void warm_up(qvt_silo *silo)
 {
     bool has_time = callback_thread_begin(silo, TASK_WARM_UP);
@@ -457,8 +467,8 @@ static bool announce(qvt_silo *silo, qvt_phase phase)
     return status == QVT_OK;
 }
 
-/* Waits for the answer, but no longer than until the deadline or a second signal. Answers come in the order of the questions.
- * was_hurried: that signal had come before the question. */
+/* Waits for the answer, but no longer than until the deadline or a second signal. Answers come in the order of the
+ * questions. was_hurried: that signal had come before the question. */
 static bool await_answer(qvt_silo *silo, bool was_hurried)
 {
     while (atomic_load(&silo->answers) < silo->told) {
@@ -482,7 +492,8 @@ static bool await_callback_thread(qvt_silo *silo, int64_t until_us)
     return callback_thread_is_idle(silo);
 }
 
-/* The callback thread may be at it already, because of a drain. False: actors are left, and the time is over. */
+/* Deactivates all actors. The callback thread may be doing so already, because of a drain. False: actors are left, and
+ * the time is over. */
 static bool drain(qvt_silo *silo, int64_t until_us)
 {
     bool is_empty = await_callback_thread(silo, until_us) && callback_thread_begin(silo, TASK_EMPTY) &&

@@ -32,7 +32,7 @@ static void failed_activation_is_a_failed_call_of_a_called_actor(void)
     post(S, "a");
     RUNS("S:load S:returned-a");
     CU_ASSERT(scene.ok == 0 && scene.failed == 1 && survey() == 0);
-    census_take(&census, &call_counts_type(&counts, "Order")->marks);
+    census_take(&census, &call_counts_type(&counts, "Order")->sketch);
     CU_ASSERT_EQUAL(census_estimate(&census), 1);
     end();
 }
