@@ -4,9 +4,9 @@
 
 #include <CUnit/CUnit.h>
 
-#include "base/clock.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/tracker.h"
+#include "tests/unit/client/virtual_time.h"
 
 /* What callbacks leave behind, under the tracker's lock. */
 static struct {
@@ -142,8 +142,7 @@ static void deadline_of_a_call_counts_from_the_call(void)
     pthread_mutex_unlock(&tracker.lock);
     call.timeout_ms = 1;
     CU_ASSERT_EQUAL(qvt_client_find_async(client, &request, &call, on_found, &seen.found), QVT_OK);
-    int64_t until_us = clock_monotonic_us(clock_system()) + 2000;
-    while (clock_monotonic_us(clock_system()) < until_us) {}
+    virtual_time_sleep(2);
     pthread_mutex_lock(&tracker.lock);
     may_go_on = true;
     pthread_cond_broadcast(&tracker.changed);

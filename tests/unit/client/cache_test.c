@@ -14,6 +14,7 @@
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/tracker.h"
+#include "tests/unit/client/virtual_time.h"
 #include "tests/unit/client/watch_answers.h"
 
 #define OTHER_STORE "ffffffffffffffffffffffffffffffff"
@@ -133,7 +134,9 @@ static void await_local(qvt_client *client, const char *type)
 {
     char version[32];
     qvt_answer answer;
-    while (!find_local(client, type, version, &answer)) {}
+    while (!find_local(client, type, version, &answer)) {
+        virtual_time_sleep(1);
+    }
 }
 
 static void await_acknowledged(uint64_t revision)
@@ -380,6 +383,7 @@ static void await_count(qvt_client *client, const qvt_find_request *request, con
     bool is_reported = false;
     while (!is_reported) {
         qvt_find_result *result = NULL;
+        virtual_time_sleep(5);
         CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, request, NULL), QVT_OK);
         qvt_find_result_free(result);
         pthread_mutex_lock(&tracker.lock);
@@ -472,6 +476,7 @@ static void answers_go_on_with_their_age_when_the_tracker_is_gone(void)
     await_local(client, "Order");
     unsigned before = finds_of_tracker();
     while (answer.age_ms == 0) {
+        virtual_time_sleep(5);
         CU_ASSERT_TRUE_FATAL(find_local(client, "Order", version, &answer));
     }
     CU_ASSERT_TRUE(answer.is_aged);
@@ -511,6 +516,7 @@ static void another_store_is_believed_after_one_ttl(void)
     CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK); /* with TTL_MS */
     await_local(client, "Order");
     do {
+        virtual_time_sleep(5);
         CU_ASSERT_TRUE_FATAL(find_local(client, "Order", version, &answer));
         was_stale = was_stale || answer.is_stale;
         EXPECT_TEXT(version, strcmp(answer.position.store_id, STORE_ID) == 0 ? "5.0.0" : "2.0.0");

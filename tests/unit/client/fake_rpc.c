@@ -78,6 +78,11 @@ void qvt_rpc_runtime_free(qvt_rpc_runtime *runtime)
     }
 }
 
+unsigned fake_rpc_open_runtimes(void)
+{
+    return runtimes;
+}
+
 void fake_rpc_await_end(void)
 {
     while (atomic_load(&runtimes) > 0) {

@@ -31,6 +31,9 @@ void fake_rpc_serve(void (*tracker)(void *data, struct fake_call *call), void *d
 /* Waits until every client is gone, also one that another thread frees. */
 void fake_rpc_await_end(void);
 
+/* One for each client that is not freed yet. */
+unsigned fake_rpc_open_runtimes(void);
+
 /* How often a channel was told to leave its endpoint. */
 unsigned fake_rpc_left_endpoints(void);
 

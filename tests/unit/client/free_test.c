@@ -202,10 +202,31 @@ static void cache_a_type(qvt_client_options *options)
     options->without_cache = false;
 }
 
+static unsigned watch_requests;
+
+static void count_watch(struct fake_call *call)
+{
+    watch_requests += call->is_first;
+    call->hold = true;
+}
+
+/* The cache may have opened its watch by then, or not. Either way it opens no second one, and leaves nothing behind. */
 static void client_that_is_to_cache_may_be_freed_at_once(void)
 {
     for (int i = 0; i < 50; i++) {
-        qvt_client_free(tracker_connect(cache_a_type));
+        qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
+        qvt_client *client = NULL;
+        tracker_prepare(&options);
+        cache_a_type(&options);
+        tracker.serve_watch = count_watch;
+        watch_requests = 0;
+        const int64_t began_us = monotonic_us();
+        CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+        qvt_client_free(client);
+        CU_ASSERT_EQUAL(monotonic_us(), began_us); /* it waited for no timer */
+        CU_ASSERT_EQUAL(fake_rpc_open_runtimes(), 0);
+        CU_ASSERT(watch_requests <= 1);
+        CU_ASSERT_EQUAL(tracker.unregisters, 0);
     }
 }
 

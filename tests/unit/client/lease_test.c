@@ -29,10 +29,12 @@ static void lease_is_held_from_the_registration_on(void)
 
 static void silent_tracker_loses_the_lease_after_a_ttl_and_its_answer_brings_it_back(void)
 {
+    const int64_t began_us = monotonic_us();
     qvt_client *client = tracker_connect_silo(NULL);
     pthread_mutex_lock(&tracker.lock);
     tracker.hold_heartbeats = true;
     AWAIT(tracker.leases_lost == 1);
+    CU_ASSERT_EQUAL(monotonic_us() - began_us, TTL_MS * 1000);
     pthread_mutex_unlock(&tracker.lock);
     CU_ASSERT_FALSE(read_registration(client).is_lease_held);
     CU_ASSERT_EQUAL(read_registration(client).state, QVT_SILO_REGISTERED);
@@ -172,11 +174,10 @@ static void know_a_name_of_many_trackers(qvt_client_options *options)
     options->endpoints = endpoints;
 }
 
-/* How often the client moves within 8 heartbeats, if all trackers are cut. Each 3 s add one move; *later says how many. */
-static unsigned count_moves(void (*adjust)(qvt_client_options *options), unsigned *later)
+/* How often the client moves within 8 heartbeats, if all trackers are cut. They take less than the 3 s that allow another move. */
+static unsigned count_moves(void (*adjust)(qvt_client_options *options))
 {
     const unsigned before = fake_rpc_left_endpoints();
-    const int64_t began_us = monotonic_us();
     qvt_silo_options silo = a_silo();
     qvt_client *client = tracker_connect(adjust);
     tracker.is_cut = true;
@@ -185,17 +186,14 @@ static unsigned count_moves(void (*adjust)(qvt_client_options *options), unsigne
     AWAIT(tracker.heartbeats >= 8);
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(client);
-    *later = (unsigned)((monotonic_us() - began_us) / 3000000);
     return fake_rpc_left_endpoints() - before;
 }
 
 static void trackers_that_are_cut_from_the_store_are_tried_once_and_then_seldom(void)
 {
-    unsigned later, moves = count_moves(know_two_endpoints, &later);
-    CU_ASSERT(moves >= 4 && moves <= 4 + later);
-    moves = count_moves(know_a_name_of_many_trackers, &later);
-    CU_ASSERT(moves >= 3 && moves <= 3 + later);
-    CU_ASSERT_EQUAL(count_moves(NULL, &later), 0);
+    CU_ASSERT_EQUAL(count_moves(know_two_endpoints), 4);
+    CU_ASSERT_EQUAL(count_moves(know_a_name_of_many_trackers), 3);
+    CU_ASSERT_EQUAL(count_moves(NULL), 0);
 }
 
 static void heartbeats_report_health_as_long_as_there_is_one(void)

@@ -14,6 +14,7 @@
 #include "client/host/modules.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/tracker.h"
+#include "tests/unit/client/virtual_time.h"
 
 QVT_ACTOR_TYPE(DeclaredActor);
 
@@ -427,7 +428,7 @@ static void silo_that_must_be_alone_waits_for_the_lease_of_its_predecessor(void)
     qvt_silo *silo = start(&scene);
     CU_ASSERT_FALSE(qvt_silo_may_deliver(silo));
     while (qvt_silo_phase(silo) != QVT_PHASE_ACTIVE) {
-        (void)sched_yield();
+        virtual_time_sleep(10);
     }
     CU_ASSERT(warmed_up_ms - began_ms >= TTL_MS);
     CU_ASSERT_TRUE(qvt_silo_may_deliver(silo));
@@ -495,7 +496,7 @@ static void lease_that_is_over_stops_delivery_before_the_loop_notices(void)
     pthread_mutex_lock(&tracker.lock);
     CU_ASSERT_TRUE(qvt_silo_may_deliver(silo));
     while (qvt_silo_may_deliver(silo)) {
-        (void)sched_yield();
+        virtual_time_sleep(10);
     }
     CU_ASSERT_EQUAL(tracker.leases_lost, 0);
     AWAIT(tracker.leases_held == 2);

@@ -12,6 +12,7 @@
 
 #include "qvt/qvt.h"
 #include "tests/support/suite.h"
+#include "tests/unit/client/virtual_time.h"
 
 #define PATIENCE_S 60
 #define SHORT_TTL_MS 2000
@@ -448,11 +449,10 @@ static void snapshot_follows_the_local_tracker(void)
 {
     qvt_client *asker = connect_to(NULL, with_cache), *silo = connect_to(NULL, NULL);
     CU_ASSERT_EQUAL(enter(silo, "silo-1", "1.0.0", NULL), QVT_OK);
-    time_t until = time(NULL) + PATIENCE_S;
-    while (count_found(asker, NULL) != 1 && time(NULL) < until) {}
+    virtual_time_sleep(1); /* until all threads have done their work */
     CU_ASSERT_EQUAL(count_found(asker, NULL), 1);
     CU_ASSERT_EQUAL(qvt_client_unregister(silo, NULL), QVT_OK);
-    while (count_found(asker, NULL) != 0 && time(NULL) < until) {}
+    virtual_time_sleep(1);
     CU_ASSERT_EQUAL(count_found(asker, NULL), 0);
     qvt_client_free(silo);
     qvt_client_free(asker);

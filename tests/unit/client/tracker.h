@@ -12,7 +12,7 @@
 #include "tests/unit/client/answers.h"
 #include "tests/unit/client/fake_rpc.h"
 
-#define TTL_MS 1000 /* real time: a thread that waits for a busy machine must not lose its lease meanwhile */
+#define TTL_MS 1000
 #define PATIENCE_S 60
 
 /* Everything under the lock; changed is signalled after each call and each callback. */
