@@ -145,7 +145,8 @@ static void add_count(struct buf *counts, struct question *question, const char 
 {
     const size_t len = counts->len;
     const uint32_t finds = take_count(question);
-    if (finds > 0 && watch_encode_count(counts, &question->request, silo_id, finds) != QVT_OK) {
+    if (finds > 0 &&
+        watch_encode_count(counts, &question->request, find_caller(&question->request, silo_id), finds) != QVT_OK) {
         counts->len = len;
         question->extra += finds;
     }

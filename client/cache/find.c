@@ -9,6 +9,7 @@
 #include "client/core/client.h"
 #include "client/codec/decode.h"
 #include "client/codec/encode.h"
+#include "client/codec/field_tables.h"
 #include "client/cache/found.h"
 #include "client/core/options.h"
 #include "client/cache/prepared.h"
@@ -31,36 +32,16 @@ struct finding {
 
 static bool read_silo(pb_istream_t *stream, const pb_field_t *field, void **arg)
 {
-    qvt_found_silo found = {.silo_id = "", .address = "", .version = ""};
-    quark_version_v1_CompatibleSilo silo = quark_version_v1_CompatibleSilo_init_zero;
+    qvt_found_silo silo;
     (void)field;
-    silo.silo_id = decode_text(&found.silo_id);
-    silo.address = decode_text(&found.address);
-    silo.version = decode_text(&found.version);
-    silo.typed_version = decode_text(&found.version); /* comes after version, and only if it is another text */
-    if (!pb_decode(stream, quark_version_v1_CompatibleSilo_fields, &silo)) {
-        return false;
-    }
-    found.port = silo.port;
-    found.incarnation = silo.incarnation;
-    found.suspect = silo.suspect;
-    found.unhealthy = silo.unhealthy;
-    return decode_push(stream, *arg, &found, sizeof found);
+    return binder_decode(stream, &found_silo_fields, &silo) && decode_push(stream, *arg, &silo, sizeof silo);
 }
 
 static bool read_dropped(pb_istream_t *stream, const pb_field_t *field, void **arg)
 {
-    qvt_dropped_silo dropped = {.silo_id = "", .version = ""};
-    quark_version_v1_DroppedSilo silo = quark_version_v1_DroppedSilo_init_zero;
+    qvt_dropped_silo silo;
     (void)field;
-    silo.silo_id = decode_text(&dropped.silo_id);
-    silo.version = decode_text(&dropped.version);
-    silo.typed_version = decode_text(&dropped.version);
-    if (!pb_decode(stream, quark_version_v1_DroppedSilo_fields, &silo)) {
-        return false;
-    }
-    dropped.reason = (qvt_drop_reason)decode_enum((int)silo.reason, QVT_DROP_STATE_SCHEMA);
-    return decode_push(stream, *arg, &dropped, sizeof dropped);
+    return binder_decode(stream, &dropped_silo_fields, &silo) && decode_push(stream, *arg, &silo, sizeof silo);
 }
 
 static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error)

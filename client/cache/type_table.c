@@ -49,6 +49,76 @@ void silo_image_unref(struct silo_image *image)
     }
 }
 
+/* ---- the state of a type ---- */
+
+/* The free memory of a state that is being filled. */
+struct state_room {
+    struct semver *next;
+    char *texts;
+};
+
+/* Copies and parses a version. NULL: the text is empty, or is no version. */
+static const struct semver *keep_version(struct state_room *room, qvt_slice text)
+{
+    const char *why;
+    if (text.len == 0) {
+        return NULL;
+    }
+    qvt_slice copy = qvt_slice_make(memcpy(room->texts, text.data, text.len), text.len);
+    if (semver_parse(room->next, copy, &why) != QVT_OK) {
+        return NULL;
+    }
+    room->texts += text.len;
+    return room->next++;
+}
+
+qvt_status rollout_state_new(struct rollout_state **out, const struct told_state *told)
+{
+    const qvt_slice current = qvt_slice_text(told->current_version);
+    const qvt_slice target = qvt_slice_text(told->target_version);
+    const size_t versions = told->rolled_back_count + 2;
+    size_t texts_size = current.len + target.len;
+    for (size_t i = 0; i < told->rolled_back_count; i++) {
+        texts_size += told->rolled_back[i].len;
+    }
+    struct rollout_state *state = calloc(1, sizeof *state + versions * sizeof state->versions[0] + texts_size);
+    if (state == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    struct state_room room = {state->versions, (char *)(state->versions + versions)};
+    atomic_init(&state->refs, 1);
+    state->placement = (struct placement_state){
+        .current = keep_version(&room, current),
+        .target = keep_version(&room, target),
+        .basis_points = told->basis_points,
+        .state_floor = told->state_floor,
+        .rollout = told->rollout,
+    };
+    state->placement.rolled_back = room.next;
+    for (size_t i = 0; i < told->rolled_back_count; i++) {
+        state->placement.rolled_back_count += keep_version(&room, told->rolled_back[i]) != NULL;
+    }
+    *out = state;
+    return QVT_OK;
+}
+
+struct rollout_state *rollout_state_ref(struct rollout_state *state)
+{
+    if (state != NULL) {
+        atomic_fetch_add_explicit(&state->refs, 1, memory_order_relaxed);
+    }
+    return state;
+}
+
+void rollout_state_unref(struct rollout_state *state)
+{
+    if (state != NULL && atomic_fetch_sub_explicit(&state->refs, 1, memory_order_acq_rel) == 1) {
+        free(state);
+    }
+}
+
+/* ---- the table ---- */
+
 qvt_found_silo type_host_show(const struct type_host *host)
 {
     const struct silo_image *image = host->image;

@@ -9,7 +9,7 @@
 #include "qvt/record.h"
 #include "client/cache/readers.h"
 #include "client/core/text_map.h"
-#include "client/codec/rollout_state.h"
+#include "client/codec/watch_message.h"
 #include "client/cache/version_list.h"
 #include "rules/placement.h"
 #include "rules/placement_rules.h"
@@ -33,6 +33,25 @@ struct silo_image {
 QVT_MUST_CHECK qvt_status silo_image_new(struct silo_image **out, struct version_pool *pool, const qvt_silo_info *info);
 struct silo_image *silo_image_ref(struct silo_image *image);
 void silo_image_unref(struct silo_image *image); /* any thread; NULL is fine */
+
+/* What finds need of the state that the tracker keeps for an actor type since its first rollout. Immutable and shared. */
+struct rollout_state {
+    _Atomic(uint32_t) refs;
+    struct placement_state placement;
+    struct semver versions[]; /* to which placement points; then their texts */
+};
+
+/* A copy with one reference. Versions that cannot be parsed are left out. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_state_new(struct rollout_state **out, const struct told_state *told);
+
+struct rollout_state *rollout_state_ref(struct rollout_state *state); /* NULL is fine, here and below */
+void rollout_state_unref(struct rollout_state *state);                /* any thread */
+
+/* What the rules need; NULL without a state. */
+static inline const struct placement_state *rollout_state_placement(const struct rollout_state *state)
+{
+    return state == NULL ? NULL : &state->placement;
+}
 
 struct type_host {
     struct silo_image *image;

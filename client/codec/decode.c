@@ -1,22 +1,14 @@
 #include "client/codec/decode.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "nanopb/quark/version/v1/silo.pb.h"
 
 static const char out_of_memory[] = "out of memory";
 
-/* A map entry and when it came. */
-struct ranked_version {
-    qvt_actor_version version;
-    size_t rank;
-};
-
-/* nanopb checks the length before. */
+/* nanopb has checked that so many bytes are left. */
 static bool read_source(pb_istream_t *stream, pb_byte_t *out, size_t count)
 {
     struct decode_source *source = stream->state;
@@ -30,18 +22,20 @@ pb_istream_t decode_stream(struct decode_source *source, size_t len)
     return (pb_istream_t){.callback = read_source, .state = source, .bytes_left = len};
 }
 
+qvt_status decode_error(const pb_istream_t *stream, qvt_error *error)
+{
+    if (stream->errmsg == out_of_memory) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the tracker's answer");
+    }
+    return qvt_error_set(error, QVT_INTERNAL, NULL, "the tracker's answer is unparsable: %s", PB_GET_ERROR(stream));
+}
+
 qvt_status decode_message(qvt_slice wire, struct arena *arena, const pb_msgdesc_t *type, void *message,
                           qvt_error *error)
 {
     struct decode_source source = {wire.data, arena};
     pb_istream_t stream = decode_stream(&source, wire.len);
-    if (pb_decode(&stream, type, message)) {
-        return QVT_OK;
-    }
-    if (stream.errmsg == out_of_memory) {
-        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the tracker's answer");
-    }
-    return qvt_error_set(error, QVT_INTERNAL, NULL, "the tracker's answer is unparsable: %s", PB_GET_ERROR(&stream));
+    return pb_decode(&stream, type, message) ? QVT_OK : decode_error(&stream, error);
 }
 
 pb_callback_t decode_each(bool (*element)(pb_istream_t *stream, const pb_field_t *field, void **arg), void *data)
@@ -59,22 +53,25 @@ bool decode_out_of_memory(pb_istream_t *stream)
     return false;
 }
 
-void *decode_alloc(pb_istream_t *stream, size_t size)
+struct arena *decode_arena(const pb_istream_t *stream)
 {
     const struct decode_source *source = stream->state;
-    void *memory = arena_alloc(source->arena, size);
+    return source->arena;
+}
+
+void *decode_alloc(pb_istream_t *stream, size_t size)
+{
+    void *memory = arena_alloc(decode_arena(stream), size);
     if (memory == NULL) {
         (void)decode_out_of_memory(stream);
     }
     return memory;
 }
 
-static bool read_text(pb_istream_t *stream, const pb_field_t *field, void **arg)
+bool decode_read_text(pb_istream_t *stream, const char **target)
 {
-    const char **target = *arg;
     size_t len = stream->bytes_left;
     char *text = decode_alloc(stream, len + 1);
-    (void)field;
     if (text == NULL || !pb_read(stream, (pb_byte_t *)text, len)) {
         return false;
     }
@@ -84,6 +81,12 @@ static bool read_text(pb_istream_t *stream, const pb_field_t *field, void **arg)
     }
     *target = text;
     return true;
+}
+
+static bool read_text(pb_istream_t *stream, const pb_field_t *field, void **arg)
+{
+    (void)field;
+    return decode_read_text(stream, *arg);
 }
 
 pb_callback_t decode_text(const char **target)
@@ -112,8 +115,8 @@ bool decode_push(pb_istream_t *stream, struct decode_list *list, const void *ite
 static bool read_each_text(pb_istream_t *stream, const pb_field_t *field, void **arg)
 {
     const char *text = "";
-    void *target = &text;
-    if (!read_text(stream, field, &target)) {
+    (void)field;
+    if (!decode_read_text(stream, &text)) {
         return false;
     }
     qvt_slice slice = qvt_slice_text(text);
@@ -143,68 +146,6 @@ qvt_status decode_list_flatten(const struct decode_list *list, struct arena *are
     return QVT_OK;
 }
 
-static bool read_version(pb_istream_t *stream, const pb_field_t *field, void **arg)
-{
-    struct decode_list *list = *arg;
-    struct ranked_version item = {.version = {.actor_type = "", .version = ""}, .rank = list->count};
-    qvt_actor_version *version = &item.version;
-    quark_version_v1_SiloInfo_ActorTypeVersionsEntry entry = quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_zero;
-    (void)field;
-    entry.key = decode_text(&version->actor_type);
-    entry.value.version = decode_text(&version->version);
-    entry.value.typed_version =
-        decode_text(&version->version); /* comes after version, and only if it is another text */
-    entry.value.assembly_name = decode_text(&version->assembly_name);
-    entry.value.build_id = decode_text(&version->build_id);
-    if (!pb_decode(stream, quark_version_v1_SiloInfo_ActorTypeVersionsEntry_fields, &entry)) {
-        return false;
-    }
-    version->has_contract_fingerprint = entry.value.has_contract_fingerprint;
-    version->contract_fingerprint = entry.value.contract_fingerprint;
-    version->has_state_schema = entry.value.has_state_schema;
-    version->reads_min = entry.value.state_schema.reads_min;
-    version->reads_max = entry.value.state_schema.reads_max;
-    version->writes = entry.value.state_schema.writes;
-    return decode_push(stream, list, &item, sizeof item);
-}
-
-pb_callback_t decode_version_map(struct decode_list *versions)
-{
-    return decode_each(read_version, versions);
-}
-
-static int compare_versions(const void *left, const void *right)
-{
-    const struct ranked_version *a = left, *b = right;
-    int order = strcmp(a->version.actor_type, b->version.actor_type);
-    return order != 0 ? order : a->rank < b->rank ? -1 : 1;
-}
-
-qvt_status decode_versions_finish(const struct decode_list *versions, struct arena *arena,
-                                  const qvt_actor_version **out, size_t *count)
-{
-    void *array;
-    *out = NULL;
-    *count = 0;
-    QVT_TRY(decode_list_flatten(versions, arena, sizeof(struct ranked_version), &array));
-    if (array == NULL) {
-        return QVT_OK;
-    }
-    struct ranked_version *ranked = array;
-    qvt_actor_version *kept = arena_alloc(arena, versions->count * sizeof *kept);
-    if (kept == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    qsort(ranked, versions->count, sizeof *ranked, compare_versions);
-    for (size_t i = 0; i < versions->count; i++) {
-        bool is_repeated = *count > 0 && strcmp(kept[*count - 1].actor_type, ranked[i].version.actor_type) == 0;
-        *count -= is_repeated ? 1 : 0;
-        kept[(*count)++] = ranked[i].version;
-    }
-    *out = kept;
-    return QVT_OK;
-}
-
 void decode_position(const quark_version_v1_Position *position, const char *store_id, qvt_position *out)
 {
     snprintf(out->store_id, sizeof out->store_id, "%s", store_id);
@@ -221,6 +162,12 @@ uint32_t decode_duration_ms(const google_protobuf_Duration *duration)
         return UINT32_MAX;
     }
     return (uint32_t)duration->seconds * 1000 + (uint32_t)duration->nanos / 1000000;
+}
+
+int64_t decode_time_us(const google_protobuf_Timestamp *time)
+{
+    bool fits = time->seconds > INT64_MIN / 1000000 && time->seconds < INT64_MAX / 1000000;
+    return fits ? time->seconds * 1000000 + time->nanos / 1000 : 0;
 }
 
 void decode_answer(const quark_version_v1_Position *position, const char *store_id,

@@ -1,5 +1,6 @@
-/* Messages from the wire, straight into an arena: nanopb's decoder and the fields it leaves to callbacks. The answers'
- * types do not nest in themselves and nanopb skips unknown fields without descending, so depth is bounded by the contract. */
+/* Decodes messages with nanopb, and puts their texts and arrays into an arena. nanopb leaves these fields to callbacks, which
+ * this file provides. The contract bounds the depth of a message, because no answer contains its own type and nanopb does not
+ * look into unknown fields. */
 #ifndef QVT_CLIENT_CODEC_DECODE_H
 #define QVT_CLIENT_CODEC_DECODE_H
 
@@ -7,13 +8,14 @@
 
 #include "qvt/answer.h"
 #include "qvt/error.h"
-#include "qvt/silo.h"
 #include "qvt/slice.h"
 #include "base/arena.h"
+#include "client/codec/field_tables.h"
 #include "nanopb/google/protobuf/duration.pb.h"
+#include "nanopb/google/protobuf/timestamp.pb.h"
 #include "nanopb/quark/version/v1/change.pb.h"
 
-/* What a decoded answer may cost: an honest message of 4 MiB fits many times over, a hostile one does not. */
+/* The memory that a decoded answer may take. A normal message of 4 MiB needs far less; a hostile one is refused. */
 #define DECODE_MEMORY_MAX ((size_t)64 << 20)
 
 /* Decodes into the message, whose callbacks are set and use the arena. INTERNAL: the bytes are no such message, or a string
@@ -28,16 +30,25 @@ struct decode_source {
 };
 pb_istream_t decode_stream(struct decode_source *source, size_t len);
 
+/* Why decoding from such a stream failed, as decode_message would say it. */
+qvt_status decode_error(const pb_istream_t *stream, qvt_error *error);
+
 /* A string field. The text is in the arena; without the field the target stays as it is. */
 pb_callback_t decode_text(const char **target);
 
 /* A repeated field: the function decodes each element from a stream that ends with it. */
 pb_callback_t decode_each(bool (*element)(pb_istream_t *stream, const pb_field_t *field, void **arg), void *data);
 
-/* For such a function: memory in the arena. NULL: out of memory, which the stream says. */
+/* For such a function: the arena of the message. */
+struct arena *decode_arena(const pb_istream_t *stream);
+
+/* For such a function: copies the rest of the stream to the arena, as a text. False: the stream has the error. */
+bool decode_read_text(pb_istream_t *stream, const char **target);
+
+/* For such a function: memory in the arena. NULL: out of memory, and the stream has this error. */
 void *decode_alloc(pb_istream_t *stream, size_t size);
 
-/* For such a function: says that memory is out, and is false. */
+/* For such a function: sets the stream's error to "out of memory", and returns false. */
 bool decode_out_of_memory(pb_istream_t *stream);
 
 /* A list that grows while a repeated field is decoded. Starts zeroed. */
@@ -51,7 +62,7 @@ struct decode_list {
     size_t count;
 };
 
-/* Appends a copy of the item. False: out of memory, which the stream says. */
+/* Appends a copy of the item. False: out of memory, and the stream has this error. */
 bool decode_push(pb_istream_t *stream, struct decode_list *list, const void *item, size_t size);
 
 /* A repeated string field, as a list of qvt_slice. */
@@ -61,21 +72,14 @@ pb_callback_t decode_texts(struct decode_list *texts);
 QVT_MUST_CHECK qvt_status decode_list_flatten(const struct decode_list *list, struct arena *arena, size_t size,
                                               void **out);
 
-/* A map field actor type → AssemblyVersionInfo, for decode_versions_finish. */
-pb_callback_t decode_version_map(struct decode_list *versions);
-
-/* The map as an array in the arena, in byte order of the actor types; of equal ones the last counts. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status decode_versions_finish(const struct decode_list *versions, struct arena *arena,
-                                                 const qvt_actor_version **out, size_t *count);
-
-/* What was decoded of a position. */
+/* Converts a decoded Position. store_id is the text that its callback has read. */
 void decode_position(const quark_version_v1_Position *position, const char *store_id, qvt_position *out);
 
-/* What every answer has; age is NULL when it has none. */
+/* Converts the fields that every answer has. age is NULL if the answer has none. */
 void decode_answer(const quark_version_v1_Position *position, const char *store_id,
                    const google_protobuf_Duration *cache_ttl, const google_protobuf_Duration *age, qvt_answer *out);
 
-/* The enums of the library have the values of the contract. One that it does not know, after the last, is 0. */
+/* The enums of the library have the values of the contract (enum_checks.c). A value above the last known one becomes 0. */
 static inline int decode_enum(int value, int last)
 {
     return value > 0 && value <= last ? value : 0;
@@ -83,5 +87,8 @@ static inline int decode_enum(int value, int last)
 
 /* Milliseconds, rounded down, 0 to UINT32_MAX. */
 uint32_t decode_duration_ms(const google_protobuf_Duration *duration);
+
+/* Microseconds since 1970; 0 if they do not fit. */
+int64_t decode_time_us(const google_protobuf_Timestamp *time);
 
 #endif

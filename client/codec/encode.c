@@ -3,28 +3,30 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/codec/silo_copy.h"
-#include "nanopb/quark/version/v1/silo.pb.h"
-
 static bool append(pb_ostream_t *stream, const pb_byte_t *bytes, size_t count)
 {
     return buf_append(stream->state, bytes, count) == QVT_OK;
 }
 
+pb_ostream_t encode_stream(struct buf *out)
+{
+    return (pb_ostream_t){append, out, SIZE_MAX, 0, NULL};
+}
+
 qvt_status encode_message(struct buf *out, const pb_msgdesc_t *type, const void *message)
 {
-    pb_ostream_t stream = {append, out, SIZE_MAX, 0, NULL};
+    pb_ostream_t stream = encode_stream(out);
     return pb_encode(&stream, type, message) ? QVT_OK : QVT_NO_MEMORY;
 }
 
 qvt_status encode_field(struct buf *out, uint32_t tag, const pb_msgdesc_t *type, const void *message)
 {
-    pb_ostream_t stream = {append, out, SIZE_MAX, 0, NULL};
+    pb_ostream_t stream = encode_stream(out);
     bool is_encoded = pb_encode_tag(&stream, PB_WT_STRING, tag) && pb_encode_submessage(&stream, type, message);
     return is_encoded ? QVT_OK : QVT_NO_MEMORY;
 }
 
-static pb_callback_t callback(bool (*function)(pb_ostream_t *, const pb_field_t *, void *const *), const void *data)
+pb_callback_t encode_with(bool (*function)(pb_ostream_t *, const pb_field_t *, void *const *), const void *data)
 {
     pb_callback_t result;
     memset(&result, 0, sizeof result);
@@ -43,12 +45,12 @@ static bool write_text(pb_ostream_t *stream, const pb_field_t *field, void *cons
 
 pb_callback_t encode_text(const char *text)
 {
-    return callback(write_text, text != NULL && text[0] != '\0' ? text : NULL);
+    return encode_with(write_text, text != NULL && text[0] != '\0' ? text : NULL);
 }
 
 pb_callback_t encode_optional_text(const char *text)
 {
-    return callback(write_text, text);
+    return encode_with(write_text, text);
 }
 
 quark_version_v1_Position encode_position(const qvt_position *position)
@@ -69,29 +71,12 @@ static bool write_bytes(pb_ostream_t *stream, const pb_field_t *field, void *con
 
 pb_callback_t encode_bytes(const qvt_slice *bytes)
 {
-    return callback(write_bytes, bytes);
+    return encode_with(write_bytes, bytes);
 }
 
-static bool write_message(pb_ostream_t *stream, const pb_field_t *field, const pb_msgdesc_t *type, const void *message)
+google_protobuf_Timestamp encode_time(int64_t time_us)
 {
-    return pb_encode_tag_for_field(stream, field) && pb_encode_submessage(stream, type, message);
-}
-
-static bool write_elements(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
-{
-    const struct encode_elements *elements = *arg;
-    for (size_t i = 0; i < elements->count; i++) {
-        const char *message = (const char *)elements->messages + i * elements->size;
-        if (!write_message(stream, field, elements->type, message)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-pb_callback_t encode_elements(const struct encode_elements *elements)
-{
-    return callback(write_elements, elements);
+    return (google_protobuf_Timestamp){time_us / 1000000, (int32_t)(time_us % 1000000) * 1000};
 }
 
 const char *encode_plain_version(const char *version, char room[SEMVER_TEXT_MAX + 1])
@@ -109,67 +94,4 @@ const char *encode_plain_version(const char *version, char room[SEMVER_TEXT_MAX 
     }
     snprintf(room, SEMVER_TEXT_MAX + 1, "%.*s", (int)texts.plain.len, (const char *)texts.plain.data);
     return room;
-}
-
-/* The room must last until the message is encoded. */
-static void fill_version(quark_version_v1_AssemblyVersionInfo *info, const qvt_actor_version *version,
-                         char room[SEMVER_TEXT_MAX + 1])
-{
-    const char *plain = encode_plain_version(version->version, room);
-    info->version = encode_text(plain);
-    info->typed_version = encode_text(plain == version->version ? NULL : version->version);
-    info->assembly_name = encode_text(version->assembly_name);
-    info->build_id = encode_text(version->build_id);
-    info->has_contract_fingerprint = version->has_contract_fingerprint;
-    info->contract_fingerprint = version->contract_fingerprint;
-    info->has_state_schema = version->has_state_schema;
-    info->state_schema.reads_min = version->reads_min;
-    info->state_schema.reads_max = version->reads_max;
-    info->state_schema.writes = version->writes;
-}
-
-/* The entries of all maps to AssemblyVersionInfo look the same on the wire, so that one descriptor serves them. */
-static bool write_versions(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
-{
-    const struct encode_versions *versions = *arg;
-    for (size_t i = 0; i < versions->count; i++) {
-        quark_version_v1_SiloInfo_ActorTypeVersionsEntry entry =
-            quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_zero;
-        char room[SEMVER_TEXT_MAX + 1];
-        entry.key = encode_text(versions->items[i].actor_type);
-        entry.has_value = true;
-        fill_version(&entry.value, &versions->items[i], room);
-        const qvt_homed_type *homed = homed_type_find(versions->homes, versions->items[i].actor_type);
-        if (homed != NULL) {
-            entry.value.homed = (quark_version_v1_Homed)homed->without_lease;
-        }
-        if (!write_message(stream, field, quark_version_v1_SiloInfo_ActorTypeVersionsEntry_fields, &entry)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-pb_callback_t encode_version_map(const struct encode_versions *versions)
-{
-    return callback(write_versions, versions);
-}
-
-static bool write_labels(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
-{
-    const struct encode_labels *labels = *arg;
-    for (size_t i = 0; i < labels->count; i++) {
-        quark_version_v1_SiloInfo_LabelsEntry entry = quark_version_v1_SiloInfo_LabelsEntry_init_zero;
-        entry.key = encode_text(labels->items[i].name);
-        entry.value = encode_text(labels->items[i].value);
-        if (!write_message(stream, field, quark_version_v1_SiloInfo_LabelsEntry_fields, &entry)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-pb_callback_t encode_label_map(const struct encode_labels *labels)
-{
-    return callback(write_labels, labels);
 }

@@ -1,10 +1,10 @@
-/* What the application says of a silo, as deep copies. */
+/* Deep copies of the options and versions that the application gives for its silo. */
 #ifndef QVT_CLIENT_CODEC_SILO_COPY_H
 #define QVT_CLIENT_CODEC_SILO_COPY_H
 
-#include "qvt/homes.h"
 #include "qvt/silo.h"
 #include "base/arena.h"
+#include "client/codec/field_tables.h"
 
 /* Versions that never change, and are replaced as a whole. */
 struct version_set {
@@ -24,21 +24,16 @@ struct silo_copy {
 QVT_MUST_CHECK qvt_status version_set_new(struct version_set **out, const qvt_actor_version *versions, size_t count);
 void version_set_free(struct version_set *set); /* NULL is fine */
 
-/* NO_MEMORY. */
+/* The options have this library's size, as options_read leaves them. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_copy_new(struct silo_copy **out, const qvt_silo_options *options);
 void silo_copy_free(struct silo_copy *silo); /* NULL is fine */
 
 /* The version of an actor type, the last one when it was given twice; NULL: none. */
 const qvt_actor_version *version_find(const qvt_actor_version *versions, size_t count, const char *actor_type);
 
-/* NULL: the type has no homes, or homes is NULL. */
-const qvt_homed_type *homed_type_find(const qvt_homes_options *homes, const char *actor_type);
-
 bool version_equal(const qvt_actor_version *a, const qvt_actor_version *b);
 
-/* All: replace what the caller points to by a deep copy in the arena; NULL texts stay NULL. NO_MEMORY. */
+/* Replaces each text by a copy in the arena. NULL texts stay NULL. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status copy_texts(struct arena *arena, const char **const texts[], size_t count);
-QVT_MUST_CHECK qvt_status copy_labels(struct arena *arena, const qvt_label **labels, size_t count);
-QVT_MUST_CHECK qvt_status copy_versions(struct arena *arena, const qvt_actor_version **versions, size_t count);
 
 #endif

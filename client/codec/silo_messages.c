@@ -3,59 +3,49 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "qvt/record.h"
 #include "base/check.h"
 #include "client/codec/decode.h"
 #include "client/codec/encode.h"
+#include "client/codec/field_tables.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 
 /* Without status and scheduling, a registration gets ACTIVE and SCHEDULABLE. */
-static void fill_phase(quark_version_v1_SiloInfo *info, qvt_phase phase)
+static void set_phase(qvt_silo_info *info, qvt_phase phase)
 {
     if (phase == QVT_PHASE_JOINING) {
-        info->status = quark_version_v1_SiloStatus_SILO_STATUS_JOINING;
+        info->status = QVT_SILO_STATUS_JOINING;
     } else if (phase == QVT_PHASE_SHUTTING_DOWN) {
-        info->status = quark_version_v1_SiloStatus_SILO_STATUS_SHUTTING_DOWN;
+        info->status = QVT_SILO_STATUS_SHUTTING_DOWN;
     } else if (phase == QVT_PHASE_DRAINING) {
-        info->scheduling = quark_version_v1_Scheduling_SCHEDULING_DRAINING;
+        info->scheduling = QVT_SCHEDULING_DRAINING;
     }
 }
 
-static void fill_silo(quark_version_v1_SiloInfo *info, const qvt_silo_options *options)
+static qvt_silo_info describe_silo(const struct silo_copy *silo, const struct silo_homes *homes)
 {
-    info->silo_id = encode_text(options->silo_id);
-    info->address = encode_text(options->address);
-    info->port = options->port;
-    info->has_lease_ttl = options->lease_ttl_ms > 0;
-    info->lease_ttl.seconds = options->lease_ttl_ms / 1000;
-    info->lease_ttl.nanos = (int32_t)(options->lease_ttl_ms % 1000) * 1000000;
-    info->region_id = encode_text(options->region_id);
-    info->zone_id = encode_text(options->zone_id);
-    info->shard_group_id = encode_optional_text(options->shard_group_id);
-    info->build_id = encode_text(options->build_id);
-    info->deploy_epoch = options->deploy_epoch;
-    fill_phase(info, options->phase);
+    qvt_silo_info info = {.peer_port = homes->peer_port, .peer_certificate = homes->peer_certificate};
+    binder_from_options(&silo_fields, &info, &silo->options);
+    info.versions = silo->versions->versions;
+    info.version_count = silo->versions->count;
+    set_phase(&info, silo->options.phase);
+    return info;
 }
 
 qvt_status silo_encode_register(struct buf *out, const struct silo_name *name, const struct silo_copy *silo,
                                 const uint8_t instance_id[INSTANCE_ID_BYTES], const struct silo_grant *held)
 {
     quark_version_v1_RegisterSiloRequest request = quark_version_v1_RegisterSiloRequest_init_zero;
-    struct encode_versions versions = {silo->versions->versions, silo->versions->count, name->homes.options};
-    struct encode_labels labels = {silo->options.labels, silo->options.label_count};
+    const qvt_silo_info info = describe_silo(silo, &name->homes);
     qvt_slice instance = qvt_slice_make(instance_id, INSTANCE_ID_BYTES);
     request.cluster = encode_text(name->cluster);
-    request.has_silo = true;
-    fill_silo(&request.silo, &silo->options);
-    request.silo.labels = encode_label_map(&labels);
-    request.silo.actor_type_versions = encode_version_map(&versions);
-    request.silo.peer_port = name->homes.peer_port;
-    request.silo.peer_certificate = encode_text(name->homes.peer_certificate);
     request.instance_id = encode_bytes(&instance);
     request.has_held = held->incarnation > 0;
     request.held.incarnation = held->incarnation;
     request.held.lapsed = name->homes.has_lapsed;
     request.held.store_id = encode_text(held->store_id);
-    return encode_message(out, quark_version_v1_RegisterSiloRequest_fields, &request);
+    QVT_TRY(encode_message(out, quark_version_v1_RegisterSiloRequest_fields, &request));
+    return binder_append(out, quark_version_v1_RegisterSiloRequest_silo_tag, &silo_fields, &info, name->homes.options);
 }
 
 qvt_status silo_encode_versions(struct buf *out, const struct silo_name *name, const struct version_set *versions)
@@ -72,15 +62,15 @@ qvt_status silo_encode_versions(struct buf *out, const struct silo_name *name, c
 qvt_status silo_encode_phase(struct buf *out, const struct silo_name *name, qvt_phase phase)
 {
     quark_version_v1_UpdateSiloRequest request = quark_version_v1_UpdateSiloRequest_init_zero;
+    qvt_silo_info info = {.status = QVT_SILO_STATUS_ACTIVE};
+    set_phase(&info, phase);
     request.cluster = encode_text(name->cluster);
     request.silo_id = encode_text(name->silo_id);
     request.incarnation = name->incarnation;
-    request.has_silo = true;
-    request.silo.status = quark_version_v1_SiloStatus_SILO_STATUS_ACTIVE;
-    fill_phase(&request.silo, phase);
     request.has_update_mask = true;
     request.update_mask.paths = encode_text(phase == QVT_PHASE_DRAINING ? "scheduling" : "status");
-    return encode_message(out, quark_version_v1_UpdateSiloRequest_fields, &request);
+    QVT_TRY(encode_message(out, quark_version_v1_UpdateSiloRequest_fields, &request));
+    return binder_append(out, quark_version_v1_UpdateSiloRequest_silo_tag, &silo_fields, &info, NULL);
 }
 
 qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name, const struct silo_pulse *pulse)
@@ -120,7 +110,7 @@ qvt_status silo_encode_unregister(struct buf *out, const struct silo_name *name)
     return encode_message(out, quark_version_v1_UnregisterSiloRequest_fields, &request);
 }
 
-/* The newest state, whichever replica answers. */
+/* Asks for the newest state, so that it does not matter which replica answers. */
 qvt_status silo_encode_get(struct buf *out, const char *cluster, const char *silo_id)
 {
     quark_version_v1_GetSiloRequest request = quark_version_v1_GetSiloRequest_init_zero;
@@ -151,7 +141,7 @@ qvt_status silo_decode_register(qvt_slice answer, struct silo_grant *out, qvt_er
     return status;
 }
 
-/* Into QVT_STORE_ID_MAX + 1 bytes that are zero. */
+/* The target has QVT_STORE_ID_MAX + 1 bytes, all zero. An id that is too long is skipped. */
 static bool read_store_id(pb_istream_t *stream, const pb_field_t *field, void **arg)
 {
     (void)field;

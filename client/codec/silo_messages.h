@@ -1,4 +1,4 @@
-/* The requests that a silo makes about itself, and what matters of their answers. */
+/* Encodes the requests that a silo makes about itself, and decodes the parts of the answers that the library needs. */
 #ifndef QVT_CLIENT_CODEC_SILO_MESSAGES_H
 #define QVT_CLIENT_CODEC_SILO_MESSAGES_H
 
@@ -76,7 +76,7 @@ struct silo_pulse_answer {
     uint32_t lease_remaining_ms;
     qvt_drain_phase drain_phase;
     uint32_t drain_left_ms;
-    bool is_aged; /* the tracker is cut from its store */
+    bool is_aged; /* the tracker cannot reach its store */
     char store_id[QVT_STORE_ID_MAX + 1];
 };
 QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out);

@@ -1,12 +1,170 @@
+/* Decodes the WatchResponses of a tracker, and encodes the parts of a WatchRequest.
+ *
+ * nanopb decodes the outer message, and calls back for the event in it. Silos, policies and settings go through the binder into
+ * the structs of qvt/record.h. The states and homes of actor types have no public struct, and go into a separate list. Unknown
+ * events and records of unknown kinds are delivered as "unknown", so a later tracker may add some.
+ *
+ * One malformed part makes the whole message fail with INTERNAL. A full arena makes it fail with NO_MEMORY. */
 #include "client/codec/watch_message.h"
 
 #include <string.h>
 
 #include "base/check.h"
 #include "client/codec/encode.h"
-#include "client/cache/question.h"
-#include "client/codec/record_decode.h"
+#include "client/codec/field_tables.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
+#include "rules/placement_rules.h"
+
+/* ---- records and changes ---- */
+
+static bool decode_policy(pb_istream_t *stream, qvt_policy *out)
+{
+    binder_clear(&policy_fields, out);
+    out->min_ready = PLACEMENT_MIN_READY_DEFAULT;
+    return binder_merge(stream, &policy_fields, out);
+}
+
+static bool decode_state(pb_istream_t *stream, struct told_state *out)
+{
+    struct decode_list rolled_back = {.count = 0};
+    void *array;
+    *out = (struct told_state){.current_version = "", .target_version = ""};
+    quark_version_v1_ActorTypeState state = quark_version_v1_ActorTypeState_init_zero;
+    state.current_version = decode_text(&out->current_version);
+    state.target_version = decode_text(&out->target_version);
+    state.rolled_back_versions = decode_texts(&rolled_back);
+    if (!pb_decode(stream, quark_version_v1_ActorTypeState_fields, &state)) {
+        return false;
+    }
+    if (decode_list_flatten(&rolled_back, decode_arena(stream), sizeof(qvt_slice), &array) != QVT_OK) {
+        return decode_out_of_memory(stream);
+    }
+    out->rolled_back = array;
+    out->rolled_back_count = rolled_back.count;
+    out->rollout = state.rollout;
+    out->basis_points = state.basis_points;
+    out->state_floor = state.state_floor;
+    return true;
+}
+
+static bool decode_homes(pb_istream_t *stream, struct told_state *out)
+{
+    const qvt_slice block = qvt_slice_make(((const struct decode_source *)stream->state)->next, stream->bytes_left);
+    struct home_slot *slots = decode_alloc(stream, HOME_BLOCK_SLOTS * sizeof *slots);
+    *out = (struct told_state){.slots = slots};
+    return slots != NULL && home_block_read(block, slots) && pb_read(stream, NULL, block.len);
+}
+
+struct record_reader {
+    qvt_record *record;
+    struct told_state state;
+    bool has_state;
+};
+
+static bool read_value(pb_istream_t *stream, const pb_field_t *field, void **arg)
+{
+    struct record_reader *reader = *arg;
+    qvt_record *record = reader->record;
+    record->silo = NULL;
+    record->policy = NULL;
+    record->setting = NULL;
+    if (field->tag == quark_version_v1_Record_silo_tag) {
+        qvt_silo_info *silo = decode_alloc(stream, sizeof *silo);
+        record->silo = silo;
+        return silo != NULL && binder_decode(stream, &silo_fields, silo);
+    }
+    if (field->tag == quark_version_v1_Record_policy_tag) {
+        qvt_policy *policy = decode_alloc(stream, sizeof *policy);
+        record->policy = policy;
+        return policy != NULL && decode_policy(stream, policy);
+    }
+    if (field->tag == quark_version_v1_Record_setting_tag) {
+        qvt_setting *setting = decode_alloc(stream, sizeof *setting);
+        record->setting = setting;
+        return setting != NULL && binder_decode(stream, &setting_fields, setting);
+    }
+    if (field->tag == quark_version_v1_Record_homes_tag) {
+        reader->has_state = true;
+        return decode_homes(stream, &reader->state);
+    }
+    reader->has_state = field->tag == quark_version_v1_Record_actor_type_tag;
+    return !reader->has_state || decode_state(stream, &reader->state);
+}
+
+/* Appends to `states` if the record is the state or the homes of an actor type. */
+static bool decode_record(pb_istream_t *stream, qvt_record *out, struct decode_list *states)
+{
+    struct record_reader reader = {.record = out};
+    quark_version_v1_Record record = quark_version_v1_Record_init_zero;
+    *out = (qvt_record){.key = ""};
+    record.key = decode_text(&out->key);
+    record.cb_value = decode_each(read_value, &reader);
+    if (!pb_decode(stream, quark_version_v1_Record_fields, &record)) {
+        return false;
+    }
+    out->kind = (qvt_record_kind)decode_enum((int)record.kind, QVT_RECORD_HOMES);
+    qvt_slice actor_type = qvt_slice_text(out->key);
+    if (reader.state.slots != NULL && !home_key_read(actor_type, &actor_type, &reader.state.block)) {
+        return false;
+    }
+    reader.state.actor_type = (const char *)actor_type.data;
+    return !reader.has_state || decode_push(stream, states, &reader.state, sizeof reader.state);
+}
+
+struct put_reader {
+    struct decode_list puts;
+    struct decode_list *states;
+};
+
+static bool read_put(pb_istream_t *stream, const pb_field_t *field, void **arg)
+{
+    struct put_reader *reader = *arg;
+    qvt_record record;
+    (void)field;
+    return decode_record(stream, &record, reader->states) && decode_push(stream, &reader->puts, &record, sizeof record);
+}
+
+static bool read_delete(pb_istream_t *stream, const pb_field_t *field, void **arg)
+{
+    qvt_record_key key;
+    (void)field;
+    return binder_decode(stream, &record_key_fields, &key) && decode_push(stream, *arg, &key, sizeof key);
+}
+
+bool decode_change(pb_istream_t *stream, qvt_change *out, struct decode_list *states)
+{
+    struct put_reader reader = {.states = states};
+    struct decode_list deletes = {.count = 0};
+    const char *store_id = "";
+    void *put_array, *delete_array;
+    quark_version_v1_Change change = quark_version_v1_Change_init_zero;
+    *out = (qvt_change){.who = "", .why = "", .request_id = ""};
+    change.position.store_id = decode_text(&store_id);
+    change.who = decode_text(&out->who);
+    change.why = decode_text(&out->why);
+    change.request_id = decode_text(&out->request_id);
+    change.puts = decode_each(read_put, &reader);
+    change.deletes = decode_each(read_delete, &deletes);
+    if (!pb_decode(stream, quark_version_v1_Change_fields, &change)) {
+        return false;
+    }
+    if (decode_list_flatten(&reader.puts, decode_arena(stream), sizeof(qvt_record), &put_array) != QVT_OK ||
+        decode_list_flatten(&deletes, decode_arena(stream), sizeof(qvt_record_key), &delete_array) != QVT_OK) {
+        return decode_out_of_memory(stream);
+    }
+    decode_position(&change.position, store_id, &out->position);
+    out->previous_token = change.previous_token;
+    out->event = (qvt_change_event)decode_enum((int)change.event, QVT_CHANGE_DECISIONS_PUT_BACK);
+    out->time_us = decode_time_us(&change.time);
+    out->puts = put_array;
+    out->put_count = reader.puts.count;
+    out->deletes = delete_array;
+    out->delete_count = deletes.count;
+    out->ack_wanted = change.ack_wanted;
+    return true;
+}
+
+/* ---- responses ---- */
 
 static bool read_reset(pb_istream_t *stream, qvt_position *out)
 {
@@ -35,7 +193,6 @@ struct event_reader {
     struct decode_list states;
 };
 
-/* The events without content leave nothing to read. */
 static bool read_event(pb_istream_t *stream, const pb_field_t *field, void **arg)
 {
     struct event_reader *reader = *arg;
@@ -47,7 +204,7 @@ static bool read_event(pb_istream_t *stream, const pb_field_t *field, void **arg
         return decode_record(stream, &out->record, &reader->states);
     case quark_version_v1_WatchResponse_removed_tag:
         out->event = WATCH_REMOVED;
-        return decode_record_key(stream, &out->removed);
+        return binder_decode(stream, &record_key_fields, &out->removed);
     case quark_version_v1_WatchResponse_change_tag:
         out->event = WATCH_CHANGE;
         return decode_change(stream, &out->change, &reader->states);
@@ -79,6 +236,8 @@ qvt_status watch_message_decode(struct watch_message *out, qvt_slice wire, struc
     return QVT_OK;
 }
 
+/* ---- requests ---- */
+
 struct texts {
     const char *const *items;
     size_t count;
@@ -97,12 +256,6 @@ static bool write_texts(pb_ostream_t *stream, const pb_field_t *field, void *con
     return true;
 }
 
-static void set_texts(pb_callback_t *field, struct texts *texts)
-{
-    field->funcs.encode = write_texts;
-    field->arg = texts;
-}
-
 qvt_status watch_encode_filter(struct buf *out, const char *cluster, const qvt_watch_options *options)
 {
     struct texts types = {options->actor_types, options->actor_type_count};
@@ -111,10 +264,10 @@ qvt_status watch_encode_filter(struct buf *out, const char *cluster, const qvt_w
     struct texts silo_prefixes = {options->silo_id_prefixes, options->silo_id_prefix_count};
     quark_version_v1_WatchRequest request = quark_version_v1_WatchRequest_init_zero;
     request.cluster = encode_text(cluster);
-    set_texts(&request.actor_types, &types);
-    set_texts(&request.silo_ids, &silos);
-    set_texts(&request.actor_type_prefixes, &type_prefixes);
-    set_texts(&request.silo_id_prefixes, &silo_prefixes);
+    request.actor_types = encode_with(write_texts, &types);
+    request.silo_ids = encode_with(write_texts, &silos);
+    request.actor_type_prefixes = encode_with(write_texts, &type_prefixes);
+    request.silo_id_prefixes = encode_with(write_texts, &silo_prefixes);
     return encode_message(out, quark_version_v1_WatchRequest_fields, &request);
 }
 
@@ -130,7 +283,7 @@ static bool write_kinds(pb_ostream_t *stream, const pb_field_t *field, void *con
 qvt_status watch_encode_finds(struct buf *out)
 {
     quark_version_v1_WatchRequest request = quark_version_v1_WatchRequest_init_zero;
-    request.record_kinds.funcs.encode = write_kinds;
+    request.record_kinds = encode_with(write_kinds, NULL);
     request.answers_finds = true;
     return encode_message(out, quark_version_v1_WatchRequest_fields, &request);
 }
@@ -149,7 +302,7 @@ qvt_status watch_encode_acknowledged(struct buf *out, const qvt_position *positi
                         &message);
 }
 
-qvt_status watch_encode_count(struct buf *out, const qvt_find_request *request, const char *silo_id, uint64_t finds)
+qvt_status watch_encode_count(struct buf *out, const qvt_find_request *request, const char *caller, uint64_t finds)
 {
     char version[SEMVER_TEXT_MAX + 1];
     quark_version_v1_DemandCount count = quark_version_v1_DemandCount_init_zero;
@@ -158,7 +311,7 @@ qvt_status watch_encode_count(struct buf *out, const qvt_find_request *request, 
     count.finds = finds;
     count.range = encode_text(request->range);
     count.mode = (quark_version_v1_CompatibilityMode)request->mode;
-    count.caller = encode_text(find_caller(request, silo_id));
+    count.caller = encode_text(caller);
     count.has_contract_fingerprint = request->has_contract_fingerprint;
     count.contract_fingerprint = request->contract_fingerprint;
     count.has_no_older = request->has_no_older;

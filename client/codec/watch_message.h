@@ -5,12 +5,28 @@
 #include "qvt/watch.h"
 #include "base/arena.h"
 #include "base/buf.h"
-#include "client/codec/rollout_state.h"
+#include "client/codec/decode.h"
+#include "rules/home.h"
+
+/* A record about an actor type: one HomeBlock, or its ActorTypeState. Only the library uses these records. They are not part of
+ * qvt_record, because programs read arrays of that struct, so it cannot grow. All pointers are borrowed. */
+struct told_state {
+    const char *actor_type;
+    const struct home_slot *slots; /* of the HomeBlock; NULL: the record is the ActorTypeState */
+    uint32_t block;
+    const char *current_version; /* "": not set */
+    const char *target_version;  /* "": not set */
+    const qvt_slice *rolled_back;
+    size_t rolled_back_count;
+    uint64_t rollout;
+    uint32_t basis_points;
+    uint32_t state_floor;
+};
 
 /* One message of the tracker; texts and arrays are in the arena it was decoded into. */
 struct watch_message {
     bool has_position;
-    qvt_position position; /* where the watch stands after it */
+    qvt_position position; /* the watch's position after this message */
     enum watch_event {
         WATCH_UNKNOWN,
         WATCH_RESET,
@@ -20,12 +36,12 @@ struct watch_message {
         WATCH_CHANGE,
         WATCH_PROGRESS
     } event;
-    uint32_t age_ms; /* PROGRESS; 0 unless the tracker is cut from its store */
+    uint32_t age_ms; /* PROGRESS; 0 unless the tracker cannot reach its store */
     qvt_position reset;
     qvt_record record;
     qvt_record_key removed;
     qvt_change change;
-    const struct told_state *states; /* what the record, or the change, says of actor types */
+    const struct told_state *states; /* the records about actor types in `record` or `change` */
     size_t state_count;
 };
 
@@ -33,14 +49,18 @@ struct watch_message {
 QVT_MUST_CHECK qvt_status watch_message_decode(struct watch_message *out, qvt_slice wire, struct arena *arena,
                                                qvt_error *error);
 
-/* All append a part of a WatchRequest; parts put together are one request. NO_MEMORY. */
+/* Decodes a Change from a stream that ends with it, and appends each struct told_state in it to the list. False: the stream
+ * has the error. */
+bool decode_change(pb_istream_t *stream, qvt_change *out, struct decode_list *states);
+
+/* Each appends a part of a WatchRequest. Parts that follow each other in a buffer are one request. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status watch_encode_filter(struct buf *out, const char *cluster, const qvt_watch_options *options);
 /* The watcher answers finds from what it gets, and therefore needs the states and homes of actor types too. */
 QVT_MUST_CHECK qvt_status watch_encode_finds(struct buf *out);
 QVT_MUST_CHECK qvt_status watch_encode_resume(struct buf *out, const qvt_position *position);
 QVT_MUST_CHECK qvt_status watch_encode_acknowledged(struct buf *out, const qvt_position *position);
-/* So many finds of a request; silo_id asked if the request does not name a caller. */
-QVT_MUST_CHECK qvt_status watch_encode_count(struct buf *out, const qvt_find_request *request, const char *silo_id,
+/* Reports how often this caller has made this find. caller may be NULL. */
+QVT_MUST_CHECK qvt_status watch_encode_count(struct buf *out, const qvt_find_request *request, const char *caller,
                                              uint64_t finds);
 
 #endif

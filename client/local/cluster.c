@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/entropy.h"
+#include "client/codec/field_tables.h"
 #include "client/core/fork_count.h"
 
 const struct registry_limits local_limits = REGISTRY_LIMITS_DEFAULT;
@@ -30,6 +31,42 @@ __attribute__((constructor)) static void on_load(void)
 {
     (void)pthread_atfork(local_lock, local_unlock, local_unlock);
 }
+
+/* ---- silos ---- */
+
+/* A deep copy of the info, with one reference. The caller sets the other members. NO_MEMORY. */
+static qvt_status new_silo(struct local_silo **out, const qvt_silo_info *info)
+{
+    struct local_silo *silo = calloc(1, sizeof *silo);
+    if (silo == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    silo->refs = 1;
+    silo->info = *info;
+    arena_init(&silo->arena, SIZE_MAX / 2);
+    if (binder_copy(&silo->arena, &silo_fields, &silo->info) != QVT_OK) {
+        local_silo_unref(silo);
+        return QVT_NO_MEMORY;
+    }
+    *out = silo;
+    return QVT_OK;
+}
+
+struct local_silo *local_silo_ref(struct local_silo *silo)
+{
+    silo->refs++;
+    return silo;
+}
+
+void local_silo_unref(struct local_silo *silo)
+{
+    if (silo != NULL && --silo->refs == 0) {
+        arena_deinit(&silo->arena);
+        free(silo);
+    }
+}
+
+/* ---- clusters ---- */
 
 static struct local_cluster *find_cluster(const char *name)
 {
@@ -243,7 +280,7 @@ static qvt_status make_silos(struct local_change *change, const struct local_nex
         qvt_silo_info info = *next[i].info;
         info.mod_revision = change->position.revision;
         info.etag = etag;
-        if (local_silo_new(&change->puts[i].after, &info) != QVT_OK) {
+        if (new_silo(&change->puts[i].after, &info) != QVT_OK) {
             while (i > 0) {
                 local_silo_unref(change->puts[--i].after);
             }
@@ -278,4 +315,22 @@ qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event eve
     commit(cluster, &change);
     purge(cluster, change.time_us);
     return QVT_OK;
+}
+
+/* The incarnation serves as the term, because both follow the clock. */
+bool local_homes_record(const struct local_cluster *cluster, size_t index, struct home_slot room[HOME_BLOCK_SLOTS],
+                        struct told_state *out)
+{
+    if (cluster->holder == 0 || index / HOME_BLOCKS >= cluster->homes->type_count) {
+        return false;
+    }
+    for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
+        room[i] = (struct home_slot){.holder = cluster->holder, .term = cluster->holder};
+    }
+    *out = (struct told_state){
+        .actor_type = cluster->homes->types[index / HOME_BLOCKS].actor_type,
+        .slots = room,
+        .block = (uint32_t)(index % HOME_BLOCKS),
+    };
+    return true;
 }

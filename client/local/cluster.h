@@ -11,9 +11,13 @@
 
 #include "qvt/answer.h"
 #include "qvt/error.h"
+#include "qvt/record.h"
+#include "base/arena.h"
 #include "base/list.h"
+#include "client/codec/encode.h"
+#include "client/codec/silo_messages.h"
+#include "client/codec/watch_message.h"
 #include "client/core/facts.h"
-#include "client/local/silo.h"
 #include "rules/health.h"
 #include "rules/placement.h"
 #include "rules/position.h"
@@ -24,6 +28,15 @@
 
 /* The defaults of the tracker's flags. */
 extern const struct registry_limits local_limits;
+
+/* A silo as one change left it. It is immutable, so the history and watches may keep it. The lock guards refs. */
+struct local_silo {
+    uint32_t refs;
+    struct arena arena;
+    qvt_silo_info info;                     /* what it points to is in the arena */
+    uint8_t instance_id[INSTANCE_ID_BYTES]; /* the random bytes that its process picked at the start */
+    int64_t changed_us;                     /* by the monotonic clock */
+};
 
 /* A silo, and what of its heartbeats decides whether it is unhealthy. */
 struct local_entry {
@@ -89,6 +102,9 @@ void local_unlock(void);
 
 /* ---- with the lock held ---- */
 
+struct local_silo *local_silo_ref(struct local_silo *silo);
+void local_silo_unref(struct local_silo *silo); /* NULL is fine */
+
 /* NULL: there is none. */
 struct local_entry *local_cluster_find(const struct local_cluster *cluster, const char *silo_id);
 
@@ -111,5 +127,9 @@ struct local_next {
  * change. Only the first may be new. *out, the first, is borrowed until the next change. NO_MEMORY changes nothing. */
 QVT_MUST_CHECK qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event event,
                                             const struct local_next *next, size_t count, const struct local_silo **out);
+
+/* Sets *out to the cluster's record of homes with this index, and writes its slots to the room. False: there are fewer records. */
+bool local_homes_record(const struct local_cluster *cluster, size_t index, struct home_slot room[HOME_BLOCK_SLOTS],
+                        struct told_state *out);
 
 #endif

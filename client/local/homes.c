@@ -31,21 +31,3 @@ void local_homes_give(struct local_cluster *cluster, const qvt_homes_options *op
     }
     local_unlock();
 }
-
-/* The incarnation serves as the term, because both follow the clock. */
-bool local_homes_record(const struct local_cluster *cluster, size_t index, struct home_slot room[HOME_BLOCK_SLOTS],
-                        struct told_state *out)
-{
-    if (cluster->holder == 0 || index / HOME_BLOCKS >= cluster->homes->type_count) {
-        return false;
-    }
-    for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
-        room[i] = (struct home_slot){.holder = cluster->holder, .term = cluster->holder};
-    }
-    *out = (struct told_state){
-        .actor_type = cluster->homes->types[index / HOME_BLOCKS].actor_type,
-        .slots = room,
-        .block = (uint32_t)(index % HOME_BLOCKS),
-    };
-    return true;
-}

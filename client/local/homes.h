@@ -3,7 +3,6 @@
 #define QVT_CLIENT_LOCAL_HOMES_H
 
 #include "client/local/cluster.h"
-#include "client/codec/rollout_state.h"
 
 /* The types of the options have homes until local_homes_give. FAILED_PRECONDITION: another silo has homed types. */
 QVT_MUST_CHECK qvt_status local_homes_take(struct local_cluster *cluster, const qvt_homes_options *options,
@@ -14,10 +13,5 @@ void local_homes_hold(struct local_cluster *cluster, uint64_t incarnation);
 
 /* Does nothing if local_homes_take refused these options. */
 void local_homes_give(struct local_cluster *cluster, const qvt_homes_options *options);
-
-/* Sets *out to the record with this index, whose slots are written to the room. False: there are fewer records. With the lock
- * held. */
-bool local_homes_record(const struct local_cluster *cluster, size_t index, struct home_slot room[HOME_BLOCK_SLOTS],
-                        struct told_state *out);
 
 #endif

@@ -1,13 +1,13 @@
 #include <inttypes.h>
 
 #include "base/check.h"
-#include "client/codec/decode.h"
 #include "client/cache/found.h"
-#include "client/local/call.h"
-#include "client/local/homes.h"
 #include "client/cache/mirror.h"
-#include "client/codec/record_decode.h"
+#include "client/codec/decode.h"
+#include "client/codec/encode.h"
+#include "client/codec/field_tables.h"
 #include "client/codec/silo_copy.h"
+#include "client/local/call.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "rules/capabilities.h"
 #include "rules/validate.h"
@@ -86,38 +86,16 @@ static qvt_status place(struct found **out, const struct local_cluster *cluster,
     return status;
 }
 
-static qvt_status encode_silo(struct buf *answer, const qvt_found_silo *silo)
-{
-    quark_version_v1_CompatibleSilo message = quark_version_v1_CompatibleSilo_init_zero;
-    message.silo_id = encode_text(silo->silo_id);
-    message.address = encode_text(silo->address);
-    message.port = silo->port;
-    message.version = encode_text(silo->version);
-    message.incarnation = silo->incarnation;
-    message.suspect = silo->suspect;
-    message.unhealthy = silo->unhealthy;
-    return encode_field(answer, quark_version_v1_FindCompatibleSilosResponse_silos_tag,
-                        quark_version_v1_CompatibleSilo_fields, &message);
-}
-
-static qvt_status encode_dropped(struct buf *answer, const qvt_dropped_silo *silo)
-{
-    quark_version_v1_DroppedSilo message = quark_version_v1_DroppedSilo_init_zero;
-    message.silo_id = encode_text(silo->silo_id);
-    message.version = encode_text(silo->version);
-    message.reason = (quark_version_v1_DropReason)silo->reason;
-    return encode_field(answer, quark_version_v1_FindCompatibleSilosResponse_dropped_tag,
-                        quark_version_v1_DroppedSilo_fields, &message);
-}
-
 static qvt_status encode_result(struct buf *answer, const qvt_find_result *result)
 {
     quark_version_v1_FindCompatibleSilosResponse response = quark_version_v1_FindCompatibleSilosResponse_init_zero;
     for (size_t i = 0; i < qvt_find_result_count(result); i++) {
-        QVT_TRY(encode_silo(answer, qvt_find_result_silo(result, i)));
+        QVT_TRY(binder_append(answer, quark_version_v1_FindCompatibleSilosResponse_silos_tag, &found_silo_fields,
+                              qvt_find_result_silo(result, i), NULL));
     }
     for (size_t i = 0; i < qvt_find_result_dropped_count(result); i++) {
-        QVT_TRY(encode_dropped(answer, qvt_find_result_dropped(result, i)));
+        QVT_TRY(binder_append(answer, quark_version_v1_FindCompatibleSilosResponse_dropped_tag, &dropped_silo_fields,
+                              qvt_find_result_dropped(result, i), NULL));
     }
     response.empty_reason = (quark_version_v1_EmptyReason)qvt_find_result_empty_reason(result);
     response.has_home = result->has_home;

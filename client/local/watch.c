@@ -4,9 +4,10 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "client/local/call.h"
-#include "client/local/homes.h"
 #include "client/codec/decode.h"
+#include "client/codec/encode.h"
+#include "client/codec/field_tables.h"
+#include "client/local/call.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "rules/watch_names.h"
 
@@ -154,22 +155,21 @@ static qvt_status tell_reset(struct local_watch *watch, struct buf *out)
     return encode_field(out, quark_version_v1_WatchResponse_reset_tag, quark_version_v1_WatchReset_fields, &reset);
 }
 
-static void fill_record(struct silo_writer *writer, quark_version_v1_Record *record, const struct local_silo *silo)
+/* Appends a Record as the field with this number. */
+static qvt_status write_record(struct buf *out, uint32_t number, const qvt_silo_info *silo)
 {
-    record->kind = quark_version_v1_RecordKind_RECORD_KIND_SILO;
-    record->key = encode_text(silo->info.silo_id);
-    record->which_value = quark_version_v1_Record_silo_tag;
-    silo_writer_fill(writer, &record->value.silo, &silo->info);
+    size_t record;
+    QVT_TRY(wire_open(out, number, &record));
+    QVT_TRY(wire_put_uint(out, quark_version_v1_Record_kind_tag, QVT_RECORD_SILO));
+    QVT_TRY(wire_put_text(out, quark_version_v1_Record_key_tag, qvt_slice_text(silo->silo_id)));
+    QVT_TRY(binder_append(out, quark_version_v1_Record_silo_tag, &silo_fields, silo, NULL));
+    return wire_close(out, record);
 }
 
 static qvt_status tell_record(struct local_watch *watch, struct buf *out)
 {
-    struct silo_writer writer;
     struct local_silo *silo = watch->silos[watch->silo_at++];
-    quark_version_v1_Record record = quark_version_v1_Record_init_zero;
-    fill_record(&writer, &record, silo);
-    qvt_status status =
-        encode_field(out, quark_version_v1_WatchResponse_record_tag, quark_version_v1_Record_fields, &record);
+    qvt_status status = write_record(out, quark_version_v1_WatchResponse_record_tag, &silo->info);
     local_silo_unref(silo);
     return status;
 }
@@ -218,46 +218,56 @@ static qvt_status tell_homes_or_end(struct local_watch *watch, struct buf *out)
     return has_more ? write_homes(&told, out) : tell_end(watch, out);
 }
 
-/* Says nothing of a change that does not match. The next message of progress has its position. */
-static qvt_status tell_change(struct local_watch *watch, struct buf *out)
+/* Appends the fields of a Change, with the puts and deletes that the watch wants. */
+static qvt_status write_change(const struct local_watch *watch, const struct local_change *change, struct buf *out)
 {
-    struct silo_writer writers[LOCAL_PUTS_MAX];
-    quark_version_v1_Record records[LOCAL_PUTS_MAX];
-    quark_version_v1_RecordKey keys[LOCAL_PUTS_MAX];
-    struct encode_elements puts = {quark_version_v1_Record_fields, records, sizeof records[0], 0};
-    struct encode_elements deletes = {quark_version_v1_RecordKey_fields, keys, sizeof keys[0], 0};
     quark_version_v1_Change message = quark_version_v1_Change_init_zero;
-    const struct local_change *change = local_cluster_change(watch->cluster, watch->seen.revision + 1);
-    if (change == NULL) {
-        return tell_reset(watch, out);
-    }
-    watch->seen = change->position;
-    for (size_t i = 0; i < change->put_count; i++) {
-        const struct local_put *put = &change->puts[i];
-        const enum watch_report told = report(watch, put);
-        if (told == WATCH_REPORTS_PUT) {
-            records[puts.count] = (quark_version_v1_Record)quark_version_v1_Record_init_zero;
-            fill_record(&writers[puts.count], &records[puts.count], put->after);
-            puts.count++;
-        } else if (told == WATCH_REPORTS_DELETE) {
-            keys[deletes.count++] = (quark_version_v1_RecordKey){.kind = quark_version_v1_RecordKind_RECORD_KIND_SILO,
-                                                                 .key = encode_text(put->before->info.silo_id)};
-        }
-    }
-    if (puts.count + deletes.count == 0) {
-        return QVT_OK;
-    }
-    message.puts = encode_elements(&puts);
-    message.deletes = encode_elements(&deletes);
     message.has_position = true;
     message.position = encode_position(&change->position);
     message.previous_token = change->previous_token;
     message.event = (quark_version_v1_ChangeEvent)change->event;
     message.has_time = true;
-    message.time.seconds = change->time_us / 1000000;
-    message.time.nanos = (int32_t)(change->time_us % 1000000) * 1000;
+    message.time = encode_time(change->time_us);
+    QVT_TRY(encode_message(out, quark_version_v1_Change_fields, &message));
+    for (size_t i = 0; i < change->put_count; i++) {
+        const struct local_put *put = &change->puts[i];
+        const enum watch_report told = report(watch, put);
+        if (told == WATCH_REPORTS_PUT) {
+            QVT_TRY(write_record(out, quark_version_v1_Change_puts_tag, &put->after->info));
+        } else if (told == WATCH_REPORTS_DELETE) {
+            const qvt_record_key key = {QVT_RECORD_SILO, put->before->info.silo_id};
+            QVT_TRY(binder_append(out, quark_version_v1_Change_deletes_tag, &record_key_fields, &key, NULL));
+        }
+    }
+    return QVT_OK;
+}
+
+static bool is_wanted(const struct local_watch *watch, const struct local_change *change)
+{
+    for (size_t i = 0; i < change->put_count; i++) {
+        if (report(watch, &change->puts[i]) != WATCH_REPORTS_NOTHING) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Skips a change that does not match the filter. The next message of progress has its position. */
+static qvt_status tell_change(struct local_watch *watch, struct buf *out)
+{
+    size_t field;
+    const struct local_change *change = local_cluster_change(watch->cluster, watch->seen.revision + 1);
+    if (change == NULL) {
+        return tell_reset(watch, out);
+    }
+    watch->seen = change->position;
+    if (!is_wanted(watch, change)) {
+        return QVT_OK;
+    }
     QVT_TRY(tell_position(watch, out));
-    return encode_field(out, quark_version_v1_WatchResponse_change_tag, quark_version_v1_Change_fields, &message);
+    QVT_TRY(wire_open(out, quark_version_v1_WatchResponse_change_tag, &field));
+    QVT_TRY(write_change(watch, change, out));
+    return wire_close(out, field);
 }
 
 static qvt_status tell_live(struct local_watch *watch, struct buf *out)

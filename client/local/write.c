@@ -3,8 +3,10 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "client/codec/decode.h"
+#include "client/codec/encode.h"
+#include "client/codec/field_tables.h"
 #include "client/local/call.h"
-#include "client/codec/record_decode.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "rules/address.h"
 #include "rules/incarnation.h"
@@ -45,28 +47,30 @@ static qvt_status find_living(const struct local_request *request, const char *s
     return incarnation_check(incarnation_of(*out), qvt_slice_text(silo_id), incarnation, true, request->error);
 }
 
-/* Makes the silo what the info says, unless it is that already, and answers with it. displaced: what becomes of another
- * silo with that; NULL: nothing. */
+/* Whether they are equal in all but the revision and the etag of their last change. */
+static bool is_unchanged(const qvt_silo_info *before, const qvt_silo_info *after)
+{
+    qvt_silo_info next = *after;
+    next.mod_revision = before->mod_revision;
+    next.etag = before->etag;
+    return binder_equal(&silo_fields, before, &next);
+}
+
+/* Stores the info as the silo's record, unless that changes nothing, and answers with the record. displaced: the new record of
+ * another silo, for the same change; may be NULL. */
 static qvt_status commit(struct local_request *request, qvt_change_event event, const qvt_silo_info *info,
                          const uint8_t *instance_id, const struct local_next *displaced)
 {
     const struct local_next next[LOCAL_PUTS_MAX] = {{info, instance_id},
                                                     displaced == NULL ? (struct local_next){NULL, NULL} : *displaced};
-    struct silo_writer writer;
-    quark_version_v1_SiloInfo message = quark_version_v1_SiloInfo_init_zero;
     const struct local_entry *entry = local_cluster_find(request->cluster, info->silo_id);
     const struct local_silo *silo = entry == NULL ? NULL : entry->silo;
-    bool differs = true;
-    if (silo != NULL) {
-        QVT_TRY(local_silo_differs(silo, info, &differs));
-    }
-    if (differs) {
+    if (silo == NULL || !is_unchanged(&silo->info, info)) {
         QVT_TRY(local_cluster_put(request->cluster, event, next, displaced == NULL ? 1 : 2, &silo));
     }
-    silo_writer_fill(&writer, &message, &silo->info);
     /* The field has the same tag in the answers to all writes. */
-    return encode_field(request->answer, quark_version_v1_RegisterSiloResponse_silo_tag,
-                        quark_version_v1_SiloInfo_fields, &message);
+    return binder_append(request->answer, quark_version_v1_RegisterSiloResponse_silo_tag, &silo_fields, &silo->info,
+                         NULL);
 }
 
 /* ---- registration ---- */
@@ -196,18 +200,28 @@ static bool read_instance(pb_istream_t *stream, const pb_field_t *field, void **
     return stream->bytes_left == INSTANCE_ID_BYTES && pb_read(stream, *arg, INSTANCE_ID_BYTES);
 }
 
+static qvt_status read_silo(struct local_request *request, qvt_silo_info *out)
+{
+    const qvt_status status = binder_decode_field(request->wire, quark_version_v1_RegisterSiloRequest_silo_tag,
+                                                  &silo_fields, out, &request->arena, NULL);
+    /* The one silo with homes sends no actors to other silos, so the record does not say how to reach it. */
+    out->peer_port = 0;
+    out->peer_certificate = "";
+    return status == QVT_INTERNAL
+               ? qvt_error_set(request->error, QVT_INVALID_ARGUMENT, NULL, "a text is not UTF-8 without NUL")
+               : status;
+}
+
 qvt_status local_register(struct local_request *request)
 {
-    struct silo_reader reader;
     qvt_silo_info info;
     uint8_t instance_id[INSTANCE_ID_BYTES] = {0};
     const char *held_store_id = "";
     quark_version_v1_RegisterSiloRequest message = quark_version_v1_RegisterSiloRequest_init_zero;
-    silo_reader_prepare(&reader, &message.silo, &info);
     message.instance_id = decode_each(read_instance, instance_id);
     message.held.store_id = decode_text(&held_store_id);
     QVT_TRY(local_read(request, quark_version_v1_RegisterSiloRequest_fields, &message));
-    QVT_TRY(silo_reader_finish(&reader, &message.silo, &request->arena, &info));
+    QVT_TRY(read_silo(request, &info));
     QVT_TRY(check_registration(&info, request->wire.len, request->error));
     info.lease_ttl_ms =
         info.lease_ttl_ms == 0 ? local_limits.lease_default_ms : limits_clamp_lease(&local_limits, info.lease_ttl_ms);

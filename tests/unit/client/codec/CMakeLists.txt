@@ -1,1 +1,3 @@
-# The codec of libqvt.
+qvt_test(client_binder_test SOURCES binder_test.c LINK test_support qvt_client test_alloc)
+qvt_repeat_without_memory(client_binder_test allocation)
+qvt_test(client_field_tables_test SOURCES field_tables_test.c LINK test_support qvt_client qvt_rpc)
