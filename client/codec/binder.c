@@ -309,6 +309,9 @@ static qvt_status sort_maps(struct arena *arena, const struct bind_table *table,
 
 bool binder_merge(pb_istream_t *stream, const struct bind_table *table, void *object)
 {
+    if (!decode_check_stream(stream)) {
+        return false;
+    }
     while (stream->bytes_left > 0) {
         pb_wire_type_t wire_type;
         uint32_t number;

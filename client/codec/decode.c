@@ -53,6 +53,15 @@ bool decode_out_of_memory(pb_istream_t *stream)
     return false;
 }
 
+/* nanopb hands a number to a callback in a stream of its own, which has no decode_source. */
+bool decode_check_stream(pb_istream_t *stream)
+{
+    if (stream->callback != read_source) {
+        PB_RETURN_ERROR(stream, "wrong wire type");
+    }
+    return true;
+}
+
 struct arena *decode_arena(const pb_istream_t *stream)
 {
     const struct decode_source *source = stream->state;
@@ -61,6 +70,9 @@ struct arena *decode_arena(const pb_istream_t *stream)
 
 void *decode_alloc(pb_istream_t *stream, size_t size)
 {
+    if (!decode_check_stream(stream)) {
+        return NULL;
+    }
     void *memory = arena_alloc(decode_arena(stream), size);
     if (memory == NULL) {
         (void)decode_out_of_memory(stream);

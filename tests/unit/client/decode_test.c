@@ -81,6 +81,22 @@ static void strings_with_nul_are_refused(void)
     arena_deinit(&arena);
 }
 
+static void number_in_place_of_a_string_or_a_message_is_refused(void)
+{
+    /* Field 4 (capabilities), in it a fixed64 as field 1 (silo_id) or 3 (actor_type_versions). Its bytes would be valid there. */
+    static const uint8_t wires[][11] = {{0x22, 9, 0x09, 'a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'},
+                                        {0x22, 9, 0x19, 0x18, 1, 0x18, 1, 0x18, 1, 0x18, 1}};
+    for (size_t i = 0; i < 2; i++) {
+        const qvt_actor_version *versions;
+        size_t count;
+        struct arena arena;
+        arena_init(&arena, 1 << 20);
+        CU_ASSERT_EQUAL(decode_capabilities(qvt_slice_make(wires[i], sizeof wires[i]), &arena, &versions, &count, NULL),
+                        QVT_INTERNAL);
+        arena_deinit(&arena);
+    }
+}
+
 static void answer_over_its_budget_is_out_of_memory(void)
 {
     qvt_error error;
@@ -151,6 +167,7 @@ static void registration_without_incarnation_or_lease_is_no_answer(void)
 
 SUITE_MAIN("client/decode", SUITE_CASE(answer_cut_anywhere_is_an_error_or_a_shorter_answer),
            SUITE_CASE(strings_that_are_not_utf8_are_refused), SUITE_CASE(strings_with_nul_are_refused),
+           SUITE_CASE(number_in_place_of_a_string_or_a_message_is_refused),
            SUITE_CASE(answer_over_its_budget_is_out_of_memory), SUITE_CASE(last_of_equal_map_keys_counts),
            SUITE_CASE(unknown_fields_are_skipped), SUITE_CASE(durations_are_clamped),
            SUITE_CASE(registration_without_incarnation_or_lease_is_no_answer))
