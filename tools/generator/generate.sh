@@ -55,8 +55,8 @@ protoc -I. --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" --qvt_opt=emit
 
 # shellcheck disable=SC2086
 protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" --qvt_opt=emit=fields,encode=quark.version.v1.SiloInfo \
-    $(find quark -name '*.proto' | LC_ALL=C sort) $carried $well_known google/protobuf/descriptor.proto \
-    google/protobuf/compiler/plugin.proto
+    $(find quark -name '*.proto' | LC_ALL=C sort) $carried google/protobuf/any.proto google/protobuf/duration.proto \
+    google/protobuf/timestamp.proto google/protobuf/descriptor.proto google/protobuf/compiler/plugin.proto
 
 mv "$out/qvt/openapi.json" "$out/qvt/reference.md" "$out"
 # The server embeds the JSON file itself.
