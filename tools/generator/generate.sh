@@ -15,6 +15,7 @@ include=/usr/include
 standard=/usr/share/grpc-proto
 cd "$root/proto"
 contract=$(find quark/version -name '*.proto' | LC_ALL=C sort)
+own=$(find quark -name '*.proto' | LC_ALL=C sort)
 carried=$(find google/rpc -name '*.proto' | LC_ALL=C sort)
 serving="grpc/health/v1/health.proto"
 reflecting="grpc/reflection/v1/reflection.proto grpc/reflection/v1alpha/reflection.proto"
@@ -55,7 +56,7 @@ protoc -I. --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" --qvt_opt=emit
 
 # shellcheck disable=SC2086
 protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" --qvt_opt=emit=fields,encode=quark.version.v1.SiloInfo \
-    $(find quark -name '*.proto' | LC_ALL=C sort) $carried google/protobuf/any.proto google/protobuf/duration.proto \
+    $own $carried google/protobuf/any.proto google/protobuf/duration.proto \
     google/protobuf/timestamp.proto google/protobuf/descriptor.proto google/protobuf/compiler/plugin.proto
 
 mv "$out/qvt/openapi.json" "$out/qvt/reference.md" "$out"
