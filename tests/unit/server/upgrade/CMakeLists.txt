@@ -1,3 +1,6 @@
 foreach(module IN ITEMS demand stop_check versions)
     qvt_test(server_upgrade_${module}_test SOURCES ${module}_test.c asking.c LINK registry_scene qvt_upgrade test_support)
 endforeach()
+
+# It runs protoc.
+qvt_test(server_upgrade_exchange_test SOURCES exchange_test.c LINK replica_world qvt_upgrade test_support)
