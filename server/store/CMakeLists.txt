@@ -34,7 +34,7 @@ qvt_library(qvt_store
         redis/sentinels.c
         redis/soft.c
         redis/stream.c
-        redis/text.c
+        redis/encoding.c
         redis/url.c
         soft.c
         sqlite/sqlite.c

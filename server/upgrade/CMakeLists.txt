@@ -15,7 +15,7 @@ qvt_library(qvt_upgrade
         stop_check.c
         stop_shares.c
         type_silos.c
-        types.c
+        actor_type.c
         upgrade.c
         versions.c
     LINK qvt_replica qvt_store qvt_propose qvt_rules qvt_messages qvt_base)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/upgrade/types.h"
+#include "server/upgrade/actor_type.h"
 
 struct upgrade {
     struct upgrade_options options;

@@ -1,4 +1,4 @@
-#include "server/upgrade/types.h"
+#include "server/upgrade/actor_type.h"
 
 #include <stdlib.h>
 
