@@ -15,35 +15,24 @@ qvt_library(qvt_store
         local.c
         memory.c
         redis/append.c
-        redis/append_encode.c
         redis/call.c
         redis/command.c
-        redis/conflict.c
         redis/conn.c
-        redis/connect.c
         redis/credentials.c
+        redis/encoding.c
         redis/follow.c
-        redis/forget.c
-        redis/greet.c
-        redis/head.c
         redis/lease_views.c
         redis/leases.c
-        redis/list.c
         redis/load.c
+        redis/operations.c
         redis/redis.c
         redis/sentinels.c
-        redis/soft.c
         redis/stream.c
-        redis/encoding.c
         redis/url.c
         soft.c
-        sqlite/sqlite.c
-        sqlite/append.c
         sqlite/file.c
-        sqlite/forget.c
-        sqlite/load.c
-        sqlite/open.c
-        sqlite/read.c
+        sqlite/log.c
+        sqlite/sqlite.c
         store.c
         "${embedded}"
     LINK qvt_propose qvt_rpc qvt_base dep::uv dep::sqlite3 dep::hiredis)

@@ -1,21 +1,16 @@
 qvt_library(qvt_upgrade
     SOURCES
         acks.c
+        actor_type.c
         baseline.c
         calls.c
         demand.c
-        demand_exchange.c
         drain.c
         exchange.c
-        measure.c
-        open_drains.c
         questions.c
-        reports.c
         rollout.c
         stop_check.c
-        stop_shares.c
         type_silos.c
-        actor_type.c
         upgrade.c
         versions.c
     LINK qvt_replica qvt_store qvt_propose qvt_rules qvt_messages qvt_base)

@@ -2,7 +2,8 @@
 
 #include <stdlib.h>
 
-#include "server/upgrade/told_calls.h"
+#include "base/check.h"
+#include "base/wire.h"
 
 #define MINUTE_US INT64_C(60000000)
 #define TELL_EVERY_US INT64_C(5000000)
@@ -177,7 +178,7 @@ static qvt_status tell(void *data, struct buf *out)
         if (comparison_count(&own.calls) > 0) {
             QVT_TRY(wire_open(out, TOLD_VERSION, &mark));
             QVT_TRY(wire_put_fixed64(out, VERSION_KEY, version->key));
-            QVT_TRY(told_calls_put(out, VERSION_CALLS, &own.calls));
+            QVT_TRY(exchange_put_calls(out, VERSION_CALLS, &own.calls));
             QVT_TRY(wire_put_uint(out, VERSION_TIME, (uint64_t)own.time_us));
             QVT_TRY(wire_put_uint(out, VERSION_ACTORS, own.actors));
             QVT_TRY(wire_close(out, mark));
@@ -198,7 +199,7 @@ static void hear_tracker(struct baseline *baseline, qvt_slice value)
         bool is_version = field.number == TOLD_VERSION && wire_read_fields(field.bytes, fields, VERSION_FIELDS);
         struct baseline_version *version = is_version ? find_version(baseline, fields[VERSION_KEY].value) : NULL;
         if (version != NULL) {
-            told_calls_add(&version->others.calls, fields[VERSION_CALLS].bytes);
+            exchange_add_calls(&version->others.calls, fields[VERSION_CALLS].bytes);
             add_tracker(&version->others, (int64_t)fields[VERSION_TIME].value, fields[VERSION_ACTORS].value);
         }
     }

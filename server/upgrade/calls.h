@@ -3,8 +3,20 @@
 #ifndef QVT_SERVER_UPGRADE_CALLS_H
 #define QVT_SERVER_UPGRADE_CALLS_H
 
+#include "server/mirror/registry.h"
+#include "server/record/table.h"
+#include "server/store/store.h"
 #include "server/upgrade/baseline.h"
-#include "server/upgrade/reports.h"
+
+/* Start from {.store = …}. Times: store_monotonic_us. */
+struct reports {
+    struct store *store;
+    struct table reporters; /* struct reporter */
+    int64_t swept_us;
+};
+
+/* Whether the silo has sent two heartbeats since then, or had the time for them. */
+bool reports_are_in(const struct reports *reports, const struct registry_silo *silo, int64_t since_us);
 
 /* What the calls of a rollout's types are counted for. Times: store_monotonic_us. */
 struct calls_step {

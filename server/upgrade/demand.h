@@ -99,4 +99,7 @@ int64_t demand_since_us(const struct demand *demand);
 /* Whether they are counted for 10 minutes. Else nobody knows that a version is not asked for. */
 bool demand_is_known(const struct demand *demand, int64_t wall_us);
 
+/* What trackers tell each other of their demand. Its data is the demand. */
+extern const struct exchange_subject demand_exchange;
+
 #endif

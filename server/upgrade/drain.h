@@ -3,8 +3,34 @@
 #ifndef QVT_SERVER_UPGRADE_DRAIN_H
 #define QVT_SERVER_UPGRADE_DRAIN_H
 
+#include "server/mirror/drain_view.h"
+#include "server/record/table.h"
+#include "server/replica/replica.h"
 #include "server/upgrade/acks.h"
-#include "server/upgrade/open_drains.h"
+
+enum { OPEN_DRAIN_WHY_MAX = 512 };
+
+/* A drain that has not ended. Times: store_monotonic_us. */
+struct open_drain {
+    uint64_t hash;
+    struct registry_drain drain;  /* holds a reference to its image */
+    int64_t announced_us;         /* INT64_MAX: it waits in the queue */
+    bool is_seen;                 /* the next member is set */
+    int64_t found_us;             /* when the tracker had last answered a find before the announcement */
+    bool is_told;                 /* the silo was told that it is UNREACHABLE */
+    bool is_empty;                /* it said so afterwards */
+    int64_t checked_us;           /* when the gate was last asked; INT64_MIN: never */
+    uint64_t offers_revision;     /* registry_offers_revision then */
+    bool is_needed;               /* the gate saw callers that need the silo's version */
+    char why[OPEN_DRAIN_WHY_MAX]; /* what the gate said */
+};
+
+struct open_drains {
+    struct replica *replica;
+    struct store *store;
+    struct table table; /* struct open_drain, by silo id */
+    bool is_stale;      /* it must be read anew from the registry */
+};
 
 /* Whether a silo may stop now. */
 struct drains_gate {

@@ -3,6 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
+#include "base/wire.h"
+
 void exchange_init(struct exchange *exchange, const struct exchange_subject *subject, void *data,
                    struct replica *replica, struct store *store, const char *tracker)
 {
@@ -97,4 +100,35 @@ void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us)
 int64_t exchange_deadline_us(const struct exchange *exchange)
 {
     return may_have_others(exchange) && !exchange->is_asking ? exchange->next_us : INT64_MAX;
+}
+
+/* ---- sums of calls ---- */
+
+/* The fields of the buckets follow each other. */
+enum { TOLD_CALLS_OK = 1, TOLD_CALLS_FAILED = 2, TOLD_CALLS_BUCKET = 3 };
+
+qvt_status exchange_put_calls(struct buf *out, uint32_t field, const struct comparison_calls *calls)
+{
+    size_t mark = 0;
+    QVT_TRY(wire_open(out, field, &mark));
+    QVT_TRY(wire_put_uint(out, TOLD_CALLS_OK, calls->ok));
+    QVT_TRY(wire_put_uint(out, TOLD_CALLS_FAILED, calls->failed));
+    for (uint32_t i = 0; i < COMPARISON_BUCKETS; i++) {
+        QVT_TRY(wire_put_uint(out, TOLD_CALLS_BUCKET + i, calls->buckets[i]));
+    }
+    return wire_close(out, mark);
+}
+
+void exchange_add_calls(struct comparison_calls *sum, qvt_slice message)
+{
+    struct wire_field field;
+    while (wire_next(&message, &field)) {
+        if (field.number == TOLD_CALLS_OK) {
+            sum->ok += field.value;
+        } else if (field.number == TOLD_CALLS_FAILED) {
+            sum->failed += field.value;
+        } else if (field.number - TOLD_CALLS_BUCKET < COMPARISON_BUCKETS) {
+            sum->buckets[field.number - TOLD_CALLS_BUCKET] += field.value;
+        }
+    }
 }

@@ -4,6 +4,7 @@
 #define QVT_SERVER_UPGRADE_EXCHANGE_H
 
 #include "base/buf.h"
+#include "rules/comparison.h"
 #include "server/replica/replica.h"
 
 #define EXCHANGE_EVERY_US INT64_C(2000000)
@@ -44,5 +45,11 @@ void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us);
 
 /* When exchange_turn has something to do; INT64_MAX: never. */
 int64_t exchange_deadline_us(const struct exchange *exchange);
+
+/* Appends the calls as a field of the type CallTotals. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status exchange_put_calls(struct buf *out, uint32_t field, const struct comparison_calls *calls);
+
+/* Adds an encoded CallTotals to the sum. */
+void exchange_add_calls(struct comparison_calls *sum, qvt_slice message);
 
 #endif

@@ -4,6 +4,380 @@
 
 #include "base/check.h"
 
+/* measure_view must be called at least this often. Much longer gaps count as an outage of the tracker. */
+#define MEASURE_EVERY_US INT64_C(1000000)
+
+/* ---- measuring one rollout ---- */
+
+/* A measure follows the record of its rollout. A new step clears the counts, a crash of the target sets the step's time back, and a
+ * suspicion begins the count of fresh calls.
+ *
+ * Each tracker keeps the step's time itself, and the record only gets it now and then. The time runs only while the tracker can
+ * count calls. It does not run while the store is out of reach, while silos register again after the store was emptied, or while
+ * the process stands still. */
+
+#define GAP_MAX_US (3 * MEASURE_EVERY_US)
+
+struct measured_type {
+    struct calls_of_type calls;
+    struct verdict_memory memory;
+    struct comparison_past past;
+    bool is_alone; /* the current version has no silo */
+};
+
+struct measure {
+    struct calls *calls;
+    struct image *image;
+    struct image *first_image; /* calls borrow the names of the types from it */
+    struct calls_step step;
+    struct rollout_evidence evidence;
+    bool time_runs;
+    bool may_step;            /* at the last tick */
+    bool has_silos;           /* every type has a silo of the target */
+    int64_t ticked_us;        /* store_monotonic_us */
+    int64_t reports_since_us; /* the same: silos must report after it; INT64_MAX: they have */
+    int64_t counted_us;       /* a clock that runs while the tracker counts */
+    int64_t waits_since_us;   /* by that clock; INT64_MAX: the rollout waits for neither silos nor evidence */
+    struct measured_type types[];
+};
+
+static const rollout_message *rollout_of(const struct measure *measure)
+{
+    return image_message(measure->image);
+}
+
+static struct store *store_of(const struct measure *measure)
+{
+    return measure->calls->exchange.store;
+}
+
+static const struct registry *registry_of(const struct measure *measure)
+{
+    return replica_registry(measure->calls->exchange.replica);
+}
+
+static uint32_t count_crashed(const rollout_message *rollout)
+{
+    return rollout->crashes == NULL ? 0 : rollout->crashes->processes;
+}
+
+/* ---- time ---- */
+
+/* If steps are held although they were not before, the store has had a fail-over. */
+static void advance_clock(struct measure *measure)
+{
+    int64_t now_us = store_monotonic_us(store_of(measure));
+    int64_t gap_us = now_us - measure->ticked_us;
+    bool is_cut_off = replica_age_ms(measure->calls->exchange.replica) > 0;
+    bool may_step = replica_may_step(measure->calls->exchange.replica);
+    if (is_cut_off || (measure->may_step && !may_step)) {
+        measure->reports_since_us = now_us;
+    }
+    measure->ticked_us = now_us;
+    measure->may_step = may_step;
+    if (!is_cut_off && gap_us <= GAP_MAX_US) {
+        measure->counted_us += gap_us;
+        measure->evidence.time_us += measure->time_runs ? gap_us : 0;
+    }
+}
+
+/* The target gets actors that it did not have, so its caches are cold. */
+static void cool_down(struct measure *measure)
+{
+    measure->step.warm_us = measure->ticked_us + verdict_cold_us(rollout_step_us(rollout_of(measure)));
+}
+
+static qvt_status measure_view(struct measure *measure, struct rollout_view *view);
+
+/* Lets the step's time run or stand as the record asks for. After a failure, the next view does so. */
+static void set_clock(struct measure *measure)
+{
+    struct rollout_view view;
+    (void)!measure_view(measure, &view);
+    rollout_view_deinit(&view);
+}
+
+/* ---- following the record ---- */
+
+static void begin_step(struct measure *measure, bool takes_calls)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    measure->step.step = rollout->step;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        struct measured_type *type = &measure->types[i];
+        const struct rollout_past past = rollout_read_past(rollout->actor_types[i], rollout->step);
+        type->past = past.past;
+        type->calls.own = type->calls.others = (struct verdict_counts){.interval_us = 0};
+        type->calls.suspicion = 0;
+        type->calls.suspected_us = INT64_MAX;
+        if (takes_calls) {
+            type->calls.own.step = past.step;
+        }
+        verdict_begin_step(&type->memory, &past.carried, measure->counted_us);
+        if (!takes_calls && rollout_noted_us(rollout) > 0) {
+            verdict_recall_silence(&type->memory, &past.step);
+        }
+    }
+}
+
+static void follow_suspicion(struct measure *measure, struct measured_type *type, const comparison_message *suspicion)
+{
+    const struct comparison_sides none = {.target = {.ok = 0}};
+    struct calls_of_type *calls = &type->calls;
+    if ((suspicion == NULL ? 0 : suspicion->revision) == calls->suspicion) {
+        return;
+    }
+    if (suspicion != NULL) {
+        verdict_begin_suspicion(&type->memory, measure->counted_us);
+    } else if (rollout_state_of(measure->image) != ROLLOUT_FROZEN) {
+        const struct verdict_counts counts = calls_sum(calls);
+        verdict_clear_suspicion(&type->memory, &counts);
+    }
+    calls->suspicion = suspicion == NULL ? 0 : suspicion->revision;
+    calls->suspected_us = suspicion == NULL ? INT64_MAX : measure->ticked_us;
+    calls->own.doubted = calls->own.fresh = calls->others.doubted = calls->others.fresh = none;
+}
+
+static void follow_suspicions(struct measure *measure)
+{
+    for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
+        follow_suspicion(measure, &measure->types[i], rollout_of(measure)->actor_types[i]->suspicion);
+    }
+}
+
+/* The record of the rollout has changed. */
+static void measure_follow(struct measure *measure, struct image *image)
+{
+    struct image *old = measure->image;
+    const rollout_message *before = image_message(old), *rollout = image_message(image);
+    bool is_new_step = rollout->step != before->step;
+    bool has_crashed = count_crashed(rollout) != count_crashed(before);
+    advance_clock(measure);
+    measure->image = image_ref(image);
+    if (is_new_step) {
+        begin_step(measure, false);
+    }
+    if (is_new_step || has_crashed || rollout_noted_us(rollout) > measure->evidence.time_us) {
+        measure->evidence.time_us = rollout_noted_us(rollout);
+    }
+    if (is_new_step || rollout_basis_points(rollout) != rollout_basis_points(before)) {
+        measure->waits_since_us = INT64_MAX;
+        cool_down(measure);
+    }
+    follow_suspicions(measure);
+    image_unref(old);
+    set_clock(measure);
+}
+
+/* ---- life ---- */
+
+/* The caches may be warm already. If the record is older than a note would be, the rollout has waited since then. */
+static void join_late(struct measure *measure)
+{
+    int64_t age_us = store_wall_us(store_of(measure)) - image_origin(measure->image).time_us;
+    int64_t waited_us = age_us - rollout_note_every_us(rollout_of(measure));
+    measure->reports_since_us = measure->ticked_us;
+    measure->waits_since_us = waited_us > 0 ? -waited_us : 0;
+    measure->step.warm_us -= measure->evidence.time_us;
+}
+
+/* Begins to count the calls of the rollout in this record. was_open: this tracker has not seen the rollout begin, so it first waits
+ * for the reports of the target's silos. calls is borrowed. NO_MEMORY.
+ * A shared store still has the counts of the process before this one. On other stores, the record has the last of them. */
+static qvt_status measure_new(struct measure **out, struct calls *calls, struct image *image, bool was_open)
+{
+    const rollout_message *rollout = image_message(image);
+    struct measure *measure = calloc(1, sizeof *measure + rollout->n_actor_types * sizeof measure->types[0]);
+    struct rollout_type_evidence *types = calloc(rollout->n_actor_types, sizeof *types);
+    if (measure == NULL || types == NULL || table_reserve(&calls->types, rollout->n_actor_types) != QVT_OK) {
+        free(measure);
+        free(types);
+        return QVT_NO_MEMORY;
+    }
+    measure->calls = calls;
+    measure->image = image_ref(image);
+    measure->first_image = image_ref(image);
+    measure->step = (struct calls_step){.rollout = rollout->number, .started_at_us = timestamp_us(rollout->started_at)};
+    measure->evidence = (struct rollout_evidence){.time_us = rollout_noted_us(rollout), .types = types};
+    measure->ticked_us = store_monotonic_us(store_of(measure));
+    measure->reports_since_us = measure->waits_since_us = INT64_MAX;
+    cool_down(measure);
+    begin_step(measure, !store_is_shared(store_of(measure)));
+    follow_suspicions(measure);
+    if (was_open) {
+        join_late(measure);
+    }
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        measure->types[i].calls.step = &measure->step;
+        measure->types[i].calls.actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
+        calls_add(calls, &measure->types[i].calls);
+    }
+    set_clock(measure);
+    *out = measure;
+    return QVT_OK;
+}
+
+/* Begins to count the calls of the rollout in this record. was_open: this tracker has not seen the rollout begin, so it first waits
+ * for the reports of the target's silos. calls is borrowed. NO_MEMORY. */
+static void measure_free(struct measure *measure)
+{
+    for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
+        calls_remove(measure->calls, &measure->types[i].calls);
+    }
+    image_unref(measure->image);
+    image_unref(measure->first_image);
+    free(measure->evidence.types);
+    free(measure);
+}
+
+/* The newest record of the rollout. Borrowed. */
+static struct image *measure_image(const struct measure *measure)
+{
+    return measure->image;
+}
+
+/* Whether the record is of the measured rollout. Its number alone does not tell, because a store may lose a rollout. */
+static bool measure_is_of(const struct measure *measure, const rollout_message *rollout)
+{
+    return rollout->number == measure->step.rollout && rollout->n_actor_types == rollout_of(measure)->n_actor_types &&
+           timestamp_us(rollout->started_at) == measure->step.started_at_us;
+}
+
+/* ---- evidence ---- */
+
+static bool is_of_target(const struct measure *measure, const struct registry_silo *silo)
+{
+    for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
+        qvt_slice actor_type = measure->types[i].calls.actor_type;
+        const struct registry_type_state *state = registry_type_state(registry_of(measure), actor_type);
+        const struct semver *version = registry_silo_semver(registry_of(measure), silo, actor_type);
+        if (state != NULL && version != NULL && placement_is(state->placement.target, version)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool lacks_reports(struct measure *measure)
+{
+    if (measure->reports_since_us == INT64_MAX || measure->reports_since_us == measure->ticked_us) {
+        return measure->reports_since_us != INT64_MAX;
+    }
+    const struct registry_silo *silo = registry_capable_after(registry_of(measure), qvt_slice_make(NULL, 0));
+    for (; silo != NULL; silo = registry_capable_next(silo)) {
+        if (!reports_are_in(&measure->calls->reports, silo, measure->reports_since_us) && is_of_target(measure, silo)) {
+            return true;
+        }
+    }
+    measure->reports_since_us = INT64_MAX;
+    return false;
+}
+
+/* As the share grows, the current version has fewer actors. So the largest number that was seen counts. */
+static uint32_t count_actors(const struct measure *measure, const rollout_type_message *type)
+{
+    uint32_t before = type->baseline == NULL ? 0 : type->baseline->actors;
+    struct semver from;
+    const char *why;
+    if (semver_parse(&from, qvt_slice_text(type->from_version), &why) != QVT_OK) {
+        return before;
+    }
+    uint32_t lately = baseline_read(&measure->calls->baseline, qvt_slice_text(type->actor_type), &from).actors;
+    return lately > before ? lately : before;
+}
+
+static unsigned find_accepted(const rollout_message *rollout, const rollout_type_message *type)
+{
+    return (rollout_has_accepted(rollout, type->actor_type, COMPARISON_FAILS_MORE) ? 1u << COMPARISON_FAILS_MORE : 0u) |
+           (rollout_has_accepted(rollout, type->actor_type, COMPARISON_SLOWER) ? 1u << COMPARISON_SLOWER : 0u);
+}
+
+static void judge_type(struct measure *measure, size_t index)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    const rollout_type_message *record = rollout->actor_types[index];
+    struct measured_type *type = &measure->types[index];
+    const struct verdict_counts counts = calls_sum(&type->calls);
+    const struct verdict_question question = {
+        .counts = &counts,
+        .past = &type->past,
+        .suspicion = rollout_read_comparison(record->suspicion),
+        .accepted = find_accepted(rollout, record),
+        .types = rollout->n_actor_types,
+        .now_us = measure->counted_us,
+        .has_silos = measure->has_silos,
+        .is_alone = type->is_alone,
+        .basis_points = rollout_basis_points(rollout),
+        .actors = count_actors(measure, record),
+        .baseline_us = record->baseline == NULL ? 0 : duration_us(record->baseline->time),
+        .step_us = measure->evidence.time_us,
+    };
+    measure->evidence.types[index] =
+        (struct rollout_type_evidence){counts.step, verdict_make(&type->memory, &question)};
+}
+
+/* As the evidence of a rollout_witness.
+ * The batch of a command may have changed the record already. */
+static const struct rollout_evidence *measure_evidence(struct measure *measure, const rollout_message *rollout)
+{
+    if (rollout->step != measure->step.step || count_crashed(rollout) != count_crashed(rollout_of(measure))) {
+        return NULL;
+    }
+    advance_clock(measure);
+    measure->evidence.lacks_reports = lacks_reports(measure);
+    measure->evidence.may_lack_silos = replica_age_ms(measure->calls->exchange.replica) > 0;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        judge_type(measure, i);
+    }
+    return &measure->evidence;
+}
+
+/* Sets has_silos before calls are judged, because only calls that come while the target has silos count for silence. */
+static qvt_status look_for_silos(struct measure *measure)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    measure->has_silos = true;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        struct rollout_plan_type type;
+        QVT_TRY(rollout_read_type(registry_of(measure), rollout, i, &type));
+        measure->has_silos = measure->has_silos && type.target.offered > 0;
+        measure->types[i].is_alone = type.current.offered == 0;
+    }
+    return QVT_OK;
+}
+
+/* Makes the view of the rollout, as rollout_view_init does. The plan in it decides whether the step's time runs from now on. */
+static qvt_status measure_view(struct measure *measure, struct rollout_view *view)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    *view = (struct rollout_view){.types = NULL};
+    QVT_TRY(look_for_silos(measure));
+    QVT_TRY(rollout_view_init(view, registry_of(measure), rollout, measure_evidence(measure, rollout)));
+    measure->time_runs = view->plan.time_runs;
+    if (!measure->has_silos) {
+        cool_down(measure);
+    }
+    if (!rollout_may_stall(view->plan.waits_for)) {
+        measure->waits_since_us = INT64_MAX;
+    } else if (measure->waits_since_us == INT64_MAX) {
+        measure->waits_since_us = measure->counted_us;
+    }
+    return QVT_OK;
+}
+
+/* By the last view: for how long the rollout has waited for silos or for evidence.
+ * While reports are missing, nobody knows yet whether a rollout that was open has waited. */
+static int64_t measure_waited_us(const struct measure *measure)
+{
+    if (measure->waits_since_us == INT64_MAX) {
+        return 0;
+    }
+    bool is_guess = measure->evidence.lacks_reports && measure->waits_since_us < 0;
+    return measure->counted_us - (is_guess ? 0 : measure->waits_since_us);
+}
+
+/* ---- all open rollouts ---- */
+
 /* After a look, other work has its turn for so long. */
 #define REST_US INT64_C(50000)
 #define REST_A_TYPE_US INT64_C(100)

@@ -3,7 +3,8 @@
 #ifndef QVT_SERVER_UPGRADE_ROLLOUT_H
 #define QVT_SERVER_UPGRADE_ROLLOUT_H
 
-#include "server/upgrade/measure.h"
+#include "server/mirror/rollout_view.h"
+#include "server/upgrade/calls.h"
 
 struct rollouts {
     struct replica *replica;

@@ -2,13 +2,149 @@
  * expects: Redis takes it once. If Redis refuses the repetition, the changes since that head tell whether the append is
  * among them. */
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "server/store/redis/base.h"
 
+/* The append under way: log->append. */
+struct redis_append {
+    struct redis_call call;
+    const struct store_append *asked;
+    store_on_append on_append;
+    void *data;
+    uint64_t until_ms;
+    size_t unencoded; /* arguments before those of the append */
+    bool flying;
+    bool uncertain; /* an attempt may have been applied */
+    bool late;      /* others were first; what they changed is not here yet */
+    struct changes missed;
+};
+
+#define RETRY_PAUSE_MS 50u
+
+/* ---- the arguments of the script ---- */
+
+/* What an append tells the script; script.lua takes it in this order. */
+
+static void add_id(struct redis_command *command, uint64_t revision)
+{
+    char id[32];
+    (void)snprintf(id, sizeof id, "%" PRIu64 "-0", revision);
+    redis_command_text(command, id);
+}
+
+/* For the stream, and for who subscribed. */
+static qvt_status add_change(struct redis_command *command, const struct change *change, struct buf *bytes)
+{
+    char position[POSITION_TEXT_MAX], text[256];
+    add_id(command, change->position.revision);
+    buf_clear(bytes);
+    QVT_TRY(change_encode(change, CHANGE_FOR_STORE, bytes));
+    redis_command_bytes(command, buf_slice(bytes));
+    (void)position_format(position, change->position.revision, change->position.token);
+    int len = snprintf(text, sizeof text, "{\"store_id\":\"%s\",\"position\":\"%s\",\"event\":%" PRIu32 "}",
+                       change->position.store_id, position, change->event);
+    redis_command_bytes(command, qvt_slice_make(text, (size_t)len));
+    return QVT_OK;
+}
+
+static qvt_status add_field(struct redis_command *command, uint32_t kind, qvt_slice key, struct buf *bytes)
+{
+    buf_clear(bytes);
+    QVT_TRY(redis_field_format(bytes, kind, key));
+    redis_command_bytes(command, buf_slice(bytes));
+    return QVT_OK;
+}
+
+static qvt_status add_puts(struct redis_command *command, const struct change *change, struct buf *bytes)
+{
+    for (size_t i = 0; i < change->put_count; i++) {
+        const struct image *image = change->puts[i];
+        QVT_TRY(add_field(command, image_kind(image), image_key(image), bytes));
+        buf_clear(bytes);
+        QVT_TRY(redis_record_encode(bytes, image));
+        redis_command_bytes(command, buf_slice(bytes));
+    }
+    return QVT_OK;
+}
+
+static qvt_status add_deletes(struct redis_command *command, const struct change *change, struct buf *bytes)
+{
+    redis_command_uint(command, change->delete_count);
+    for (size_t i = 0; i < change->delete_count; i++) {
+        QVT_TRY(add_field(command, change->deletes[i].kind, change->deletes[i].key, bytes));
+    }
+    return QVT_OK;
+}
+
+/* The puts of as many changes as may go together: of them only the last has deletes. Returns the changes. */
+static size_t add_records(struct redis_command *command, struct change *const *changes, size_t count, struct buf *bytes,
+                          qvt_status *status)
+{
+    size_t end = 1;
+    uint64_t puts = changes[0]->put_count;
+    while (end < count && changes[end - 1]->delete_count == 0) {
+        puts += changes[end++]->put_count;
+    }
+    redis_command_uint(command, puts);
+    for (size_t i = 0; *status == QVT_OK && i < end; i++) {
+        *status = add_puts(command, changes[i], bytes);
+    }
+    *status = *status == QVT_OK ? add_deletes(command, changes[end - 1], bytes) : *status;
+    return end;
+}
+
+static void add_keep(struct redis_command *command, const struct store_append *asked)
+{
+    uint64_t newest = asked->changes[asked->change_count - 1]->position.revision;
+    if (asked->keep_from <= 1) {
+        redis_command_text(command, "");
+    } else {
+        add_id(command, asked->keep_from < newest ? asked->keep_from : newest);
+    }
+}
+
+/* The arguments of the script's append. */
+static void encode_append(struct redis_command *command, const struct redis_log *log, const struct store_append *asked)
+{
+    struct buf bytes = BUF_INIT;
+    qvt_status status = QVT_OK;
+    redis_command_head(command, asked->expected);
+    redis_command_text(command, log->store->replica);
+    redis_command_uint(command, log->losses + 1);
+    redis_command_head(command, &asked->changes[asked->change_count - 1]->position);
+    add_keep(command, asked);
+    redis_command_name(command, log, "events");
+    redis_command_uint(command, log->format);
+    redis_command_uint(command, asked->lapsed_count);
+    for (size_t i = 0; i < asked->lapsed_count; i++) {
+        redis_command_uint(command, asked->lapsed[i]);
+    }
+    redis_command_uint(command, asked->grant_count);
+    for (size_t i = 0; i < asked->grant_count; i++) {
+        redis_command_uint(command, asked->grants[i].incarnation);
+        redis_command_uint(command, asked->grants[i].ttl_ms);
+    }
+    redis_command_uint(command, asked->end_count);
+    for (size_t i = 0; i < asked->end_count; i++) {
+        redis_command_uint(command, asked->ends[i]);
+    }
+    redis_command_uint(command, asked->change_count);
+    for (size_t i = 0; status == QVT_OK && i < asked->change_count; i++) {
+        status = add_change(command, asked->changes[i], &bytes);
+    }
+    for (size_t i = 0; status == QVT_OK && i < asked->change_count;) {
+        i += add_records(command, asked->changes + i, asked->change_count - i, &bytes, &status);
+    }
+    command->status = command->status == QVT_OK ? status : command->status;
+    buf_deinit(&bytes);
+}
+
 static void attempt(struct redis_log *log);
+static void read_missed(struct redis_log *log);
 
 /* ---- the end ---- */
 
@@ -37,7 +173,8 @@ static void use_spare(struct redis_log *log, struct redis_command *command)
     }
 }
 
-void redis_append_finish(struct redis_log *log, enum store_append_outcome outcome, const qvt_error *error)
+/* Answers it. error: of FAILED, and of APPENDED that is less safe than asked. */
+static void finish_append(struct redis_log *log, enum store_append_outcome outcome, const qvt_error *error)
 {
     struct redis_append *append = log->append;
     log->append = NULL;
@@ -79,14 +216,14 @@ static void give_up(struct redis_log *log, const char *why)
     qvt_error error;
     note_refusal(log, why);
     if (log->append->uncertain) {
-        redis_append_finish(log, STORE_UNCERTAIN, NULL);
+        finish_append(log, STORE_UNCERTAIN, NULL);
         return;
     }
     bool full = strncmp(why, "OOM", 3) == 0;
     (void)qvt_error_set(&error, full ? QVT_RESOURCE_EXHAUSTED : QVT_UNAVAILABLE, full ? NULL : "STORE_UNAVAILABLE",
                         "Redis does not take the write: %s", why);
     error.retry_delay_ms = REDIS_RETRY_DELAY_MS;
-    redis_append_finish(log, STORE_FAILED, &error);
+    finish_append(log, STORE_FAILED, &error);
 }
 
 /* ---- again ---- */
@@ -97,23 +234,24 @@ void redis_append_again(struct redis_log *log)
         return;
     }
     if (log->append->late) {
-        redis_read_missed(log);
+        read_missed(log);
     } else {
         attempt(log);
     }
 }
 
-void redis_append_on_retry(uv_timer_t *timer)
+static void on_retry(uv_timer_t *timer)
 {
     redis_append_again(timer->data);
 }
 
-void redis_append_pause(struct redis_log *log, uint64_t pause_ms, const char *why)
+/* The same after a pause; gives up if its time is over. */
+static void retry_after(struct redis_log *log, uint64_t pause_ms, const char *why)
 {
     if (uv_now(log->store->options.loop) >= log->append->until_ms) {
         give_up(log, why);
     } else {
-        (void)uv_timer_start(&log->retry, redis_append_on_retry, pause_ms, 0);
+        (void)uv_timer_start(&log->retry, on_retry, pause_ms, 0);
     }
 }
 
@@ -130,7 +268,7 @@ static void on_wait(void *data, const redisReply *reply)
     log->append->flying = false;
     int64_t found = reply != NULL && reply->type == REDIS_REPLY_INTEGER ? reply->integer : 0;
     if (found >= (int64_t)wanted) {
-        redis_append_finish(log, STORE_APPENDED, NULL);
+        finish_append(log, STORE_APPENDED, NULL);
         return;
     }
     (void)qvt_error_set(&error, QVT_UNAVAILABLE, "UNCERTAIN",
@@ -138,16 +276,15 @@ static void on_wait(void *data, const redisReply *reply)
                         " Redis replicas that must have it said so: a fail-over may lose it; repeating it with its "
                         "request_id is safe",
                         found, wanted);
-    redis_append_finish(log, STORE_APPENDED, &error);
+    finish_append(log, STORE_APPENDED, &error);
 }
 
-/* ---- answers ---- */
-
-void redis_append_applied(struct redis_log *log)
+/* Redis has it: waits for its replicas if that was asked for. */
+static void await_replicas(struct redis_log *log)
 {
     const struct store_redis_options *options = &log->store->options;
     if (options->replicas == 0) {
-        redis_append_finish(log, STORE_APPENDED, NULL);
+        finish_append(log, STORE_APPENDED, NULL);
         return;
     }
     log->append->flying = true;
@@ -156,6 +293,133 @@ void redis_append_applied(struct redis_log *log)
         on_wait(log, NULL);
     }
 }
+
+/* ---- conflicts ---- */
+
+/* An append that came too late: other replicas appended first, or it is another's turn. The owner must know what it
+ * missed before it proposes again. Usually the stream brings that; if it does not, Redis is asked. */
+
+enum { NEWS_PAUSE_MS = 20, MISSED_MOST = 500 };
+
+/* The changes since the expected head, as far as the stream has brought them. */
+static bool take_news(struct redis_log *log)
+{
+    struct changes *missed = &log->append->missed;
+    const struct position *head = log->append->asked->expected;
+    size_t first = 0;
+    size_t count = 0;
+    changes_clear(missed);
+    *missed = log->news;
+    log->news = (struct changes){.count = 0};
+    while (first < missed->count && missed->items[first]->position.revision <= head->revision) {
+        change_unref(missed->items[first++]);
+    }
+    for (size_t i = first; i < missed->count; i++) {
+        if (i == first + count && change_follows(missed->items[i], head)) {
+            head = &missed->items[i]->position;
+            missed->items[count++] = missed->items[i];
+        } else {
+            change_unref(missed->items[i]);
+        }
+    }
+    log->follows = log->follows && first + count == missed->count;
+    missed->count = count;
+    return count > 0;
+}
+
+static void lose(struct redis_log *log)
+{
+    log->losses++;
+    finish_append(log, STORE_CONFLICT, NULL);
+}
+
+/* Asked directly: whether it was applied is in question, or the stream does not bring it. */
+static void on_missed(void *data, const redisReply *reply)
+{
+    struct redis_log *log = data;
+    struct redis_append *append = log->append;
+    if (append == NULL) {
+        return;
+    }
+    struct changes *missed = &append->missed;
+    append->flying = false;
+    changes_clear(missed);
+    bool answered = reply != NULL && reply->type == REDIS_REPLY_ARRAY;
+    bool readable = answered && redis_changes_read(missed, reply) == QVT_OK;
+    if (!readable || missed->count == 0 || !change_follows(missed->items[0], append->asked->expected)) {
+        changes_clear(missed);
+    }
+    if (!append->uncertain) {
+        lose(log);
+    } else if (!answered) {
+        append->late = false;
+        retry_after(log, RETRY_PAUSE_MS, "the connection was lost");
+    } else if (missed->count == 0) {
+        finish_append(log, STORE_UNCERTAIN, NULL);
+    } else if (missed->items[0]->position.token == append->asked->changes[0]->position.token) {
+        changes_clear(missed);
+        await_replicas(log);
+    } else {
+        lose(log);
+    }
+}
+
+/* Asks Redis for what was missed. */
+static void read_missed(struct redis_log *log)
+{
+    log->append->flying = true;
+    if (redis_conn_ask(log->conn, 0, on_missed, log, "XRANGE {qvt:%s}:changes %" PRIu64 "-0 + COUNT %d", log->name,
+                       log->append->asked->expected->revision + 1, MISSED_MOST) != QVT_OK) {
+        on_missed(log, NULL);
+    }
+}
+
+void redis_append_news(struct redis_log *log)
+{
+    if (!log->append->flying && !log->append->uncertain && take_news(log)) {
+        lose(log);
+    }
+}
+
+static void note_turn(struct redis_log *log, const redisReply *reply)
+{
+    store_log_note_turn(&log->base, reply->elements > ANSWER_MORE ? redis_reply_int(reply->element[ANSWER_MORE]) : 0);
+}
+
+/* Tries again when the turn is over, unless news come first. */
+static void await_turn(struct redis_log *log)
+{
+    int64_t left_us = store_turn_us(&log->base) - store_monotonic_us(log->base.store);
+    (void)uv_timer_start(&log->retry, on_retry, left_us > 0 ? (uint64_t)left_us / 1000 + 1 : 0, 0);
+}
+
+/* Answers of the script: others were first; it is another's turn. */
+static void on_conflict(struct redis_log *log, const redisReply *reply)
+{
+    struct redis_append *append = log->append;
+    append->late = true;
+    note_turn(log, reply);
+    if (append->uncertain || !log->reading || !log->follows) {
+        read_missed(log);
+    } else if (take_news(log)) {
+        lose(log);
+    } else {
+        (void)uv_timer_start(&log->retry, on_retry, NEWS_PAUSE_MS, 0);
+    }
+}
+
+/* Answers of the script: others were first; it is another's turn. */
+static void on_other_turn(struct redis_log *log, const redisReply *reply)
+{
+    note_turn(log, reply);
+    if (!log->append->uncertain && take_news(log)) {
+        lose(log);
+    } else {
+        await_turn(log);
+    }
+}
+
+/* ---- answers ---- */
 
 uint64_t redis_append_own(const struct redis_log *log, uint64_t revision, qvt_slice encoded)
 {
@@ -173,18 +437,18 @@ static void on_answer(struct redis_log *log, const redisReply *reply)
 {
     qvt_error error;
     if (redis_answer_is(reply, "ok")) {
-        redis_append_applied(log);
+        await_replicas(log);
     } else if (redis_answer_is(reply, "conflict")) {
-        redis_on_conflict(log, reply);
+        on_conflict(log, reply);
     } else if (redis_answer_is(reply, "turn")) {
-        redis_on_turn(log, reply);
+        on_other_turn(log, reply);
     } else if (redis_answer_is(reply, "unmet")) {
-        redis_append_finish(log, STORE_UNMET, NULL);
+        finish_append(log, STORE_UNMET, NULL);
     } else if (redis_answer_is(reply, "format") && reply->elements > ANSWER_MORE &&
                redis_check_format(log, reply->element[ANSWER_MORE], &error) != QVT_OK) {
-        redis_append_finish(log, STORE_FAILED, &error);
+        finish_append(log, STORE_FAILED, &error);
     } else {
-        redis_append_finish(log, STORE_UNCERTAIN, NULL);
+        finish_append(log, STORE_UNCERTAIN, NULL);
     }
 }
 
@@ -204,7 +468,7 @@ static void on_done(struct redis_call *call, enum redis_result result, const red
     if (hopeless && !append->uncertain) {
         give_up(log, why);
     } else {
-        redis_append_pause(log, REDIS_AGAIN_PAUSE_MS, why);
+        retry_after(log, RETRY_PAUSE_MS, why);
     }
 }
 
@@ -214,7 +478,7 @@ static void attempt(struct redis_log *log)
 {
     struct redis_append *append = log->append;
     if (append->call.command.count == append->unencoded) {
-        redis_append_encode(&append->call.command, log, append->asked);
+        encode_append(&append->call.command, log, append->asked);
     }
     append->flying = true;
     redis_call_start(&append->call);
@@ -272,7 +536,7 @@ void redis_append(struct store_log *base, const struct store_append *asked, stor
     if (asked->expected->revision == 0) {
         name_cluster(log);
     } else if (store_turn_us(base) > store_monotonic_us(base->store)) {
-        redis_await_turn(log);
+        await_turn(log);
     } else {
         attempt(log);
     }

@@ -168,44 +168,12 @@ QVT_MUST_CHECK qvt_status redis_changes_read(struct changes *changes, const redi
 void redis_append(struct store_log *log, const struct store_append *append, store_on_append on_append, void *data);
 /* The last revision of the append under way, if the encoded change of that revision is part of it; else 0. */
 uint64_t redis_append_own(const struct redis_log *log, uint64_t revision, qvt_slice encoded);
-/* The arguments of the script's append. */
-void redis_append_encode(struct redis_command *command, const struct redis_log *log, const struct store_append *asked);
 
-/* The append under way: log->append. */
-struct redis_append {
-    struct redis_call call;
-    const struct store_append *asked;
-    store_on_append on_append;
-    void *data;
-    uint64_t until_ms;
-    size_t unencoded; /* arguments before those of the append */
-    bool flying;
-    bool uncertain; /* an attempt may have been applied */
-    bool late;      /* others were first; what they changed is not here yet */
-    struct changes missed;
-};
-
-#define REDIS_AGAIN_PAUSE_MS 50u
-
-/* Answers it. error: of FAILED, and of APPENDED that is less safe than asked. */
-void redis_append_finish(struct redis_log *log, enum store_append_outcome outcome, const qvt_error *error);
-/* Redis has it: waits for its replicas if that was asked for. */
-void redis_append_applied(struct redis_log *log);
 /* Tries again, unless it waits for an answer. */
 void redis_append_again(struct redis_log *log);
-void redis_append_on_retry(uv_timer_t *timer);
-/* The same after a pause; gives up if its time is over. */
-void redis_append_pause(struct redis_log *log, uint64_t pause_ms, const char *why);
 
 /* ---- conflict.c: an append that came too late ---- */
 
-/* Answers of the script: others were first; it is another's turn. */
-void redis_on_conflict(struct redis_log *log, const redisReply *reply);
-void redis_on_turn(struct redis_log *log, const redisReply *reply);
-/* Tries again when the turn is over, unless news come first. */
-void redis_await_turn(struct redis_log *log);
-/* Asks Redis for what was missed. */
-void redis_read_missed(struct redis_log *log);
 /* News came in while an append is under way: one that waits may learn from them that it came too late. */
 void redis_append_news(struct redis_log *log);
 
@@ -225,7 +193,6 @@ void redis_follow_deliver(struct redis_log *log);
 extern const struct store_lease_ops redis_lease_ops;
 /* Sends the renewals that were collected. */
 void redis_renew_flush(struct redis_log *log);
-void redis_renew_on_prepare(uv_prepare_t *prepare);
 /* Looks up the leases that may have been renewed elsewhere. */
 void redis_leases_refresh(struct redis_log *log);
 /* Redis's time. */

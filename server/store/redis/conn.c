@@ -5,7 +5,49 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "server/store/redis/conn_base.h"
+#include "base/secret_file.h"
+#include "base/secrets.h"
+#include "base/trim.h"
+#include "server/store/redis/stream.h"
+
+#define REDIS_SHA_LEN 40
+
+enum conn_state { CONN_DOWN, CONN_RESOLVING, CONN_CONNECTING, CONN_GREETING, CONN_UP };
+
+struct redis_conn {
+    struct redis_conn_options options;
+    char name[64];
+    enum conn_state state;
+    struct redis_stream *stream; /* NULL: none */
+    redisReader *reader;
+    bool reading;         /* replies are being handed out: those that will not come are answered after that */
+    struct list requests; /* redis_request.link, oldest first */
+    struct list waiters;  /* redis_waiter.link */
+    uv_timer_t timer;     /* DOWN: the pause; UP: the oldest request's time; else the whole connecting's */
+    uv_getaddrinfo_t resolver;
+    bool resolving;
+    uint32_t pause_ms;
+    uint32_t next;               /* of the url's addresses */
+    struct redis_address target; /* where it connects to */
+    struct redis_address told;   /* by MOVED, ASK or a Sentinel; port 0: none */
+    uint64_t sent_until_ms;      /* `told` is where the master is to be, whatever fails before this time */
+    uint64_t moving_until_ms;    /* until then it counts as moving */
+    bool is_replica;             /* what it greets is not the master yet */
+    bool asks_sentinel;          /* this round */
+    uint64_t asking_until_ms;    /* ASKING goes before every command until then */
+    size_t address;              /* of those that the name of the target has */
+    size_t address_count;
+    bool has_other; /* and the next one has not been tried */
+    char sha[REDIS_SHA_LEN + 1];
+    size_t open; /* handles, ours and those of streams */
+    bool closing;
+    bool trims_password; /* the next login leaves out the blanks and quotes around it */
+    const char *doubt;   /* about the password that it logged in with: see base/secret_file.h; NULL: none */
+    char warned[96];     /* why it is down, as the log says; "": it does not */
+    uint64_t warned_ms;  /* when */
+    void (*on_closed)(void *data);
+    void *on_closed_data;
+};
 
 #define WARN_EVERY_MS 5000u
 
@@ -16,9 +58,14 @@ struct redis_request {
     uint64_t due_ms;
 };
 
+static void conn_connect_soon(struct redis_conn *conn);
+static void conn_greet_again(struct redis_conn *conn);
+static void conn_on_timer(uv_timer_t *timer);
+
 /* ---- end ---- */
 
-void conn_closed_one(void *data)
+/* One handle, or the connection's own end, is gone. */
+static void conn_closed_one(void *data)
 {
     struct redis_conn *conn = data;
     if (--conn->open == 0) {
@@ -53,7 +100,8 @@ static void end_requests(struct redis_conn *conn)
     }
 }
 
-void conn_drop_stream(struct redis_conn *conn)
+/* Closes the stream. Its requests are answered before this returns, or, when it is called from an answer, soon after. */
+static void conn_drop_stream(struct redis_conn *conn)
 {
     if (conn->stream != NULL) {
         redis_stream_close(conn->stream);
@@ -100,7 +148,8 @@ void redis_conn_wait(struct redis_conn *conn, struct redis_waiter *waiter)
     }
 }
 
-void conn_come_up(struct redis_conn *conn)
+/* The greeting is over. */
+static void conn_come_up(struct redis_conn *conn)
 {
     conn->state = CONN_UP;
     conn->warned[0] = '\0';
@@ -128,7 +177,8 @@ static void warn(struct redis_conn *conn, const char *why)
     }
 }
 
-void conn_go_down(struct redis_conn *conn, const char *why)
+/* Down, and up again after a pause; `why` goes to the log. */
+static void conn_go_down(struct redis_conn *conn, const char *why)
 {
     if (conn->closing) {
         return;
@@ -145,12 +195,14 @@ void conn_go_down(struct redis_conn *conn, const char *why)
     }
 }
 
-bool conn_is_sent(const struct redis_conn *conn)
+/* Whether the Sentinels sent it to a Redis that is to become the master, and the time for that is not over. */
+static bool conn_is_sent(const struct redis_conn *conn)
 {
     return conn->sent_until_ms > uv_now(conn->options.loop);
 }
 
-void conn_fail(struct redis_conn *conn, const char *why)
+/* The same, and where a Sentinel or a node sent us is forgotten, unless conn_is_sent. */
+static void conn_fail(struct redis_conn *conn, const char *why)
 {
     /* Where it was up, the first address to try again is the one that it had. */
     if (conn->state != CONN_UP) {
@@ -199,7 +251,8 @@ static void watch_oldest(struct redis_conn *conn)
     }
 }
 
-void conn_on_timer(uv_timer_t *timer)
+/* Of the timer unless down. */
+static void conn_on_timer(uv_timer_t *timer)
 {
     struct redis_conn *conn = timer->data;
     if (conn->state == CONN_UP) {
@@ -237,7 +290,29 @@ static void take_reply(struct redis_conn *conn, const redisReply *reply)
     answer_first(conn, reply);
 }
 
-void conn_take_bytes(void *data, qvt_slice bytes)
+/* Redis 6.2 puts the error that ended a script into one of its own. Leaves the script's error.
+ * `ERR Error running script (call to f_…): @user_script:1: @user_script: 1: -READONLY …` */
+static void conn_unwrap_error(redisReply *reply)
+{
+    static const char wrapped[] = "ERR Error running script";
+    static const char place[] = "@user_script:";
+    char *code = NULL;
+    if (reply->type != REDIS_REPLY_ERROR || strncmp(reply->str, wrapped, sizeof wrapped - 1) != 0) {
+        return;
+    }
+    for (char *at = strstr(reply->str, place); at != NULL; at = strstr(code, place)) {
+        code = at + sizeof place - 1;
+        code += strspn(code, " 0123456789:");
+    }
+    code += code != NULL && *code == '-' ? 1 : 0;
+    if (code != NULL && strspn(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") > 1) {
+        reply->len -= (size_t)(code - reply->str);
+        memmove(reply->str, code, reply->len + 1);
+    }
+}
+
+/* The stream brought these bytes. */
+static void conn_take_bytes(void *data, qvt_slice bytes)
 {
     struct redis_conn *conn = data;
     void *reply = NULL;
@@ -293,7 +368,8 @@ static qvt_status ask(struct redis_conn *conn, uint32_t patience_ms, redis_on_re
     return expect_reply(conn, start, status, patience_ms, on_reply, data);
 }
 
-qvt_status conn_greet_with(struct redis_conn *conn, redis_on_reply on_reply, const char *format, ...)
+/* redis_conn_ask whatever the state, with the connection as data. */
+static qvt_status conn_greet_with(struct redis_conn *conn, redis_on_reply on_reply, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -334,4 +410,367 @@ qvt_status redis_conn_send(struct redis_conn *conn, const struct redis_command *
     size_t start = conn->stream->out.len;
     qvt_status status = redis_command_encode(command, before, &conn->stream->out);
     return expect_reply(conn, start, status, 0, on_reply, data);
+}
+
+/* ---- the greeting ---- */
+
+/* What is said on a new connection before it counts as up. Every step is sent at once; the first answer that is wrong
+ * ends it. */
+
+enum { ROLE_PAUSE_MS = 20 };
+
+/* Whether the answer is right so far; otherwise the connection has failed. */
+static bool is_greeting(struct redis_conn *conn, const redisReply *reply)
+{
+    if (conn->state != CONN_GREETING || conn->closing) {
+        return false;
+    }
+    if (reply == NULL || reply->type == REDIS_REPLY_ERROR) {
+        conn_fail(conn, reply == NULL ? "it was closed" : reply->str);
+        return false;
+    }
+    return true;
+}
+
+static void on_greeted(void *conn, const redisReply *reply)
+{
+    (void)is_greeting(conn, reply);
+}
+
+static void on_logged_in(void *data, const redisReply *reply)
+{
+    struct redis_conn *conn = data;
+    char why[256];
+    if (conn->doubt == NULL || reply == NULL || reply->type != REDIS_REPLY_ERROR || conn->state != CONN_GREETING ||
+        conn->closing) {
+        on_greeted(conn, reply);
+        return;
+    }
+    snprintf(why, sizeof why, "the first line of --redis-%spassword-file %s, and Redis says: %.100s",
+             conn->asks_sentinel ? "sentinel-" : "", conn->doubt, reply->str);
+    conn->trims_password = !conn->trims_password;
+    conn_fail(conn, why);
+}
+
+static void on_role(void *data, const redisReply *reply)
+{
+    struct redis_conn *conn = data;
+    if (!is_greeting(conn, reply)) {
+        return;
+    }
+    conn->is_replica = reply->type != REDIS_REPLY_ARRAY || reply->elements == 0 || reply->element[0]->str == NULL ||
+                       strcmp(reply->element[0]->str, "master") != 0;
+    if (conn->is_replica && !conn_is_sent(conn)) {
+        conn_fail(conn, "it is not the master");
+    }
+}
+
+/* The answer to SCRIPT LOAD, or to PING. */
+static void on_last(void *data, const redisReply *reply)
+{
+    struct redis_conn *conn = data;
+    if (!is_greeting(conn, reply)) {
+        return;
+    }
+    if (reply->type == REDIS_REPLY_STRING && reply->len == REDIS_SHA_LEN) {
+        memcpy(conn->sha, reply->str, REDIS_SHA_LEN + 1);
+    }
+    if (conn->is_replica) {
+        (void)uv_timer_start(&conn->timer, conn_on_timer, ROLE_PAUSE_MS, 0);
+    } else {
+        conn_come_up(conn);
+    }
+}
+
+/* Asks a Redis that is to become the master whether it is. */
+static void conn_greet_again(struct redis_conn *conn)
+{
+    (void)uv_timer_start(&conn->timer, conn_on_timer, conn->options.timeout_ms, 0);
+    if (conn_greet_with(conn, on_role, "ROLE") != QVT_OK || conn_greet_with(conn, on_last, "PING") != QVT_OK) {
+        conn_fail(conn, "out of memory");
+    }
+}
+
+static void on_master(void *data, const redisReply *reply)
+{
+    struct redis_conn *conn = data;
+    if (!is_greeting(conn, reply)) {
+        return;
+    }
+    bool found = reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 && reply->element[0]->str != NULL &&
+                 reply->element[1]->str != NULL && reply->element[0]->len < REDIS_HOST_MAX;
+    if (!found) {
+        conn_fail(conn, "the Sentinel does not know the master");
+        return;
+    }
+    conn->told.port = (uint16_t)strtoul(reply->element[1]->str, NULL, 10);
+    memcpy(conn->told.host, reply->element[0]->str, reply->element[0]->len + 1);
+    conn->address = 0;
+    conn->state = CONN_DOWN;
+    conn_drop_stream(conn);
+    conn->pause_ms = 0;
+    conn_connect_soon(conn);
+}
+
+static qvt_status send_login(struct redis_conn *conn, const char *user, const char *password)
+{
+    return user[0] == '\0' ? conn_greet_with(conn, on_logged_in, "AUTH %s", password)
+                           : conn_greet_with(conn, on_logged_in, "AUTH %s %s", user, password);
+}
+
+/* A user may have no password. */
+static qvt_status log_in(struct redis_conn *conn, const char *user, const char *password, const char *file)
+{
+    char secret[SECRET_FILE_CAP];
+    conn->doubt = NULL;
+    if (file == NULL) {
+        return user[0] == '\0' && password[0] == '\0' ? QVT_OK : send_login(conn, user, password);
+    }
+    if (secret_file_read(secret, sizeof secret, file) != QVT_OK) {
+        return QVT_UNAUTHENTICATED;
+    }
+    conn->doubt = secret_file_doubt(secret);
+    qvt_status status = send_login(conn, user, conn->trims_password ? trim_value(secret) : secret);
+    secrets_wipe(secret, sizeof secret);
+    return status;
+}
+
+/* Logs in, asks what must be known, and comes up. UNAUTHENTICATED: the file with the password cannot be read; NO_MEMORY. */
+static qvt_status conn_greet(struct redis_conn *conn)
+{
+    const struct redis_url *url = conn->options.url;
+    qvt_slice script = conn->options.script;
+    conn->is_replica = false;
+    if (conn->asks_sentinel) {
+        QVT_TRY(log_in(conn, url->sentinel_user, "", url->sentinel_password_file));
+        return conn_greet_with(conn, on_master, "SENTINEL get-master-addr-by-name %s", url->master);
+    }
+    QVT_TRY(log_in(conn, url->user, url->password, url->password_file));
+    if (url->database != 0) {
+        QVT_TRY(conn_greet_with(conn, on_greeted, "SELECT %u", url->database));
+    }
+    if (url->kind == REDIS_SENTINEL) {
+        QVT_TRY(conn_greet_with(conn, on_role, "ROLE"));
+    }
+    return script.len == 0 ? conn_greet_with(conn, on_last, "PING")
+                           : conn_greet_with(conn, on_last, "SCRIPT LOAD %b", script.data, script.len);
+}
+
+/* ---- connecting ---- */
+
+/* From a name to a connection, and to another one when Redis says that the data is elsewhere. */
+
+enum { PAUSE_FIRST_MS = 50, PAUSE_LAST_MS = 2000 };
+
+/* A node never says that a slot has arrived. So after this time it is asked as usual, and if it sends us back to the node
+ * that the slot comes from, that one sends us here again. */
+enum { ASKING_MS = 1000 };
+
+static void on_open(void *data)
+{
+    struct redis_conn *conn = data;
+    conn->state = CONN_GREETING;
+    qvt_status status = conn_greet(conn);
+    if (status != QVT_OK) {
+        conn_fail(conn, status == QVT_NO_MEMORY ? "out of memory" : "the file with its password cannot be read");
+    }
+}
+
+static void on_lost(void *data, const char *why)
+{
+    conn_fail(data, why);
+}
+
+static void connect_to(struct redis_conn *conn, const struct sockaddr *address)
+{
+    static const struct redis_stream_events events = {on_open, conn_take_bytes, on_lost, conn_closed_one};
+    uv_loop_t *loop = conn->options.loop;
+    qvt_rpc_tls *tls = conn->options.tls == NULL ? NULL : redis_tls_get(conn->options.tls, conn->options.log);
+    redisReader *reader = redisReaderCreate();
+    if (reader == NULL || redis_stream_new(&conn->stream, loop, tls, conn->target.host, &events, conn) != QVT_OK) {
+        redisReaderFree(reader);
+        conn_fail(conn, "out of memory");
+        return;
+    }
+    conn->open++;
+    conn->reader = reader;
+    conn->state = CONN_CONNECTING;
+    if (redis_stream_connect(conn->stream, address) != QVT_OK) {
+        conn_fail(conn, "it cannot be reached");
+    }
+}
+
+/* The next one of a name's addresses, which may lead to different machines. */
+static const struct addrinfo *pick_address(struct redis_conn *conn, const struct addrinfo *found)
+{
+    conn->address_count = 0;
+    for (const struct addrinfo *each = found; each != NULL; each = each->ai_next) {
+        conn->address_count++;
+    }
+    conn->address = conn->address < conn->address_count ? conn->address : 0;
+    for (size_t i = 0; i < conn->address; i++) {
+        found = found->ai_next;
+    }
+    return found;
+}
+
+static void on_resolved(uv_getaddrinfo_t *resolver, int status, struct addrinfo *found)
+{
+    struct redis_conn *conn = resolver->data;
+    conn->resolving = false;
+    if (!conn->closing && conn->state == CONN_RESOLVING) {
+        if (status != 0) {
+            conn_fail(conn, "its name cannot be resolved");
+        } else {
+            connect_to(conn, pick_address(conn, found)->ai_addr);
+        }
+    }
+    uv_freeaddrinfo(found);
+    conn_closed_one(conn);
+}
+
+static void resolve(struct redis_conn *conn)
+{
+    static const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
+    char port[8];
+    if (conn->resolving) {
+        conn_fail(conn, "its name is still being resolved");
+        return;
+    }
+    (void)snprintf(port, sizeof port, "%u", (unsigned)conn->target.port);
+    conn->state = CONN_RESOLVING;
+    conn->resolver.data = conn;
+    (void)uv_timer_start(&conn->timer, conn_on_timer, conn->options.timeout_ms, 0);
+    if (uv_getaddrinfo(conn->options.loop, &conn->resolver, on_resolved, conn->target.host, port, &hints) != 0) {
+        conn_fail(conn, "its name cannot be resolved");
+        return;
+    }
+    conn->resolving = true;
+    conn->open++;
+}
+
+static void on_pause_over(uv_timer_t *timer)
+{
+    struct redis_conn *conn = timer->data;
+    const struct redis_url *url = conn->options.url;
+    conn->asks_sentinel = url->kind == REDIS_SENTINEL && conn->told.port == 0;
+    conn->target = conn->told.port != 0 ? conn->told : url->addresses[conn->next % url->count];
+    resolve(conn);
+}
+
+/* Not at once: the caller may be in an answer of the stream before. */
+static void conn_connect_soon(struct redis_conn *conn)
+{
+    if (conn->has_other) {
+        conn->has_other = false;
+        (void)uv_timer_start(&conn->timer, on_pause_over, 0, 0);
+        return;
+    }
+    /* Whoever waits for a connection that moves is told in time that it does not come. */
+    uint64_t left_ms = redis_conn_is_moving(conn) ? conn->moving_until_ms - uv_now(conn->options.loop) : PAUSE_LAST_MS;
+    (void)uv_timer_start(&conn->timer, on_pause_over, conn->pause_ms < left_ms ? conn->pause_ms : left_ms, 0);
+    conn->pause_ms = conn->pause_ms == 0 ? PAUSE_FIRST_MS : conn->pause_ms * 2;
+    conn->pause_ms = conn->pause_ms > PAUSE_LAST_MS ? PAUSE_LAST_MS : conn->pause_ms;
+}
+
+static bool is_same(const struct redis_address *one, const struct redis_address *other)
+{
+    return one->port == other->port && strcmp(one->host, other->host) == 0;
+}
+
+void redis_conn_move(struct redis_conn *conn, const struct redis_address *from, const struct redis_address *to)
+{
+    bool elsewhere = conn->state == CONN_UP && !is_same(&conn->target, from);
+    bool under_way = conn_is_sent(conn) && is_same(&conn->told, to);
+    if (conn->closing || elsewhere || under_way) {
+        return;
+    }
+    conn->told = *to;
+    conn->asking_until_ms = 0;
+    conn->sent_until_ms = conn->moving_until_ms = uv_now(conn->options.loop) + conn->options.timeout_ms;
+    conn->pause_ms = 0;
+    conn_go_down(conn, "another Redis becomes the master");
+}
+
+qvt_status redis_conn_new(struct redis_conn **out, const struct redis_conn_options *options)
+{
+    struct redis_conn *conn = calloc(1, sizeof *conn);
+    if (conn == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    conn->options = *options;
+    (void)snprintf(conn->name, sizeof conn->name, "%s", options->name);
+    list_init(&conn->requests);
+    list_init(&conn->waiters);
+    conn->open = 1;
+    (void)uv_timer_init(options->loop, &conn->timer);
+    conn->timer.data = conn;
+    *out = conn;
+    conn_connect_soon(conn);
+    return QVT_OK;
+}
+
+/* ---- errors ---- */
+
+bool redis_error_is(const char *error, const char *const *words)
+{
+    for (; *words != NULL; words++) {
+        if (strncmp(error, *words, strlen(*words)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* `MOVED 3999 host:port`. The host is ? or left out if the node does not know it: then it is the one that we asked. */
+static bool read_redirection(struct redis_conn *conn, const char *error)
+{
+    const char *slot = strchr(error, ' ');
+    const char *host = slot == NULL ? NULL : strchr(slot + 1, ' ');
+    const char *colon = host == NULL ? NULL : strrchr(host, ':');
+    if (colon == NULL || colon - host > (ptrdiff_t)REDIS_HOST_MAX) {
+        return false;
+    }
+    unsigned long port = strtoul(colon + 1, NULL, 10);
+    int len = (int)(colon - host - 1);
+    if (port == 0 || port > UINT16_MAX) {
+        return false;
+    }
+    conn->told = conn->target;
+    conn->told.port = (uint16_t)port;
+    if (len > 0 && strncmp(host, " ?:", 3) != 0) {
+        (void)snprintf(conn->told.host, sizeof conn->told.host, "%.*s", len, host + 1);
+    }
+    return true;
+}
+
+void redis_conn_note_error(struct redis_conn *conn, const char *error)
+{
+    static const char *const moved[] = {"MOVED ", NULL};
+    static const char *const redirected[] = {"MOVED ", "ASK ", NULL};
+    static const char *const demoted[] = {"READONLY", "UNBLOCKED", NULL};
+    static const char *const elsewhere[] = {"READONLY", "MASTERDOWN", "LOADING", "CLUSTERDOWN", "UNBLOCKED", NULL};
+    if (conn->state != CONN_UP) {
+        return;
+    }
+    if (redis_error_is(error, demoted) || redis_error_is(error, redirected)) {
+        conn->moving_until_ms = uv_now(conn->options.loop) + conn->options.timeout_ms;
+    }
+    if (redis_error_is(error, elsewhere)) {
+        conn->address++;
+        conn_fail(conn, error);
+    } else if (redis_error_is(error, redirected) && read_redirection(conn, error)) {
+        conn->asking_until_ms = redis_error_is(error, moved) ? 0 : uv_now(conn->options.loop) + ASKING_MS;
+        conn->pause_ms = 0;
+        conn_go_down(conn, error);
+    }
+}
+
+const char *redis_conn_explain(struct redis_conn *conn, const redisReply *reply)
+{
+    if (reply == NULL || reply->type != REDIS_REPLY_ERROR) {
+        return "the connection was lost";
+    }
+    redis_conn_note_error(conn, reply->str);
+    return reply->str;
 }

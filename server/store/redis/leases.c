@@ -25,6 +25,8 @@ struct redis_renewals {
     } items[BATCH_MOST];
 };
 
+static void on_prepare(uv_prepare_t *prepare);
+
 /* The answer has a 1 for each lease that was found. */
 static void on_renewed(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
 {
@@ -37,7 +39,7 @@ static void on_renewed(struct redis_call *call, enum redis_result result, const 
     (void)why;
     log->renewing = false;
     if (log->renewals != NULL && !log->closing) {
-        (void)uv_prepare_start(&log->store->flush, redis_renew_on_prepare);
+        (void)uv_prepare_start(&log->store->flush, on_prepare);
     }
     for (size_t i = 0; i < renewals->count; i++) {
         const struct store_lease *lease = &renewals->items[i].lease;
@@ -61,7 +63,7 @@ void redis_renew_flush(struct redis_log *log)
     }
 }
 
-void redis_renew_on_prepare(uv_prepare_t *prepare)
+static void on_prepare(uv_prepare_t *prepare)
 {
     struct redis_store *store = prepare->data;
     (void)uv_prepare_stop(prepare);
@@ -97,7 +99,7 @@ static void renew(struct store_log *base, const struct store_lease *lease, store
     renewals->items[renewals->count].lease = *lease;
     renewals->items[renewals->count].on_renew = on_renew;
     renewals->items[renewals->count++].data = data;
-    (void)uv_prepare_start(&log->store->flush, redis_renew_on_prepare);
+    (void)uv_prepare_start(&log->store->flush, on_prepare);
 }
 
 /* ---- looking ---- */

@@ -54,40 +54,6 @@ void sqlite_cluster_forget(struct sqlite_cluster *cluster);
 /* Queues the job and starts it if the connection is free. */
 void sqlite_submit(struct sqlite_store *store, struct sqlite_job *job);
 
-/* ---- on the pool ---- */
-
-/* How a log lies in the file: the changes of an append are one row of `appends`, which is all that a commit writes.
- * A record is written once the change that put it leaves the history and it was not put or deleted again meanwhile. So
- * the log's records are those of `records`, with the kept changes applied. */
-struct sqlite_row {
-    int64_t id;         /* 0: there is none */
-    uint64_t base;      /* the revision before its first change */
-    uint64_t kept_from; /* changes below that are in `records`, even where a row of `appends` still has them */
-    struct position head;
-};
-
-/* The appends of a log are next to each other by key, in the order of their first revisions: as many as the bits
- * allow. */
-enum { SQLITE_CHANGE_BITS = 45 };
-#define SQLITE_CHANGES_MAX ((UINT64_C(1) << SQLITE_CHANGE_BITS) - 1)
-#define SQLITE_LOGS_MAX (INT64_MAX >> SQLITE_CHANGE_BITS)
-
-/* The key of the row whose first change has this revision. Revisions out of range give the first or the last possible
- * key. */
-static inline int64_t sqlite_change_id(const struct sqlite_row *row, uint64_t revision)
-{
-    uint64_t number = revision > row->base ? revision - row->base : 0;
-    uint64_t within = number < SQLITE_CHANGES_MAX ? number : SQLITE_CHANGES_MAX;
-    return (int64_t)((uint64_t)row->id << SQLITE_CHANGE_BITS | within);
-}
-
-QVT_MUST_CHECK qvt_status sqlite_find_log(const struct sqlite_file *file, const char *name, struct sqlite_row *out,
-                                          qvt_error *error);
-
-/* Adds the kept changes of the log. */
-QVT_MUST_CHECK qvt_status sqlite_read_changes(const struct sqlite_file *file, const struct sqlite_row *row,
-                                              struct changes *changes, qvt_error *error);
-
 /* ---- operations of the store ---- */
 
 void sqlite_list(struct store *store, store_on_list on_list, void *data);

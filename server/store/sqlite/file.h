@@ -55,20 +55,10 @@ QVT_MUST_CHECK qvt_status sqlite_file_open(struct sqlite_file *file, const char 
 /* Moves the write-ahead log into the file, as far as the disk allows, and closes it. */
 void sqlite_file_close(struct sqlite_file *file);
 
-/* Closes the file and leaves the write-ahead log as it is. */
-void sqlite_file_release(struct sqlite_file *file);
-
 bool sqlite_file_wants_checkpoint(const struct sqlite_file *file);
 
 /* Moves the write-ahead log into the file. When that fails nothing is lost: it is due again after more pages. */
 void sqlite_file_checkpoint(struct sqlite_file *file);
-
-/* Ends the process if the result says that fsync failed: what the disk holds is then unknown, and a second fsync would
- * claim success. Every result of a write goes through here; returns it. */
-int sqlite_file_check(const struct sqlite_file *file, int result);
-
-/* What a failed result means: NO_MEMORY; RESOURCE_EXHAUSTED: the disk is full; DATA_LOSS: damaged; UNAVAILABLE. */
-qvt_status sqlite_file_describe(const struct sqlite_file *file, int result, qvt_error *error);
 
 /* The statement, reset and without bindings. */
 sqlite3_stmt *sqlite_file_statement(const struct sqlite_file *file, enum sqlite_statement which);
@@ -82,7 +72,7 @@ qvt_slice sqlite_file_column(sqlite3_stmt *statement, int column);
 /* Steps; true: there is a row. false: none further, or *status and *error say what failed; reset already. */
 bool sqlite_file_next(const struct sqlite_file *file, sqlite3_stmt *statement, qvt_status *status, qvt_error *error);
 
-/* Steps to the end and resets; statuses of sqlite_file_describe. */
+/* Steps to the end and resets; statuses of describe_failure. */
 QVT_MUST_CHECK qvt_status sqlite_file_run(const struct sqlite_file *file, sqlite3_stmt *statement, qvt_error *error);
 
 /* Gives up the transaction if one is open. */

@@ -5,7 +5,6 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/upgrade/demand_exchange.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/upgrade/asking.h"
 

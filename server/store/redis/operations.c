@@ -1,0 +1,305 @@
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/store/redis/base.h"
+
+/* ---- the head ---- */
+
+/* Asks for the head. Replicas do that each second, so the script also learns from it that time is being counted: if
+ * nobody asked for a while, it does not let leases lapse at once. */
+
+struct head_call {
+    struct redis_call call;
+    store_on_head on_head;
+    void *data;
+};
+
+/* By Redis's clock; 0: never. Our own clock is asked once for each time. */
+static void learn_renewed(struct redis_log *log, int64_t renewed_at_us)
+{
+    if (renewed_at_us != log->renewed_at_us) {
+        log->renewed_at_us = renewed_at_us;
+        log->base.renewed_us = renewed_at_us - log->store->ahead_us;
+    }
+}
+
+static void on_head_done(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
+{
+    const struct head_call *head = (const struct head_call *)(const void *)call;
+    struct redis_log *log = call->log;
+    struct position position;
+    qvt_status status = result == REDIS_ANSWERED ? redis_answer_head(reply, &position) : QVT_UNAVAILABLE;
+    (void)why;
+    if (result == REDIS_ANSWERED && reply->elements > ANSWER_MORE + 1) {
+        redis_learn_format(log, reply->element[ANSWER_MORE]);
+        learn_renewed(log, redis_reply_int(reply->element[ANSWER_MORE + 1]));
+    }
+    head->on_head(head->data, status, status == QVT_OK ? &position : NULL);
+    if (status == QVT_OK && !log->closing) {
+        redis_follow(log);
+        redis_leases_refresh(log);
+    }
+}
+
+/* from, to: of a reset; else NULL. */
+static void ask_for_head(struct redis_log *log, const char *operation, const struct position *from,
+                         const struct position *to, store_on_head on_head, void *data)
+{
+    struct head_call *head = redis_call_new(sizeof *head, log, operation, on_head_done);
+    if (head == NULL) {
+        on_head(data, QVT_NO_MEMORY, NULL);
+        return;
+    }
+    if (from != NULL) {
+        redis_command_head(&head->call.command, from);
+        redis_command_head(&head->call.command, to);
+    }
+    head->on_head = on_head;
+    head->data = data;
+    redis_call_start(&head->call);
+}
+
+void redis_head(struct store_log *log, store_on_head on_head, void *data)
+{
+    ask_for_head(redis_log_of(log), "head", NULL, NULL, on_head, data);
+}
+
+void redis_reset(struct store_log *log, const struct position *seen, const char *store_id, store_on_head on_head,
+                 void *data)
+{
+    struct position next = *seen;
+    memcpy(next.store_id, store_id, STORE_ID_LEN + 1);
+    ask_for_head(redis_log_of(log), "reset", seen, &next, on_head, data);
+}
+
+/* ---- forgetting a cluster ---- */
+
+/* Forgets a deleted cluster. Its name leaves the set of clusters first, which is in another slot: whoever creates the cluster
+ * anew finds no log, and adds the name again before the log. If the log has gone on meanwhile, the name comes back. */
+
+struct forget_call {
+    struct redis_call call;
+    store_on_head on_head;
+    void *data;
+};
+
+/* If this fails, the next forget of another replica adds the name. */
+static void on_listed(void *data, const redisReply *reply)
+{
+    (void)data;
+    (void)reply;
+}
+
+static void on_forgotten(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
+{
+    const struct forget_call *forget = (const struct forget_call *)(const void *)call;
+    const struct redis_log *log = call->log;
+    struct position head;
+    qvt_status status = result == REDIS_ANSWERED ? redis_answer_head(reply, &head) : QVT_UNAVAILABLE;
+    (void)why;
+    if (status == QVT_OK && head.revision > 0) {
+        status = redis_conn_ask(log->store->conn, 0, on_listed, NULL, "SADD " REDIS_CLUSTERS_KEY " %s", log->name);
+    }
+    forget->on_head(forget->data, status, status == QVT_OK ? &head : NULL);
+}
+
+/* What a forget needs until the name is off the list. */
+struct forgetting {
+    struct redis_log *log;
+    struct position seen;
+    store_on_head on_head;
+    void *data;
+};
+
+static void on_unlisted(void *data, const redisReply *reply)
+{
+    struct forgetting asked = *(struct forgetting *)data;
+    free(data);
+    bool done = reply != NULL && reply->type == REDIS_REPLY_INTEGER;
+    struct forget_call *forget = done ? redis_call_new(sizeof *forget, asked.log, "forget", on_forgotten) : NULL;
+    if (forget == NULL) {
+        asked.on_head(asked.data, done ? QVT_NO_MEMORY : QVT_UNAVAILABLE, NULL);
+        return;
+    }
+    redis_command_head(&forget->call.command, &asked.seen);
+    forget->on_head = asked.on_head;
+    forget->data = asked.data;
+    redis_call_start(&forget->call);
+}
+
+void redis_forget(struct store_log *base, const struct position *seen, store_on_head on_head, void *data)
+{
+    struct redis_log *log = redis_log_of(base);
+    struct forgetting *asked = malloc(sizeof *asked);
+    qvt_status status = asked == NULL ? QVT_NO_MEMORY : QVT_OK;
+    if (asked != NULL) {
+        *asked = (struct forgetting){log, *seen, on_head, data};
+        status = redis_conn_ask(log->store->conn, 0, on_unlisted, asked, "SREM " REDIS_CLUSTERS_KEY " %s", log->name);
+    }
+    if (status != QVT_OK) {
+        free(asked);
+        on_head(data, status, NULL);
+    }
+}
+
+/* ---- the names of all clusters ---- */
+
+/* The names of clusters: a set of its own, filled before a cluster is created. */
+
+struct redis_list {
+    struct redis_waiter waiter;
+    struct redis_store *store;
+    store_on_list on_list;
+    void *data;
+};
+
+static void fail_list(struct redis_list *list, qvt_status status, const char *why)
+{
+    qvt_error error;
+    (void)qvt_error_set(&error, status, status == QVT_UNAVAILABLE ? "STORE_UNAVAILABLE" : NULL, "Redis: %s", why);
+    list->on_list(list->data, status, NULL, 0, &error);
+    free(list);
+}
+
+static void finish_list(struct redis_list *list, const redisReply *reply)
+{
+    size_t count = reply->elements;
+    const char **names = malloc((count + 1) * sizeof(char *));
+    if (names == NULL) {
+        fail_list(list, QVT_NO_MEMORY, "out of memory");
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        /* A name with a NUL is nobody's: cut there, it could be another cluster's. */
+        const redisReply *name = reply->element[i];
+        names[i] = name->str == NULL || strlen(name->str) != name->len ? "" : name->str;
+    }
+    list->on_list(list->data, QVT_OK, names, count, NULL);
+    free(names);
+    free(list);
+}
+
+static void on_names(void *data, const redisReply *reply)
+{
+    struct redis_list *list = data;
+    if (reply != NULL && reply->type == REDIS_REPLY_ARRAY) {
+        finish_list(list, reply);
+    } else {
+        fail_list(list, QVT_UNAVAILABLE, redis_conn_explain(list->store->conn, reply));
+    }
+}
+
+static void on_list_ready(struct redis_waiter *waiter, bool up)
+{
+    struct redis_list *list = LIST_ENTRY(waiter, struct redis_list, waiter);
+    struct redis_conn *conn = list->store->conn;
+    qvt_status status = up ? redis_conn_ask(conn, 0, on_names, list, "SMEMBERS " REDIS_CLUSTERS_KEY) : QVT_UNAVAILABLE;
+    if (status != QVT_OK) {
+        fail_list(list, status, "it is out of reach");
+    }
+}
+
+void redis_list(struct store *base, store_on_list on_list, void *data)
+{
+    struct redis_list *list = malloc(sizeof *list);
+    if (list == NULL) {
+        on_list(data, QVT_NO_MEMORY, NULL, 0, NULL);
+        return;
+    }
+    *list = (struct redis_list){{.on_ready = on_list_ready}, redis_store_of(base), on_list, data};
+    redis_conn_wait(list->store->conn, &list->waiter);
+}
+
+/* ---- published values ---- */
+
+/* Soft state: a hash for each key, whose fields are replicas and whose values say until when they hold. */
+
+struct soft_call {
+    struct redis_call call;
+    store_on_collect on_collect;
+    void *data;
+};
+
+static struct soft_call *soft_call_new(struct redis_log *log, const char *operation, const char *key,
+                                       redis_on_done on_done)
+{
+    struct soft_call *soft = redis_call_new(sizeof *soft, log, operation, on_done);
+    struct buf what = BUF_INIT;
+    if (soft == NULL || buf_printf(&what, "soft:%s", key) != QVT_OK || buf_append_byte(&what, 0) != QVT_OK) {
+        if (soft != NULL) {
+            redis_call_deinit(&soft->call);
+        }
+        free(soft);
+        soft = NULL;
+    } else {
+        redis_command_name(&soft->call.more_keys, log, (const char *)what.data);
+    }
+    buf_deinit(&what);
+    return soft;
+}
+
+/* The replica publishes again before the value expires, so a lost one needs no second try. */
+static void on_published(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
+{
+    (void)call;
+    (void)result;
+    (void)reply;
+    (void)why;
+}
+
+qvt_status redis_publish(struct store_log *base, const char *replica, const char *key, qvt_slice value, uint32_t ttl_ms)
+{
+    struct soft_call *soft = soft_call_new(redis_log_of(base), "publish", key, on_published);
+    if (soft == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    redis_command_text(&soft->call.command, replica);
+    redis_command_uint(&soft->call.command, ttl_ms);
+    redis_command_bytes(&soft->call.command, value);
+    redis_call_start(&soft->call);
+    return QVT_OK;
+}
+
+/* [[replica, value], …] */
+static qvt_status hand_over(const struct soft_call *soft, const redisReply *found)
+{
+    size_t count = 0;
+    struct store_soft *values = malloc((found->elements + 1) * sizeof *values);
+    if (values == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    for (size_t i = 0; i < found->elements; i++) {
+        const redisReply *pair = found->element[i];
+        if (pair->type == REDIS_REPLY_ARRAY && pair->elements == 2) {
+            values[count++] = (struct store_soft){pair->element[0]->str, redis_reply_slice(pair->element[1])};
+        }
+    }
+    soft->on_collect(soft->data, QVT_OK, values, count);
+    free(values);
+    return QVT_OK;
+}
+
+static void on_collected(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
+{
+    const struct soft_call *soft = (struct soft_call *)(void *)call;
+    qvt_status status = QVT_UNAVAILABLE;
+    (void)why;
+    if (result == REDIS_ANSWERED && reply->elements > ANSWER_MORE) {
+        status = hand_over(soft, reply->element[ANSWER_MORE]);
+    }
+    if (status != QVT_OK) {
+        soft->on_collect(soft->data, status, NULL, 0);
+    }
+}
+
+void redis_collect(struct store_log *base, const char *key, store_on_collect on_collect, void *data)
+{
+    struct soft_call *soft = soft_call_new(redis_log_of(base), "collect", key, on_collected);
+    if (soft == NULL) {
+        on_collect(data, QVT_NO_MEMORY, NULL, 0);
+        return;
+    }
+    soft->on_collect = on_collect;
+    soft->data = data;
+    redis_call_start(&soft->call);
+}
