@@ -5,6 +5,7 @@
 #define QVT_SERVER_REPLICA_REPLICA_H
 
 #include "base/entropy.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/propose/propose.h"
 #include "server/store/store.h"
 
@@ -83,12 +84,12 @@ typedef void (*replica_on_synced)(void *data, qvt_status status, const qvt_error
  * took more than 2 s (BEHIND), or the store does not answer. May call back at once. */
 void replica_sync(struct replica *replica, const struct position *least, replica_on_synced on_synced, void *data);
 
-/* Why silos expire later than their lease time says: the values of ExpiryPause in the contract. */
+/* Why silos expire later than their lease time says. */
 enum replica_rest_reason {
-    REPLICA_REST_NONE,
-    REPLICA_REST_SILENT_SILOS, /* a pause, because too many fell silent at once */
-    REPLICA_REST_STORE_SILENT,
-    REPLICA_REST_NEW_LEASES /* all leases began anew, and some silos were not heard since */
+    REPLICA_REST_NONE = EXPIRY_PAUSE_UNSPECIFIED,
+    REPLICA_REST_SILENT_SILOS = EXPIRY_PAUSE_SILENT_SILOS, /* too many fell silent at once */
+    REPLICA_REST_STORE_SILENT = EXPIRY_PAUSE_STORE_SILENT,
+    REPLICA_REST_NEW_LEASES = EXPIRY_PAUSE_NEW_LEASES /* the store restarted all leases */
 };
 
 struct replica_rest {

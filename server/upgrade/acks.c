@@ -2,13 +2,11 @@
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "quark/tracker/v1/exchange.fields.h"
 
 #define HURRY_US INT64_C(250000)
 #define FRESH_US INT64_C(3000000)
 #define CALM_US INT64_C(20000000) /* well below the time for which the others keep what was told */
-
-/* Fields of what trackers tell each other. The times are those of the store's wall clock, and left out if there is none. */
-enum { TOLD_REVISION = 1, TOLD_FOUND = 2, TOLD_LEFT = 3, TOLD_KNOWS_OVERFLOW = 4 };
 
 static int64_t later(int64_t a_us, int64_t b_us)
 {
@@ -28,10 +26,10 @@ static qvt_status tell(void *data, struct buf *out)
 {
     struct acks *acks = data;
     acks_look(acks);
-    QVT_TRY(wire_put_varint(out, TOLD_REVISION, acks->own.revision));
-    QVT_TRY(wire_put_varint(out, TOLD_KNOWS_OVERFLOW, 1));
-    QVT_TRY(put_time(acks, TOLD_FOUND, acks->own.found_us, out));
-    return put_time(acks, TOLD_LEFT, acks->own.left_us, out);
+    QVT_TRY(wire_put_varint(out, ACKS_FIELD_REVISION, acks->own.revision));
+    QVT_TRY(wire_put_varint(out, ACKS_FIELD_KNOWS_OVERFLOW, 1));
+    QVT_TRY(put_time(acks, ACKS_FIELD_FOUND_US, acks->own.found_us, out));
+    return put_time(acks, ACKS_FIELD_LEFT_US, acks->own.left_us, out);
 }
 
 /* A time in the future is the work of a clock that was set back. */
@@ -54,10 +52,10 @@ static void hear(void *data, const struct store_soft *values, size_t count)
         uint64_t revision = 0;
         while (wire_next(&rest, &field)) {
             switch (field.number) {
-            case TOLD_REVISION: revision = field.value; break;
-            case TOLD_FOUND: others->found_us = later(others->found_us, read_time(acks, field.value)); break;
-            case TOLD_LEFT: others->left_us = later(others->left_us, read_time(acks, field.value)); break;
-            case TOLD_KNOWS_OVERFLOW: acks->older_count--; break;
+            case ACKS_FIELD_REVISION: revision = field.value; break;
+            case ACKS_FIELD_FOUND_US: others->found_us = later(others->found_us, read_time(acks, field.value)); break;
+            case ACKS_FIELD_LEFT_US: others->left_us = later(others->left_us, read_time(acks, field.value)); break;
+            case ACKS_FIELD_KNOWS_OVERFLOW: acks->older_count--; break;
             default: break;
             }
         }

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "quark/tracker/v1/exchange.fields.h"
 
 #define MINUTE_US INT64_C(60000000)
 #define TELL_EVERY_US INT64_C(5000000)
@@ -156,8 +157,7 @@ struct rollout_baseline baseline_read(const struct baseline *baseline, qvt_slice
 
 /* ---- what trackers tell each other ---- */
 
-enum { TOLD_STORE_ID = 1, TOLD_AT = 2, TOLD_VERSION = 3 };
-enum { VERSION_KEY = 1, VERSION_CALLS = 2, VERSION_TIME = 3, VERSION_ACTORS = 4, VERSION_FIELDS };
+enum { VERSION_FIELDS = BASELINE_VERSION_FIELD_ACTORS + 1 };
 
 static qvt_slice store_id_of(const struct baseline *baseline)
 {
@@ -171,16 +171,16 @@ static qvt_status tell(void *data, struct buf *out)
     size_t cursor = 0, mark = 0;
     baseline->has_news = false;
     sweep(baseline, now_of(baseline));
-    QVT_TRY(wire_put_text(out, TOLD_STORE_ID, store_id_of(baseline)));
-    QVT_TRY(wire_put_uint(out, TOLD_AT, (uint64_t)store_wall_us(baseline->exchange.store)));
+    QVT_TRY(wire_put_text(out, BASELINE_FIELD_STORE_ID, store_id_of(baseline)));
+    QVT_TRY(wire_put_uint(out, BASELINE_FIELD_MADE_US, (uint64_t)store_wall_us(baseline->exchange.store)));
     while ((version = table_next(&baseline->versions, &cursor)) != NULL) {
         const struct rollout_baseline own = read_own(version, now_of(baseline));
         if (comparison_count(&own.calls) > 0) {
-            QVT_TRY(wire_open(out, TOLD_VERSION, &mark));
-            QVT_TRY(wire_put_fixed64(out, VERSION_KEY, version->key));
-            QVT_TRY(exchange_put_calls(out, VERSION_CALLS, &own.calls));
-            QVT_TRY(wire_put_uint(out, VERSION_TIME, (uint64_t)own.time_us));
-            QVT_TRY(wire_put_uint(out, VERSION_ACTORS, own.actors));
+            QVT_TRY(wire_open(out, BASELINE_FIELD_VERSIONS, &mark));
+            QVT_TRY(wire_put_fixed64(out, BASELINE_VERSION_FIELD_KEY, version->key));
+            QVT_TRY(exchange_put_calls(out, BASELINE_VERSION_FIELD_CALLS, &own.calls));
+            QVT_TRY(wire_put_uint(out, BASELINE_VERSION_FIELD_TIME_US, (uint64_t)own.time_us));
+            QVT_TRY(wire_put_uint(out, BASELINE_VERSION_FIELD_ACTORS, own.actors));
             QVT_TRY(wire_close(out, mark));
         }
     }
@@ -190,17 +190,20 @@ static qvt_status tell(void *data, struct buf *out)
 static void hear_tracker(struct baseline *baseline, qvt_slice value)
 {
     struct wire_field field, fields[VERSION_FIELDS];
-    if (!wire_read_fields(value, fields, TOLD_VERSION) ||
-        !qvt_slice_equal(fields[TOLD_STORE_ID].bytes, store_id_of(baseline)) ||
-        (int64_t)fields[TOLD_AT].value < baseline->forgot_us) {
+    if (!wire_read_fields(value, fields, BASELINE_FIELD_VERSIONS) ||
+        !qvt_slice_equal(fields[BASELINE_FIELD_STORE_ID].bytes, store_id_of(baseline)) ||
+        (int64_t)fields[BASELINE_FIELD_MADE_US].value < baseline->forgot_us) {
         return;
     }
     while (wire_next(&value, &field)) {
-        bool is_version = field.number == TOLD_VERSION && wire_read_fields(field.bytes, fields, VERSION_FIELDS);
-        struct baseline_version *version = is_version ? find_version(baseline, fields[VERSION_KEY].value) : NULL;
+        bool is_version =
+            field.number == BASELINE_FIELD_VERSIONS && wire_read_fields(field.bytes, fields, VERSION_FIELDS);
+        struct baseline_version *version =
+            is_version ? find_version(baseline, fields[BASELINE_VERSION_FIELD_KEY].value) : NULL;
         if (version != NULL) {
-            exchange_add_calls(&version->others.calls, fields[VERSION_CALLS].bytes);
-            add_tracker(&version->others, (int64_t)fields[VERSION_TIME].value, fields[VERSION_ACTORS].value);
+            exchange_add_calls(&version->others.calls, fields[BASELINE_VERSION_FIELD_CALLS].bytes);
+            add_tracker(&version->others, (int64_t)fields[BASELINE_VERSION_FIELD_TIME_US].value,
+                        fields[BASELINE_VERSION_FIELD_ACTORS].value);
         }
     }
 }

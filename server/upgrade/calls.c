@@ -4,14 +4,13 @@
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "quark/tracker/v1/exchange.fields.h"
 
 /* ---- the reports of silos ---- */
 
 #define KEPT_US INT64_C(600000000)
 #define SWEEP_EVERY_US INT64_C(60000000)
 #define TOLD_FOR_US INT64_C(60000000) /* a silo repeats a report sooner than this */
-
-enum { TOLD_KEY = 1, TOLD_NUMBER = 2 };
 
 /* What one heartbeat means for its calls. */
 struct report_facts {
@@ -145,8 +144,8 @@ static qvt_status reports_tell(const struct reports *reports, uint32_t field, st
     while ((reporter = table_next(&reports->reporters, &cursor)) != NULL) {
         if (reporter->number != 0 && reporter->heard_us >= since_us) {
             QVT_TRY(wire_open(out, field, &mark));
-            QVT_TRY(wire_put_fixed64(out, TOLD_KEY, reporter->key));
-            QVT_TRY(wire_put_uint(out, TOLD_NUMBER, reporter->number));
+            QVT_TRY(wire_put_fixed64(out, COUNTED_REPORT_FIELD_KEY, reporter->key));
+            QVT_TRY(wire_put_uint(out, COUNTED_REPORT_FIELD_NUMBER, reporter->number));
             QVT_TRY(wire_close(out, mark));
         }
     }
@@ -157,12 +156,12 @@ static qvt_status reports_tell(const struct reports *reports, uint32_t field, st
 static void reports_hear(struct reports *reports, const struct registry *registry, qvt_slice told)
 {
     int64_t now_us = store_monotonic_us(reports->store);
-    struct wire_field fields[TOLD_NUMBER + 1];
-    struct reporter *reporter = wire_read_fields(told, fields, TOLD_NUMBER + 1)
-                                    ? find_reporter(reports, registry, fields[TOLD_KEY].value, now_us)
+    struct wire_field fields[COUNTED_REPORT_FIELD_NUMBER + 1];
+    struct reporter *reporter = wire_read_fields(told, fields, COUNTED_REPORT_FIELD_NUMBER + 1)
+                                    ? find_reporter(reports, registry, fields[COUNTED_REPORT_FIELD_KEY].value, now_us)
                                     : NULL;
-    if (reporter != NULL && fields[TOLD_NUMBER].value > reporter->number) {
-        reporter->number = fields[TOLD_NUMBER].value;
+    if (reporter != NULL && fields[COUNTED_REPORT_FIELD_NUMBER].value > reporter->number) {
+        reporter->number = fields[COUNTED_REPORT_FIELD_NUMBER].value;
         reporter->known_us = now_us;
     }
 }
@@ -201,24 +200,7 @@ static const struct registry *registry_of(const struct calls *calls)
 
 /* ---- what trackers tell each other ---- */
 
-/* A tracker that does not know steps tells, and reads, only the fields up to TYPE_CURRENT. It has a field 6 of its own. */
-enum { TOLD_TYPE = 1, TOLD_REPORT = 2 };
-enum {
-    TYPE_NAME = 1,
-    TYPE_ROLLOUT = 2,
-    TYPE_SHARE = 3,
-    TYPE_TARGET = 4,
-    TYPE_CURRENT = 5,
-    TYPE_STARTED_AT = 7,
-    TYPE_STEP = 8,
-    TYPE_INTERVAL = 9,
-    TYPE_SUSPICION = 10,
-    TYPE_DOUBTED_TARGET = 11,
-    TYPE_DOUBTED_CURRENT = 12,
-    TYPE_FRESH_TARGET = 13,
-    TYPE_FRESH_CURRENT = 14,
-    TYPE_FIELDS
-};
+enum { TYPE_FIELDS = STEP_CALLS_FIELD_FRESH_CURRENT + 1 };
 
 static uint32_t share_of(const struct calls *calls, const struct calls_of_type *type)
 {
@@ -236,17 +218,17 @@ static qvt_status tell_sides(struct buf *out, uint32_t field, const struct compa
 static qvt_status tell_type(const struct calls *calls, const struct calls_of_type *type, struct buf *out)
 {
     size_t mark = 0;
-    QVT_TRY(wire_open(out, TOLD_TYPE, &mark));
-    QVT_TRY(wire_put_text(out, TYPE_NAME, type->actor_type));
-    QVT_TRY(wire_put_uint(out, TYPE_ROLLOUT, type->step->rollout));
-    QVT_TRY(wire_put_uint(out, TYPE_SHARE, share_of(calls, type)));
-    QVT_TRY(tell_sides(out, TYPE_TARGET, &type->own.step));
-    QVT_TRY(wire_put_uint(out, TYPE_STARTED_AT, (uint64_t)type->step->started_at_us));
-    QVT_TRY(wire_put_uint(out, TYPE_STEP, type->step->step));
-    QVT_TRY(wire_put_uint(out, TYPE_INTERVAL, (uint64_t)type->own.interval_us));
-    QVT_TRY(wire_put_uint(out, TYPE_SUSPICION, type->suspicion));
-    QVT_TRY(tell_sides(out, TYPE_DOUBTED_TARGET, &type->own.doubted));
-    QVT_TRY(tell_sides(out, TYPE_FRESH_TARGET, &type->own.fresh));
+    QVT_TRY(wire_open(out, CALLS_FIELD_TYPES, &mark));
+    QVT_TRY(wire_put_text(out, STEP_CALLS_FIELD_ACTOR_TYPE, type->actor_type));
+    QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_ROLLOUT, type->step->rollout));
+    QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_SHARE, share_of(calls, type)));
+    QVT_TRY(tell_sides(out, STEP_CALLS_FIELD_TARGET, &type->own.step));
+    QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_STARTED_AT_US, (uint64_t)type->step->started_at_us));
+    QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_STEP, type->step->step));
+    QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_INTERVAL_US, (uint64_t)type->own.interval_us));
+    QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_SUSPICION, type->suspicion));
+    QVT_TRY(tell_sides(out, STEP_CALLS_FIELD_DOUBTED_TARGET, &type->own.doubted));
+    QVT_TRY(tell_sides(out, STEP_CALLS_FIELD_FRESH_TARGET, &type->own.fresh));
     return wire_close(out, mark);
 }
 
@@ -258,7 +240,7 @@ static qvt_status tell(void *data, struct buf *out)
     while ((type = table_next(&calls->types, &cursor)) != NULL) {
         QVT_TRY(tell_type(calls, type, out));
     }
-    return reports_tell(&calls->reports, TOLD_REPORT, out);
+    return reports_tell(&calls->reports, CALLS_FIELD_REPORTS, out);
 }
 
 static void hear_sides(struct comparison_sides *sum, const struct wire_field *target_and_current)
@@ -271,27 +253,30 @@ static void hear_sides(struct comparison_sides *sum, const struct wire_field *ta
 static bool is_same_step(const struct calls *calls, const struct calls_of_type *type, const struct wire_field *fields)
 {
     const struct calls_step *step = type->step;
-    if (fields[TYPE_STARTED_AT].value == 0) {
-        return fields[TYPE_ROLLOUT].value == step->rollout && fields[TYPE_SHARE].value == share_of(calls, type);
+    if (fields[STEP_CALLS_FIELD_STARTED_AT_US].value == 0) {
+        return fields[STEP_CALLS_FIELD_ROLLOUT].value == step->rollout &&
+               fields[STEP_CALLS_FIELD_SHARE].value == share_of(calls, type);
     }
-    return (int64_t)fields[TYPE_STARTED_AT].value == step->started_at_us && fields[TYPE_STEP].value == step->step;
+    return (int64_t)fields[STEP_CALLS_FIELD_STARTED_AT_US].value == step->started_at_us &&
+           fields[STEP_CALLS_FIELD_STEP].value == step->step;
 }
 
 static void hear_type(struct calls *calls, qvt_slice message)
 {
     struct wire_field fields[TYPE_FIELDS];
-    struct calls_of_type *type =
-        wire_read_fields(message, fields, TYPE_FIELDS) ? find_type(calls, fields[TYPE_NAME].bytes) : NULL;
+    struct calls_of_type *type = wire_read_fields(message, fields, TYPE_FIELDS)
+                                     ? find_type(calls, fields[STEP_CALLS_FIELD_ACTOR_TYPE].bytes)
+                                     : NULL;
     if (type == NULL || !is_same_step(calls, type, fields)) {
         return;
     }
-    hear_sides(&type->others.step, &fields[TYPE_TARGET]);
-    if ((int64_t)fields[TYPE_INTERVAL].value > type->others.interval_us) {
-        type->others.interval_us = (int64_t)fields[TYPE_INTERVAL].value;
+    hear_sides(&type->others.step, &fields[STEP_CALLS_FIELD_TARGET]);
+    if ((int64_t)fields[STEP_CALLS_FIELD_INTERVAL_US].value > type->others.interval_us) {
+        type->others.interval_us = (int64_t)fields[STEP_CALLS_FIELD_INTERVAL_US].value;
     }
-    if (fields[TYPE_SUSPICION].value == type->suspicion) {
-        hear_sides(&type->others.doubted, &fields[TYPE_DOUBTED_TARGET]);
-        hear_sides(&type->others.fresh, &fields[TYPE_FRESH_TARGET]);
+    if (fields[STEP_CALLS_FIELD_SUSPICION].value == type->suspicion) {
+        hear_sides(&type->others.doubted, &fields[STEP_CALLS_FIELD_DOUBTED_TARGET]);
+        hear_sides(&type->others.fresh, &fields[STEP_CALLS_FIELD_FRESH_TARGET]);
     }
 }
 
@@ -307,9 +292,9 @@ static void hear(void *data, const struct store_soft *values, size_t count)
         qvt_slice rest = values[i].value;
         struct wire_field field;
         while (wire_next(&rest, &field)) {
-            if (field.number == TOLD_TYPE) {
+            if (field.number == CALLS_FIELD_TYPES) {
                 hear_type(calls, field.bytes);
-            } else if (field.number == TOLD_REPORT) {
+            } else if (field.number == CALLS_FIELD_REPORTS) {
                 reports_hear(&calls->reports, registry_of(calls), field.bytes);
             }
         }

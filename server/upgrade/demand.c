@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "quark/tracker/v1/exchange.fields.h"
 
 /* ---- look-up ---- */
 
@@ -322,41 +323,28 @@ struct placement_request demand_request(const struct demand_question *question)
 /* Each tracker tells, for every caller of a question, how often it was asked in the last 10 minutes and in which window last.
  * The value of a tracker that has ended stays until it is 10 minutes old. */
 
-/* Fields of a value, a question and a caller. */
-enum { TOLD_SINCE = 1, TOLD_LOST = 2, TOLD_QUESTIONS = 3 };
-enum {
-    QUESTION_TYPE = 1,
-    QUESTION_VERSION = 2,
-    QUESTION_RANGE = 3,
-    QUESTION_MODE = 4,
-    QUESTION_FINGERPRINT = 5,
-    QUESTION_NO_OLDER = 6,
-    QUESTION_CALLERS = 7
-};
-enum { CALLER_NAME = 1, CALLER_WINDOW = 2, CALLER_FINDS = 3 };
-
 /* ---- tell ---- */
 
 static qvt_status tell_caller(const struct demand_caller *caller, uint64_t finds, struct buf *out)
 {
     size_t mark = 0;
-    QVT_TRY(wire_open(out, QUESTION_CALLERS, &mark));
-    QVT_TRY(wire_put_text(out, CALLER_NAME, caller->name));
-    QVT_TRY(wire_put_uint(out, CALLER_WINDOW, (uint64_t)caller->window));
-    QVT_TRY(wire_put_uint(out, CALLER_FINDS, finds));
+    QVT_TRY(wire_open(out, QUESTION_FIELD_CALLERS, &mark));
+    QVT_TRY(wire_put_text(out, QUESTION_CALLER_FIELD_NAME, caller->name));
+    QVT_TRY(wire_put_uint(out, QUESTION_CALLER_FIELD_WINDOW, (uint64_t)caller->window));
+    QVT_TRY(wire_put_uint(out, QUESTION_CALLER_FIELD_FINDS, finds));
     return wire_close(out, mark);
 }
 
 static qvt_status tell_question(const struct demand_question *question, struct buf *out)
 {
-    QVT_TRY(wire_put_text(out, QUESTION_TYPE, question->actor_type));
-    QVT_TRY(wire_put_text(out, QUESTION_VERSION, question->version));
-    QVT_TRY(wire_put_text(out, QUESTION_RANGE, question->range));
-    QVT_TRY(wire_put_uint(out, QUESTION_MODE, question->mode));
+    QVT_TRY(wire_put_text(out, QUESTION_FIELD_ACTOR_TYPE, question->actor_type));
+    QVT_TRY(wire_put_text(out, QUESTION_FIELD_VERSION, question->version));
+    QVT_TRY(wire_put_text(out, QUESTION_FIELD_RANGE, question->range));
+    QVT_TRY(wire_put_uint(out, QUESTION_FIELD_MODE, question->mode));
     if (question->has_fingerprint) {
-        QVT_TRY(wire_put_fixed64(out, QUESTION_FINGERPRINT, question->fingerprint));
+        QVT_TRY(wire_put_fixed64(out, QUESTION_FIELD_FINGERPRINT, question->fingerprint));
     }
-    return question->has_no_older ? wire_put_varint(out, QUESTION_NO_OLDER, question->no_older) : QVT_OK;
+    return question->has_no_older ? wire_put_varint(out, QUESTION_FIELD_NO_OLDER, question->no_older) : QVT_OK;
 }
 
 /* Tells nothing of a question that only other trackers were asked. */
@@ -365,7 +353,7 @@ static qvt_status tell_asked(const struct demand_asked *asked, int64_t wall_us, 
     size_t before = out->len;
     size_t mark = 0;
     bool has_callers = false;
-    QVT_TRY(wire_open(out, TOLD_QUESTIONS, &mark));
+    QVT_TRY(wire_open(out, DEMAND_FIELD_QUESTIONS, &mark));
     QVT_TRY(tell_question(&asked->question, out));
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         uint64_t finds = demand_own_finds(caller, wall_us);
@@ -392,8 +380,8 @@ static qvt_status tell(void *data, struct buf *out)
         return QVT_OK;
     }
     demand_begin_window(demand, demand_window(wall_us));
-    QVT_TRY(wire_put_varint(out, TOLD_SINCE, (uint64_t)demand->since_us));
-    QVT_TRY(wire_put_uint(out, TOLD_LOST, (uint64_t)demand->lost_us));
+    QVT_TRY(wire_put_varint(out, DEMAND_FIELD_SINCE_US, (uint64_t)demand->since_us));
+    QVT_TRY(wire_put_uint(out, DEMAND_FIELD_LOST_US, (uint64_t)demand->lost_us));
     while ((asked = demand_next(demand, &cursor)) != NULL) {
         QVT_TRY(tell_asked(asked, wall_us, out));
     }
@@ -413,9 +401,9 @@ static void hear_caller(struct demand *demand, const struct demand_question *que
     struct wire_field field;
     while (wire_next(&message, &field)) {
         switch (field.number) {
-        case CALLER_NAME: name = field.bytes; break;
-        case CALLER_WINDOW: window = (int64_t)field.value; break;
-        case CALLER_FINDS: finds = field.value; break;
+        case QUESTION_CALLER_FIELD_NAME: name = field.bytes; break;
+        case QUESTION_CALLER_FIELD_WINDOW: window = (int64_t)field.value; break;
+        case QUESTION_CALLER_FIELD_FINDS: finds = field.value; break;
         default: break;
         }
     }
@@ -433,15 +421,15 @@ static void hear_caller(struct demand *demand, const struct demand_question *que
 static void hear_question_field(struct demand_question *question, const struct wire_field *field)
 {
     switch (field->number) {
-    case QUESTION_TYPE: question->actor_type = field->bytes; break;
-    case QUESTION_VERSION: question->version = field->bytes; break;
-    case QUESTION_RANGE: question->range = field->bytes; break;
-    case QUESTION_MODE: question->mode = (enum placement_mode)field->value; break;
-    case QUESTION_FINGERPRINT:
+    case QUESTION_FIELD_ACTOR_TYPE: question->actor_type = field->bytes; break;
+    case QUESTION_FIELD_VERSION: question->version = field->bytes; break;
+    case QUESTION_FIELD_RANGE: question->range = field->bytes; break;
+    case QUESTION_FIELD_MODE: question->mode = (enum placement_mode)field->value; break;
+    case QUESTION_FIELD_FINGERPRINT:
         question->has_fingerprint = true;
         question->fingerprint = field->value;
         break;
-    case QUESTION_NO_OLDER:
+    case QUESTION_FIELD_NO_OLDER:
         question->has_no_older = true;
         question->no_older = field->value != 0;
         break;
@@ -455,7 +443,7 @@ static void hear_question(struct demand *demand, qvt_slice message, int64_t last
     struct demand_question question = {.mode = PLACEMENT_MODE_UNSPECIFIED};
     struct wire_field field;
     while (wire_next(&message, &field)) {
-        if (field.number == QUESTION_CALLERS) {
+        if (field.number == QUESTION_FIELD_CALLERS) {
             hear_caller(demand, &question, field.bytes, last);
         } else {
             hear_question_field(&question, &field);
@@ -468,11 +456,11 @@ static void hear_value(struct demand *demand, qvt_slice value, int64_t last)
     struct wire_field field;
     while (wire_next(&value, &field)) {
         int64_t time_us = (int64_t)field.value;
-        if (field.number == TOLD_SINCE) {
+        if (field.number == DEMAND_FIELD_SINCE_US) {
             demand->others_since_us = time_us < demand->others_since_us ? time_us : demand->others_since_us;
-        } else if (field.number == TOLD_LOST) {
+        } else if (field.number == DEMAND_FIELD_LOST_US) {
             demand->others_lost_us = time_us > demand->others_lost_us ? time_us : demand->others_lost_us;
-        } else if (field.number == TOLD_QUESTIONS) {
+        } else if (field.number == DEMAND_FIELD_QUESTIONS) {
             hear_question(demand, field.bytes, last);
         }
     }

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "quark/tracker/v1/exchange.fields.h"
 
 void exchange_init(struct exchange *exchange, const struct exchange_subject *subject, void *data,
                    struct replica *replica, struct store *store, const char *tracker)
@@ -104,17 +105,17 @@ int64_t exchange_deadline_us(const struct exchange *exchange)
 
 /* ---- sums of calls ---- */
 
-/* The fields of the buckets follow each other. */
-enum { TOLD_CALLS_OK = 1, TOLD_CALLS_FAILED = 2, TOLD_CALLS_BUCKET = 3 };
+_Static_assert(CALL_TOTALS_FIELD_BUCKET_23 - CALL_TOTALS_FIELD_BUCKET_0 + 1 == COMPARISON_BUCKETS,
+               "each bucket has a field");
 
 qvt_status exchange_put_calls(struct buf *out, uint32_t field, const struct comparison_calls *calls)
 {
     size_t mark = 0;
     QVT_TRY(wire_open(out, field, &mark));
-    QVT_TRY(wire_put_uint(out, TOLD_CALLS_OK, calls->ok));
-    QVT_TRY(wire_put_uint(out, TOLD_CALLS_FAILED, calls->failed));
+    QVT_TRY(wire_put_uint(out, CALL_TOTALS_FIELD_OK, calls->ok));
+    QVT_TRY(wire_put_uint(out, CALL_TOTALS_FIELD_FAILED, calls->failed));
     for (uint32_t i = 0; i < COMPARISON_BUCKETS; i++) {
-        QVT_TRY(wire_put_uint(out, TOLD_CALLS_BUCKET + i, calls->buckets[i]));
+        QVT_TRY(wire_put_uint(out, CALL_TOTALS_FIELD_BUCKET_0 + i, calls->buckets[i]));
     }
     return wire_close(out, mark);
 }
@@ -123,12 +124,12 @@ void exchange_add_calls(struct comparison_calls *sum, qvt_slice message)
 {
     struct wire_field field;
     while (wire_next(&message, &field)) {
-        if (field.number == TOLD_CALLS_OK) {
+        if (field.number == CALL_TOTALS_FIELD_OK) {
             sum->ok += field.value;
-        } else if (field.number == TOLD_CALLS_FAILED) {
+        } else if (field.number == CALL_TOTALS_FIELD_FAILED) {
             sum->failed += field.value;
-        } else if (field.number - TOLD_CALLS_BUCKET < COMPARISON_BUCKETS) {
-            sum->buckets[field.number - TOLD_CALLS_BUCKET] += field.value;
+        } else if (field.number - CALL_TOTALS_FIELD_BUCKET_0 < COMPARISON_BUCKETS) {
+            sum->buckets[field.number - CALL_TOTALS_FIELD_BUCKET_0] += field.value;
         }
     }
 }

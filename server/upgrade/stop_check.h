@@ -3,15 +3,15 @@
 #ifndef QVT_SERVER_UPGRADE_STOP_CHECK_H
 #define QVT_SERVER_UPGRADE_STOP_CHECK_H
 
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/registry.h"
 #include "server/upgrade/questions.h"
 
-/* The values equal those of StopResult in the contract. */
 enum stop_result {
-    STOP_UNSPECIFIED,
-    STOP_SAFE,
-    STOP_DEGRADED, /* callers or a version keep too few silos */
-    STOP_BLOCKED   /* callers keep no silo, or actors go where they must not */
+    STOP_UNSPECIFIED = STOP_RESULT_UNSPECIFIED,
+    STOP_SAFE = STOP_RESULT_SAFE,
+    STOP_DEGRADED = STOP_RESULT_DEGRADED, /* callers or a version keep too few silos */
+    STOP_BLOCKED = STOP_RESULT_BLOCKED    /* callers keep no silo, or actors go where they must not */
 };
 
 /* Why a row is not SAFE. */

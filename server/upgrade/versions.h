@@ -2,17 +2,17 @@
 #ifndef QVT_SERVER_UPGRADE_VERSIONS_H
 #define QVT_SERVER_UPGRADE_VERSIONS_H
 
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/registry.h"
 #include "server/upgrade/questions.h"
 
-/* The values equal those of VersionState in the contract. */
 enum version_state {
-    VERSION_UNSPECIFIED,
-    VERSION_CURRENT,
-    VERSION_RAMPING,
-    VERSION_IN_USE,
-    VERSION_RETIRABLE,
-    VERSION_UNKNOWN
+    VERSION_UNSPECIFIED = VERSION_STATE_UNSPECIFIED,
+    VERSION_CURRENT = VERSION_STATE_CURRENT,
+    VERSION_RAMPING = VERSION_STATE_RAMPING,
+    VERSION_IN_USE = VERSION_STATE_IN_USE,
+    VERSION_RETIRABLE = VERSION_STATE_RETIRABLE,
+    VERSION_UNKNOWN = VERSION_STATE_UNKNOWN
 };
 
 struct version {

@@ -4,18 +4,20 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "rules/validate.h"
-#include "server/record/change_fields.h"
 #include "base/wire.h"
+#include "quark/tracker/v1/store.fields.h"
+#include "quark/version/v1/change.fields.h"
+#include "rules/validate.h"
 #include "server/store/redis/base.h"
-
-/* Numbers above those of the contract's Record: whoever decodes it as such skips them. */
-enum { RECORD_REVISION = 14, RECORD_TIME_US = 15 };
 
 #define HEAD_MAX 80u
 
-static const char *const KIND_NAMES[] = {NULL,    "silo",    "policy", "setting",    "rollout", "drain",
-                                         "floor", "verdict", "damper", "actor-type", "audit",   "homes"};
+static const char *const KIND_NAMES[] = {
+    [RECORD_KIND_SILO] = "silo",       [RECORD_KIND_POLICY] = "policy", [RECORD_KIND_SETTING] = "setting",
+    [RECORD_KIND_ROLLOUT] = "rollout", [RECORD_KIND_DRAIN] = "drain",   [RECORD_KIND_FLOOR] = "floor",
+    [RECORD_KIND_VERDICT] = "verdict", [RECORD_KIND_DAMPER] = "damper", [RECORD_KIND_ACTOR_TYPE] = "actor-type",
+    [RECORD_KIND_AUDIT] = "audit",     [RECORD_KIND_HOMES] = "homes",
+};
 
 void redis_command_name(struct redis_command *command, const struct redis_log *log, const char *what)
 {
@@ -71,8 +73,8 @@ qvt_status redis_record_encode(struct buf *out, const struct image *image)
 {
     struct image_origin origin = image_origin(image);
     QVT_TRY(change_encode_record(image, out));
-    QVT_TRY(wire_put_fixed64(out, RECORD_REVISION, origin.revision));
-    return wire_put_fixed64(out, RECORD_TIME_US, (uint64_t)origin.time_us);
+    QVT_TRY(wire_put_fixed64(out, REDIS_RECORD_ORIGIN_FIELD_REVISION, origin.revision));
+    return wire_put_fixed64(out, REDIS_RECORD_ORIGIN_FIELD_TIME_US, (uint64_t)origin.time_us);
 }
 
 qvt_status redis_record_decode(struct image **out, qvt_slice bytes)
@@ -81,9 +83,9 @@ qvt_status redis_record_decode(struct image **out, qvt_slice bytes)
     struct wire_field field;
     qvt_slice rest = bytes;
     while (wire_next(&rest, &field)) {
-        if (field.number == RECORD_REVISION) {
+        if (field.number == REDIS_RECORD_ORIGIN_FIELD_REVISION) {
             origin.revision = field.value;
-        } else if (field.number == RECORD_TIME_US) {
+        } else if (field.number == REDIS_RECORD_ORIGIN_FIELD_TIME_US) {
             origin.time_us = (int64_t)field.value;
         }
     }
@@ -107,10 +109,10 @@ uint64_t redis_change_token(qvt_slice encoded)
 {
     struct wire_field field;
     while (wire_next(&encoded, &field)) {
-        if (field.number == CHANGE_POSITION && field.type == WIRE_BYTES) {
+        if (field.number == CHANGE_FIELD_POSITION && field.type == WIRE_BYTES) {
             qvt_slice position = field.bytes;
             while (wire_next(&position, &field)) {
-                if (field.number == POSITION_TOKEN) {
+                if (field.number == POSITION_FIELD_TOKEN) {
                     return field.value;
                 }
             }

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "quark/tracker/v1/store.fields.h"
 #include "server/store/sqlite/base.h"
 
 /* How a log lies in the file: the changes of an append are one row of `appends`, which is all that a commit writes.
@@ -214,7 +215,6 @@ void sqlite_load(struct store_log *log, store_on_load on_load, void *data)
 
 /* If the history is longer than it should be, an append drops the changes that it adds and so many more. */
 #define LEAVE_MAX 1000u
-#define APPEND_CHANGES 1u /* field of the row: the changes, one after the other */
 
 /* The append is borrowed until the answer: the pool reads only what never changes in it. */
 struct append_job {
@@ -335,7 +335,7 @@ static qvt_status put_append(struct append_job *job, const struct sqlite_file *f
         buf_clear(&job->change);
         status = change_encode(job->append->changes[i], CHANGE_FOR_STORE, &job->change);
         if (status == QVT_OK) {
-            status = wire_put_bytes(&job->encoded, APPEND_CHANGES, buf_slice(&job->change));
+            status = wire_put_bytes(&job->encoded, SQLITE_APPEND_FIELD_CHANGES, buf_slice(&job->change));
         }
     }
     if (status != QVT_OK) {
