@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 
-/* So many dropped leases are kept: what a superseded incarnation leaves, its successor takes. */
+/* So many dropped leases are kept for reuse, because the next incarnation of a silo needs one at once. */
 enum { SPARE_MAX = 128 };
 
 struct lease {
@@ -67,7 +67,7 @@ qvt_status leases_reserve(struct leases *leases, size_t count)
     return deadlines_reserve(&leases->running, leases->table.count + leases->spare_count);
 }
 
-/* A lease that got longer keeps its old moment in the heap and is looked at again then. */
+/* A lease that got longer keeps its old time in the heap, and is checked again then. */
 static void run_until(struct leases *leases, struct lease *lease, int64_t end_us)
 {
     lease->end_us = end_us;

@@ -9,7 +9,7 @@
 /* Start from leases_init. Times are a monotonic clock's, in microseconds. */
 struct leases {
     struct table table;       /* by incarnation */
-    struct deadlines running; /* due lazily: a renewal only moves the lease's end */
+    struct deadlines running; /* may be early, because a renewal does not update it */
     struct list over;         /* ended and not dropped, longest first */
     struct list spare;        /* reserved for grants */
     size_t spare_count;
@@ -24,7 +24,7 @@ QVT_MUST_CHECK qvt_status leases_reserve(struct leases *leases, size_t count);
 /* A full lease for the incarnation, new or not; reserved before. */
 void leases_grant(struct leases *leases, uint64_t incarnation, uint32_t ttl_ms, int64_t now_us);
 
-/* While held, a lease is not renewed: a commit that ends it is under way. Each hold needs its release. */
+/* A held lease is not renewed, because a commit that ends it is under way. Each hold needs a release. */
 void leases_hold(struct leases *leases, uint64_t incarnation, bool held);
 
 /* Whether there was a lease to renew. */

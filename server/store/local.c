@@ -1,3 +1,9 @@
+/* The parts that the memory store and the SQLite store share: the table of clusters, and each cluster's open logs,
+ * leases and published values. All of these live only in memory.
+ *
+ * A load gives each living silo a full lease. A commit grants and ends leases, and tells the cluster's other logs of
+ * the changes. If there is no memory for a lease after the commit, the outcome is STORE_UNCERTAIN, so that the
+ * replica loads again. */
 #include "server/store/local.h"
 
 #include <stdlib.h>
@@ -203,7 +209,7 @@ const struct store_lease_ops local_lease_ops = {
     .count = count_leases,
 };
 
-/* ---- soft state ---- */
+/* ---- published values ---- */
 
 qvt_status local_publish(struct store_log *log, const char *replica, const char *key, qvt_slice value, uint32_t ttl_ms)
 {

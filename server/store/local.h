@@ -41,11 +41,11 @@ void local_free_cluster(struct local_cluster *cluster);
 /* The log was loaded: every silo among the records that is not DEAD and has no lease gets a full one. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status local_load(struct store_log *log, const struct images *records);
 
-/* Whether the leases that the append wants to be over are. */
+/* Whether all leases in append->lapsed are over. */
 bool local_is_met(const struct store_log *log, const struct store_append *append);
 
-/* Answers an append that expected another head than that of the history: with what the caller missed, or with nothing
- * when its head is not in the history. */
+/* Answers an append with STORE_CONFLICT. The answer has the missed changes, or none if the expected head is not in
+ * the history. */
 void local_refuse(const struct history *history, const struct store_append *append, store_on_append on_append,
                   void *data);
 

@@ -1,3 +1,8 @@
+/* The store that keeps everything in memory, and loses it when the process ends.
+ *
+ * Every call answers before it returns. An append checks the head and the leases, reserves all the memory that it
+ * needs, and only then applies its changes. So it fails only with a conflict, an unmet condition or NO_MEMORY, and
+ * then it has changed nothing. */
 #include "server/store/memory.h"
 
 #include <stdlib.h>
@@ -165,7 +170,7 @@ static void append_changes(struct store_log *log, const struct store_append *app
     local_commit(log, append, on_append, data);
 }
 
-/* Tests share this store. */
+/* Only for tests, which treat this store as shared. */
 static void head(struct store_log *log, store_on_head on_head, void *data)
 {
     on_head(data, QVT_OK, &cluster_of(log)->head);

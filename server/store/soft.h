@@ -1,4 +1,4 @@
-/* Soft state of one cluster, kept in memory: what replicas publish until it expires. */
+/* The values that the replicas of one cluster have published, kept in memory until they expire. */
 #ifndef QVT_SERVER_STORE_SOFT_H
 #define QVT_SERVER_STORE_SOFT_H
 

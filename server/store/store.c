@@ -49,7 +49,7 @@ void store_load(struct store_log *log, store_on_load on_load, void *data)
     log->store->ops->load(log, on_load, data);
 }
 
-/* A conflict or a condition that is not met says nothing of whether the store can write. */
+/* A conflict or an unmet condition does not show whether the store can write. */
 static void note_failure(struct store *store, enum store_append_outcome outcome, const qvt_error *error)
 {
     struct store_metrics *metrics = &store->metrics;

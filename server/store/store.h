@@ -1,8 +1,8 @@
-/* Where logs of clusters live: one interface, several implementations, one conformance suite.
+/* Where the logs of clusters live. There is one interface, several implementations, and one conformance suite.
  *
- * Every call that takes a callback answers exactly once, either before it returns (memory) or later on the loop
- * (sqlite). A callback may close the log it belongs to: nothing of the log is touched after it. All on
- * the loop's thread. */
+ * Every call that takes a callback answers exactly once: before it returns (memory), or later on the loop (SQLite,
+ * Redis). A callback may close its log, because the store does not touch the log afterwards. Everything runs on the
+ * loop's thread. */
 #ifndef QVT_SERVER_STORE_STORE_H
 #define QVT_SERVER_STORE_STORE_H
 
@@ -24,7 +24,7 @@ typedef void (*store_on_list)(void *data, qvt_status status, const char *const *
                               const qvt_error *error);
 void store_list(struct store *store, store_on_list on_list, void *data);
 
-/* Whether others may write the same clusters: refusals are then answers about store_head. */
+/* Whether other processes may write the same clusters. A replica then checks store_head before it refuses a write. */
 bool store_is_shared(const struct store *store);
 
 /* The store's clock: wall (incarnations, shown times) and monotonic (leases), in microseconds. */
@@ -60,15 +60,14 @@ typedef void (*store_on_load)(void *data, qvt_status status, const struct store_
  * that keep leases in memory). */
 void store_load(struct store_log *log, store_on_load on_load, void *data);
 
-/* A lease to grant or renew; a grant makes it, a renewal only finds it. */
+/* A lease to grant or to renew. A grant creates it. A renewal only extends one that exists. */
 struct store_lease {
     uint64_t incarnation;
     uint32_t ttl_ms;
 };
 
-/* Until when it is another replica's turn to append, by the monotonic clock; a moment that has passed: it is not. What
- * this replica decides before that is most likely refused, because the other one appends first. Its changes end the
- * turn. */
+/* Until when it is another replica's turn to append, by the monotonic clock. A past time means that it is not. An
+ * append before that time most likely ends in a conflict. The other replica's changes end its turn. */
 int64_t store_turn_us(const struct store_log *log);
 
 /* Borrowed until the answer. */
@@ -80,14 +79,14 @@ struct store_append {
     size_t grant_count;
     const uint64_t *ends; /* incarnations whose leases end with the commit, after the grants */
     size_t end_count;
-    const uint64_t *lapsed; /* condition: these leases are over, or there are none */
+    const uint64_t *lapsed; /* condition: each of these leases is over or does not exist */
     size_t lapsed_count;
     uint64_t keep_from; /* history below this revision may be dropped */
 };
 
 enum store_append_outcome {
-    STORE_APPENDED, /* with an error: committed, but not as safely as the store was asked to; callers are told the error */
-    STORE_CONFLICT, /* the head is another one; the missed changes come with it; without them: reload */
+    STORE_APPENDED, /* with an error: committed, but less safely than asked; callers get the error */
+    STORE_CONFLICT, /* the head has moved; the missed changes come along, else reload */
     STORE_UNMET,    /* a lease of the condition runs again */
     STORE_FAILED,   /* nothing was applied: see error (RESOURCE_EXHAUSTED, UNAVAILABLE, NO_MEMORY) */
     STORE_UNCERTAIN /* applied or not, cannot be known: reload */
@@ -139,8 +138,8 @@ void store_lapsed(struct store_log *log, size_t max, store_on_lapsed on_lapsed, 
 /* When store_lapsed may next have something new to say, store_monotonic_us; INT64_MAX: no lease runs. May be early. */
 int64_t store_next_lapse_us(const struct store_log *log);
 
-/* When the leases of all silos last began anew, because nobody could renew them before; store_monotonic_us. 0: nobody
- * knows of that. */
+/* When the store last restarted all leases, because nobody could renew them for a while; store_monotonic_us. 0: no
+ * restart is known. */
 int64_t store_renewed_us(const struct store_log *log);
 
 /* Only for shared stores: when the connection for leases was last made, store_monotonic_us. The store may be another
@@ -150,7 +149,7 @@ int64_t store_connected_us(const struct store_log *log);
 /* What is left of the lease of a silo in the records, as last confirmed; 0: none. */
 uint32_t store_lease_remaining_ms(const struct store_log *log, uint64_t incarnation);
 
-/* ---- soft state: what replicas tell each other, such as the demand that each has counted ---- */
+/* ---- published values: what replicas tell each other, such as the demand that each has counted ---- */
 
 /* Publishes this replica's value under the key until ttl_ms has passed; replaces the one before. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status store_publish(struct store_log *log, const char *replica, const char *key, qvt_slice value,

@@ -10,14 +10,14 @@
 #define RETRY_US INT64_C(1000000)
 #define ASK_EVERY_US INT64_C(250000)
 
-static void wake_at(struct types *types, int64_t at_us)
+static void wake_at(struct actor_types *types, int64_t at_us)
 {
     types->next_us = at_us < types->next_us ? at_us : types->next_us;
 }
 
 static void on_outcome(void *data, const struct replica_outcome *outcome)
 {
-    struct types *types = data;
+    struct actor_types *types = data;
     types->is_busy = false;
     types->next_us = store_monotonic_us(types->store) + (outcome->status == QVT_OK ? LOOK_EVERY_US : RETRY_US);
     types->may_look_us = types->next_us;
@@ -26,7 +26,7 @@ static void on_outcome(void *data, const struct replica_outcome *outcome)
 }
 
 /* The image keeps what the command borrows. */
-static void submit(struct types *types, struct image *image, const struct command *command)
+static void submit(struct actor_types *types, struct image *image, const struct command *command)
 {
     if (!types->is_busy) {
         types->is_busy = true;
@@ -50,18 +50,18 @@ static bool is_orphan_of(const struct orphan *orphan, const struct registry_type
            qvt_slice_equal(qvt_slice_text(seen->current_version), state->current_version);
 }
 
-/* Of the time for which no silo may offer the current version. */
-static int64_t orphaned_left_us(const struct types *types, const struct registry_type_state *state)
+/* What is left of ACTOR_TYPES_ORPHANED_US for the type. */
+static int64_t orphaned_left_us(const struct actor_types *types, const struct registry_type_state *state)
 {
     const struct registry *registry = replica_registry(types->replica);
     int64_t died_us = registry_version_died_us(registry, state->actor_type, state->placement.current);
     int64_t passed_us = died_us == 0 ? 0 : store_wall_us(types->store) - died_us;
     passed_us = passed_us < 0 ? 0 : passed_us;
-    return passed_us > TYPES_ORPHANED_US ? 0 : TYPES_ORPHANED_US - passed_us;
+    return passed_us > ACTOR_TYPES_ORPHANED_US ? 0 : ACTOR_TYPES_ORPHANED_US - passed_us;
 }
 
 /* Made when missing. Borrowed until the next call; NULL: out of memory. */
-static struct orphan *find_orphan(struct types *types, const struct registry_type_state *state, int64_t now_us)
+static struct orphan *find_orphan(struct actor_types *types, const struct registry_type_state *state, int64_t now_us)
 {
     for (size_t i = 0; i < types->orphan_count; i++) {
         if (is_orphan_of(&types->orphans[i], state)) {
@@ -78,7 +78,7 @@ static struct orphan *find_orphan(struct types *types, const struct registry_typ
     return &orphans[types->orphan_count++];
 }
 
-static void drop_unseen_orphans(struct types *types)
+static void drop_unseen_orphans(struct actor_types *types)
 {
     size_t kept = 0;
     for (size_t i = 0; i < types->orphan_count; i++) {
@@ -93,7 +93,7 @@ static void drop_unseen_orphans(struct types *types)
     types->orphan_count = kept;
 }
 
-static void look_at_current(struct types *types, const struct registry_type_state *state, int64_t now_us)
+static void look_at_current(struct actor_types *types, const struct registry_type_state *state, int64_t now_us)
 {
     const struct registry *registry = replica_registry(types->replica);
     if (state->placement.current == NULL ||
@@ -118,7 +118,7 @@ static void look_at_current(struct types *types, const struct registry_type_stat
 /* ---- sizes and overflows ---- */
 
 /* A tracker that does not know overflows would take one for an open rollout. So there is none while such a tracker runs. */
-static void look_at_shares(struct types *types, const struct registry_type_state *state, int64_t now_us)
+static void look_at_shares(struct actor_types *types, const struct registry_type_state *state, int64_t now_us)
 {
     const struct registry *registry = replica_registry(types->replica);
     struct type_shares shares = type_shares_make(registry, state, true);
@@ -138,12 +138,12 @@ static void look_at_shares(struct types *types, const struct registry_type_state
 
 /* ---- turns ---- */
 
-void types_note(struct types *types, const struct change *change)
+void actor_types_note(struct actor_types *types, const struct change *change)
 {
     types->has_news = types->has_news || change == NULL || change_moves_offers(change);
 }
 
-int64_t types_deadline_us(const struct types *types)
+int64_t actor_types_deadline_us(const struct actor_types *types)
 {
     if (types->is_busy || replica_ready(types->replica, NULL) != QVT_OK) {
         return INT64_MAX;
@@ -151,10 +151,10 @@ int64_t types_deadline_us(const struct types *types)
     return types->has_news && types->may_look_us < types->next_us ? types->may_look_us : types->next_us;
 }
 
-void types_turn(struct types *types, int64_t now_us)
+void actor_types_turn(struct actor_types *types, int64_t now_us)
 {
     const struct registry *registry = replica_registry(types->replica);
-    if (types_deadline_us(types) > now_us) {
+    if (actor_types_deadline_us(types) > now_us) {
         return;
     }
     types->has_news = false;
@@ -175,12 +175,13 @@ void types_turn(struct types *types, int64_t now_us)
     drop_unseen_orphans(types);
 }
 
-void types_init(struct types *types, struct replica *replica, struct store *store, struct acks *acks)
+void actor_types_init(struct actor_types *types, struct replica *replica, struct store *store, struct acks *acks)
 {
-    *types = (struct types){.replica = replica, .store = store, .acks = acks, .has_news = true, .next_us = INT64_MAX};
+    *types =
+        (struct actor_types){.replica = replica, .store = store, .acks = acks, .has_news = true, .next_us = INT64_MAX};
 }
 
-void types_deinit(struct types *types)
+void actor_types_deinit(struct actor_types *types)
 {
     drop_unseen_orphans(types);
     free(types->orphans);

@@ -5,10 +5,10 @@
 
 #include "server/upgrade/acks.h"
 
-/* How long no silo may offer the current version of a type. */
-#define TYPES_ORPHANED_US INT64_C(600000000)
+/* If no silo offers the current version of a type for this long, the type gets another one. */
+#define ACTOR_TYPES_ORPHANED_US INT64_C(600000000)
 
-struct types {
+struct actor_types {
     struct replica *replica;
     struct store *store;
     struct acks *acks;
@@ -22,13 +22,13 @@ struct types {
 };
 
 /* Everything is borrowed. The types must stay until the replica is closed. */
-void types_init(struct types *types, struct replica *replica, struct store *store, struct acks *acks);
-void types_deinit(struct types *types);
+void actor_types_init(struct actor_types *types, struct replica *replica, struct store *store, struct acks *acks);
+void actor_types_deinit(struct actor_types *types);
 
 /* The mirror shows the change now. NULL: it was loaded anew. */
-void types_note(struct types *types, const struct change *change);
+void actor_types_note(struct actor_types *types, const struct change *change);
 
-void types_turn(struct types *types, int64_t now_us);
-int64_t types_deadline_us(const struct types *types);
+void actor_types_turn(struct actor_types *types, int64_t now_us);
+int64_t actor_types_deadline_us(const struct actor_types *types);
 
 #endif

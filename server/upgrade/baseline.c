@@ -1,3 +1,8 @@
+/* Counts the calls of each actor type and version, minute by minute, for the last 10 minutes.
+ *
+ * The trackers exchange their sums every 5 s, and sooner if a version is new. A reader gets this tracker's sum and
+ * the others' together. Sums from another history of the cluster are ignored. If there is no room for a version, its
+ * calls are not counted, and a rollout from it has no baseline. */
 #include "server/upgrade/baseline.h"
 
 #include <stdlib.h>
@@ -134,7 +139,7 @@ static struct rollout_baseline read_own(const struct baseline_version *version, 
     return own;
 }
 
-/* Trackers hear different silos in the same time. */
+/* Trackers hear different silos during the same time. So their actors add up, and their times do not. */
 static void add_tracker(struct rollout_baseline *sum, int64_t time_us, uint64_t actors)
 {
     sum->time_us = time_us > sum->time_us ? time_us : sum->time_us;
@@ -168,7 +173,7 @@ static qvt_status tell(void *data, struct buf *out)
 {
     struct baseline *baseline = data;
     const struct baseline_version *version;
-    size_t cursor = 0, mark = 0;
+    size_t cursor = 0, offset = 0;
     baseline->has_news = false;
     sweep(baseline, now_of(baseline));
     QVT_TRY(wire_put_text(out, BASELINE_FIELD_STORE_ID, store_id_of(baseline)));
@@ -176,12 +181,12 @@ static qvt_status tell(void *data, struct buf *out)
     while ((version = table_next(&baseline->versions, &cursor)) != NULL) {
         const struct rollout_baseline own = read_own(version, now_of(baseline));
         if (comparison_count(&own.calls) > 0) {
-            QVT_TRY(wire_open(out, BASELINE_FIELD_VERSIONS, &mark));
+            QVT_TRY(wire_open(out, BASELINE_FIELD_VERSIONS, &offset));
             QVT_TRY(wire_put_fixed64(out, BASELINE_VERSION_FIELD_KEY, version->key));
             QVT_TRY(exchange_put_calls(out, BASELINE_VERSION_FIELD_CALLS, &own.calls));
             QVT_TRY(wire_put_uint(out, BASELINE_VERSION_FIELD_TIME_US, (uint64_t)own.time_us));
             QVT_TRY(wire_put_uint(out, BASELINE_VERSION_FIELD_ACTORS, own.actors));
-            QVT_TRY(wire_close(out, mark));
+            QVT_TRY(wire_close(out, offset));
         }
     }
     return QVT_OK;

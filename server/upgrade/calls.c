@@ -1,3 +1,11 @@
+/* Counts the calls that silos report with their heartbeats.
+ *
+ * The calls go into the baseline, and into the step of an open rollout if they are of its target or its current
+ * version. The trackers exchange the counts of steps each second.
+ *
+ * A silo repeats a report if its heartbeat got no answer, perhaps at another tracker. So the trackers remember and
+ * exchange the numbers of the reports that they have counted. If there is no room for that number, the report is
+ * counted anyway. */
 #include "server/upgrade/calls.h"
 
 #include <stdlib.h>
@@ -140,13 +148,13 @@ static qvt_status reports_tell(const struct reports *reports, uint32_t field, st
 {
     int64_t since_us = store_monotonic_us(reports->store) - TOLD_FOR_US;
     const struct reporter *reporter;
-    size_t cursor = 0, mark = 0;
+    size_t cursor = 0, offset = 0;
     while ((reporter = table_next(&reports->reporters, &cursor)) != NULL) {
         if (reporter->number != 0 && reporter->heard_us >= since_us) {
-            QVT_TRY(wire_open(out, field, &mark));
+            QVT_TRY(wire_open(out, field, &offset));
             QVT_TRY(wire_put_fixed64(out, COUNTED_REPORT_FIELD_KEY, reporter->key));
             QVT_TRY(wire_put_uint(out, COUNTED_REPORT_FIELD_NUMBER, reporter->number));
-            QVT_TRY(wire_close(out, mark));
+            QVT_TRY(wire_close(out, offset));
         }
     }
     return QVT_OK;
@@ -217,8 +225,8 @@ static qvt_status tell_sides(struct buf *out, uint32_t field, const struct compa
 
 static qvt_status tell_type(const struct calls *calls, const struct calls_of_type *type, struct buf *out)
 {
-    size_t mark = 0;
-    QVT_TRY(wire_open(out, CALLS_FIELD_TYPES, &mark));
+    size_t offset = 0;
+    QVT_TRY(wire_open(out, CALLS_FIELD_TYPES, &offset));
     QVT_TRY(wire_put_text(out, STEP_CALLS_FIELD_ACTOR_TYPE, type->actor_type));
     QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_ROLLOUT, type->step->rollout));
     QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_SHARE, share_of(calls, type)));
@@ -229,7 +237,7 @@ static qvt_status tell_type(const struct calls *calls, const struct calls_of_typ
     QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_SUSPICION, type->suspicion));
     QVT_TRY(tell_sides(out, STEP_CALLS_FIELD_DOUBTED_TARGET, &type->own.doubted));
     QVT_TRY(tell_sides(out, STEP_CALLS_FIELD_FRESH_TARGET, &type->own.fresh));
-    return wire_close(out, mark);
+    return wire_close(out, offset);
 }
 
 static qvt_status tell(void *data, struct buf *out)

@@ -8,7 +8,8 @@
 #include "server/store/store.h"
 #include "server/upgrade/baseline.h"
 
-/* Start from {.store = …}. Times: store_monotonic_us. */
+/* When each process of a silo sent heartbeats to this tracker, and which of its reports were counted. Times:
+ * store_monotonic_us. */
 struct reports {
     struct store *store;
     struct table reporters; /* struct reporter */
@@ -18,10 +19,10 @@ struct reports {
 /* Whether the silo has sent two heartbeats since then, or had the time for them. */
 bool reports_are_in(const struct reports *reports, const struct registry_silo *silo, int64_t since_us);
 
-/* What the calls of a rollout's types are counted for. Times: store_monotonic_us. */
+/* The step for which the calls of a rollout's types are counted. Times: store_monotonic_us. */
 struct calls_step {
     uint64_t rollout;
-    int64_t started_at_us; /* of the rollout, by the wall clock. A cluster that is made again has the same numbers */
+    int64_t started_at_us; /* of the rollout, by the wall clock; a new cluster reuses the numbers of rollouts */
     uint32_t step;
     int64_t warm_us; /* as for verdict_count */
 };

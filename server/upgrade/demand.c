@@ -1,3 +1,11 @@
+/* Counts who asks which question, in 60 windows of 10 s.
+ *
+ * Each tracker tells the others once a window how often each caller asked in the last 10 minutes, and at once when a
+ * caller is new. What an ended tracker told stays until it is 10 minutes old. Callers that asked nothing for 10
+ * minutes are forgotten.
+ *
+ * If there are too many callers, new ones are counted without their names. If a find cannot be counted at all, or
+ * the wall clock steps, the demand is unknown for the next 10 minutes. */
 #include "server/upgrade/demand.h"
 
 #include <stdlib.h>
@@ -195,7 +203,7 @@ void demand_deinit(struct demand *demand)
     table_deinit(&demand->callers);
 }
 
-/* A tracker always tells all its callers. So the pause between two news grows with their number. */
+/* A tracker always tells all its callers. So the pause before it tells of a new one grows with their number. */
 #define NEWS_PAUSE_US INT64_C(20000)
 #define NEWS_PAUSE_PER_CALLER_US INT64_C(30)
 
@@ -320,19 +328,14 @@ struct placement_request demand_request(const struct demand_question *question)
 
 /* ---- telling the other trackers ---- */
 
-/* Each tracker tells, for every caller of a question, how often it was asked in the last 10 minutes and in which window last.
- * The value of a tracker that has ended stays until it is 10 minutes old. */
-
-/* ---- tell ---- */
-
 static qvt_status tell_caller(const struct demand_caller *caller, uint64_t finds, struct buf *out)
 {
-    size_t mark = 0;
-    QVT_TRY(wire_open(out, QUESTION_FIELD_CALLERS, &mark));
+    size_t offset = 0;
+    QVT_TRY(wire_open(out, QUESTION_FIELD_CALLERS, &offset));
     QVT_TRY(wire_put_text(out, QUESTION_CALLER_FIELD_NAME, caller->name));
     QVT_TRY(wire_put_uint(out, QUESTION_CALLER_FIELD_WINDOW, (uint64_t)caller->window));
     QVT_TRY(wire_put_uint(out, QUESTION_CALLER_FIELD_FINDS, finds));
-    return wire_close(out, mark);
+    return wire_close(out, offset);
 }
 
 static qvt_status tell_question(const struct demand_question *question, struct buf *out)
@@ -351,9 +354,9 @@ static qvt_status tell_question(const struct demand_question *question, struct b
 static qvt_status tell_asked(const struct demand_asked *asked, int64_t wall_us, struct buf *out)
 {
     size_t before = out->len;
-    size_t mark = 0;
+    size_t offset = 0;
     bool has_callers = false;
-    QVT_TRY(wire_open(out, DEMAND_FIELD_QUESTIONS, &mark));
+    QVT_TRY(wire_open(out, DEMAND_FIELD_QUESTIONS, &offset));
     QVT_TRY(tell_question(&asked->question, out));
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         uint64_t finds = demand_own_finds(caller, wall_us);
@@ -366,7 +369,7 @@ static qvt_status tell_asked(const struct demand_asked *asked, int64_t wall_us, 
         out->len = before;
         return QVT_OK;
     }
-    return wire_close(out, mark);
+    return wire_close(out, offset);
 }
 
 /* Once in each window, and at once when somebody asks a new question. */
@@ -390,7 +393,7 @@ static qvt_status tell(void *data, struct buf *out)
     return QVT_OK;
 }
 
-/* ---- hear ---- */
+/* ---- hearing the other trackers ---- */
 
 /* Windows up to `last` are too old. */
 static void hear_caller(struct demand *demand, const struct demand_question *question, qvt_slice message, int64_t last)
@@ -478,7 +481,7 @@ static void begin_hearing(struct demand *demand)
     }
 }
 
-/* Values change once in a window, and are heard more often. */
+/* Values are heard more often than they change, so unchanged ones are skipped. */
 static void hear(void *data, const struct store_soft *values, size_t count)
 {
     struct demand *demand = data;

@@ -1,3 +1,12 @@
+/* Takes drains from phase to phase.
+ *
+ * The tracker keeps the drains that have not ended. A queued drain begins when there is room, and when the stop
+ * check allows it with the callers of all trackers. Then the drain waits until callers no longer hold old answers
+ * (acks.h), and until the silo is empty or its time is over. The steps that are due go into one command.
+ *
+ * Every tracker does this, and the log takes each step once. A failed command is tried again after a second. No
+ * drain begins while the store may have lost a decision. Only a forced one begins while the other trackers cannot be
+ * asked. */
 #include "server/upgrade/drain.h"
 
 #include <stdlib.h>
@@ -80,8 +89,8 @@ static qvt_status add_open(struct open_drains *drains, const struct registry_dra
     return QVT_OK;
 }
 
-/* The record as it is now. What is known beside it holds for one phase, but for the moment of the announcement. is_live: a change
- * has just put it. */
+/* Takes over a new record of a drain. What the tracker knows beside the record stays, if the drain is open and has
+ * the same announcement. is_live: a change has just put the record. */
 static qvt_status take_record(struct open_drains *drains, struct image *image, bool is_live)
 {
     struct registry_drain drain = drain_view(image);
@@ -246,7 +255,7 @@ static bool check(const struct drains *drains, struct open_drain *open, int64_t 
     return true;
 }
 
-/* A refusal holds until the next check is due. A permission never holds beyond this turn. */
+/* A refusal is reused until the next check is due. A permission is valid only in this turn. */
 static bool may_begin(const struct drains *drains, struct open_drain *open, int64_t now_us, unsigned *checks)
 {
     open->offers_revision = registry_offers_revision(replica_registry(drains->replica));
@@ -359,8 +368,8 @@ static void submit(struct drains *drains, struct drains_steps *steps)
     replica_submit(drains->replica, &command, on_outcome, steps);
 }
 
-/* Gathers the steps that are due, and sets when to look again. */
-static void gather(struct drains *drains, bool has_heard, int64_t now_us, struct drains_steps *steps)
+/* Collects the steps that are due, and sets when to look again. */
+static void collect_steps(struct drains *drains, bool has_heard, int64_t now_us, struct drains_steps *steps)
 {
     size_t cursor = 0;
     uint32_t running = 0;
@@ -407,7 +416,7 @@ void drains_turn(struct drains *drains, int64_t now_us)
     steps->drains = drains;
     steps->count = 0;
     acks_look(&drains->acks);
-    gather(drains, has_heard, now_us, steps);
+    collect_steps(drains, has_heard, now_us, steps);
     if (steps->count > 0) {
         submit(drains, steps);
     }

@@ -15,10 +15,10 @@ struct open_drain {
     uint64_t hash;
     struct registry_drain drain;  /* holds a reference to its image */
     int64_t announced_us;         /* INT64_MAX: it waits in the queue */
-    bool is_seen;                 /* the next member is set */
+    bool is_seen;                 /* found_us is set */
     int64_t found_us;             /* when the tracker had last answered a find before the announcement */
     bool is_told;                 /* the silo was told that it is UNREACHABLE */
-    bool is_empty;                /* it said so afterwards */
+    bool is_empty;                /* the silo has reported since then that it is empty */
     int64_t checked_us;           /* when the gate was last asked; INT64_MIN: never */
     uint64_t offers_revision;     /* registry_offers_revision then */
     bool is_needed;               /* the gate saw callers that need the silo's version */

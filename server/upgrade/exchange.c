@@ -14,7 +14,7 @@ void exchange_init(struct exchange *exchange, const struct exchange_subject *sub
         (struct exchange){.subject = subject, .data = data, .replica = replica, .store = store, .tracker = tracker};
 }
 
-/* A value that could not be sent is followed by the next one. */
+/* A value that could not be sent is not repeated, because the next one replaces it. */
 static void tell(const struct exchange *exchange)
 {
     struct buf value = BUF_INIT;
@@ -110,14 +110,14 @@ _Static_assert(CALL_TOTALS_FIELD_BUCKET_23 - CALL_TOTALS_FIELD_BUCKET_0 + 1 == C
 
 qvt_status exchange_put_calls(struct buf *out, uint32_t field, const struct comparison_calls *calls)
 {
-    size_t mark = 0;
-    QVT_TRY(wire_open(out, field, &mark));
+    size_t offset = 0;
+    QVT_TRY(wire_open(out, field, &offset));
     QVT_TRY(wire_put_uint(out, CALL_TOTALS_FIELD_OK, calls->ok));
     QVT_TRY(wire_put_uint(out, CALL_TOTALS_FIELD_FAILED, calls->failed));
     for (uint32_t i = 0; i < COMPARISON_BUCKETS; i++) {
         QVT_TRY(wire_put_uint(out, CALL_TOTALS_FIELD_BUCKET_0 + i, calls->buckets[i]));
     }
-    return wire_close(out, mark);
+    return wire_close(out, offset);
 }
 
 void exchange_add_calls(struct comparison_calls *sum, qvt_slice message)

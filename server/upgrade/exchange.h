@@ -1,5 +1,6 @@
-/* Numbers that the trackers on one store tell each other. Each of them publishes what it counted itself, and hears what the
- * others counted. Without other trackers nothing is sent. */
+/* What the trackers on one store tell each other. Each publishes what it counted itself, and hears what the others
+ * counted. proto/quark/tracker/v1/exchange.proto describes the messages. If the store is not shared, nothing is
+ * sent. */
 #ifndef QVT_SERVER_UPGRADE_EXCHANGE_H
 #define QVT_SERVER_UPGRADE_EXCHANGE_H
 

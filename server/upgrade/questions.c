@@ -40,7 +40,7 @@ static void swap(struct question_caller *a, struct question_caller *b)
     *b = held;
 }
 
-/* Moves those that come before the middle one to the front, and it behind them. Returns where it is. */
+/* One step of quickselect, with the middle caller as the pivot. Returns the pivot's new index. */
 static size_t part(struct question_caller *callers, size_t count)
 {
     size_t before = 0;
@@ -54,13 +54,13 @@ static size_t part(struct question_caller *callers, size_t count)
     return before;
 }
 
-/* There may be thousands, of whom few are shown. Only those are sorted. */
+/* There may be thousands of callers, and few are shown. Only those are sorted. */
 size_t question_callers_rank(struct question_caller *callers, size_t count)
 {
     size_t shown = count < QUESTION_CALLERS_SHOWN ? count : QUESTION_CALLERS_SHOWN;
     size_t first = 0;
     size_t end = count;
-    /* Names may be chosen so that each step parts off only a few. */
+    /* The steps are limited, because callers can choose names that make each step remove only a few. */
     for (unsigned steps = 0; steps < PARTS_MAX && first < shown && shown < end; steps++) {
         size_t middle = first + part(callers + first, end - first);
         if (middle < shown) {

@@ -1,3 +1,11 @@
+/* Measures the open rollouts, and takes their steps.
+ *
+ * Each open rollout has a measure: the time of its step, and a verdict on the calls of each type. The tracker makes
+ * the rollout's plan from that each second, and after news. If the plan has something to do, it submits a command.
+ * If the command fails or has no effect, it is submitted again after a second.
+ *
+ * No command is submitted while the store may have lost a decision. If there is no memory for a measure, all
+ * rollouts are read again in a later turn. */
 #include "server/upgrade/rollout.h"
 
 #include <stdlib.h>
@@ -32,7 +40,7 @@ struct measure {
     struct calls_step step;
     struct rollout_evidence evidence;
     bool time_runs;
-    bool may_step;            /* at the last tick */
+    bool may_step;            /* when the clock last advanced */
     bool has_silos;           /* every type has a silo of the target */
     int64_t ticked_us;        /* store_monotonic_us */
     int64_t reports_since_us; /* the same: silos must report after it; INT64_MAX: they have */
@@ -171,7 +179,8 @@ static void measure_follow(struct measure *measure, struct image *image)
 
 /* ---- life ---- */
 
-/* The caches may be warm already. If the record is older than a note would be, the rollout has waited since then. */
+/* For a rollout that was open before this tracker saw it. The target's caches may be warm already. If the record is
+ * older than the time between two notes, the rollout has waited since then. */
 static void join_late(struct measure *measure)
 {
     int64_t age_us = store_wall_us(store_of(measure)) - image_origin(measure->image).time_us;
@@ -378,9 +387,9 @@ static int64_t measure_waited_us(const struct measure *measure)
 
 /* ---- all open rollouts ---- */
 
-/* After a look, other work has its turn for so long. */
-#define REST_US INT64_C(50000)
-#define REST_A_TYPE_US INT64_C(100)
+/* After the rollouts were checked, other work has its turn for so long. */
+#define PAUSE_US INT64_C(50000)
+#define PAUSE_PER_TYPE_US INT64_C(100)
 
 #define RETRY_US INT64_C(1000000)
 
@@ -515,7 +524,7 @@ qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rol
 
 /* ---- turns ---- */
 
-/* Whatever became of the command, the next look sees what is left to do. */
+/* The outcome does not matter, because the next check sees what is left to do. */
 static void on_outcome(void *data, const struct replica_outcome *outcome)
 {
     (void)data;
@@ -569,7 +578,7 @@ void rollouts_turn(struct rollouts *rollouts, int64_t now_us)
         read_all(rollouts);
     }
     rollouts->has_news = rollouts->calls->has_news = false;
-    rollouts->may_look_us = now_us + REST_US + REST_A_TYPE_US * (int64_t)rollouts->calls->types.count;
+    rollouts->may_look_us = now_us + PAUSE_US + PAUSE_PER_TYPE_US * (int64_t)rollouts->calls->types.count;
     rollouts->next_us = now_us + MEASURE_EVERY_US;
     while ((open = table_next(&rollouts->open, &cursor)) != NULL) {
         look_at(rollouts, open, now_us);

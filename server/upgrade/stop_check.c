@@ -1,3 +1,11 @@
+/* Judges whether some silos may stop.
+ *
+ * Each actor type that the plan concerns is judged in two ways. The questions of the last 10 minutes are asked again
+ * without these silos. And the versions of the type must keep enough silos for their shares of its actors, whoever
+ * calls. Each finding is a row, and the worst row is the result.
+ *
+ * While the demand is unknown, every version that a silo hosts counts as asked for. Such an assumed question never
+ * blocks. The only failure is NO_MEMORY. */
 #include "server/upgrade/stop_check.h"
 
 #include <stdlib.h>
@@ -15,7 +23,7 @@ struct stop_shares {
     bool undoes_rollback; /* the last good silos stop, and those that remain have a version that was rolled back */
 };
 
-/* ---- counting silos ---- */
+/* ---- shares: counting silos ---- */
 
 /* What a version is for its actor type. These are bits, so that several roles can be counted together. */
 enum role {
@@ -82,7 +90,7 @@ static bool loses_last(struct tally tally)
     return type_served_loses_last(tally.before, tally.left);
 }
 
-/* ---- the rules ---- */
+/* ---- shares: the rules ---- */
 
 /* An actor type that has a current version. */
 struct judged {
@@ -242,7 +250,7 @@ static void read_rules(struct judge *judge, qvt_slice actor_type)
 
 /* ---- one question ---- */
 
-/* Silos that are dead or stop need nobody any more. */
+/* Whether the caller counts. A caller that is a dead or stopping silo does not. */
 static bool counts(const struct judge *judge, const struct question_caller *caller)
 {
     const struct registry_silo *silo =
@@ -273,7 +281,8 @@ static size_t keep_counting(const struct judge *judge, struct question_caller *c
     return kept;
 }
 
-/* Puts those first who are shown; returns how many. Most callers count, so it is enough to look at the first ones. */
+/* Ranks the callers that count, and returns how many are shown. Most callers count, so it checks the first ones
+ * first. */
 static size_t rank_counting(const struct judge *judge, struct question_caller *callers, size_t count)
 {
     size_t shown = question_callers_rank(callers, count);
@@ -302,7 +311,7 @@ static qvt_status add_callers(struct judge *judge, const struct demand_asked *as
     return QVT_OK;
 }
 
-/* The row that people cannot tell from this one, because the questions differ only in what a row does not show. */
+/* An earlier row that would look the same as this one, or NULL. Questions can differ in what a row does not show. */
 static struct stop_row *find_same(const struct judge *judge, const struct stop_row *row)
 {
     for (size_t i = judge->first; i < judge->out->row_count; i++) {

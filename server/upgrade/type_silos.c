@@ -1,3 +1,8 @@
+/* Tells how many silos of an actor type can serve a question, before a stop and after it.
+ *
+ * The silos are read as groups that placement treats alike, so a question is judged once for each group. The
+ * stopping silos get groups of their own. A question that the rules refuse is served by nobody. The only failure is
+ * NO_MEMORY. */
 #include "server/upgrade/type_silos.h"
 
 #include <stdlib.h>
@@ -268,7 +273,8 @@ const struct stop_share *type_silos_share(const struct type_silos *silos, qvt_sl
     return NULL;
 }
 
-/* Of the actors that belong to the rollout's target then, and the others, those that keep fewer silos count. */
+/* Asks for an actor of the rollout's target, and for one of the current version. The answer with fewer ready silos
+ * counts. */
 static struct type_served ask_for_actors(const struct type_silos *silos, const struct demand_question *question,
                                          const struct placement_rules *rules, uint32_t basis_points)
 {

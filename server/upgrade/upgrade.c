@@ -11,7 +11,7 @@ struct upgrade {
     struct calls calls;
     struct rollouts rollouts;
     struct drains drains;
-    struct types types;
+    struct actor_types types;
     char store_id[STORE_ID_LEN + 1]; /* of the history whose calls are counted */
 };
 
@@ -27,7 +27,7 @@ qvt_status upgrade_new(struct upgrade **out, const struct upgrade_options *optio
     rollouts_init(&upgrade->rollouts, options->replica, options->store, &upgrade->calls);
     drains_init(&upgrade->drains, &options->callers, &options->gate, options->replica, options->store,
                 options->tracker);
-    types_init(&upgrade->types, options->replica, options->store, &upgrade->drains.acks);
+    actor_types_init(&upgrade->types, options->replica, options->store, &upgrade->drains.acks);
     *out = upgrade;
     return QVT_OK;
 }
@@ -38,7 +38,7 @@ void upgrade_free(struct upgrade *upgrade)
         demand_deinit(&upgrade->demand);
         rollouts_deinit(&upgrade->rollouts);
         calls_deinit(&upgrade->calls);
-        types_deinit(&upgrade->types);
+        actor_types_deinit(&upgrade->types);
         drains_deinit(&upgrade->drains);
         free(upgrade);
     }
@@ -80,7 +80,7 @@ void upgrade_note(struct upgrade *upgrade, const struct change *change)
     if (upgrade != NULL) {
         note_history(upgrade, change);
         rollouts_note(&upgrade->rollouts, change);
-        types_note(&upgrade->types, change);
+        actor_types_note(&upgrade->types, change);
         drains_note(&upgrade->drains, change);
     }
 }
@@ -90,7 +90,7 @@ void upgrade_turn(struct upgrade *upgrade, int64_t now_us)
     demand_turn(&upgrade->demand, now_us);
     calls_turn(&upgrade->calls, now_us);
     rollouts_turn(&upgrade->rollouts, now_us);
-    types_turn(&upgrade->types, now_us);
+    actor_types_turn(&upgrade->types, now_us);
     drains_turn(&upgrade->drains, now_us);
 }
 
@@ -103,6 +103,6 @@ int64_t upgrade_deadline_us(const struct upgrade *upgrade)
 {
     int64_t deadline_us = earlier(demand_deadline_us(&upgrade->demand), calls_deadline_us(&upgrade->calls));
     deadline_us = earlier(deadline_us, rollouts_deadline_us(&upgrade->rollouts));
-    deadline_us = earlier(deadline_us, types_deadline_us(&upgrade->types));
+    deadline_us = earlier(deadline_us, actor_types_deadline_us(&upgrade->types));
     return earlier(deadline_us, drains_deadline_us(&upgrade->drains));
 }

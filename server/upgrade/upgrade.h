@@ -1,5 +1,6 @@
-/* What moves upgrades on in one cluster. It counts who asks for which version and how calls end, and it takes the next steps
- * of rollouts and drains. Every tracker of a cluster does so; the log lets only one of them take each step. */
+/* Moves the upgrades of one cluster on. It counts who asks for which version and how calls end, and it takes the
+ * next steps of rollouts and drains. Every tracker of a cluster does so, and the log lets only one of them take each
+ * step. */
 #ifndef QVT_SERVER_UPGRADE_UPGRADE_H
 #define QVT_SERVER_UPGRADE_UPGRADE_H
 
@@ -34,7 +35,7 @@ struct drains *upgrade_drains(struct upgrade *upgrade);
 /* The mirror shows the change now. NULL: it was loaded anew. upgrade NULL is fine. */
 void upgrade_note(struct upgrade *upgrade, const struct change *change);
 
-/* Does what time asks for. */
+/* Does what is due. */
 void upgrade_turn(struct upgrade *upgrade, int64_t now_us);
 
 /* When upgrade_turn must be called next, store_monotonic_us; INT64_MAX: never. */

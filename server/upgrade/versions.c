@@ -1,3 +1,7 @@
+/* Lists the versions of an actor type.
+ *
+ * It collects the versions that silos offer and that callers name, with their silos and finds. Then it gives each
+ * its state, by the rules in versions.h. It changes nothing, and the only failure is NO_MEMORY. */
 #include "server/upgrade/versions.h"
 
 #include <stdlib.h>

@@ -1,6 +1,13 @@
-/* An append is repeated until its outcome is known or its time is up. That is safe because it names the head that it
- * expects: Redis takes it once. If Redis refuses the repetition, the changes since that head tell whether the append is
- * among them. */
+/* Appends changes with one call of the script (script.lua), and then waits for Redis's replicas if the options ask
+ * for that.
+ *
+ * An append is repeated until its outcome is known or its time is up. That is safe because it names the head that it
+ * expects, so Redis takes it only once. If Redis refuses a repetition, the changes since that head show whether the
+ * append is among them.
+ *
+ * If another replica appended first, the outcome is a conflict with the missed changes. If it is another replica's
+ * turn, the append waits. When the time is up, the outcome is STORE_UNCERTAIN if an attempt may have been applied,
+ * and else STORE_FAILED. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,9 +24,9 @@ struct redis_append {
     void *data;
     uint64_t until_ms;
     size_t unencoded; /* arguments before those of the append */
-    bool flying;
+    bool in_flight;
     bool uncertain; /* an attempt may have been applied */
-    bool late;      /* others were first; what they changed is not here yet */
+    bool late;      /* another replica appended first, and its changes have not arrived yet */
     struct changes missed;
 };
 
@@ -27,7 +34,7 @@ struct redis_append {
 
 /* ---- the arguments of the script ---- */
 
-/* What an append tells the script; script.lua takes it in this order. */
+/* script.lua reads the arguments in the order in which encode_append adds them. */
 
 static void add_id(struct redis_command *command, uint64_t revision)
 {
@@ -36,7 +43,7 @@ static void add_id(struct redis_command *command, uint64_t revision)
     redis_command_text(command, id);
 }
 
-/* For the stream, and for who subscribed. */
+/* Adds the change for the stream, and its event for the subscribers. */
 static qvt_status add_change(struct redis_command *command, const struct change *change, struct buf *bytes)
 {
     char position[POSITION_TEXT_MAX], text[256];
@@ -80,7 +87,8 @@ static qvt_status add_deletes(struct redis_command *command, const struct change
     return QVT_OK;
 }
 
-/* The puts of as many changes as may go together: of them only the last has deletes. Returns the changes. */
+/* Adds the records of several changes as one group. The group ends with the first change that deletes. Returns how
+ * many changes it has. */
 static size_t add_records(struct redis_command *command, struct change *const *changes, size_t count, struct buf *bytes,
                           qvt_status *status)
 {
@@ -153,7 +161,7 @@ static const struct position *last_position(const struct store_append *asked)
     return &asked->changes[asked->change_count - 1]->position;
 }
 
-/* An append comes after an append: freeing and getting a hundred kilobytes each time costs more than filling them. */
+/* Keeps the buffer for the next append. To allocate 100 KB each time costs more than to fill them. */
 static void keep_spare(struct redis_log *log, struct redis_command *command)
 {
     if (command->bytes.cap <= REDIS_SPARE_BYTES) {
@@ -173,7 +181,7 @@ static void use_spare(struct redis_log *log, struct redis_command *command)
     }
 }
 
-/* Answers it. error: of FAILED, and of APPENDED that is less safe than asked. */
+/* Answers the append. error: for FAILED, and for an APPENDED that is less safe than was asked for. */
 static void finish_append(struct redis_log *log, enum store_append_outcome outcome, const qvt_error *error)
 {
     struct redis_append *append = log->append;
@@ -201,7 +209,7 @@ static void finish_append(struct redis_log *log, enum store_append_outcome outco
     }
 }
 
-/* Once until a write is taken again. */
+/* Logs one warning, and no more until Redis has taken a write again. */
 static void note_refusal(struct redis_log *log, const char *why)
 {
     if (!log->refusal_noted) {
@@ -226,11 +234,11 @@ static void give_up(struct redis_log *log, const char *why)
     finish_append(log, STORE_FAILED, &error);
 }
 
-/* ---- again ---- */
+/* ---- retrying ---- */
 
 void redis_append_again(struct redis_log *log)
 {
-    if (log->append == NULL || log->append->flying) {
+    if (log->append == NULL || log->append->in_flight) {
         return;
     }
     if (log->append->late) {
@@ -245,7 +253,7 @@ static void on_retry(uv_timer_t *timer)
     redis_append_again(timer->data);
 }
 
-/* The same after a pause; gives up if its time is over. */
+/* Tries again after a pause, or gives up if the append's time is over. */
 static void retry_after(struct redis_log *log, uint64_t pause_ms, const char *why)
 {
     if (uv_now(log->store->options.loop) >= log->append->until_ms) {
@@ -265,7 +273,7 @@ static void on_wait(void *data, const redisReply *reply)
     if (log->append == NULL) {
         return;
     }
-    log->append->flying = false;
+    log->append->in_flight = false;
     int64_t found = reply != NULL && reply->type == REDIS_REPLY_INTEGER ? reply->integer : 0;
     if (found >= (int64_t)wanted) {
         finish_append(log, STORE_APPENDED, NULL);
@@ -279,7 +287,7 @@ static void on_wait(void *data, const redisReply *reply)
     finish_append(log, STORE_APPENDED, &error);
 }
 
-/* Redis has it: waits for its replicas if that was asked for. */
+/* Redis has applied the append. Waits for its replicas if the options ask for that. */
 static void await_replicas(struct redis_log *log)
 {
     const struct store_redis_options *options = &log->store->options;
@@ -287,7 +295,7 @@ static void await_replicas(struct redis_log *log)
         finish_append(log, STORE_APPENDED, NULL);
         return;
     }
-    log->append->flying = true;
+    log->append->in_flight = true;
     if (redis_conn_ask(log->conn, options->timeout_ms, on_wait, log, "WAIT %u %u", options->replicas,
                        options->timeout_ms) != QVT_OK) {
         on_wait(log, NULL);
@@ -296,8 +304,8 @@ static void await_replicas(struct redis_log *log)
 
 /* ---- conflicts ---- */
 
-/* An append that came too late: other replicas appended first, or it is another's turn. The owner must know what it
- * missed before it proposes again. Usually the stream brings that; if it does not, Redis is asked. */
+/* The owner must know the changes that it missed before it proposes again. Usually follow.c brings them. If it does
+ * not, Redis is asked. */
 
 enum { NEWS_PAUSE_MS = 20, MISSED_MOST = 500 };
 
@@ -333,7 +341,7 @@ static void lose(struct redis_log *log)
     finish_append(log, STORE_CONFLICT, NULL);
 }
 
-/* Asked directly: whether it was applied is in question, or the stream does not bring it. */
+/* The changes after the expected head. They also show whether an uncertain attempt was applied. */
 static void on_missed(void *data, const redisReply *reply)
 {
     struct redis_log *log = data;
@@ -342,7 +350,7 @@ static void on_missed(void *data, const redisReply *reply)
         return;
     }
     struct changes *missed = &append->missed;
-    append->flying = false;
+    append->in_flight = false;
     changes_clear(missed);
     bool answered = reply != NULL && reply->type == REDIS_REPLY_ARRAY;
     bool readable = answered && redis_changes_read(missed, reply) == QVT_OK;
@@ -367,7 +375,7 @@ static void on_missed(void *data, const redisReply *reply)
 /* Asks Redis for what was missed. */
 static void read_missed(struct redis_log *log)
 {
-    log->append->flying = true;
+    log->append->in_flight = true;
     if (redis_conn_ask(log->conn, 0, on_missed, log, "XRANGE {qvt:%s}:changes %" PRIu64 "-0 + COUNT %d", log->name,
                        log->append->asked->expected->revision + 1, MISSED_MOST) != QVT_OK) {
         on_missed(log, NULL);
@@ -376,7 +384,7 @@ static void read_missed(struct redis_log *log)
 
 void redis_append_news(struct redis_log *log)
 {
-    if (!log->append->flying && !log->append->uncertain && take_news(log)) {
+    if (!log->append->in_flight && !log->append->uncertain && take_news(log)) {
         lose(log);
     }
 }
@@ -386,14 +394,14 @@ static void note_turn(struct redis_log *log, const redisReply *reply)
     store_log_note_turn(&log->base, reply->elements > ANSWER_MORE ? redis_reply_int(reply->element[ANSWER_MORE]) : 0);
 }
 
-/* Tries again when the turn is over, unless news come first. */
+/* Tries again when the other replica's turn is over, unless its changes arrive first. */
 static void await_turn(struct redis_log *log)
 {
     int64_t left_us = store_turn_us(&log->base) - store_monotonic_us(log->base.store);
     (void)uv_timer_start(&log->retry, on_retry, left_us > 0 ? (uint64_t)left_us / 1000 + 1 : 0, 0);
 }
 
-/* Answers of the script: others were first; it is another's turn. */
+/* The script says that another replica appended first. */
 static void on_conflict(struct redis_log *log, const redisReply *reply)
 {
     struct redis_append *append = log->append;
@@ -408,7 +416,7 @@ static void on_conflict(struct redis_log *log, const redisReply *reply)
     }
 }
 
-/* Answers of the script: others were first; it is another's turn. */
+/* The script says that it is another replica's turn. */
 static void on_other_turn(struct redis_log *log, const redisReply *reply)
 {
     note_turn(log, reply);
@@ -458,7 +466,7 @@ static void on_done(struct redis_call *call, enum redis_result result, const red
                                           "DAMAGED", "NOPERM",  "WRONGTYPE",  NULL};
     struct redis_append *append = (struct redis_append *)(void *)call;
     struct redis_log *log = call->log;
-    append->flying = false;
+    append->in_flight = false;
     if (result == REDIS_ANSWERED) {
         on_answer(log, reply);
         return;
@@ -480,7 +488,7 @@ static void attempt(struct redis_log *log)
     if (append->call.command.count == append->unencoded) {
         encode_append(&append->call.command, log, append->asked);
     }
-    append->flying = true;
+    append->in_flight = true;
     redis_call_start(&append->call);
 }
 
@@ -488,10 +496,10 @@ static void attempt(struct redis_log *log)
 static void on_named(void *data, const redisReply *reply)
 {
     struct redis_log *log = data;
-    if (log->append == NULL || !log->append->flying) {
+    if (log->append == NULL || !log->append->in_flight) {
         return;
     }
-    log->append->flying = false;
+    log->append->in_flight = false;
     if (reply != NULL && reply->type == REDIS_REPLY_INTEGER) {
         attempt(log);
         return;
@@ -501,10 +509,10 @@ static void on_named(void *data, const redisReply *reply)
 
 static void name_cluster(struct redis_log *log)
 {
-    log->append->flying = true;
+    log->append->in_flight = true;
     qvt_status status = redis_conn_ask(log->store->conn, 0, on_named, log, "SADD " REDIS_CLUSTERS_KEY " %s", log->name);
     if (status != QVT_OK) {
-        log->append->flying = false;
+        log->append->in_flight = false;
         give_up(log, status == QVT_NO_MEMORY ? "out of memory" : "it is out of reach");
     }
 }

@@ -1,8 +1,10 @@
 /* The inside of the Redis store. Private to this folder.
  *
- * Every log has a connection for its scripts, another that waits for changes (XREAD BLOCK), and with
- * options.replicas a third for leases, because WAIT blocks. Invariant: log->head is the position up to which the log's
- * owner knows the changes; while an append is in flight, changes that come in wait in log->news, but for its own. */
+ * Every log has one connection for its scripts, and another that waits for changes (XREAD BLOCK). With
+ * options.replicas it has a third for leases, because WAIT blocks.
+ *
+ * The log's owner knows the changes up to log->head. While an append is in flight, the changes of other replicas
+ * wait in log->news. */
 #ifndef QVT_SERVER_STORE_REDIS_BASE_H
 #define QVT_SERVER_STORE_REDIS_BASE_H
 
@@ -55,21 +57,21 @@ struct redis_log {
     uint32_t format; /* of the cluster, as the last answer said; a cluster that does not exist will get it */
     struct position head;
     bool follows; /* head is known, and changes after it are told */
-    bool reading; /* XREAD is out */
-    bool echoed;  /* the last one brought only changes of our own */
+    bool reading; /* an XREAD is in flight */
+    bool echoed;  /* the last XREAD brought only this replica's own changes */
     uint64_t read_to;
     struct changes news;
 
     struct redis_append *append;
     struct buf spare; /* the memory of the last append's command, for the next */
     uv_timer_t retry;
-    uint32_t losses; /* appends in a row that came too late */
+    uint32_t losses; /* appends in a row that ended in a conflict */
     bool refusal_noted;
 
     struct lease_views views;
     int64_t next_lapse_us;           /* by Redis's clock; INT64_MAX: none */
-    int64_t renewed_at_us;           /* by Redis's clock: when all leases began anew; 0: never */
-    struct redis_renewals *renewals; /* collects until the turn ends and the one before is answered */
+    int64_t renewed_at_us;           /* by Redis's clock: when all leases were restarted; 0: never */
+    struct redis_renewals *renewals; /* the next batch; sent when the turn has ended and the last batch is answered */
     bool renewing;
     bool refreshing;
     char name[];
@@ -110,13 +112,13 @@ struct redis_call {
     struct redis_command more_keys; /* after those of the log */
     struct redis_command command;   /* from the operation on */
     struct redis_waiter waiter;     /* for a connection that moves */
-    bool evaluating;                /* sent whole, because Redis did not know it */
-    bool lasts;                     /* it belongs to its owner, and may be started again */
+    bool evaluating;                /* the script's text is sent, because Redis did not know its hash */
+    bool lasts;                     /* the caller owns its memory, and may start it again */
     redis_on_done on_done;
 };
 
-/* Begins a call of the operation on log->leases; its arguments follow with redis_command_… Starts with zeros in the
- * rest of its `size` bytes. It is freed after on_done. NULL: out of memory. */
+/* Begins a call of the operation on log->leases. Add its arguments with redis_command_… The rest of its `size` bytes
+ * are zero. It is freed after on_done. NULL: out of memory. */
 void *redis_call_new(size_t size, struct redis_log *log, const char *operation, redis_on_done on_done);
 
 /* The same in the caller's memory, for a call that lasts. */
@@ -134,12 +136,12 @@ QVT_MUST_CHECK qvt_status redis_answer_head(const redisReply *reply, struct posi
 void redis_learn_next(struct redis_log *log, const redisReply *reply);
 qvt_slice redis_reply_slice(const redisReply *reply);
 int64_t redis_reply_int(const redisReply *reply);
-/* Fills the error where this program cannot write the format. FAILED_PRECONDITION with reason FORMAT, else OK. */
+/* OK, or FAILED_PRECONDITION with reason FORMAT if this program cannot write the format. */
 QVT_MUST_CHECK qvt_status redis_check_format(const struct redis_log *log, const redisReply *format, qvt_error *error);
 /* Remembers the cluster's format. An empty reply means that there is no cluster, and changes nothing. */
 void redis_learn_format(struct redis_log *log, const redisReply *format);
 
-/* ---- text.c: how positions, records and changes are written ---- */
+/* ---- encoding.c: how positions, records and changes are written ---- */
 
 /* Adds the name of the cluster's key or channel, such as {qvt:NAME}:records. */
 void redis_command_name(struct redis_command *command, const struct redis_log *log, const char *what);
@@ -151,7 +153,7 @@ QVT_MUST_CHECK qvt_status redis_head_parse(struct position *out, qvt_slice text)
 /* `silo/<id>`; kinds without a name by number. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status redis_field_format(struct buf *out, uint32_t kind, qvt_slice key);
 
-/* A record's value: the contract's Record, and in fields 14 and 15 of it the revision and time of its change. */
+/* A record's value: the contract's Record, followed by a RedisRecordOrigin (quark/tracker/v1/store.proto). */
 QVT_MUST_CHECK qvt_status redis_record_encode(struct buf *out, const struct image *image);
 /* DATA_LOSS, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status redis_record_decode(struct image **out, qvt_slice bytes);
@@ -172,23 +174,32 @@ uint64_t redis_append_own(const struct redis_log *log, uint64_t revision, qvt_sl
 /* Tries again, unless it waits for an answer. */
 void redis_append_again(struct redis_log *log);
 
-/* ---- conflict.c: an append that came too late ---- */
-
-/* News came in while an append is under way: one that waits may learn from them that it came too late. */
+/* Changes of other replicas have arrived. If the append waits for its next attempt, they may end it with a conflict. */
 void redis_append_news(struct redis_log *log);
 
-/* ---- load.c, head.c, follow.c ---- */
+/* ---- load.c ---- */
 
 void redis_load(struct store_log *log, store_on_load on_load, void *data);
+
+/* ---- operations.c ---- */
 
 void redis_head(struct store_log *log, store_on_head on_head, void *data);
 void redis_forget(struct store_log *log, const struct position *seen, store_on_head on_head, void *data);
 void redis_reset(struct store_log *log, const struct position *seen, const char *store_id, store_on_head on_head,
                  void *data);
+QVT_MUST_CHECK qvt_status redis_publish(struct store_log *log, const char *replica, const char *key, qvt_slice value,
+                                        uint32_t ttl_ms);
+void redis_collect(struct store_log *log, const char *key, store_on_collect on_collect, void *data);
+void redis_list(struct store *store, store_on_list on_list, void *data);
 
+/* ---- follow.c ---- */
+
+/* Starts an XREAD, unless one is in flight. */
 void redis_follow(struct redis_log *log);
-/* Tells the owner what came in while it could not be told. */
+/* Hands the changes in log->news to the owner, unless an append is in flight. */
 void redis_follow_deliver(struct redis_log *log);
+
+/* ---- leases.c ---- */
 
 extern const struct store_lease_ops redis_lease_ops;
 /* Sends the renewals that were collected. */
@@ -197,13 +208,5 @@ void redis_renew_flush(struct redis_log *log);
 void redis_leases_refresh(struct redis_log *log);
 /* Redis's time. */
 int64_t redis_now_us(const struct redis_store *store);
-
-/* ---- soft.c ---- */
-
-QVT_MUST_CHECK qvt_status redis_publish(struct store_log *log, const char *replica, const char *key, qvt_slice value,
-                                        uint32_t ttl_ms);
-void redis_collect(struct store_log *log, const char *key, store_on_collect on_collect, void *data);
-
-void redis_list(struct store *store, store_on_list on_list, void *data);
 
 #endif

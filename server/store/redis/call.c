@@ -1,3 +1,8 @@
+/* One call of the script (script.lua).
+ *
+ * A call is sent with EVALSHA, or with EVAL if Redis does not know the script. Each answer also tells Redis's time,
+ * and most tell when the next lease lapses. While the connection moves to another master, calls wait for it, and all
+ * but appends are sent again. A call that fails says whether Redis may have applied it (enum redis_result). */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,7 +113,7 @@ void redis_learn_next(struct redis_log *log, const redisReply *reply)
     }
 }
 
-/* An answer that came late looks like a small step back. */
+/* A late answer looks like a small step back of Redis's clock. Only larger steps count. */
 #define STEP_BACK_US INT64_C(1000000)
 
 static void learn_time(struct redis_store *store, int64_t now_us)
@@ -126,8 +131,8 @@ static void learn(struct redis_log *log, const redisReply *reply)
 {
     int64_t now_us = redis_reply_int(reply->element[ANSWER_NOW]);
     learn_time(log->store, now_us);
-    /* What was due when Redis answered was not looked at yet: it stays due until it is, for Redis names only later
-     * ends. */
+    /* A lapse that is already due stays due until the owner asks for lapsed leases, because Redis names only later
+     * ones. */
     if (log->next_lapse_us > now_us) {
         redis_learn_next(log, reply);
     }

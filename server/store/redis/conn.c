@@ -1,3 +1,11 @@
+/* One connection to Redis; conn.h has its states.
+ *
+ * The connection resolves the name, connects, logs in, and loads the script. With Sentinels, it first asks one of
+ * them for the master. Then it sends commands without waiting, and hands each answer to the oldest request.
+ *
+ * If a step fails or an answer takes too long, all open requests end without a reply. The connection then tries the
+ * next address, after a pause that grows up to 2 s. If Redis or a Sentinel says that the data is elsewhere, it
+ * connects there at once. */
 #include "server/store/redis/conn.h"
 
 #include <stdio.h>
@@ -20,22 +28,22 @@ struct redis_conn {
     enum conn_state state;
     struct redis_stream *stream; /* NULL: none */
     redisReader *reader;
-    bool reading;         /* replies are being handed out: those that will not come are answered after that */
+    bool reading;         /* replies are being handed out; a closed stream ends its requests afterwards */
     struct list requests; /* redis_request.link, oldest first */
     struct list waiters;  /* redis_waiter.link */
-    uv_timer_t timer;     /* DOWN: the pause; UP: the oldest request's time; else the whole connecting's */
+    uv_timer_t timer;     /* DOWN: the pause; UP: the oldest request's timeout; else that of connecting */
     uv_getaddrinfo_t resolver;
     bool resolving;
     uint32_t pause_ms;
-    uint32_t next;               /* of the url's addresses */
-    struct redis_address target; /* where it connects to */
-    struct redis_address told;   /* by MOVED, ASK or a Sentinel; port 0: none */
-    uint64_t sent_until_ms;      /* `told` is where the master is to be, whatever fails before this time */
-    uint64_t moving_until_ms;    /* until then it counts as moving */
-    bool is_replica;             /* what it greets is not the master yet */
-    bool asks_sentinel;          /* this round */
-    uint64_t asking_until_ms;    /* ASKING goes before every command until then */
-    size_t address;              /* of those that the name of the target has */
+    uint32_t next;                 /* of the url's addresses */
+    struct redis_address target;   /* where it connects to */
+    struct redis_address redirect; /* by MOVED, ASK or a Sentinel; port 0: none */
+    uint64_t awaits_until_ms;      /* until then `redirect` is to become the master, even if connecting fails */
+    uint64_t moving_until_ms;      /* until then it counts as moving */
+    bool is_replica;               /* the Redis that it greets is not the master yet */
+    bool asks_sentinel;            /* this round */
+    uint64_t asking_until_ms;      /* ASKING goes before every command until then */
+    size_t address;                /* of those that the name of the target has */
     size_t address_count;
     bool has_other; /* and the next one has not been tried */
     char sha[REDIS_SHA_LEN + 1];
@@ -43,7 +51,7 @@ struct redis_conn {
     bool closing;
     bool trims_password; /* the next login leaves out the blanks and quotes around it */
     const char *doubt;   /* about the password that it logged in with: see base/secret_file.h; NULL: none */
-    char warned[96];     /* why it is down, as the log says; "": it does not */
+    char warned[96];     /* the reason that was last logged; "": none since it was up */
     uint64_t warned_ms;  /* when */
     void (*on_closed)(void *data);
     void *on_closed_data;
@@ -64,7 +72,7 @@ static void conn_on_timer(uv_timer_t *timer);
 
 /* ---- end ---- */
 
-/* One handle, or the connection's own end, is gone. */
+/* Notes that one handle is closed. Frees the connection after the last one. */
 static void conn_closed_one(void *data)
 {
     struct redis_conn *conn = data;
@@ -177,7 +185,7 @@ static void warn(struct redis_conn *conn, const char *why)
     }
 }
 
-/* Down, and up again after a pause; `why` goes to the log. */
+/* Closes the stream, and connects again after a pause. `why` goes to the log. */
 static void conn_go_down(struct redis_conn *conn, const char *why)
 {
     if (conn->closing) {
@@ -195,16 +203,16 @@ static void conn_go_down(struct redis_conn *conn, const char *why)
     }
 }
 
-/* Whether the Sentinels sent it to a Redis that is to become the master, and the time for that is not over. */
-static bool conn_is_sent(const struct redis_conn *conn)
+/* Whether the connection still waits for a Redis that the Sentinels are making the master. */
+static bool conn_awaits_master(const struct redis_conn *conn)
 {
-    return conn->sent_until_ms > uv_now(conn->options.loop);
+    return conn->awaits_until_ms > uv_now(conn->options.loop);
 }
 
-/* The same, and where a Sentinel or a node sent us is forgotten, unless conn_is_sent. */
+/* As conn_go_down, but it moves on to the next address. It forgets a redirection, unless conn_awaits_master. */
 static void conn_fail(struct redis_conn *conn, const char *why)
 {
-    /* Where it was up, the first address to try again is the one that it had. */
+    /* If it was up, it first tries the same address again. */
     if (conn->state != CONN_UP) {
         conn->has_other = ++conn->address < conn->address_count;
         conn->address = conn->has_other ? conn->address : 0;
@@ -212,8 +220,8 @@ static void conn_fail(struct redis_conn *conn, const char *why)
         /* If the master is gone, the Sentinels may have another one within a second. */
         conn->moving_until_ms = uv_now(conn->options.loop) + conn->options.timeout_ms;
     }
-    if (!conn->has_other && !conn_is_sent(conn)) {
-        conn->told.port = 0;
+    if (!conn->has_other && !conn_awaits_master(conn)) {
+        conn->redirect.port = 0;
         conn->asking_until_ms = 0;
         conn->next++;
     }
@@ -251,7 +259,7 @@ static void watch_oldest(struct redis_conn *conn)
     }
 }
 
-/* Of the timer unless down. */
+/* The timer's callback in every state but DOWN. */
 static void conn_on_timer(uv_timer_t *timer)
 {
     struct redis_conn *conn = timer->data;
@@ -368,7 +376,7 @@ static qvt_status ask(struct redis_conn *conn, uint32_t patience_ms, redis_on_re
     return expect_reply(conn, start, status, patience_ms, on_reply, data);
 }
 
-/* redis_conn_ask whatever the state, with the connection as data. */
+/* As redis_conn_ask, but in any state. The callback's data is the connection. */
 static qvt_status conn_greet_with(struct redis_conn *conn, redis_on_reply on_reply, const char *format, ...)
 {
     va_list arguments;
@@ -414,8 +422,8 @@ qvt_status redis_conn_send(struct redis_conn *conn, const struct redis_command *
 
 /* ---- the greeting ---- */
 
-/* What is said on a new connection before it counts as up. Every step is sent at once; the first answer that is wrong
- * ends it. */
+/* The commands that a new connection sends before it is up. All are sent at once, and the first wrong answer ends
+ * the connection. */
 
 enum { ROLE_PAUSE_MS = 20 };
 
@@ -460,7 +468,7 @@ static void on_role(void *data, const redisReply *reply)
     }
     conn->is_replica = reply->type != REDIS_REPLY_ARRAY || reply->elements == 0 || reply->element[0]->str == NULL ||
                        strcmp(reply->element[0]->str, "master") != 0;
-    if (conn->is_replica && !conn_is_sent(conn)) {
+    if (conn->is_replica && !conn_awaits_master(conn)) {
         conn_fail(conn, "it is not the master");
     }
 }
@@ -503,8 +511,8 @@ static void on_master(void *data, const redisReply *reply)
         conn_fail(conn, "the Sentinel does not know the master");
         return;
     }
-    conn->told.port = (uint16_t)strtoul(reply->element[1]->str, NULL, 10);
-    memcpy(conn->told.host, reply->element[0]->str, reply->element[0]->len + 1);
+    conn->redirect.port = (uint16_t)strtoul(reply->element[1]->str, NULL, 10);
+    memcpy(conn->redirect.host, reply->element[0]->str, reply->element[0]->len + 1);
     conn->address = 0;
     conn->state = CONN_DOWN;
     conn_drop_stream(conn);
@@ -557,8 +565,6 @@ static qvt_status conn_greet(struct redis_conn *conn)
 }
 
 /* ---- connecting ---- */
-
-/* From a name to a connection, and to another one when Redis says that the data is elsewhere. */
 
 enum { PAUSE_FIRST_MS = 50, PAUSE_LAST_MS = 2000 };
 
@@ -653,12 +659,12 @@ static void on_pause_over(uv_timer_t *timer)
 {
     struct redis_conn *conn = timer->data;
     const struct redis_url *url = conn->options.url;
-    conn->asks_sentinel = url->kind == REDIS_SENTINEL && conn->told.port == 0;
-    conn->target = conn->told.port != 0 ? conn->told : url->addresses[conn->next % url->count];
+    conn->asks_sentinel = url->kind == REDIS_SENTINEL && conn->redirect.port == 0;
+    conn->target = conn->redirect.port != 0 ? conn->redirect : url->addresses[conn->next % url->count];
     resolve(conn);
 }
 
-/* Not at once: the caller may be in an answer of the stream before. */
+/* Connects from a timer, because the caller may still be handling a reply of the old stream. */
 static void conn_connect_soon(struct redis_conn *conn)
 {
     if (conn->has_other) {
@@ -666,7 +672,7 @@ static void conn_connect_soon(struct redis_conn *conn)
         (void)uv_timer_start(&conn->timer, on_pause_over, 0, 0);
         return;
     }
-    /* Whoever waits for a connection that moves is told in time that it does not come. */
+    /* The pause ends with the time for a move, so that waiters learn in time that it failed. */
     uint64_t left_ms = redis_conn_is_moving(conn) ? conn->moving_until_ms - uv_now(conn->options.loop) : PAUSE_LAST_MS;
     (void)uv_timer_start(&conn->timer, on_pause_over, conn->pause_ms < left_ms ? conn->pause_ms : left_ms, 0);
     conn->pause_ms = conn->pause_ms == 0 ? PAUSE_FIRST_MS : conn->pause_ms * 2;
@@ -681,13 +687,13 @@ static bool is_same(const struct redis_address *one, const struct redis_address 
 void redis_conn_move(struct redis_conn *conn, const struct redis_address *from, const struct redis_address *to)
 {
     bool elsewhere = conn->state == CONN_UP && !is_same(&conn->target, from);
-    bool under_way = conn_is_sent(conn) && is_same(&conn->told, to);
+    bool under_way = conn_awaits_master(conn) && is_same(&conn->redirect, to);
     if (conn->closing || elsewhere || under_way) {
         return;
     }
-    conn->told = *to;
+    conn->redirect = *to;
     conn->asking_until_ms = 0;
-    conn->sent_until_ms = conn->moving_until_ms = uv_now(conn->options.loop) + conn->options.timeout_ms;
+    conn->awaits_until_ms = conn->moving_until_ms = uv_now(conn->options.loop) + conn->options.timeout_ms;
     conn->pause_ms = 0;
     conn_go_down(conn, "another Redis becomes the master");
 }
@@ -736,10 +742,10 @@ static bool read_redirection(struct redis_conn *conn, const char *error)
     if (port == 0 || port > UINT16_MAX) {
         return false;
     }
-    conn->told = conn->target;
-    conn->told.port = (uint16_t)port;
+    conn->redirect = conn->target;
+    conn->redirect.port = (uint16_t)port;
     if (len > 0 && strncmp(host, " ?:", 3) != 0) {
-        (void)snprintf(conn->told.host, sizeof conn->told.host, "%.*s", len, host + 1);
+        (void)snprintf(conn->redirect.host, sizeof conn->redirect.host, "%.*s", len, host + 1);
     }
     return true;
 }

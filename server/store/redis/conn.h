@@ -35,7 +35,8 @@ struct redis_conn_options {
 /* Begins to connect. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status redis_conn_new(struct redis_conn **out, const struct redis_conn_options *options);
 
-/* Answers what was sent with no reply, tells those who wait that it is not up, then goes; on_up is not called any more. */
+/* Ends open requests without a reply, tells the waiters that it is not up, and frees the connection. on_up is not
+ * called any more. */
 void redis_conn_close(struct redis_conn *conn, void (*on_closed)(void *data), void *data);
 
 bool redis_conn_is_up(const struct redis_conn *conn);
@@ -50,12 +51,12 @@ struct redis_waiter {
  * the connection moves, it fails only when the time for that is over. */
 void redis_conn_wait(struct redis_conn *conn, struct redis_waiter *waiter);
 
-/* The Sentinels put another Redis in the place of the master at `from`, or are about to. Unless the connection is up at
- * yet another address, it leaves at once, and waits there until that Redis is the master. Only if that takes longer than
- * the timeout are the Sentinels asked again. */
+/* The Sentinels are replacing the master at `from`. The connection goes to `to` at once, unless it is up at a third
+ * address. It waits there until that Redis is the master. If that takes longer than the timeout, it asks the
+ * Sentinels again. */
 void redis_conn_move(struct redis_conn *conn, const struct redis_address *from, const struct redis_address *to);
 
-/* Whether it is not up because it moves: what is to be sent should wait for it. */
+/* Whether it is down because it moves to another Redis. Commands should then wait for it. */
 bool redis_conn_is_moving(const struct redis_conn *conn);
 
 /* The SHA1 of the script, as Redis said it; "": it was not told the script. */

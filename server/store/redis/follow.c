@@ -1,5 +1,5 @@
-/* Changes that other replicas append: read from the stream on a connection of its own, which Redis answers when there
- * are some. A gap is not mended here: the owner finds out when it looks at the head, and loads. */
+/* Reads the changes of other replicas from the stream, with a blocking XREAD on a connection of its own. At a gap it
+ * stops following. The owner notices that when it checks the head, and loads again. */
 #include <inttypes.h>
 
 #include "base/check.h"
@@ -33,7 +33,8 @@ void redis_follow_deliver(struct redis_log *log)
     changes_clear(&news);
 }
 
-/* What the owner does not know yet; changes of the append under way are its own and come with its outcome. */
+/* Keeps the changes that the owner does not know yet. Those of the append in flight reach it with the append's
+ * outcome. */
 static qvt_status take_entries(struct redis_log *log, const redisReply *entries)
 {
     uint64_t revision;
@@ -77,7 +78,7 @@ static void on_news(void *data, const redisReply *reply)
         return;
     }
     if (reply->type == REDIS_REPLY_ERROR) {
-        /* Goes on with the next look at the head. */
+        /* Reading goes on after the next check of the head. */
         redis_conn_note_error(log->news_conn, reply->str);
         return;
     }

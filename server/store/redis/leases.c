@@ -1,11 +1,16 @@
-/* Leases live in a sorted set: renewals of a loop turn go out as one call; what other replicas renew is looked up when
- * half of a lease has passed without news. */
+/* The leases of a cluster, which Redis keeps in a sorted set.
+ *
+ * The renewals of one turn of the loop go out as one call of the script. Other replicas renew leases too, so a lease
+ * is looked up when half of it has passed without a renewal here. lease_views.h keeps what is known.
+ *
+ * If Redis does not answer, renewals and questions for lapsed leases end with UNAVAILABLE. A failed lookup is
+ * repeated later. A lease whose drop failed lapses, and is dropped then. */
 #include <stdlib.h>
 
 #include "server/store/redis/base.h"
 
-enum { BATCH_MOST = 500, LOOK_MOST = 1000 };
-#define LOOK_AGAIN_US INT64_C(900000)
+enum { BATCH_MOST = 500, LOOKUP_MOST = 1000 };
+#define LOOKUP_AGAIN_US INT64_C(900000)
 
 int64_t redis_now_us(const struct redis_store *store)
 {
@@ -102,19 +107,18 @@ static void renew(struct store_log *base, const struct store_lease *lease, store
     (void)uv_prepare_start(&log->store->flush, on_prepare);
 }
 
-/* ---- looking ---- */
+/* ---- looking leases up ---- */
 
-struct look {
+struct lookup {
     struct redis_call call;
     size_t count;
-    uint64_t incarnations[LOOK_MOST];
+    uint64_t incarnations[LOOKUP_MOST];
 };
 
-/* Silos that are alive by the records have leases; Redis gives those that have none a full one, if these are the
- * records. */
-static void on_looked(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
+/* If Redis is at the same head as this replica, it has given a full lease to each of these silos that had none. */
+static void on_looked_up(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
 {
-    const struct look *look = (const struct look *)(const void *)call;
+    const struct lookup *lookup = (const struct lookup *)(const void *)call;
     struct redis_log *log = call->log;
     (void)why;
     log->refreshing = false;
@@ -122,36 +126,36 @@ static void on_looked(struct redis_call *call, enum redis_result result, const r
         return;
     }
     const redisReply *ends = reply->element[ANSWER_MORE + 1];
-    for (size_t i = 0; i < look->count && i < ends->elements; i++) {
+    for (size_t i = 0; i < lookup->count && i < ends->elements; i++) {
         if (ends->element[i]->type == REDIS_REPLY_STRING && ends->element[i]->len > 0) {
-            lease_views_move(&log->views, look->incarnations[i], (int64_t)strtod(ends->element[i]->str, NULL));
+            lease_views_move(&log->views, lookup->incarnations[i], (int64_t)strtod(ends->element[i]->str, NULL));
         }
     }
-    if (look->count == LOOK_MOST) {
+    if (lookup->count == LOOKUP_MOST) {
         redis_leases_refresh(log);
     }
 }
 
 void redis_leases_refresh(struct redis_log *log)
 {
-    uint64_t due[LOOK_MOST];
+    uint64_t due[LOOKUP_MOST];
     if (log->refreshing || !log->follows || log->closing) {
         return;
     }
-    size_t count = lease_views_take_due(&log->views, redis_now_us(log->store), LOOK_AGAIN_US, due, LOOK_MOST);
-    struct look *look = count > 0 ? redis_call_new(sizeof *look, log, "look", on_looked) : NULL;
-    if (look == NULL) {
+    size_t count = lease_views_take_due(&log->views, redis_now_us(log->store), LOOKUP_AGAIN_US, due, LOOKUP_MOST);
+    struct lookup *lookup = count > 0 ? redis_call_new(sizeof *lookup, log, "look", on_looked_up) : NULL;
+    if (lookup == NULL) {
         return;
     }
-    look->count = count;
-    memcpy(look->incarnations, due, count * sizeof due[0]);
-    redis_command_head(&look->call.command, &log->head);
-    for (size_t i = 0; i < look->count; i++) {
-        redis_command_uint(&look->call.command, look->incarnations[i]);
-        redis_command_uint(&look->call.command, lease_views_ttl_ms(&log->views, look->incarnations[i]));
+    lookup->count = count;
+    memcpy(lookup->incarnations, due, count * sizeof due[0]);
+    redis_command_head(&lookup->call.command, &log->head);
+    for (size_t i = 0; i < lookup->count; i++) {
+        redis_command_uint(&lookup->call.command, lookup->incarnations[i]);
+        redis_command_uint(&lookup->call.command, lease_views_ttl_ms(&log->views, lookup->incarnations[i]));
     }
     log->refreshing = true;
-    redis_call_start(&look->call);
+    redis_call_start(&lookup->call);
 }
 
 /* ---- lapsed ---- */
@@ -195,7 +199,7 @@ static void ask_lapsed(struct store_log *base, size_t max, store_on_lapsed callb
     redis_command_uint(&lapsed->call.command, max);
     lapsed->on_lapsed = callback;
     lapsed->data = data;
-    /* Whatever comes of it, the next answer says when to look again. */
+    /* Even if this call fails, the next answer of the script tells the next lapse. */
     log->next_lapse_us = INT64_MAX;
     redis_call_start(&lapsed->call);
 }

@@ -1,8 +1,12 @@
-/* Loading in pieces, so that Redis serves others in between: the head, then the records by HSCAN, then the whole
- * stream. A record may have been seen before or after a change that was committed meanwhile; all those changes are in
- * the stream and are applied again. If the first of them was trimmed meanwhile, or the history became another, it
- * begins anew. Last come the histories that were closed within the hour: their requests are not to be carried out
- * again. */
+/* Loads a cluster in pieces, so that Redis serves others in between.
+ *
+ * It reads the head, then the records with HSCAN, then the whole stream. Changes may be committed during the scan.
+ * They are all in the stream, and are applied to the records again. Last it reads the histories that were closed
+ * within the hour, so that their requests are not carried out twice.
+ *
+ * If the stream was trimmed too far meanwhile, or has another history, the load starts again, up to ROUNDS_MAX
+ * times. It fails with UNAVAILABLE if Redis does not answer, with DATA_LOSS if the data is unreadable, and with
+ * FAILED_PRECONDITION if the format is unknown. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,7 +83,7 @@ static void fail(struct redis_load *load, qvt_status status, const char *why)
     finish(load, status, &error);
 }
 
-/* Whether it went well; otherwise the load is over. */
+/* Whether the status is OK. If not, the load has failed and is freed. */
 static bool is_ok(struct redis_load *load, qvt_status status)
 {
     if (status != QVT_OK) {
@@ -91,7 +95,7 @@ static bool is_ok(struct redis_load *load, qvt_status status)
     return status == QVT_OK;
 }
 
-/* Whether the answer is one; otherwise the load is over. */
+/* Whether the reply is an array. If not, the load has failed and is freed. */
 static bool is_answer(struct redis_load *load, const redisReply *reply)
 {
     bool answered = reply != NULL && reply->type == REDIS_REPLY_ARRAY;
@@ -208,7 +212,7 @@ static void read_page(struct redis_load *load, const struct changes *changes, re
 
 /* ---- closed histories ---- */
 
-/* When the leases end is looked up with the next tick. */
+/* The ends of the leases are looked up later, by redis_leases_refresh. */
 static void note_leases(const struct redis_load *load)
 {
     struct redis_log *log = load->log;
@@ -233,7 +237,7 @@ static void on_closed_page(void *data, const redisReply *reply)
     }
 }
 
-/* Reads the last of those that are left. */
+/* Reads the oldest closed history that is left, or ends the load. */
 static void read_closed(struct redis_load *load)
 {
     char *space = strrchr(load->closed_ids, ' ');
@@ -251,7 +255,7 @@ static void read_closed(struct redis_load *load)
 
 /* ---- the history ---- */
 
-/* The stream has no gap, is all of one history, and reaches from the head of the beginning to that of the end. */
+/* Whether the stream is one history without a gap, and has all changes since the load began. */
 static bool is_whole(const struct redis_load *load)
 {
     const struct changes *history = &load->history;
@@ -270,8 +274,8 @@ static bool is_whole(const struct redis_load *load)
     return reaches && strcmp(last->position.store_id, load->began.store_id) == 0;
 }
 
-/* Changes from the beginning's head on are applied again; older ones only share their images. */
-static qvt_status settle(struct redis_load *load)
+/* Applies the changes that came after the load began. Older ones only share their images with the records. */
+static qvt_status apply_history(struct redis_load *load)
 {
     for (size_t i = 0; i < load->history.count; i++) {
         const struct change *change = load->history.items[i];
@@ -301,7 +305,7 @@ static void on_page(void *data, const redisReply *reply)
     if (reply->elements == PAGE_COUNT) {
         read_page(load, &load->history, on_page);
     } else if (is_whole(load)) {
-        if (is_ok(load, settle(load))) {
+        if (is_ok(load, apply_history(load))) {
             read_closed(load);
         }
     } else {

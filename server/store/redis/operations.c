@@ -1,3 +1,7 @@
+/* The short operations of the Redis store: head, reset, forget, list, publish and collect.
+ *
+ * Each is one call of the script or one command; forget needs both. If Redis does not answer, they end with
+ * UNAVAILABLE. Only publish has no answer. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -5,8 +9,8 @@
 
 /* ---- the head ---- */
 
-/* Asks for the head. Replicas do that each second, so the script also learns from it that time is being counted: if
- * nobody asked for a while, it does not let leases lapse at once. */
+/* Replicas ask for the head each second. If nobody asked for a while, no heartbeat could succeed either, so the
+ * script restarts all leases. */
 
 struct head_call {
     struct redis_call call;
@@ -14,7 +18,7 @@ struct head_call {
     void *data;
 };
 
-/* By Redis's clock; 0: never. Our own clock is asked once for each time. */
+/* renewed_at_us is by Redis's clock; 0: never. Each value is converted to the monotonic clock only once. */
 static void learn_renewed(struct redis_log *log, int64_t renewed_at_us)
 {
     if (renewed_at_us != log->renewed_at_us) {
@@ -74,8 +78,9 @@ void redis_reset(struct store_log *log, const struct position *seen, const char 
 
 /* ---- forgetting a cluster ---- */
 
-/* Forgets a deleted cluster. Its name leaves the set of clusters first, which is in another slot: whoever creates the cluster
- * anew finds no log, and adds the name again before the log. If the log has gone on meanwhile, the name comes back. */
+/* The name leaves the set of clusters before the log is deleted, because the two are in different hash slots. A
+ * replica that creates the cluster again finds no log, and adds the name first. If the log has got new changes
+ * meanwhile, the name is added again. */
 
 struct forget_call {
     struct redis_call call;
@@ -144,7 +149,7 @@ void redis_forget(struct store_log *base, const struct position *seen, store_on_
 
 /* ---- the names of all clusters ---- */
 
-/* The names of clusters: a set of its own, filled before a cluster is created. */
+/* The names are in a set of their own. A name is added before its cluster is created. */
 
 struct redis_list {
     struct redis_waiter waiter;
@@ -170,7 +175,7 @@ static void finish_list(struct redis_list *list, const redisReply *reply)
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        /* A name with a NUL is nobody's: cut there, it could be another cluster's. */
+        /* A name with a NUL is invalid. If it were cut there, it could name another cluster. */
         const redisReply *name = reply->element[i];
         names[i] = name->str == NULL || strlen(name->str) != name->len ? "" : name->str;
     }
@@ -212,30 +217,30 @@ void redis_list(struct store *base, store_on_list on_list, void *data)
 
 /* ---- published values ---- */
 
-/* Soft state: a hash for each key, whose fields are replicas and whose values say until when they hold. */
+/* Each key has a hash. Its fields are the names of replicas, and each value begins with the time when it expires. */
 
-struct soft_call {
+struct value_call {
     struct redis_call call;
     store_on_collect on_collect;
     void *data;
 };
 
-static struct soft_call *soft_call_new(struct redis_log *log, const char *operation, const char *key,
-                                       redis_on_done on_done)
+static struct value_call *value_call_new(struct redis_log *log, const char *operation, const char *key,
+                                         redis_on_done on_done)
 {
-    struct soft_call *soft = redis_call_new(sizeof *soft, log, operation, on_done);
+    struct value_call *asked = redis_call_new(sizeof *asked, log, operation, on_done);
     struct buf what = BUF_INIT;
-    if (soft == NULL || buf_printf(&what, "soft:%s", key) != QVT_OK || buf_append_byte(&what, 0) != QVT_OK) {
-        if (soft != NULL) {
-            redis_call_deinit(&soft->call);
+    if (asked == NULL || buf_printf(&what, "soft:%s", key) != QVT_OK || buf_append_byte(&what, 0) != QVT_OK) {
+        if (asked != NULL) {
+            redis_call_deinit(&asked->call);
         }
-        free(soft);
-        soft = NULL;
+        free(asked);
+        asked = NULL;
     } else {
-        redis_command_name(&soft->call.more_keys, log, (const char *)what.data);
+        redis_command_name(&asked->call.more_keys, log, (const char *)what.data);
     }
     buf_deinit(&what);
-    return soft;
+    return asked;
 }
 
 /* The replica publishes again before the value expires, so a lost one needs no second try. */
@@ -249,19 +254,19 @@ static void on_published(struct redis_call *call, enum redis_result result, cons
 
 qvt_status redis_publish(struct store_log *base, const char *replica, const char *key, qvt_slice value, uint32_t ttl_ms)
 {
-    struct soft_call *soft = soft_call_new(redis_log_of(base), "publish", key, on_published);
-    if (soft == NULL) {
+    struct value_call *asked = value_call_new(redis_log_of(base), "publish", key, on_published);
+    if (asked == NULL) {
         return QVT_NO_MEMORY;
     }
-    redis_command_text(&soft->call.command, replica);
-    redis_command_uint(&soft->call.command, ttl_ms);
-    redis_command_bytes(&soft->call.command, value);
-    redis_call_start(&soft->call);
+    redis_command_text(&asked->call.command, replica);
+    redis_command_uint(&asked->call.command, ttl_ms);
+    redis_command_bytes(&asked->call.command, value);
+    redis_call_start(&asked->call);
     return QVT_OK;
 }
 
 /* [[replica, value], …] */
-static qvt_status hand_over(const struct soft_call *soft, const redisReply *found)
+static qvt_status hand_over(const struct value_call *asked, const redisReply *found)
 {
     size_t count = 0;
     struct store_soft *values = malloc((found->elements + 1) * sizeof *values);
@@ -274,32 +279,32 @@ static qvt_status hand_over(const struct soft_call *soft, const redisReply *foun
             values[count++] = (struct store_soft){pair->element[0]->str, redis_reply_slice(pair->element[1])};
         }
     }
-    soft->on_collect(soft->data, QVT_OK, values, count);
+    asked->on_collect(asked->data, QVT_OK, values, count);
     free(values);
     return QVT_OK;
 }
 
 static void on_collected(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
 {
-    const struct soft_call *soft = (struct soft_call *)(void *)call;
+    const struct value_call *asked = (struct value_call *)(void *)call;
     qvt_status status = QVT_UNAVAILABLE;
     (void)why;
     if (result == REDIS_ANSWERED && reply->elements > ANSWER_MORE) {
-        status = hand_over(soft, reply->element[ANSWER_MORE]);
+        status = hand_over(asked, reply->element[ANSWER_MORE]);
     }
     if (status != QVT_OK) {
-        soft->on_collect(soft->data, status, NULL, 0);
+        asked->on_collect(asked->data, status, NULL, 0);
     }
 }
 
 void redis_collect(struct store_log *base, const char *key, store_on_collect on_collect, void *data)
 {
-    struct soft_call *soft = soft_call_new(redis_log_of(base), "collect", key, on_collected);
-    if (soft == NULL) {
+    struct value_call *asked = value_call_new(redis_log_of(base), "collect", key, on_collected);
+    if (asked == NULL) {
         on_collect(data, QVT_NO_MEMORY, NULL, 0);
         return;
     }
-    soft->on_collect = on_collect;
-    soft->data = data;
-    redis_call_start(&soft->call);
+    asked->on_collect = on_collect;
+    asked->data = data;
+    redis_call_start(&asked->call);
 }

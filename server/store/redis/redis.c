@@ -1,3 +1,8 @@
+/* Opens and closes the Redis store and its logs, with their connections.
+ *
+ * Opening does not wait for Redis. The connections come up in the background, and come back by themselves (conn.c).
+ * When the Sentinels announce a new master, all connections move to it. A log or the store is freed after its last
+ * handle has closed. */
 #include "server/store/redis/redis.h"
 
 #include <stdio.h>
@@ -91,7 +96,7 @@ static void on_store_up(void *data)
 
 /* ---- fail-over ---- */
 
-/* What a connection had sent is answered meanwhile, and that may close the log. */
+/* Moving a connection ends its open requests, and their callbacks may close the log. */
 static void on_master(void *data, const struct redis_address *from, const struct redis_address *to)
 {
     struct redis_store *store = data;

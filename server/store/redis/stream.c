@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* An append comes after an append: getting a hundred kilobytes of memory each time costs more than filling them. */
+/* Buffers up to this size are kept. To allocate 100 KB for each append costs more than to fill them. */
 #define KEPT_BYTES (512u << 10)
 
 /* A subscription sends nothing: only the kernel's probes find out that the other end is gone. */

@@ -1,3 +1,5 @@
+/* Parses the Redis URL after --store; url.h has its forms. A wrong URL is INVALID_ARGUMENT, and the message never
+ * repeats a part that may be a secret. */
 #include "server/store/redis/url.h"
 
 #include <string.h>

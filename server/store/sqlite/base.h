@@ -1,7 +1,8 @@
-/* The inside of the sqlite store: jobs that wait for the one connection. Private to this folder.
+/* The inside of the SQLite store: jobs that wait for the one connection. Private to this folder.
  *
- * A job runs on libuv's pool (`run`: only the file, and what the job owns or borrows unchanged) and ends on the loop
- * (`finish`). Invariant: at most one job or group of jobs is on the pool, so the connection needs no lock. */
+ * A job's `run` is called on libuv's pool. It touches only the file, and memory that the job owns or that does not
+ * change. Its `finish` is called on the loop. At most one job or group of jobs is on the pool, so the connection
+ * needs no lock. */
 #ifndef QVT_SERVER_STORE_SQLITE_BASE_H
 #define QVT_SERVER_STORE_SQLITE_BASE_H
 
@@ -23,7 +24,7 @@ struct sqlite_store {
     struct sqlite_file file;
     struct table clusters; /* with open logs: sqlite_cluster.local */
     struct list waiting;
-    struct list running; /* on the pool; empty while busy: a checkpoint or the end */
+    struct list running; /* on the pool; empty during a checkpoint and while the file is closed */
     uv_work_t work;
     bool busy;
     qvt_status status; /* of the jobs that run */
@@ -33,11 +34,11 @@ struct sqlite_store {
     void *on_closed_data;
 };
 
-/* What the file keeps of a cluster's history is held in memory too. It says which images are still the newest of their
- * record. The loop changes it while nothing is on the pool; jobs on the pool only read it. */
+/* A copy of the history that the file has for a cluster. It tells which images are still the newest of their record.
+ * The loop changes it while nothing is on the pool. Jobs on the pool only read it. */
 struct sqlite_cluster {
     struct local_cluster local;
-    bool known; /* false: what the file keeps has not been read, and the history is empty */
+    bool known; /* false: the history has not been read from the file, and is empty */
     struct history history;
     struct images newest; /* the last image of each record that the history puts and does not delete after that */
 };
@@ -47,7 +48,7 @@ static inline struct sqlite_cluster *sqlite_cluster_of(struct store_log *log)
     return (struct sqlite_cluster *)(void *)local_log_of(log)->cluster;
 }
 
-/* Adds changes that follow. Out of memory: forgets the history; the next job that needs it reads it again. */
+/* Adds the next changes to the history. Without memory it forgets the history, and a later job reads it again. */
 void sqlite_cluster_keep(struct sqlite_cluster *cluster, struct change *const *changes, size_t count);
 void sqlite_cluster_forget(struct sqlite_cluster *cluster);
 

@@ -1,3 +1,10 @@
+/* Opens the database file, and runs its statements.
+ *
+ * Opening takes an exclusive lock, and checks the application id and the format. A new file gets its tables in one
+ * transaction. A file that is locked, foreign or of another format is refused, and stays as it was.
+ *
+ * SQLite's errors become statuses with a message. A failed fsync ends the process, because nobody knows then what
+ * the disk holds. */
 #include "server/store/sqlite/file.h"
 
 #include <errno.h>
@@ -171,7 +178,7 @@ static qvt_status open_error(const struct sqlite_file *file, int result, qvt_err
     return describe_failure(file, result, error);
 }
 
-/* SQLite settles for reading what it may not write. */
+/* SQLite silently opens a file for reading if it may not write it. */
 static qvt_status check_writable(const struct sqlite_file *file, qvt_error *error)
 {
     if (sqlite3_db_readonly(file->db, "main") == 1) {
@@ -250,7 +257,7 @@ static int count_pages(void *data, sqlite3 *db, const char *name, int pages)
     return SQLITE_OK;
 }
 
-/* Checkpoints are ours: SQLite would run them inside a commit and hide their failures. */
+/* The store runs checkpoints itself, because SQLite would run them inside a commit and hide their failures. */
 static int prepare(struct sqlite_file *file)
 {
     int result = execute(file, "PRAGMA journal_mode = WAL; PRAGMA journal_size_limit = 33554432;"
@@ -280,7 +287,7 @@ static qvt_status check_journal(const struct sqlite_file *file, qvt_error *error
     return QVT_OK;
 }
 
-/* Until the file is known to be ours, closing it must not move a foreign log into it. */
+/* Until the file is known to be a qvt store, closing it must not move its write-ahead log into it. */
 static qvt_status take(struct sqlite_file *file, qvt_error *error)
 {
     bool fresh = false;

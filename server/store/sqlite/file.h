@@ -1,5 +1,5 @@
-/* The database file of the sqlite store: opened, locked for life, and checked to be ours. Private to this folder.
- * Blocks; one thread at a time. */
+/* The database file of the SQLite store. It is locked while it is open. Private to this folder. The functions block,
+ * and only one thread at a time may call them. */
 #ifndef QVT_SERVER_STORE_SQLITE_FILE_H
 #define QVT_SERVER_STORE_SQLITE_FILE_H
 

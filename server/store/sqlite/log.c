@@ -1,3 +1,11 @@
+/* The operations on logs in the SQLite file: load, append, forget and list. Each is a job (base.h).
+ *
+ * An append writes its changes as one row of `appends`, and moves the head in `logs`. A record goes into `records`
+ * only when its change leaves the history, and only if no later change has replaced it. So a load reads `records`,
+ * and applies the kept changes to them.
+ *
+ * An append that expects another head ends in a conflict, and writes nothing. If SQLite fails, the transaction is
+ * rolled back, and the outcome is STORE_FAILED. A history that does not lead to its head without a gap is DATA_LOSS. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -5,9 +13,7 @@
 #include "quark/tracker/v1/store.fields.h"
 #include "server/store/sqlite/base.h"
 
-/* How a log lies in the file: the changes of an append are one row of `appends`, which is all that a commit writes.
- * A record is written once the change that put it leaves the history and it was not put or deleted again meanwhile. So
- * the log's records are those of `records`, with the kept changes applied. */
+/* A row of `logs`. */
 struct sqlite_row {
     int64_t id;         /* 0: there is none */
     uint64_t base;      /* the revision before its first change */
@@ -15,8 +21,8 @@ struct sqlite_row {
     struct position head;
 };
 
-/* The appends of a log are next to each other by key, in the order of their first revisions: as many as the bits
- * allow. */
+/* The key of an append has the log's id in its high bits, and the number of its first change in these low bits. So
+ * the appends of a log lie next to each other, in order. */
 enum { SQLITE_CHANGE_BITS = 45 };
 #define SQLITE_CHANGES_MAX ((UINT64_C(1) << SQLITE_CHANGE_BITS) - 1)
 #define SQLITE_LOGS_MAX (INT64_MAX >> SQLITE_CHANGE_BITS)
@@ -91,7 +97,7 @@ static qvt_status read_changes(const struct sqlite_file *file, const struct sqli
 
 /* ---- loading ---- */
 
-/* Everything is built on the pool, where nobody else has seen it yet, and handed over on the loop. */
+/* The pool builds the snapshot, which no other thread sees yet. The loop hands it over. */
 struct load_job {
     struct sqlite_job base;
     struct store_log *log;
@@ -213,7 +219,7 @@ void sqlite_load(struct store_log *log, store_on_load on_load, void *data)
 
 /* ---- appending ---- */
 
-/* If the history is longer than it should be, an append drops the changes that it adds and so many more. */
+/* If the history is too long, an append drops as many changes as it adds, and at most so many more. */
 #define LEAVE_MAX 1000u
 
 /* The append is borrowed until the answer: the pool reads only what never changes in it. */
@@ -225,7 +231,7 @@ struct append_job {
     store_on_append on_append;
     void *data;
     struct sqlite_row row;
-    struct changes learned; /* what the file kept, where that was not known */
+    struct changes learned; /* the history from the file, if the cluster did not have it */
     struct buf change;
     struct buf encoded;
     bool conflict;
@@ -294,7 +300,7 @@ static qvt_status delete_record(const struct append_job *job, const struct sqlit
 }
 
 /* Writes the change's records, except those that a later change of the history puts or deletes again. */
-static qvt_status settle_change(const struct append_job *job, const struct sqlite_file *file,
+static qvt_status write_records(const struct append_job *job, const struct sqlite_file *file,
                                 const struct change *change, qvt_error *error)
 {
     const struct images *newest = &job->cluster->newest;
@@ -314,7 +320,7 @@ static qvt_status settle_change(const struct append_job *job, const struct sqlit
 }
 
 /* The changes before keep_from leave the history, but none that this transaction adds. */
-static qvt_status settle(struct append_job *job, const struct sqlite_file *file, qvt_error *error)
+static qvt_status shorten_history(struct append_job *job, const struct sqlite_file *file, qvt_error *error)
 {
     const struct history *history = &job->cluster->history;
     size_t most = job->append->change_count + LEAVE_MAX;
@@ -322,7 +328,7 @@ static qvt_status settle(struct append_job *job, const struct sqlite_file *file,
     end = end < job->append->keep_from ? end : job->append->keep_from;
     bool begun = job->row.kept_from > history->first_revision; /* by another append in this transaction */
     for (uint64_t revision = begun ? job->row.kept_from : history->first_revision; revision < end; revision++) {
-        QVT_TRY(settle_change(job, file, history_at(history, revision), error));
+        QVT_TRY(write_records(job, file, history_at(history, revision), error));
         job->row.kept_from = revision + 1;
     }
     return QVT_OK;
@@ -369,13 +375,13 @@ static qvt_status run_append(struct sqlite_job *base, struct sqlite_file *file, 
         return QVT_OK;
     }
     uint64_t kept_from = job->row.kept_from;
-    QVT_TRY(settle(job, file, error));
+    QVT_TRY(shorten_history(job, file, error));
     QVT_TRY(put_head(job, file, error));
     QVT_TRY(put_append(job, file, error));
     return job->row.kept_from == kept_from ? QVT_OK : trim(job, file, error);
 }
 
-/* ---- back on the loop ---- */
+/* ---- appending: back on the loop ---- */
 
 static void drop_images(struct images *newest, const struct change *change)
 {
@@ -403,7 +409,7 @@ static void note_kept(const struct append_job *job)
     }
 }
 
-/* While the append is under way, nobody is told that a lease was renewed that it ends. */
+/* Leases that the append is about to end must not be renewed while it is under way. */
 static void hold_lapsed(const struct append_job *job, bool held)
 {
     for (size_t i = 0; i < job->append->lapsed_count; i++) {
@@ -455,7 +461,7 @@ void sqlite_append(struct store_log *log, const struct store_append *append, sto
 
 /* ---- forgetting ---- */
 
-/* A log leaves the file with all of its rows, in one transaction. */
+/* Deletes all rows of a log, in one transaction. */
 
 struct forget_job {
     struct sqlite_job base;

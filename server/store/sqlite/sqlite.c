@@ -1,3 +1,6 @@
+/* Runs the jobs of the SQLite store on libuv's pool, and keeps the clusters that have open logs. Jobs that write and
+ * wait next to each other share one transaction. If one of them fails, they all fail. A checkpoint runs between two
+ * groups of jobs when it is due. */
 #include "server/store/sqlite/sqlite.h"
 
 #include <stdlib.h>
@@ -5,7 +8,7 @@
 #include "base/check.h"
 #include "server/store/sqlite/base.h"
 
-/* More clusters than sensibly write in one moment; bounds the time of one commit. */
+/* Limits the time of one commit. So many clusters hardly write at the same moment. */
 #define GROUP_MAX 128u
 
 static qvt_status run_group(struct sqlite_store *store)
