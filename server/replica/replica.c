@@ -397,7 +397,7 @@ struct collection {
     void *data;
 };
 
-static void on_collect(void *data, qvt_status status, const struct store_soft *values, size_t count)
+static void on_collect(void *data, qvt_status status, const struct store_value *values, size_t count)
 {
     struct collection *collection = data;
     struct replica *replica = collection->replica;

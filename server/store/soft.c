@@ -82,7 +82,7 @@ void soft_collect(struct soft *soft, const char *key, int64_t now_us, store_on_c
     for (struct list *node = soft->entries.next; node != &soft->entries; node = node->next) {
         capacity++;
     }
-    struct store_soft *values = malloc(capacity * sizeof *values);
+    struct store_value *values = malloc(capacity * sizeof *values);
     if (values == NULL) {
         on_collect(data, QVT_NO_MEMORY, NULL, 0);
         return;
@@ -90,7 +90,7 @@ void soft_collect(struct soft *soft, const char *key, int64_t now_us, store_on_c
     for (struct list *node = soft->entries.next; node != &soft->entries; node = node->next) {
         struct soft_entry *entry = LIST_ENTRY(node, struct soft_entry, link);
         if (strcmp(entry->key, key) == 0) {
-            values[count++] = (struct store_soft){entry->replica, entry->value};
+            values[count++] = (struct store_value){entry->replica, entry->value};
         }
     }
     on_collect(data, QVT_OK, values, count);

@@ -155,13 +155,13 @@ uint32_t store_lease_remaining_ms(const struct store_log *log, uint64_t incarnat
 QVT_MUST_CHECK qvt_status store_publish(struct store_log *log, const char *replica, const char *key, qvt_slice value,
                                         uint32_t ttl_ms);
 
-struct store_soft {
+struct store_value {
     const char *replica;
     qvt_slice value;
 };
 
 /* Borrowed during the call. UNAVAILABLE, NO_MEMORY. */
-typedef void (*store_on_collect)(void *data, qvt_status status, const struct store_soft *values, size_t count);
+typedef void (*store_on_collect)(void *data, qvt_status status, const struct store_value *values, size_t count);
 /* What all replicas have published under the key and is still valid. */
 void store_collect(struct store_log *log, const char *key, store_on_collect on_collect, void *data);
 

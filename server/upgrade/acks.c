@@ -39,7 +39,7 @@ static int64_t read_time(const struct acks *acks, uint64_t wall_us)
     return store_monotonic_us(acks->store) - later(ago_us, 0);
 }
 
-static void hear(void *data, const struct store_soft *values, size_t count)
+static void hear(void *data, const struct store_value *values, size_t count)
 {
     struct acks *acks = data;
     struct acks_state *others = &acks->others;

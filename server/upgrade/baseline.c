@@ -213,7 +213,7 @@ static void hear_tracker(struct baseline *baseline, qvt_slice value)
     }
 }
 
-static void hear(void *data, const struct store_soft *values, size_t count)
+static void hear(void *data, const struct store_value *values, size_t count)
 {
     struct baseline *baseline = data;
     struct baseline_version *version;

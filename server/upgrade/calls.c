@@ -288,7 +288,7 @@ static void hear_type(struct calls *calls, qvt_slice message)
     }
 }
 
-static void hear(void *data, const struct store_soft *values, size_t count)
+static void hear(void *data, const struct store_value *values, size_t count)
 {
     struct calls *calls = data;
     struct calls_of_type *type;

@@ -482,7 +482,7 @@ static void begin_hearing(struct demand *demand)
 }
 
 /* Values are heard more often than they change, so unchanged ones are skipped. */
-static void hear(void *data, const struct store_soft *values, size_t count)
+static void hear(void *data, const struct store_value *values, size_t count)
 {
     struct demand *demand = data;
     int64_t last = demand_window(demand_now_us(demand)) - DEMAND_WINDOWS;

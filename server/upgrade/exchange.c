@@ -26,10 +26,10 @@ static void tell(const struct exchange *exchange)
 }
 
 /* Hands the values of the other trackers to the subject. */
-static qvt_status hear(const struct exchange *exchange, const struct store_soft *values, size_t count)
+static qvt_status hear(const struct exchange *exchange, const struct store_value *values, size_t count)
 {
     size_t others = 0;
-    struct store_soft *heard = malloc((count + 1) * sizeof *heard);
+    struct store_value *heard = malloc((count + 1) * sizeof *heard);
     if (heard == NULL) {
         return QVT_NO_MEMORY;
     }
@@ -50,7 +50,7 @@ struct asking {
     void *data;
 };
 
-static void on_collect(void *data, qvt_status status, const struct store_soft *values, size_t count)
+static void on_collect(void *data, qvt_status status, const struct store_value *values, size_t count)
 {
     const struct asking asking = *(struct asking *)data;
     free(data);

@@ -17,7 +17,7 @@ struct exchange_subject {
     /* Appends what this tracker tells. If it appends nothing, nothing is sent. NO_MEMORY. */
     qvt_status (*tell)(void *data, struct buf *out);
     /* The values of the other trackers, in place of all that were heard before. Borrowed during the call. */
-    void (*hear)(void *data, const struct store_soft *values, size_t count);
+    void (*hear)(void *data, const struct store_value *values, size_t count);
 };
 
 struct exchange {

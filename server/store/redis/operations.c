@@ -269,14 +269,14 @@ qvt_status redis_publish(struct store_log *base, const char *replica, const char
 static qvt_status hand_over(const struct value_call *asked, const redisReply *found)
 {
     size_t count = 0;
-    struct store_soft *values = malloc((found->elements + 1) * sizeof *values);
+    struct store_value *values = malloc((found->elements + 1) * sizeof *values);
     if (values == NULL) {
         return QVT_NO_MEMORY;
     }
     for (size_t i = 0; i < found->elements; i++) {
         const redisReply *pair = found->element[i];
         if (pair->type == REDIS_REPLY_ARRAY && pair->elements == 2) {
-            values[count++] = (struct store_soft){pair->element[0]->str, redis_reply_slice(pair->element[1])};
+            values[count++] = (struct store_value){pair->element[0]->str, redis_reply_slice(pair->element[1])};
         }
     }
     asked->on_collect(asked->data, QVT_OK, values, count);

@@ -42,7 +42,7 @@
     X(leases_of_clusters_are_apart)                                                                                    \
     X(published_values_are_collected_until_they_expire)                                                                \
     X(a_replica_replaces_its_own_value)                                                                                \
-    X(soft_state_never_moves_the_head)
+    X(a_published_value_never_moves_the_head)
 
 #define CONFORMANCE_DECLARE(name) void name(void);
 CONFORMANCE_LOG_CASES(CONFORMANCE_DECLARE)

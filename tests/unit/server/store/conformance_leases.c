@@ -321,14 +321,14 @@ void leases_of_clusters_are_apart(void)
     end();
 }
 
-/* ---- soft state ---- */
+/* ---- published values ---- */
 
 struct collected {
     bool done;
     char text[256];
 };
 
-static void on_collect(void *data, qvt_status status, const struct store_soft *values, size_t count)
+static void on_collect(void *data, qvt_status status, const struct store_value *values, size_t count)
 {
     struct collected *collected = data;
     char *out = collected->text;
@@ -387,7 +387,7 @@ void a_replica_replaces_its_own_value(void)
     end();
 }
 
-void soft_state_never_moves_the_head(void)
+void a_published_value_never_moves_the_head(void)
 {
     struct position seen;
     begin();

@@ -132,7 +132,7 @@ static void a_replica_that_is_behind_drops_only_leases_that_are_over(void)
     end();
 }
 
-static void on_collect(void *data, qvt_status status, const struct store_soft *values, size_t count)
+static void on_collect(void *data, qvt_status status, const struct store_value *values, size_t count)
 {
     (void)values;
     CU_ASSERT_EQUAL(status, QVT_OK);

@@ -99,7 +99,7 @@ static void tell(struct demand *from, struct demand *to)
         CU_ASSERT_EQUAL_FATAL(demand_exchange.tell(from, &value), QVT_OK);
         CU_ASSERT_NOT_EQUAL(value.len, 0);
     }
-    const struct store_soft heard = {"other", buf_slice(&value)};
+    const struct store_value heard = {"other", buf_slice(&value)};
     demand_exchange.hear(to, &heard, from == NULL ? 0 : 1);
     buf_deinit(&value);
 }
