@@ -20,9 +20,9 @@ qvt_library(qvt_rpc
         http2/session.c
         http2/stream.c
         net/address.c
-        net/addresses.c
+        net/address_counts.c
         net/conn.c
-        net/conn_finish.c
+        net/conn_timeout.c
         net/conn_io.c
         net/conn_keepalive.c
         net/conn_tls.c
@@ -62,7 +62,7 @@ qvt_library(qvt_rpc
     LINK qvt_base dep::gnutls dep::nghttp2 dep::uv dep::zlib)
 
 # Small, because these run once a connection or less.
-set_source_files_properties(wire/details.c net/address.c net/addresses.c net/conn_finish.c net/conn_keepalive.c net/conn_tls.c
+set_source_files_properties(wire/details.c net/address.c net/address_counts.c net/conn_timeout.c net/conn_keepalive.c net/conn_tls.c
     net/socket.c net/tls_credentials.c net/tls_failure.c net/tls_files.c net/tls_names.c net/tls_verify.c call/channel.c
     call/channel_conn.c call/channel_connect.c call/channel_resolve.c call/runtime.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")

@@ -6,7 +6,7 @@
 #include "base/list.h"
 #include "qvt/rpc/server.h"
 #include "rpc/call/runtime.h"
-#include "rpc/net/addresses.h"
+#include "rpc/net/address_counts.h"
 #include "rpc/net/conn.h"
 #include "rpc/net/listener.h"
 #include "rpc/wire/frame.h"

@@ -1,4 +1,4 @@
-#include "rpc/standard/answer.h"
+#include "rpc/standard/reflection.h"
 
 #include <string.h>
 

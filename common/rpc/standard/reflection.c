@@ -10,7 +10,7 @@
 #include "grpc/reflection/v1alpha/reflection.descriptor.h"
 #include "grpc/reflection/v1alpha/reflection.methods.h"
 #include "qvt/rpc/message.h"
-#include "rpc/standard/answer.h"
+#include "rpc/standard/reflection.h"
 #include "rpc/standard/files.h"
 
 struct qvt_rpc_reflection {

@@ -1,4 +1,4 @@
-foreach(module IN ITEMS address addresses timer)
+foreach(module IN ITEMS address address_counts timer)
     qvt_test(rpc_net_${module}_test SOURCES ${module}_test.c LINK test_support qvt_rpc)
 endforeach()
 qvt_test(rpc_net_conn_test SOURCES conn_test.c LINK test_support test_certificates qvt_rpc)

@@ -6,7 +6,7 @@
 #include "quark/version/v1/version_tracker.descriptor.h"
 #include "qvt/rpc/health.h"
 #include "qvt/rpc/reflection.h"
-#include "rpc/standard/answer.h"
+#include "rpc/standard/reflection.h"
 #include "tests/support/alloc.h"
 #include "tests/support/suite.h"
 

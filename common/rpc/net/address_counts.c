@@ -1,4 +1,4 @@
-#include "rpc/net/addresses.h"
+#include "rpc/net/address_counts.h"
 
 #include <netinet/in.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* How many connections each address has open. An IPv6 address counts as its /64, which is what one host is given.
  * Loopback is not counted. */
-#ifndef QVT_RPC_NET_ADDRESSES_H
-#define QVT_RPC_NET_ADDRESSES_H
+#ifndef QVT_RPC_NET_ADDRESS_COUNTS_H
+#define QVT_RPC_NET_ADDRESS_COUNTS_H
 
 #include <stdbool.h>
 #include <stdint.h>

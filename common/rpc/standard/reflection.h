@@ -1,6 +1,6 @@
 /* One answer of the reflection service: a response message and the memory it points to. */
-#ifndef QVT_RPC_STANDARD_ANSWER_H
-#define QVT_RPC_STANDARD_ANSWER_H
+#ifndef QVT_RPC_STANDARD_REFLECTION_H
+#define QVT_RPC_STANDARD_REFLECTION_H
 
 #include "base/arena.h"
 #include "grpc/reflection/v1/reflection.pb-c.h"
