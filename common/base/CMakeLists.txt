@@ -21,12 +21,11 @@ qvt_library(qvt_base
         secrets.c
         status.c
         text_source.c
-        token_text.c
         trace.c
         trim.c
         utf8.c
         wire.c)
 
 # Small, because these run when a process starts.
-set_source_files_properties(secret_file.c text_source.c token_text.c trim.c
+set_source_files_properties(secret_file.c text_source.c trim.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")

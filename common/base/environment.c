@@ -8,7 +8,6 @@
 
 #include "base/secret_file.h"
 #include "base/secrets.h"
-#include "base/token_text.h"
 #include "base/trim.h"
 
 extern char **environ;
@@ -135,7 +134,7 @@ static bool is_token(qvt_slice text)
 /* source: where the text is from, for the error */
 static qvt_status write_header(char out[AUTHORIZATION_MAX], const char *text, const char *source, qvt_error *error)
 {
-    qvt_slice token = token_text_find(text);
+    qvt_slice token = trim_token(text);
     if (!is_token(token)) {
         return qvt_error_field(error, "token", "%s holds no token: a token has 1 to %d characters without blanks",
                                source, TOKEN_MAX);

@@ -65,3 +65,15 @@ size_t trim_list(char *text, const char **out, size_t max)
     }
     return count;
 }
+
+qvt_slice trim_token(const char *text)
+{
+    qvt_slice all = trim_blanks(qvt_slice_text(text));
+    const char *begin = strstr(text, "qvt_");
+    if (begin == NULL || (begin > text && strchr(" \t\"'=:", begin[-1]) == NULL)) {
+        return all;
+    }
+    size_t len = strcspn(begin, " \t\r\n\"'");
+    const char *rest = begin + len + strspn(begin + len, " \t\r\n\"'");
+    return *rest == '\0' || *rest == '#' ? trim_blanks(qvt_slice_make(begin, len)) : all;
+}

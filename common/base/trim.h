@@ -34,4 +34,8 @@ bool trim_read_switch(const char *text, bool *out);
  * returns how many it filled. A text of n bytes has at most n / 2 + 1 entries. */
 size_t trim_list(char *text, const char **out, size_t max);
 
+/* Returns the word that begins with qvt_, as in `Bearer qvt_…` and `QVT_TOKEN="qvt_…"`. If the text has no such word, or if
+ * another word follows it, returns the text without the blanks at its ends. Borrowed. */
+qvt_slice trim_token(const char *text);
+
 #endif

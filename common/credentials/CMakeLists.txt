@@ -3,7 +3,6 @@ qvt_require(gnutls)
 qvt_library(qvt_credentials
     SOURCES
         credentials.c
-        credentials_parse.c
         pattern.c
         token.c
     LINK qvt_rules qvt_base dep::gnutls)

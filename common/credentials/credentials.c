@@ -1,9 +1,21 @@
+/* Parses a file of credentials, and finds callers and their grants in it.
+ *
+ * Each line adds a grant and proofs to the credential that it names. The rules that concern several lines are
+ * checked at the end, when the arrays no longer grow. The proofs are then sorted, so a look-up is a binary search.
+ *
+ * The first fault refuses the whole file with "FILE:LINE: rule". No error shows the secret of a token. */
 #include "credentials/credentials.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/buf.h"
+#include "base/check.h"
 #include "credentials/pattern.h"
+#include "rules/validate.h"
+
+/* ---- look-ups ---- */
 
 void credentials_free(struct credentials *credentials)
 {
@@ -26,7 +38,9 @@ static int compare_certificates(const char *a, const char *b)
     return is_uri ? strcmp(a, b) : strcasecmp(a, b);
 }
 
-int credentials_compare(const void *a, const void *b)
+/* The order of two struct proof: tokens by id, then certificates by name. 0: they are the same; URIs are compared
+ * exactly, other names in any case. */
+static int credentials_compare(const void *a, const void *b)
 {
     const struct proof *left = a;
     const struct proof *right = b;
@@ -54,7 +68,8 @@ struct proof *credentials_certificate(const struct credentials *credentials, con
     return find(credentials, &(struct proof){.certificate = name});
 }
 
-bool credentials_next_word(const char **list, qvt_slice *out)
+/* Cuts the first word off a list with commas, which is NULL after the last one. False: the list is NULL. */
+static bool credentials_next_word(const char **list, qvt_slice *out)
 {
     if (*list == NULL) {
         return false;
@@ -111,4 +126,341 @@ enum role role_parse(qvt_slice text)
 const char *role_name(enum role role)
 {
     return ROLE_NAMES[role];
+}
+
+/* ---- parsing ---- */
+
+/* A word is shown no further than a token's public part reaches: somebody may have put one in a wrong place. */
+enum { SILO_PATTERN_MAX = 128, TYPE_PATTERN_MAX = 4096, CERTIFICATE_MAX = 256, SHOWN_MAX = 20 };
+
+struct parsing {
+    const char *file;
+    unsigned line;
+    struct buf list;    /* struct credential; its grants are not set yet */
+    struct buf grants;  /* struct grant */
+    struct buf proofs;  /* struct proof; its number is the index of its credential, which is not set yet */
+    struct grant grant; /* of the line at hand; a list that has not come is NULL */
+    qvt_error *error;
+};
+
+/* "FILE:LINE: rule". */
+#define FAIL(parsing, format, ...)                                                                                     \
+    qvt_error_set((parsing)->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: " format, (parsing)->file, (parsing)->line,    \
+                  __VA_ARGS__)
+
+/* ---- one line ---- */
+
+/* Once a line has begun. */
+static struct credential *last(const struct parsing *parsing)
+{
+    QVT_ASSERT(parsing->list.len > 0);
+    return (struct credential *)(void *)(parsing->list.data + parsing->list.len) - 1;
+}
+
+static bool is_name(const char *text)
+{
+    size_t len = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._@-");
+    return len >= 1 && len <= CREDENTIAL_NAME_MAX && text[len] == '\0';
+}
+
+/* A line adds to the credential of the line before when it has the same name. */
+static qvt_status begin_line(struct parsing *parsing, const char *name)
+{
+    if (!is_name(name)) {
+        return FAIL(parsing, "\"%.*s\": a name is 1 to %d of A-Z a-z 0-9 . _ @ -", SHOWN_MAX, name,
+                    CREDENTIAL_NAME_MAX);
+    }
+    parsing->grant = (struct grant){.role = ROLE_NONE};
+    if (parsing->list.len > 0 && strcmp(last(parsing)->name, name) == 0) {
+        return QVT_OK;
+    }
+    const struct credential credential = {.name = name, .line = parsing->line};
+    return buf_append(&parsing->list, &credential, sizeof(credential));
+}
+
+static qvt_status read_role(struct parsing *parsing, const char *word)
+{
+    parsing->grant.role = role_parse(qvt_slice_text(word));
+    if (parsing->grant.role == ROLE_NONE) {
+        return FAIL(parsing, "\"%.*s\": a role is reader, silo or admin", SHOWN_MAX, word);
+    }
+    return QVT_OK;
+}
+
+static int shown_len(qvt_slice word)
+{
+    return word.len < SHOWN_MAX ? (int)word.len : SHOWN_MAX;
+}
+
+static qvt_status read_clusters(struct parsing *parsing, const char *list)
+{
+    qvt_slice word;
+    if (parsing->grant.clusters != NULL) {
+        return FAIL(parsing, "%s", "clusters= stands twice");
+    }
+    parsing->grant.clusters = list;
+    while (credentials_next_word(&list, &word)) {
+        if (qvt_slice_equal(word, qvt_slice_text("*"))) {
+            parsing->grant.all_clusters = true;
+        } else if (validate_cluster(word, "clusters", NULL) != QVT_OK) {
+            return FAIL(parsing,
+                        "clusters: \"%.*s\": a cluster's name is 1 to %d of A-Z a-z 0-9 . _ -, or * for every cluster",
+                        shown_len(word), (const char *)word.data, CLUSTER_NAME_MAX);
+        }
+    }
+    return QVT_OK;
+}
+
+/* rule: of what they are patterns, and an example. */
+static qvt_status read_patterns(struct parsing *parsing, const char **out, const char *key, const char *list,
+                                size_t max, const char *rule, const char *example)
+{
+    qvt_slice word;
+    if (*out != NULL) {
+        return FAIL(parsing, "%s= stands twice", key);
+    }
+    *out = list;
+    while (credentials_next_word(&list, &word)) {
+        if (word.len < 1 || word.len > max) {
+            return FAIL(parsing, "%s: \"%.*s\": a pattern of %s is 1 to %zu bytes such as %s", key, shown_len(word),
+                        (const char *)word.data, rule, max, example);
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status read_silos(struct parsing *parsing, const char *list)
+{
+    return read_patterns(parsing, &parsing->grant.silos, "silos", list, SILO_PATTERN_MAX, "silo ids", "orders-*");
+}
+
+static qvt_status read_types(struct parsing *parsing, const char *list)
+{
+    return read_patterns(parsing, &parsing->grant.types, "types", list, TYPE_PATTERN_MAX, "actor types", "Order*");
+}
+
+static qvt_status add_proof(struct parsing *parsing, struct proof *proof)
+{
+    proof->line = parsing->line;
+    proof->number = parsing->list.len / sizeof(struct credential) - 1;
+    last(parsing)->is_proven = true;
+    return buf_append(&parsing->proofs, proof, sizeof(*proof));
+}
+
+static qvt_status read_token(struct parsing *parsing, const char *text)
+{
+    struct proof proof = {.certificate = NULL};
+    if (token_record_parse(&proof.token, qvt_slice_text(text)) != QVT_OK) {
+        return FAIL(parsing, "%s", "token= is not sha256:ID:SALT:DIGEST as `qvtctl token new` prints it");
+    }
+    return add_proof(parsing, &proof);
+}
+
+static qvt_status read_certificate(struct parsing *parsing, const char *name)
+{
+    struct proof proof = {.certificate = name};
+    size_t len = strlen(name);
+    if (len < 1 || len > CERTIFICATE_MAX) {
+        return FAIL(parsing, "certificate= is 1 to %d bytes: a name of the certificate's subject", CERTIFICATE_MAX);
+    }
+    return add_proof(parsing, &proof);
+}
+
+static qvt_status read_word(struct parsing *parsing, const char *word)
+{
+    static const struct {
+        const char *key;
+        qvt_status (*read)(struct parsing *parsing, const char *value);
+    } KEYS[] = {{"clusters=", read_clusters},
+                {"silos=", read_silos},
+                {"types=", read_types},
+                {"token=", read_token},
+                {"certificate=", read_certificate}};
+    for (size_t i = 0; i < sizeof(KEYS) / sizeof(KEYS[0]); i++) {
+        size_t len = strlen(KEYS[i].key);
+        if (strncmp(word, KEYS[i].key, len) == 0) {
+            return KEYS[i].read(parsing, word + len);
+        }
+    }
+    int key = (int)strcspn(word, "=");
+    return FAIL(parsing, "unknown word \"%.*s\": clusters=, silos=, types=, token= and certificate= are known",
+                key < SHOWN_MAX ? key : SHOWN_MAX, word);
+}
+
+static qvt_status end_line(struct parsing *parsing)
+{
+    struct grant *grant = &parsing->grant;
+    if (grant->role == ROLE_NONE) {
+        return FAIL(parsing, "%s", "a line is NAME ROLE clusters=LIST …: the role is missing");
+    }
+    if (grant->clusters == NULL) {
+        return FAIL(parsing, "%s", "clusters= is missing: a list of names, or * for every cluster");
+    }
+    if (grant->role == ROLE_SILO && grant->silos == NULL) {
+        return FAIL(parsing, "%s", "silos= is missing: the role silo needs patterns of silo ids such as orders-*");
+    }
+    if (grant->role != ROLE_SILO && (grant->silos != NULL || grant->types != NULL)) {
+        return FAIL(parsing, "%s= is for the role silo only, not %s", grant->silos != NULL ? "silos" : "types",
+                    role_name(grant->role));
+    }
+    if (grant->types == NULL) {
+        grant->types = "*";
+    }
+    last(parsing)->grant_count++;
+    return buf_append(&parsing->grants, grant, sizeof(*grant));
+}
+
+static void cut_comment(char *line)
+{
+    for (char *at = line; *at != '\0'; at++) {
+        if (*at == '#' && (at == line || isspace((unsigned char)at[-1]))) {
+            *at = '\0';
+            return;
+        }
+    }
+}
+
+static qvt_status read_line(struct parsing *parsing, char *line)
+{
+    char *rest = NULL;
+    cut_comment(line);
+    char *word = strtok_r(line, " \t\r", &rest);
+    if (word == NULL) {
+        return QVT_OK;
+    }
+    QVT_TRY(begin_line(parsing, word));
+    word = strtok_r(NULL, " \t\r", &rest);
+    if (word != NULL) {
+        QVT_TRY(read_role(parsing, word));
+        for (word = strtok_r(NULL, " \t\r", &rest); word != NULL; word = strtok_r(NULL, " \t\r", &rest)) {
+            QVT_TRY(read_word(parsing, word));
+        }
+    }
+    return end_line(parsing);
+}
+
+static qvt_status read_lines(struct parsing *parsing, char *text)
+{
+    for (char *line = text; line != NULL;) {
+        char *end = strchr(line, '\n');
+        if (end != NULL) {
+            *end++ = '\0';
+        }
+        parsing->line++;
+        QVT_TRY(read_line(parsing, line));
+        line = end;
+    }
+    return QVT_OK;
+}
+
+/* ---- what lines say together ---- */
+
+static int compare_proofs(const void *a, const void *b)
+{
+    const struct proof *left = a;
+    const struct proof *right = b;
+    int order = credentials_compare(left, right);
+    return order != 0 ? order : left->line < right->line ? -1 : 1;
+}
+
+static qvt_status sort_proofs(struct parsing *parsing, struct proof *proofs, size_t count)
+{
+    qsort(proofs, count, sizeof(*proofs), compare_proofs);
+    for (size_t i = 1; i < count; i++) {
+        if (credentials_compare(&proofs[i - 1], &proofs[i]) == 0) {
+            parsing->line = proofs[i].line;
+            return FAIL(parsing, "the %s stands twice, first on line %u",
+                        proofs[i].certificate == NULL ? "token" : "certificate", proofs[i - 1].line);
+        }
+    }
+    return QVT_OK;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    const struct credential *const *left = a;
+    const struct credential *const *right = b;
+    int order = strcmp((*left)->name, (*right)->name);
+    return order != 0 ? order : (*left)->line < (*right)->line ? -1 : 1;
+}
+
+static qvt_status check_names(struct parsing *parsing, const struct credential *list, size_t count)
+{
+    const struct credential **sorted = malloc(count * sizeof(const struct credential *));
+    qvt_status status = sorted == NULL ? QVT_NO_MEMORY : QVT_OK;
+    for (size_t i = 0; status == QVT_OK && i < count; i++) {
+        sorted[i] = &list[i];
+    }
+    if (status == QVT_OK) {
+        qsort(sorted, count, sizeof(const struct credential *), compare_names);
+    }
+    for (size_t i = 1; status == QVT_OK && i < count; i++) {
+        if (strcmp(sorted[i - 1]->name, sorted[i]->name) == 0) {
+            parsing->line = sorted[i]->line;
+            status = FAIL(parsing, "lines of \"%s\" do not stand together; the others begin on line %u",
+                          sorted[i]->name, sorted[i - 1]->line);
+        }
+    }
+    free(sorted);
+    return status;
+}
+
+static void *take(struct buf *buf)
+{
+    void *data = buf->data;
+    *buf = (struct buf)BUF_INIT;
+    return data;
+}
+
+static qvt_status finish(struct credentials *out, struct parsing *parsing)
+{
+    out->count = parsing->list.len / sizeof(*out->list);
+    out->grant_count = parsing->grants.len / sizeof(*out->grants);
+    out->proof_count = parsing->proofs.len / sizeof(*out->proofs);
+    out->list = take(&parsing->list);
+    out->grants = take(&parsing->grants);
+    out->proofs = take(&parsing->proofs);
+    if (out->count == 0) {
+        parsing->line = 1;
+        return FAIL(parsing, "%s", "there is no credential in it");
+    }
+    QVT_TRY(check_names(parsing, out->list, out->count));
+    const struct grant *next = out->grants;
+    for (size_t i = 0; i < out->count; i++) {
+        if (!out->list[i].is_proven) {
+            parsing->line = out->list[i].line;
+            return FAIL(parsing, "\"%s\" has neither token= nor certificate=", out->list[i].name);
+        }
+        out->list[i].grants = next;
+        next += out->list[i].grant_count;
+    }
+    for (size_t i = 0; i < out->proof_count; i++) {
+        out->proofs[i].credential = &out->list[out->proofs[i].number];
+        out->proofs[i].number = 0;
+    }
+    return sort_proofs(parsing, out->proofs, out->proof_count);
+}
+
+qvt_status credentials_parse(struct credentials **out, const char *name, char *text, qvt_error *error)
+{
+    struct parsing parsing = {.file = name, .error = error};
+    struct credentials *credentials = calloc(1, sizeof(*credentials));
+    if (credentials == NULL) {
+        free(text);
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for %s", name);
+    }
+    credentials->text = text;
+    qvt_status status = read_lines(&parsing, text);
+    if (status == QVT_OK) {
+        status = finish(credentials, &parsing);
+    }
+    buf_deinit(&parsing.list);
+    buf_deinit(&parsing.grants);
+    buf_deinit(&parsing.proofs);
+    if (status == QVT_OK) {
+        *out = credentials;
+        return QVT_OK;
+    }
+    credentials_free(credentials);
+    return status == QVT_NO_MEMORY ? qvt_error_set(error, status, NULL, "out of memory for %s", name) : status;
 }

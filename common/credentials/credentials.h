@@ -63,13 +63,6 @@ struct proof *credentials_token(const struct credentials *credentials, uint64_t 
 /* The proof with this certificate name, or NULL. */
 struct proof *credentials_certificate(const struct credentials *credentials, const char *name);
 
-/* The order of two struct proof: tokens by id, then certificates by name. 0: they are the same; URIs are compared
- * exactly, other names in any case. */
-int credentials_compare(const void *a, const void *b);
-
-/* Cuts the first word off a list with commas, which is NULL after the last one. False: the list is NULL. */
-bool credentials_next_word(const char **list, qvt_slice *out);
-
 /* Whether a grant covers the cluster, which has a name; whether one of its patterns fits the silo id, or the actor
  * type. */
 bool grant_covers(const struct grant *grant, const char *cluster);

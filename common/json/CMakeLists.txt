@@ -3,14 +3,7 @@ qvt_require(protobuf_c xxhash)
 
 qvt_library(qvt_json
     SOURCES
-        any.c
-        field_mask.c
-        members.c
-        message_read.c
-        message_write.c
-        number.c
-        parse.c
-        parse_string.c
+        message.c
         reader.c
         route.c
         time_text.c

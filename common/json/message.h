@@ -36,6 +36,25 @@ QVT_MUST_CHECK qvt_status json_message_read_body(struct json_reader *reader, con
 QVT_MUST_CHECK qvt_status json_message_set(struct json_reader *reader, const struct json_message_type *type,
                                            ProtobufCMessage *message, const char *path, const char *text);
 
+/* ---- a walk over the members of an object that are a message's fields ---- */
+
+struct json_members {
+    const struct json_message_type *type;
+    const struct json_value *object;
+    const struct json_value *next;
+    const struct json_value *value; /* the member at hand, never null */
+    size_t index;                   /* of its field */
+    bool entered;
+    qvt_status status; /* the caller's result for the member; what is not OK ends the walk */
+};
+
+/* Begins a message; an OK is paired with json_members_end. */
+QVT_MUST_CHECK qvt_status json_members_begin(struct json_members *members, struct json_reader *reader,
+                                             const struct json_value *value, const struct json_message_type *type);
+/* The next member that is a field and not null; false at the end or after a failure. */
+bool json_members_next(struct json_members *members, struct json_reader *reader);
+QVT_MUST_CHECK qvt_status json_members_end(struct json_members *members, struct json_reader *reader);
+
 #ifdef __cplusplus
 }
 #endif

@@ -3,6 +3,9 @@
 #ifndef QVT_JSON_VALUE_H
 #define QVT_JSON_VALUE_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 #include "base/message.h"
 #include "json/reader.h"
 #include "json/writer.h"
@@ -70,5 +73,10 @@ static inline bool json_value_is_default(ProtobufCType type, const void *value)
                                                             : *(const uint32_t *)value == 0;
     }
 }
+
+/* ---- numbers from text, exact or not at all ---- */
+
+/* Whether the text is a number as JSON writes it, and nothing else. */
+bool number_is_json(const char *text);
 
 #endif

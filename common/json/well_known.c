@@ -1,7 +1,241 @@
+/* The google.protobuf types that have a JSON form of their own: Any, FieldMask, Timestamp, Duration and the
+ * wrappers.
+ *
+ * Each type has a function that writes it and one that reads it, which json/message.c calls. A value without a JSON
+ * form is INVALID_ARGUMENT in both directions, for example an Any of an unknown type. */
 #include "json/well_known.h"
 
+#include <string.h>
+
+#include "base/check.h"
+#include "json/message.h"
 #include "json/time_text.h"
 #include "json/value.h"
+
+/* ---- Any ---- */
+
+/* An Any is written as `@type` and the fields of the message that it holds. If that message has a JSON form of its
+ * own, the form is in `value`. Empty has only `@type`. Some programs add an empty `value` to it, which is accepted. */
+
+/* The type behind "type.googleapis.com/quark.version.v1.SiloInfo". */
+static const struct json_message_type *type_of(const json_type_list *types, const char *url)
+{
+    const char *slash = strrchr(url, '/');
+    const char *name = slash == NULL ? url : slash + 1;
+    return json_type_find(types, name, strlen(name));
+}
+
+static void write_held(struct json_writer *writer, const struct json_message_type *type, const char *url,
+                       const ProtobufCMessage *message)
+{
+    json_writer_name(writer, "\"@type\"");
+    json_writer_string(writer, url);
+    if (type->write_own != NULL) {
+        json_writer_name(writer, "\"value\"");
+        json_message_write(writer, type, message);
+    } else {
+        json_message_write_fields(writer, type, message);
+    }
+}
+
+static void write_any(struct json_writer *writer, const ProtobufCMessage *message)
+{
+    const Google__Protobuf__Any *any = (const Google__Protobuf__Any *)message;
+    json_writer_begin_object(writer);
+    if (any->type_url != NULL && *any->type_url != '\0') {
+        const struct json_message_type *type = type_of(writer->types, any->type_url);
+        ProtobufCMessage *held =
+            type == NULL ? NULL : protobuf_c_message_unpack(type->descriptor, NULL, any->value.len, any->value.data);
+        if (held == NULL) {
+            json_writer_fail(writer, QVT_INVALID_ARGUMENT);
+            return;
+        }
+        write_held(writer, type, any->type_url, held);
+        protobuf_c_message_free_unpacked(held, NULL);
+    }
+    json_writer_end_object(writer);
+}
+
+/* `fields` is the object without its @type. */
+static qvt_status read_held(struct json_reader *reader, const struct json_message_type *type,
+                            const struct json_value *fields, ProtobufCMessage *held)
+{
+    /* An object with the member `value`, as the wrapper's descriptor has it. */
+    static const struct json_field value = {.name = "value"};
+    static const struct json_message_type object = {.descriptor = &google__protobuf__string_value__descriptor,
+                                                    .fields = &value};
+    struct json_members members;
+    if (type->write_own == NULL && type != &google_protobuf_empty_json_type) {
+        return json_message_read(reader, type, fields, held);
+    }
+    protobuf_c_message_init(type->descriptor, held);
+    QVT_TRY(json_members_begin(&members, reader, fields, &object));
+    while (json_members_next(&members, reader)) {
+        members.status = json_message_read(reader, type, members.value, held);
+    }
+    return json_members_end(&members, reader);
+}
+
+static qvt_status read_typed(struct json_reader *reader, const struct json_message_type *type,
+                             const struct json_value *value, ProtobufCBinaryData *out)
+{
+    ProtobufCMessage *held = json_reader_alloc(reader, 1, type->descriptor->sizeof_message);
+    if (held == NULL) {
+        return QVT_RESOURCE_EXHAUSTED;
+    }
+    struct json_value fields = *value;
+    struct json_value **link = &fields.first;
+    while (strcmp((*link)->name, "@type") != 0) {
+        link = &(*link)->next;
+    }
+    *link = (*link)->next;
+    fields.count--;
+    QVT_TRY(read_held(reader, type, &fields, held));
+    out->len = protobuf_c_message_get_packed_size(held);
+    out->data = json_reader_alloc(reader, out->len + 1, 1);
+    if (out->data == NULL) {
+        return QVT_RESOURCE_EXHAUSTED;
+    }
+    (void)protobuf_c_message_pack(held, out->data);
+    return QVT_OK;
+}
+
+static qvt_status read_any(struct json_reader *reader, const struct json_value *from, ProtobufCMessage *message)
+{
+    Google__Protobuf__Any *any = (Google__Protobuf__Any *)message;
+    char shown[JSON_SHOWN_MAX];
+    if (from->kind == JSON_PLAIN) {
+        return json_reader_refuse(reader, "cannot be given as one text");
+    }
+    QVT_TRY(json_reader_expect_object(reader, from));
+    if (from->count == 0) {
+        return QVT_OK;
+    }
+    if (reader->depth == JSON_DEPTH_MAX) {
+        return json_reader_refuse(reader, "more than %d messages in each other", JSON_DEPTH_MAX);
+    }
+    const struct json_value *url = json_value_member(from, "@type");
+    if (url == NULL || url->kind != JSON_STRING) {
+        return json_reader_refuse(reader, "needs a string \"@type\"");
+    }
+    const struct json_message_type *type = type_of(reader->types, url->text);
+    if (type == NULL) {
+        return json_reader_refuse(reader, "@type names no known type: %s", json_value_show(url, shown));
+    }
+    QVT_TRY(json_value_read(reader, url, &google__protobuf__any__descriptor.fields[0], &any->type_url));
+    reader->depth++;
+    qvt_status status = read_typed(reader, type, from, &any->value);
+    reader->depth--;
+    return status;
+}
+
+const struct json_message_type google_protobuf_any_json_type = {&google__protobuf__any__descriptor, NULL, false,
+                                                                write_any, read_any};
+
+/* ---- FieldMask: paths in lowerCamelCase, joined by commas ---- */
+
+static const char mask_rule[] = "field names joined by commas";
+
+static bool is_lower(char c)
+{
+    return c >= 'a' && c <= 'z';
+}
+
+static bool is_upper(char c)
+{
+    return c >= 'A' && c <= 'Z';
+}
+
+static bool is_path_character(char c)
+{
+    return is_lower(c) || is_upper(c) || (c >= '0' && c <= '9') || c == '_' || c == '.';
+}
+
+static qvt_status write_path(struct buf *out, const char *path)
+{
+    for (const char *at = path; *at != '\0'; at++) {
+        bool folds = *at == '_';
+        if (!is_path_character(*at) || is_upper(*at) || (folds && !is_lower(at[1]))) {
+            return QVT_INVALID_ARGUMENT;
+        }
+        at += folds ? 1 : 0;
+        QVT_TRY(buf_append_byte(out, (uint8_t)(folds ? *at - 'a' + 'A' : *at)));
+    }
+    return QVT_OK;
+}
+
+/* A path that does not survive the way to camel case and back is INVALID_ARGUMENT. */
+static qvt_status write_paths(struct buf *out, const Google__Protobuf__FieldMask *mask)
+{
+    for (size_t i = 0; i < mask->n_paths; i++) {
+        QVT_TRY(i == 0 ? QVT_OK : buf_append_byte(out, ','));
+        QVT_TRY(write_path(out, mask->paths[i]));
+    }
+    return buf_append_byte(out, '\0');
+}
+
+static void write_mask(struct json_writer *writer, const ProtobufCMessage *message)
+{
+    struct buf text = BUF_INIT;
+    qvt_status status = write_paths(&text, (const Google__Protobuf__FieldMask *)message);
+    if (status == QVT_OK) {
+        json_writer_string(writer, (const char *)text.data);
+    } else {
+        json_writer_fail(writer, status);
+    }
+    buf_deinit(&text);
+}
+
+static qvt_status read_path(struct json_reader *reader, const char *text, size_t len, char **out)
+{
+    char *path = json_reader_alloc(reader, 2 * len + 1, 1);
+    if (path == NULL) {
+        return QVT_RESOURCE_EXHAUSTED;
+    }
+    *out = path;
+    for (size_t i = 0; i < len; i++) {
+        if (!is_path_character(text[i])) {
+            const struct json_value from = json_value_of_text(text);
+            return json_value_refuse(reader, &from, mask_rule);
+        }
+        if (is_upper(text[i])) {
+            *path++ = '_';
+        }
+        *path++ = (char)(is_upper(text[i]) ? text[i] - 'A' + 'a' : text[i]);
+    }
+    return len == 0 ? json_reader_refuse(reader, "must be field names joined by commas: one is empty") : QVT_OK;
+}
+
+/* Paths may be in either spelling. */
+static qvt_status read_mask(struct json_reader *reader, const struct json_value *from, ProtobufCMessage *message)
+{
+    Google__Protobuf__FieldMask *mask = (Google__Protobuf__FieldMask *)message;
+    if (!json_value_is_text(from)) {
+        return json_reader_refuse(reader, "must be a string of %s", mask_rule);
+    }
+    size_t count = *from->text == '\0' ? 0 : 1;
+    for (const char *at = from->text; *at != '\0'; at++) {
+        count += *at == ',' ? 1 : 0;
+    }
+    if (count == 0) {
+        return QVT_OK;
+    }
+    mask->paths = json_reader_alloc(reader, count, sizeof(*mask->paths));
+    if (mask->paths == NULL) {
+        return QVT_RESOURCE_EXHAUSTED;
+    }
+    for (const char *text = from->text; mask->n_paths < count; mask->n_paths++) {
+        size_t len = strcspn(text, ",");
+        QVT_TRY(read_path(reader, text, len, &mask->paths[mask->n_paths]));
+        text += len + 1;
+    }
+    return QVT_OK;
+}
+
+const struct json_message_type google_protobuf_field_mask_json_type = {&google__protobuf__field_mask__descriptor, NULL,
+                                                                       false, write_mask, read_mask};
+
+/* ---- times and wrappers ---- */
 
 static void write_time(struct json_writer *writer, bool is_good, const char *text)
 {

@@ -9,62 +9,41 @@ qvt_library(qvt_rpc
         wire/mapping.c
         wire/metadata.c
         wire/timeout.c
-        http2/feed.c
         http2/frames.c
         http2/output.c
         http2/pool.c
         http2/queue.c
         http2/receive.c
         http2/repeat.c
-        http2/send.c
         http2/session.c
         http2/stream.c
         net/address.c
         net/address_counts.c
         net/conn.c
         net/conn_timeout.c
-        net/conn_io.c
-        net/conn_keepalive.c
         net/conn_tls.c
         net/listener.c
         net/loop.c
         net/socket.c
         net/timer.c
         net/tls_credentials.c
-        net/tls_failure.c
-        net/tls_files.c
         net/tls_names.c
         net/tls_session.c
         net/tls_verify.c
         call/blocking.c
         call/channel.c
-        call/channel_conn.c
-        call/channel_connect.c
-        call/channel_resolve.c
         call/client_call.c
-        call/client_receive.c
         call/client_response.c
-        call/client_send.c
-        call/init.c
         call/runtime.c
         call/server.c
         call/server_call.c
-        call/server_call_api.c
         call/server_conn.c
-        call/server_large.c
-        call/server_limits.c
-        call/server_methods.c
-        call/server_receive.c
         call/server_request.c
-        call/server_respond.c
-        call/server_stop.c
-        call/server_tend.c
     LINK qvt_base dep::gnutls dep::nghttp2 dep::uv dep::zlib)
 
 # Small, because these run once a connection or less.
-set_source_files_properties(wire/details.c net/address.c net/address_counts.c net/conn_timeout.c net/conn_keepalive.c net/conn_tls.c
-    net/socket.c net/tls_credentials.c net/tls_failure.c net/tls_files.c net/tls_names.c net/tls_verify.c call/channel.c
-    call/channel_conn.c call/channel_connect.c call/channel_resolve.c call/runtime.c
+set_source_files_properties(wire/details.c net/address.c net/address_counts.c net/conn_timeout.c net/conn_tls.c
+    net/socket.c net/tls_credentials.c net/tls_names.c net/tls_verify.c call/channel.c call/runtime.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")
 
 add_subdirectory(codec)

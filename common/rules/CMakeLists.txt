@@ -10,17 +10,13 @@ qvt_library(qvt_rules
         health.c
         home.c
         home_plan.c
-        home_scene.c
         incarnation.c
         placement.c
-        placement_match.c
         placement_order.c
         placement_request.c
         placement_rules.c
-        placement_sort.c
         position.c
         range.c
-        range_emit.c
         range_parse.c
         rollout.c
         scan.c
@@ -34,7 +30,7 @@ qvt_library(qvt_rules
 qvt_library(qvt_guard_rules SOURCES comparison.c crashes.c rollout_plan.c shares.c verdict.c LINK qvt_rules m)
 
 # Small, because registrations and watches need these, or finds that were not asked before.
-set_source_files_properties(address.c capabilities.c error_field.c incarnation.c range_emit.c range_parse.c watch_names.c
+set_source_files_properties(address.c capabilities.c error_field.c incarnation.c range_parse.c watch_names.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")
 
 # Only the header: slot_hash.h compiles the hash function into its callers, so that libqvt needs no further library.

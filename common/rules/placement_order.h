@@ -23,4 +23,12 @@ int placement_order_kinds(const struct placement_order *order, const struct plac
 /* Moves the best `keep` of `count` indexes to the front, best first; the rest follows in no order. keep <= count. */
 void placement_order_best(const struct placement_order *order, uint32_t *indexes, uint32_t count, uint32_t keep);
 
+enum {
+    PLACEMENT_SORT_MIN = 256,      /* for fewer silos it does not pay */
+    PLACEMENT_SORT_GROUPS_MAX = 64 /* kinds of versions */
+};
+
+/* Sorts the indexes, best first. false: it did nothing, because there is no memory, or there are too many versions. */
+bool placement_sort(const struct placement_order *order, uint32_t *indexes, uint32_t count);
+
 #endif

@@ -96,62 +96,22 @@ struct qvt_rpc_channel {
 /* Runs `soon` in the next turn of the loop. */
 void channel_soon(qvt_rpc_channel *channel);
 
-void channel_set_state(qvt_rpc_channel *channel, qvt_rpc_channel_state state);
-
 /* Whether calls can be opened on channel->current. */
 static inline bool channel_is_ready(const qvt_rpc_channel *channel)
 {
     return channel->state == QVT_RPC_CHANNEL_READY;
 }
 
-/* Gives every waiting call to the connection when there is one; else fails those that do not wait, or connects. */
-void channel_dispatch(qvt_rpc_channel *channel);
-
-/* --- channel_connect.c: the round --- */
-
-/* Begins a round from the current endpoint when IDLE. */
-void channel_want_connection(qvt_rpc_channel *channel);
-
 /* The pause after a round has failed: *next_ms ± 20 %. *next_ms grows by 8/5, up to max_ms (grpc connection-backoff). */
 uint32_t channel_backoff(uint32_t *next_ms, uint32_t max_ms, const struct entropy *entropy);
 
-/* One step of the round: resolve, or try the next address, or give the round up. */
-void channel_step(qvt_rpc_channel *channel);
-
-/* The attempt has failed, and channel->current is NULL. Keeps the reason; a step follows. */
-void channel_attempt_failed(qvt_rpc_channel *channel, const char *why);
-
-/* A step follows from `soon`. */
-void channel_step_soon(qvt_rpc_channel *channel);
-
-/* The attempt succeeded: SETTINGS have come. */
-void channel_attempt_succeeded(qvt_rpc_channel *channel);
-
-/* Stops the round and frees its addresses. */
-void channel_abandon_round(qvt_rpc_channel *channel);
-
-/* --- channel_resolve.c --- */
-
 /* INVALID_ARGUMENT when text is not an endpoint with a port from 1 to 65535; error (may be NULL) says why. */
 QVT_MUST_CHECK qvt_status channel_endpoint_parse(struct channel_endpoint *out, const char *text, qvt_error *error);
-
-/* Fills round.addresses for the current endpoint, now or later; ends in a step or a failed attempt. */
-void channel_resolve(qvt_rpc_channel *channel);
-
-/* --- channel_conn.c --- */
-
-void channel_conn_fill_setup(struct net_conn_setup *setup, struct net_loop *loop);
-
-/* Connects to the address; channel->current is set. Ends in channel_attempt_…. UNAVAILABLE, NO_MEMORY. */
-QVT_MUST_CHECK qvt_status channel_conn_open(qvt_rpc_channel *channel, const struct sockaddr_storage *address);
 
 /* A call begins on the connection. If the server has been silent for long, it is asked at once whether it lives. */
 void channel_conn_begin_call(struct channel_conn *conn);
 
 /* Takes no new calls from now on; the channel has no connection then. Closed from `soon` once it has no streams. */
 void channel_conn_retire(struct channel_conn *conn);
-
-/* Closes the retired connections that are done; if the channel is closing, all. From `soon` only. */
-void channel_close_conns(qvt_rpc_channel *channel);
 
 #endif

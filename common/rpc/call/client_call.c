@@ -1,3 +1,11 @@
+/* A call of a client, from its start to on_end.
+ *
+ * The call opens a stream at once if the channel is ready, and otherwise waits for it. Received messages go to
+ * on_message, or into a stash while the caller holds the call. on_end runs exactly once, and never inside a function
+ * that the caller called.
+ *
+ * If the server refuses the stream before it has begun the call, the call is sent once more. A deadline, a cancel, a
+ * corrupt answer or a lost connection ends the call with a status of our own. */
 #include "rpc/call/client_call.h"
 
 #include <stdarg.h>
@@ -8,8 +16,13 @@
 #include "base/secrets.h"
 #include "base/utf8.h"
 #include "rpc/wire/details.h"
+#include "rpc/wire/gzip.h"
+#include "rpc/wire/timeout.h"
 
-void client_call_release(qvt_rpc_client_call *call)
+/* ---- ending ---- */
+
+/* Frees the call once it is told and its stream is closed. */
+static void client_call_release(qvt_rpc_client_call *call)
 {
     if (!call->told || call->stream.session != NULL) {
         return;
@@ -45,7 +58,8 @@ static void fill_error(const struct client_ending *ending, struct details *out)
     out->error.status = ending->status;
 }
 
-void client_call_tell(qvt_rpc_client_call *call)
+/* Calls on_end of a call that is over, and releases it. */
+static void client_call_tell(qvt_rpc_client_call *call)
 {
     struct details details;
     const struct client_ending *ending = &call->response.ending;
@@ -70,7 +84,8 @@ static void reset_stream(qvt_rpc_client_call *call)
     }
 }
 
-void client_call_set_over(qvt_rpc_client_call *call)
+/* The ending is in response.ending: the call is over, its stream is reset unless both sides are done with it. */
+static void client_call_set_over(qvt_rpc_client_call *call)
 {
     call->over = true;
     list_remove(&call->link);
@@ -101,6 +116,374 @@ void client_call_fail(qvt_rpc_client_call *call, qvt_status status, const char *
     client_call_set_over(call);
     set_todo(call);
 }
+
+/* ---- sending ---- */
+
+enum { OWN_HEADERS = 11, REPLAY_MAX = 256 * 1024 };
+
+static struct http2_header kept_header(const char *name, const char *value)
+{
+    return (struct http2_header){qvt_slice_text(name), qvt_slice_text(value), true};
+}
+
+/* A deadline that has passed meanwhile is sent as 0: the server then refuses what our own timer is about to end. */
+static size_t format_timeout(const qvt_rpc_client_call *call, char out[TIMEOUT_TEXT_MAX])
+{
+    uint64_t now = net_timer_now_ms();
+    uint64_t left = call->deadline_ms > now ? call->deadline_ms - now : 0;
+    return timeout_format((int64_t)left * 1000000, out);
+}
+
+/* The order is that of grpc PROTOCOL-HTTP2 "Request-Headers". */
+static size_t fill_headers(struct http2_header *headers, const qvt_rpc_client_call *call,
+                           char timeout[TIMEOUT_TEXT_MAX])
+{
+    size_t count = 0;
+    headers[count++] = kept_header(":method", "POST");
+    headers[count++] = kept_header(":scheme", call->channel->setup.tls == NULL ? "http" : "https");
+    headers[count++] = kept_header(":path", call->method->path);
+    headers[count++] = kept_header(":authority", call->channel->endpoints[call->channel->endpoint].text);
+    headers[count++] = kept_header("te", "trailers");
+    if (call->deadline_ms != 0) {
+        qvt_slice text = qvt_slice_make(timeout, format_timeout(call, timeout));
+        headers[count++] = (struct http2_header){qvt_slice_text("grpc-timeout"), text, false};
+    }
+    headers[count++] = kept_header("content-type", "application/grpc");
+    if (call->gzip_out) {
+        headers[count++] = kept_header("grpc-encoding", "gzip");
+    }
+    headers[count++] = kept_header("grpc-accept-encoding", "identity,gzip");
+    headers[count++] = kept_header("user-agent", call->channel->user_agent);
+    for (size_t i = 0; i < call->metadata.view.count; i++) {
+        const qvt_rpc_metadata_entry *entry = &call->metadata.view.entries[i];
+        headers[count++] = (struct http2_header){entry->name, entry->value, false};
+    }
+    return count;
+}
+
+static qvt_status open_stream(qvt_rpc_client_call *call)
+{
+    char timeout[TIMEOUT_TEXT_MAX];
+    struct http2_header headers[OWN_HEADERS + HTTP2_HEADERS_MAX];
+    struct channel_conn *conn = call->channel->current;
+    if (call->metadata.view.count > HTTP2_HEADERS_MAX) {
+        return QVT_RESOURCE_EXHAUSTED;
+    }
+    size_t count = fill_headers(headers, call, timeout);
+    QVT_TRY(http2_stream_open(&call->stream, conn->net.session, headers, count));
+    call->conn = conn;
+    channel_conn_begin_call(conn);
+    call->attempts++;
+    return QVT_OK;
+}
+
+/* The call is not tried again. */
+static void client_forget_replay(qvt_rpc_client_call *call)
+{
+    call->replayable = false;
+    buf_deinit(&call->replay);
+}
+
+/* What was sent is kept for a second attempt, unless it is too much. */
+static void limit_replay(qvt_rpc_client_call *call)
+{
+    if (!call->replayable || call->replay.len > REPLAY_MAX) {
+        client_forget_replay(call);
+    }
+}
+
+static qvt_status send_queued(qvt_rpc_client_call *call)
+{
+    if (call->replay.len > 0) {
+        QVT_TRY(http2_stream_send_bytes(&call->stream, buf_slice(&call->replay)));
+    }
+    return call->half_closed ? http2_stream_end(&call->stream) : QVT_OK;
+}
+
+qvt_status client_call_open(qvt_rpc_client_call *call)
+{
+    QVT_TRY(open_stream(call));
+    list_remove(&call->link);
+    if (send_queued(call) != QVT_OK) {
+        client_call_fail(call, QVT_NO_MEMORY, "out of memory");
+    }
+    limit_replay(call);
+    return QVT_OK;
+}
+
+/* Appends the message in its form on the wire. */
+static qvt_status add_message(struct buf *out, qvt_slice message, bool compress)
+{
+    uint8_t prefix[FRAME_PREFIX_LEN];
+    if (compress) {
+        return gzip_frame(out, &message, 1);
+    }
+    frame_write_prefix(prefix, false, message.len);
+    QVT_TRY(buf_append(out, prefix, sizeof(prefix)));
+    return buf_append_slice(out, message);
+}
+
+qvt_status qvt_rpc_client_call_send(qvt_rpc_client_call *call, qvt_slice message)
+{
+    if (call->over || call->server_done) {
+        return QVT_CANCELLED;
+    }
+    if (call->half_closed) {
+        return QVT_FAILED_PRECONDITION;
+    }
+    if (message.len > UINT32_MAX) {
+        return QVT_RESOURCE_EXHAUSTED;
+    }
+    struct buf *replay = &call->replay;
+    size_t kept = replay->len;
+    qvt_status status = add_message(replay, message, call->compress);
+    if (status == QVT_OK && call->conn != NULL) {
+        status = http2_stream_send_bytes(&call->stream, qvt_slice_make(replay->data + kept, replay->len - kept));
+    }
+    if (status != QVT_OK) {
+        replay->len = kept;
+    } else if (call->conn != NULL) {
+        limit_replay(call);
+    }
+    return status;
+}
+
+void qvt_rpc_client_call_compress(qvt_rpc_client_call *call, bool on)
+{
+    call->compress = on && call->gzip_out;
+}
+
+size_t qvt_rpc_client_call_queued(const qvt_rpc_client_call *call)
+{
+    if (call->over) {
+        return 0;
+    }
+    return call->conn != NULL ? call->stream.queue.size : call->replay.len;
+}
+
+void qvt_rpc_client_call_half_close(qvt_rpc_client_call *call)
+{
+    if (call->over || call->half_closed) {
+        return;
+    }
+    call->half_closed = true;
+    if (call->conn != NULL && http2_stream_end(&call->stream) != QVT_OK) {
+        client_call_fail(call, QVT_NO_MEMORY, "out of memory");
+    }
+}
+
+/* ---- receiving ---- */
+
+static qvt_rpc_client_call *call_of(struct http2_stream *stream)
+{
+    return LIST_ENTRY(stream, qvt_rpc_client_call, stream);
+}
+
+qvt_status client_on_header(struct http2_stream *stream, qvt_slice name, qvt_slice value)
+{
+    qvt_rpc_client_call *call = call_of(stream);
+    return call->over ? QVT_OK : client_response_take(&call->response, name, value);
+}
+
+void client_on_headers(struct http2_stream *stream, bool end)
+{
+    qvt_rpc_client_call *call = call_of(stream);
+    if (call->over) {
+        return;
+    }
+    if (stream->headers_too_large) {
+        client_call_fail(call, QVT_RESOURCE_EXHAUSTED, "the server's headers are too large");
+        return;
+    }
+    enum client_block block = client_response_block(&call->response, end);
+    if (block == CLIENT_BLOCK_FOREIGN) {
+        client_call_set_over(call);
+        client_call_tell(call);
+    }
+    if (block != CLIENT_BLOCK_INITIAL) {
+        return;
+    }
+    client_forget_replay(call); /* the server has processed the call */
+    if (call->callbacks.on_initial != NULL) {
+        call->callbacks.on_initial(call, &call->response.initial.view, call->data);
+    }
+}
+
+/* fault: what INTERNAL means. */
+static void fail_decoding(qvt_rpc_client_call *call, qvt_status status, const char *fault)
+{
+    if (status == QVT_RESOURCE_EXHAUSTED) {
+        client_call_fail(call, status, "the server's message is larger than %u bytes",
+                         call->channel->options.max_message_bytes);
+    } else {
+        client_call_fail(call, status, "%s", status == QVT_NO_MEMORY ? "out of memory" : fault);
+    }
+}
+
+/* False: the call has failed. */
+static bool inflate_message(qvt_rpc_client_call *call)
+{
+    if (!call->response.gzip) {
+        client_call_fail(call, QVT_INTERNAL, "the server's message is compressed with something else than gzip");
+        return false;
+    }
+    buf_clear(&call->inflated);
+    qvt_slice packed = buf_slice(&call->decoder.message);
+    qvt_status status = gzip_inflate(&call->inflated, packed, call->channel->options.max_message_bytes);
+    if (status != QVT_OK) {
+        fail_decoding(call, status, "the server's compressed message is corrupt");
+    }
+    return status == QVT_OK;
+}
+
+static void deliver(qvt_rpc_client_call *call)
+{
+    bool is_packed = frame_decoder_is_compressed(&call->decoder);
+    if (is_packed && !inflate_message(call)) {
+        return;
+    }
+    call->response.messages++;
+    if (call->callbacks.on_message != NULL) {
+        call->callbacks.on_message(call, buf_slice(is_packed ? &call->inflated : &call->decoder.message), call->data);
+    }
+}
+
+bool qvt_rpc_client_call_came_compressed(const qvt_rpc_client_call *call)
+{
+    return frame_decoder_is_compressed(&call->decoder);
+}
+
+/* Takes messages off the front until the call is held or over. */
+static void feed(qvt_rpc_client_call *call, qvt_slice *bytes)
+{
+    call->feeding = true;
+    while (bytes->len > 0 && !call->held && !call->over) {
+        bool whole = false;
+        qvt_status status = frame_decoder_take(&call->decoder, bytes, &whole);
+        if (status != QVT_OK) {
+            fail_decoding(call, status, "the server's message has a bad prefix");
+        } else if (whole) {
+            deliver(call);
+        }
+    }
+    call->feeding = false;
+}
+
+static void give_back(qvt_rpc_client_call *call, size_t count)
+{
+    if (count > 0 && call->stream.session != NULL && http2_stream_consume(&call->stream, count) != QVT_OK) {
+        client_call_fail(call, QVT_NO_MEMORY, "out of memory");
+    }
+}
+
+void client_on_data(struct http2_stream *stream, qvt_slice bytes)
+{
+    qvt_rpc_client_call *call = call_of(stream);
+    size_t len = bytes.len;
+    if (call->over) {
+        return;
+    }
+    if (call->stash.len == 0 && !call->feeding) {
+        feed(call, &bytes);
+    }
+    give_back(call, len - bytes.len);
+    if (bytes.len > 0 && !call->over && buf_append_slice(&call->stash, bytes) != QVT_OK) {
+        client_call_fail(call, QVT_NO_MEMORY, "out of memory");
+    }
+}
+
+static void finish(qvt_rpc_client_call *call)
+{
+    client_response_finish(&call->response, call->method->kind, frame_decoder_is_inside(&call->decoder));
+    client_call_set_over(call);
+}
+
+/* Delivers stashed data. */
+static void client_feed_stash(qvt_rpc_client_call *call)
+{
+    qvt_slice rest = buf_slice(&call->stash);
+    feed(call, &rest);
+    size_t taken = call->stash.len - rest.len;
+    buf_drop_front(&call->stash, taken);
+    give_back(call, taken);
+    if (call->server_done && call->stash.len == 0 && !call->over) {
+        finish(call);
+        client_call_tell(call);
+    }
+}
+
+void client_on_end(struct http2_stream *stream)
+{
+    qvt_rpc_client_call *call = call_of(stream);
+    call->server_done = true;
+    if (call->over || call->stash.len > 0) {
+        return;
+    }
+    finish(call);
+    client_call_tell(call);
+}
+
+void client_on_drain(struct http2_stream *stream)
+{
+    qvt_rpc_client_call *call = call_of(stream);
+    if (!call->over && call->callbacks.on_drain != NULL) {
+        call->callbacks.on_drain(call, call->data);
+    }
+}
+
+/* Whether the server provably did not begin: it said so, and nothing of an answer came. */
+static bool may_try_again(const qvt_rpc_client_call *call, uint32_t code)
+{
+    return code == HTTP2_REFUSED_STREAM && call->replayable && !call->response.started && call->attempts < 2 &&
+           !call->channel->closing;
+}
+
+static void try_again(qvt_rpc_client_call *call)
+{
+    http2_stream_recycle(&call->stream, 0);
+    client_response_reset(&call->response);
+    list_push_back(&call->channel->waiting, &call->link);
+    channel_soon(call->channel);
+}
+
+/* The stream ended without an END_STREAM of the server. */
+static void judge_broken(qvt_rpc_client_call *call, const struct channel_conn *conn, uint32_t code)
+{
+    struct client_ending *ending = &call->response.ending;
+    if (conn->lost != NULL || conn->closed) {
+        client_ending_set(ending, QVT_UNAVAILABLE, "the connection to %s ended: %s", conn->endpoint,
+                          conn->lost == NULL ? "closed" : conn->lost);
+    } else if (code == HTTP2_CANCEL && call->deadline_ms != 0 && net_timer_now_ms() >= call->deadline_ms) {
+        client_ending_set(ending, QVT_DEADLINE_EXCEEDED, "the deadline passed");
+    } else {
+        client_ending_set(ending, mapping_from_http2(code), "the server reset the stream with %s",
+                          mapping_http2_name(code));
+    }
+}
+
+void client_on_close(struct http2_stream *stream, uint32_t code)
+{
+    qvt_rpc_client_call *call = call_of(stream);
+    struct channel_conn *conn = call->conn;
+    call->conn = NULL;
+    QVT_ASSERT(conn->streams > 0);
+    if (--conn->streams == 0 && conn->retired) {
+        channel_soon(call->channel);
+    }
+    if (call->over || call->server_done) {
+        client_call_release(call);
+        return;
+    }
+    if (may_try_again(call, code)) {
+        try_again(call);
+        return;
+    }
+    judge_broken(call, conn, code);
+    client_call_set_over(call);
+    client_call_tell(call);
+}
+
+/* ---- starting, holding and cancelling ---- */
 
 void client_call_work(qvt_rpc_client_call *call)
 {

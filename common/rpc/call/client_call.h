@@ -47,46 +47,22 @@ struct qvt_rpc_client_call {
     bool told;
 };
 
-/* --- client_call.c --- */
-
 /* Ends the call with a status of our own and resets its stream; on_end follows from `soon`. Harmless when over. */
 void client_call_fail(qvt_rpc_client_call *call, qvt_status status, const char *format, ...) QVT_PRINTF(3, 4);
 
-/* The ending is in response.ending: the call is over, its stream is reset unless both sides are done with it. */
-void client_call_set_over(qvt_rpc_client_call *call);
-
-/* Calls on_end of a call that is over, and releases it. */
-void client_call_tell(qvt_rpc_client_call *call);
-
-/* Frees the call once it is told and its stream is closed. */
-void client_call_release(qvt_rpc_client_call *call);
-
 /* Called from `soon`: on_end, or the messages that were stashed. */
 void client_call_work(qvt_rpc_client_call *call);
-
-/* --- client_send.c --- */
 
 /* Opens the call's stream on the channel's connection with what is queued. UNAVAILABLE when that takes no new
  * streams, NO_MEMORY; both leave the call as it was. */
 QVT_MUST_CHECK qvt_status client_call_open(qvt_rpc_client_call *call);
 
-/* The call is not tried again. */
-static inline void client_forget_replay(qvt_rpc_client_call *call)
-{
-    call->replayable = false;
-    buf_deinit(&call->replay);
-}
-
-/* --- client_receive.c: the events of streams --- */
-
+/* The events of streams. */
 qvt_status client_on_header(struct http2_stream *stream, qvt_slice name, qvt_slice value);
 void client_on_headers(struct http2_stream *stream, bool end);
 void client_on_data(struct http2_stream *stream, qvt_slice bytes);
 void client_on_end(struct http2_stream *stream);
 void client_on_drain(struct http2_stream *stream);
 void client_on_close(struct http2_stream *stream, uint32_t code);
-
-/* Delivers stashed data. */
-void client_feed_stash(qvt_rpc_client_call *call);
 
 #endif

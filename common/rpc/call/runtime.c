@@ -1,3 +1,4 @@
+/* The event loop and the log that servers and channels share, and how they take options and metadata. */
 #include "rpc/call/runtime.h"
 
 #include <stdlib.h>
@@ -5,7 +6,9 @@
 
 #include "base/base64.h"
 #include "base/check.h"
+#include "base/defaults.h"
 #include "base/descriptors.h"
+#include "qvt/rpc/init.h"
 
 static void write_line(void *data, enum log_level level, qvt_slice line)
 {
@@ -111,3 +114,10 @@ qvt_status runtime_add_metadata(struct metadata_list *out, const qvt_rpc_metadat
     buf_deinit(&encoded);
     return status;
 }
+
+DEFINE_INIT(qvt_rpc_channel_options, QVT_RPC_CHANNEL_OPTIONS_INIT)
+DEFINE_INIT(qvt_rpc_call_options, QVT_RPC_CALL_OPTIONS_INIT)
+DEFINE_INIT(qvt_rpc_runtime_options, QVT_RPC_RUNTIME_OPTIONS_INIT)
+DEFINE_INIT(qvt_rpc_server_options, QVT_RPC_SERVER_OPTIONS_INIT)
+DEFINE_INIT(qvt_rpc_tls_server_options, QVT_RPC_TLS_SERVER_OPTIONS_INIT)
+DEFINE_INIT(qvt_rpc_tls_client_options, QVT_RPC_TLS_CLIENT_OPTIONS_INIT)

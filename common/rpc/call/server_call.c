@@ -1,7 +1,26 @@
+/* A call of a server: its memory, its response, and the functions that handlers use.
+ *
+ * Calls come from a pool, so a steady flow of them needs no malloc. The handler sends headers and messages, and then
+ * finishes the call, which sends the status. The call returns to the pool when its stream is closed and the handler
+ * has finished it, in either order.
+ *
+ * If the server refuses a call while the client still sends, it discards the rest of the request for a while, so
+ * that the client gets the status. If there is no memory for the response, the server resets the stream. If that
+ * fails too, it closes the connection. */
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/base64.h"
 #include "base/check.h"
+#include "base/percent.h"
 #include "rpc/call/server_private.h"
+#include "rpc/net/tls_names.h"
+#include "rpc/wire/details.h"
+#include "rpc/wire/gzip.h"
+
+/* ---- the life of a call ---- */
 
 enum {
     SPARE_MAX = 256,   /* calls kept for later */
@@ -103,7 +122,8 @@ static void clean(qvt_rpc_server_call *call)
     call->flags = (struct server_call_flags){.is_post = false};
 }
 
-void server_call_release(qvt_rpc_server_call *call)
+/* Gives the call back; neither the stream nor the handler needs it any more. */
+static void server_call_release(qvt_rpc_server_call *call)
 {
     qvt_rpc_server *server = call->server;
     struct server_conn *conn = call->conn;
@@ -168,3 +188,481 @@ void server_call_close(qvt_rpc_server_call *call)
     }
     server_call_cancel(call);
 }
+
+/* ---- the response ---- */
+
+#define LITERAL(text)                                                                                                  \
+    {                                                                                                                  \
+        (const uint8_t *)(text), sizeof(text) - 1                                                                      \
+    }
+
+enum {
+    STATUS_FIELDS = 3,
+    HEAD_FIELDS = 2,
+    DETAILS_MAX = 32 * 1024, /* as text: longer trailers could not be sent */
+    LINGER_MS = 1000,
+    DISCARD_MAX = 64 * 1024 /* bytes of a request that nobody reads */
+};
+
+static const struct http2_header head[HEAD_FIELDS] = {
+    {LITERAL(":status"), LITERAL("200"), true},
+    {LITERAL("content-type"), LITERAL("application/grpc"), true},
+};
+
+/* The texts are not copied: they live in the call, which outlives its stream. */
+static size_t put_metadata(struct http2_header *out, const struct metadata_list *list)
+{
+    for (size_t i = 0; i < list->view.count; i++) {
+        out[i] = (struct http2_header){list->view.entries[i].name, list->view.entries[i].value, true};
+    }
+    return list->view.count;
+}
+
+static size_t put_status(struct http2_header *out, const qvt_rpc_server_call *call)
+{
+    size_t count = 0;
+    const uint8_t *text = call->status_text.data;
+    size_t message_len = call->status_message_len;
+    size_t details_len = call->status_text.len - message_len;
+    out[count++] =
+        (struct http2_header){LITERAL("grpc-status"), qvt_slice_text(mapping_to_grpc_text(call->status)), true};
+    if (message_len > 0) {
+        out[count++] = (struct http2_header){LITERAL("grpc-message"), qvt_slice_make(text, message_len), true};
+    }
+    if (details_len > 0) {
+        out[count++] = (struct http2_header){LITERAL("grpc-status-details-bin"),
+                                             qvt_slice_make(text + message_len, details_len), true};
+    }
+    return count + put_metadata(out + count, &call->trailing);
+}
+
+/* Sends the response's headers unless that was done. NO_MEMORY. */
+static qvt_status server_respond_headers(qvt_rpc_server_call *call)
+{
+    if (call->stream.headers_sent) {
+        return QVT_OK;
+    }
+    struct http2_header fields[HEAD_FIELDS + 1 + SERVER_METADATA_MAX];
+    memcpy(fields, head, sizeof(head));
+    size_t count = HEAD_FIELDS;
+    if (call->flags.compress) {
+        call->flags.gzip_out = true;
+        fields[count++] = (struct http2_header){LITERAL("grpc-encoding"), LITERAL("gzip"), true};
+    }
+    count += put_metadata(fields + count, &call->initial);
+    return http2_stream_respond(&call->stream, fields, count, false);
+}
+
+static qvt_status respond_trailers_only(qvt_rpc_server_call *call)
+{
+    struct http2_header fields[HEAD_FIELDS + STATUS_FIELDS + SERVER_METADATA_MAX];
+    memcpy(fields, head, sizeof(head));
+    size_t count = HEAD_FIELDS + put_status(fields + HEAD_FIELDS, call);
+    return http2_stream_respond(&call->stream, fields, count, true);
+}
+
+/* Keeps the error as text. Without memory for the text, the client gets the code alone. Details that are too long are
+ * left out. */
+static void keep_status(qvt_rpc_server_call *call, const qvt_error *error, qvt_slice details)
+{
+    struct buf own = BUF_INIT;
+    struct buf *text = &call->status_text;
+    buf_clear(text);
+    call->status_message_len = 0;
+    call->status = error == NULL ? QVT_OK : error->status;
+    if (error == NULL || percent_encode(text, qvt_slice_text(error->message)) != QVT_OK) {
+        return;
+    }
+    call->status_message_len = text->len;
+    if (details.len == 0 && details_are_needed(error) && details_write(&own, error) == QVT_OK) {
+        details = buf_slice(&own);
+    }
+    if (base64_encode(text, details) != QVT_OK || text->len - call->status_message_len > DETAILS_MAX) {
+        text->len = call->status_message_len;
+    }
+    buf_deinit(&own);
+}
+
+/* Resets a call for which there is no memory. If even that fails, the connection is closed. */
+static void server_respond_reset(qvt_rpc_server_call *call)
+{
+    if (http2_stream_reset(&call->stream, HTTP2_INTERNAL_ERROR) != QVT_OK) {
+        net_conn_close_soon(&call->conn->net);
+    }
+}
+
+/* Sends the end with what was kept. */
+static void end(qvt_rpc_server_call *call)
+{
+    qvt_status status = QVT_OK;
+    if (!call->stream.headers_sent && call->initial.view.count == 0) {
+        status = respond_trailers_only(call);
+    } else {
+        status = server_respond_headers(call);
+        status = status == QVT_OK ? http2_stream_end(&call->stream) : status;
+    }
+    if (status != QVT_OK) {
+        server_respond_reset(call);
+    }
+}
+
+static bool is_sending(const qvt_rpc_server_call *call)
+{
+    return call->stream.session != NULL && !call->stream.remote_ended && !call->stream.reset_sent;
+}
+
+void server_respond_end(qvt_rpc_server_call *call, const qvt_error *error, qvt_slice details)
+{
+    if (call->began_ns != 0) {
+        call->took_ns = uv_hrtime() - call->began_ns;
+    }
+    call->flags.ended = true;
+    keep_status(call, error, details);
+    end(call);
+    if (is_sending(call)) {
+        http2_stream_reset_when_sent(&call->stream, HTTP2_NO_ERROR);
+    }
+}
+
+static void end_linger(qvt_rpc_server_call *call)
+{
+    net_timer_stop(&call->server->runtime->loop->timers, &call->deadline);
+    call->flags.lingering = false;
+    if (call->stream.remote_ended) {
+        return;
+    }
+    if (!http2_stream_is_sent(&call->stream)) {
+        http2_stream_reset_when_sent(&call->stream, HTTP2_NO_ERROR);
+    } else if (http2_stream_reset(&call->stream, HTTP2_NO_ERROR) != QVT_OK) {
+        net_conn_close_soon(&call->conn->net);
+    }
+}
+
+static void on_linger_due(struct net_timer *timer)
+{
+    end_linger(LIST_ENTRY(timer, qvt_rpc_server_call, deadline));
+}
+
+void server_respond_discard(qvt_rpc_server_call *call, size_t len)
+{
+    if (!call->flags.lingering) {
+        return;
+    }
+    call->discarded += len;
+    if (call->discarded > DISCARD_MAX) {
+        end_linger(call);
+    } else if (http2_stream_consume(&call->stream, len) != QVT_OK) {
+        server_respond_reset(call);
+    }
+}
+
+/* The answer is queued and the request is not whole. Clients that are reset while they send lose the answer. So the
+ * server throws away what comes for a while, before it tells the client to stop. A client whose deadline has passed does
+ * not wait for the answer. */
+static void stop_request(qvt_rpc_server_call *call)
+{
+    if (!is_sending(call)) {
+        return;
+    }
+    if (call->status == QVT_DEADLINE_EXCEEDED) {
+        http2_stream_reset_when_sent(&call->stream, HTTP2_CANCEL);
+        return;
+    }
+    call->flags.lingering = true;
+    call->discarded = 0;
+    call->deadline.on_due = on_linger_due;
+    net_timer_start(&call->server->runtime->loop->timers, &call->deadline, LINGER_MS);
+}
+
+void server_respond_refuse(qvt_rpc_server_call *call, const qvt_error *error)
+{
+    net_timer_stop(&call->server->runtime->loop->timers, &call->deadline);
+    list_remove(&call->waiting);
+    if (call->stream.session != NULL && !call->stream.local_ended) {
+        http2_stream_drop(&call->stream);
+        call->flags.ended = true;
+        keep_status(call, error, qvt_slice_make(NULL, 0));
+        end(call);
+        stop_request(call);
+    }
+    server_call_cancel(call);
+}
+
+void server_respond_abort(qvt_rpc_server_call *call, qvt_status status, const char *format, ...)
+{
+    char text[QVT_ERROR_MESSAGE_MAX];
+    qvt_error error;
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    (void)qvt_error_set(&error, status, NULL, "%s", text);
+    server_respond_refuse(call, &error);
+}
+
+void server_respond_plain(qvt_rpc_server_call *call, const char *http_status, const char *allowed, const char *text)
+{
+    const struct http2_header fields[] = {
+        {LITERAL(":status"), qvt_slice_text(http_status), true},
+        {LITERAL("content-type"), LITERAL("text/plain; charset=utf-8"), true},
+        {LITERAL("allow"), qvt_slice_text(allowed), true},
+    };
+    call->flags.ended = true;
+    call->flags.plain = true;
+    if (http2_stream_respond(&call->stream, fields, allowed == NULL ? 2 : 3, false) != QVT_OK ||
+        http2_stream_send_bytes(&call->stream, qvt_slice_text(text)) != QVT_OK ||
+        http2_stream_end(&call->stream) != QVT_OK) {
+        server_respond_reset(call);
+    }
+    stop_request(call);
+}
+
+void server_respond_trailers(struct http2_stream *stream)
+{
+    qvt_rpc_server_call *call = server_call_of(stream);
+    if (call->flags.plain) {
+        return;
+    }
+    struct http2_header fields[STATUS_FIELDS + SERVER_METADATA_MAX];
+    size_t count = put_status(fields, call);
+    if (http2_stream_trailers(stream, fields, count) != QVT_OK) {
+        server_respond_reset(call);
+    }
+}
+
+/* ---- what handlers call ---- */
+
+const qvt_rpc_metadata *qvt_rpc_server_call_metadata(const qvt_rpc_server_call *call)
+{
+    return &call->metadata.view;
+}
+
+uint64_t qvt_rpc_server_call_id(const qvt_rpc_server_call *call)
+{
+    return call->unary.id;
+}
+
+const char *qvt_rpc_server_call_peer(const qvt_rpc_server_call *call)
+{
+    return call->conn->net.peer;
+}
+
+const qvt_rpc_peer_names *qvt_rpc_server_call_peer_names(const qvt_rpc_server_call *call)
+{
+    return call->conn->names == NULL ? &tls_names_none : call->conn->names;
+}
+
+uint64_t qvt_rpc_server_call_time_left_ms(const qvt_rpc_server_call *call)
+{
+    if (call->timeout_ns < 0) {
+        return UINT64_MAX;
+    }
+    /* Timers are due a millisecond late rather than early; the client's deadline is not. */
+    uint64_t end_ms = call->deadline.due_ms - 1;
+    uint64_t now_ms = net_timer_now_ms();
+    return end_ms > now_ms ? end_ms - now_ms : 0;
+}
+
+void qvt_rpc_server_call_set_context(qvt_rpc_server_call *call, void *context)
+{
+    call->context = context;
+}
+
+void *qvt_rpc_server_call_context(const qvt_rpc_server_call *call)
+{
+    return call->context;
+}
+
+void *qvt_rpc_server_call_alloc(qvt_rpc_server_call *call, size_t size)
+{
+    return arena_alloc(&call->arena, size);
+}
+
+static qvt_status add_metadata(struct metadata_list *list, const qvt_rpc_metadata_entry *entry)
+{
+    return list->view.count == SERVER_METADATA_MAX ? QVT_INVALID_ARGUMENT : runtime_add_metadata(list, entry);
+}
+
+qvt_status qvt_rpc_server_call_add_initial(qvt_rpc_server_call *call, const qvt_rpc_metadata_entry *entry)
+{
+    return call->stream.headers_sent ? QVT_FAILED_PRECONDITION : add_metadata(&call->initial, entry);
+}
+
+qvt_status qvt_rpc_server_call_add_trailing(qvt_rpc_server_call *call, const qvt_rpc_metadata_entry *entry)
+{
+    return call->flags.ended ? QVT_FAILED_PRECONDITION : add_metadata(&call->trailing, entry);
+}
+
+/* Whether what the handler sends goes anywhere. */
+static bool is_open(const qvt_rpc_server_call *call)
+{
+    return call->stream.session != NULL && !call->flags.ended;
+}
+
+qvt_status qvt_rpc_server_call_send_initial(qvt_rpc_server_call *call)
+{
+    return is_open(call) ? server_respond_headers(call) : QVT_OK;
+}
+
+static qvt_status begin_message(qvt_rpc_server_call *call)
+{
+    return is_open(call) ? server_respond_headers(call) : QVT_CANCELLED;
+}
+
+void qvt_rpc_server_call_compress(qvt_rpc_server_call *call, bool on)
+{
+    call->flags.compress = on && call->flags.accepts_gzip;
+}
+
+bool qvt_rpc_server_call_came_compressed(const qvt_rpc_server_call *call)
+{
+    return frame_decoder_is_compressed(&call->decoder);
+}
+
+static qvt_status send_compressed(qvt_rpc_server_call *call, const qvt_slice *parts, size_t part_count)
+{
+    struct buf message = BUF_INIT;
+    qvt_status status = gzip_frame(&message, parts, part_count);
+    if (status == QVT_OK) {
+        status = http2_stream_send_bytes(&call->stream, buf_slice(&message));
+    }
+    buf_deinit(&message);
+    return status;
+}
+
+qvt_status qvt_rpc_server_call_send(qvt_rpc_server_call *call, const qvt_slice *parts, size_t part_count)
+{
+    QVT_TRY(begin_message(call));
+    return call->flags.compress && call->flags.gzip_out ? send_compressed(call, parts, part_count)
+                                                        : http2_stream_send(&call->stream, parts, part_count);
+}
+
+qvt_status qvt_rpc_server_call_send_blob(qvt_rpc_server_call *call, qvt_blob *message)
+{
+    if (call->flags.compress) {
+        qvt_slice whole = qvt_blob_slice(message);
+        return qvt_rpc_server_call_send(call, &whole, 1);
+    }
+    QVT_TRY(begin_message(call));
+    return http2_stream_send_blob(&call->stream, message);
+}
+
+qvt_status qvt_rpc_server_call_send_parts(qvt_rpc_server_call *call, const qvt_blob_part *parts, size_t part_count)
+{
+    QVT_TRY(begin_message(call));
+    return http2_stream_send_parts(&call->stream, parts, part_count);
+}
+
+size_t qvt_rpc_server_call_queued(const qvt_rpc_server_call *call)
+{
+    return call->stream.queue.size;
+}
+
+void qvt_rpc_server_call_hold(qvt_rpc_server_call *call)
+{
+    call->flags.held = true;
+}
+
+void qvt_rpc_server_call_resume(qvt_rpc_server_call *call)
+{
+    if (call->flags.held) {
+        call->flags.held = false;
+        server_receive_resume(call);
+    }
+}
+
+bool qvt_rpc_server_call_is_cancelled(const qvt_rpc_server_call *call)
+{
+    return call->flags.cancelled;
+}
+
+void qvt_rpc_server_call_finish(qvt_rpc_server_call *call, const qvt_error *error)
+{
+    qvt_rpc_server_call_finish_with_details(call, error, qvt_slice_make(NULL, 0));
+}
+
+void qvt_rpc_server_call_finish_with_details(qvt_rpc_server_call *call, const qvt_error *error, qvt_slice details)
+{
+    QVT_ASSERT(call->flags.dispatched && !call->flags.finished);
+    call->flags.finished = true;
+    server_large_forget(call); /* the client may take long to read the answer */
+    server_receive_answered(call);
+    if (call->stream.session == NULL) {
+        server_call_release(call);
+    } else if (!call->flags.ended) {
+        server_respond_end(call, error, details);
+    }
+}
+
+static qvt_status encode_status(struct buf *out, const qvt_error *error, const qvt_rpc_detail *details, size_t count)
+{
+    QVT_TRY(details_write_status(out, error));
+    for (size_t i = 0; i < count; i++) {
+        QVT_TRY(details_write_any(out, details[i].type_url, details[i].value));
+    }
+    return QVT_OK;
+}
+
+void qvt_rpc_server_call_finish_with(qvt_rpc_server_call *call, const qvt_error *error, const qvt_rpc_detail *details,
+                                     size_t count)
+{
+    struct buf encoded = BUF_INIT;
+    /* Without memory for the details the code and the message have to do. */
+    if (count > 0 && encode_status(&encoded, error, details, count) != QVT_OK) {
+        buf_clear(&encoded);
+    }
+    qvt_rpc_server_call_finish_with_details(call, error, buf_slice(&encoded));
+    buf_deinit(&encoded);
+}
+
+void qvt_rpc_server_call_measure(qvt_rpc_server_call *call)
+{
+    if (call->server->options.on_call_end != NULL && call->began_ns == 0) {
+        call->began_ns = uv_hrtime();
+    }
+}
+
+qvt_rpc_unary *qvt_rpc_server_call_unary(qvt_rpc_server_call *call)
+{
+    return &call->unary;
+}
+
+static qvt_rpc_server_call *call_of(qvt_rpc_unary *unary)
+{
+    return LIST_ENTRY(unary, qvt_rpc_server_call, unary);
+}
+
+static void reply(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_count)
+{
+    qvt_rpc_server_call *call = call_of(unary);
+    qvt_status status = qvt_rpc_server_call_send(call, parts, part_count);
+    if (status == QVT_OK || status == QVT_CANCELLED) {
+        qvt_rpc_server_call_finish(call, NULL);
+        return;
+    }
+    qvt_error error;
+    qvt_error_set(&error, status, NULL, "the answer could not be queued");
+    qvt_rpc_server_call_finish(call, &error);
+}
+
+static void fail(qvt_rpc_unary *unary, const qvt_error *error)
+{
+    qvt_rpc_server_call_finish(call_of(unary), error);
+}
+
+static void *alloc(qvt_rpc_unary *unary, size_t size)
+{
+    return arena_alloc(&call_of(unary)->arena, size);
+}
+
+qvt_rpc_server_call *qvt_rpc_server_call_of_unary(qvt_rpc_unary *unary)
+{
+    return unary->carrier == &server_call_carrier ? call_of(unary) : NULL;
+}
+
+const qvt_rpc_unary_carrier server_call_carrier = {
+    .reply = reply,
+    .fail = fail,
+    .alloc = alloc,
+    .name = "grpc",
+};

@@ -16,7 +16,7 @@ enum {
     SERVER_METHOD_BUCKETS = 64,
     SERVER_METADATA_MAX = 64,         /* entries that a handler may add to the headers or to the trailers */
     SERVER_SMALL_REQUEST = 64 * 1024, /* bytes that a call may hold without being counted */
-    SERVER_LARGE_REQUEST = 16 * 1024, /* so many bytes of a message wait in line, see server_large.c */
+    SERVER_LARGE_REQUEST = 16 * 1024, /* a message of this size waits in the queue of large requests */
     SERVER_LARGE_ANSWERS = 16         /* that a connection may wait for before its next calls wait */
 };
 
@@ -66,7 +66,7 @@ struct server_conn {
     uint64_t turn_bytes;     /* sent and queued by the connection before it */
     size_t turn_calls;       /* given to their handlers in it */
     uint64_t noise_since_ms; /* when the session began to count */
-    struct net_timer tend;   /* of server_tend.c, which has all times below */
+    struct net_timer tend;   /* checks the limits of time, by the members below */
     uint64_t step_ms; /* since when the client owes the handshake, the preface or the answer to the stop's PING */
     uint32_t step_max_ms;
     uint64_t end_ms;        /* of its age; once it is passed, of its grace; 0: none */
@@ -107,7 +107,7 @@ struct qvt_rpc_server {
     char address[NET_ADDRESS_TEXT_MAX];
     size_t unfinished_bytes; /* of requests that have not arrived whole, on all connections */
     size_t unfinished_conns; /* connections that hold some of them */
-    struct list large;       /* calls with large requests, of all connections; as all below, of server_large.c */
+    struct list large;       /* the queue of large requests, of all connections */
     uint64_t large_turn;     /* of the loop, which large_bytes is about */
     size_t large_bytes;      /* of the large requests that were served in it */
     size_t held_bytes;       /* memory of the unary ones that are not answered */
@@ -177,6 +177,20 @@ extern const struct net_conn_events server_conn_net_events;
 extern const struct http2_events server_conn_http2_events;
 extern const qvt_rpc_unary_carrier server_call_carrier;
 
+/* --- server.c --- */
+
+/* Announces the stop to the peer: GOAWAY(2^31-1) and PING. why: what the GOAWAY says, such as "max_age", or "". */
+void server_stop_conn(struct server_conn *conn, const char *why);
+
+/* The client has answered the PING, or has had enough time to. */
+void server_stop_conn_finally(struct server_conn *conn);
+
+/* Whether streams are being ended and the client of this one may still send. Then the call ends. */
+bool server_stop_stream(qvt_rpc_server_call *call);
+
+/* Calls on_closed when nothing is left; the server may be gone afterwards. */
+void server_stop_check(qvt_rpc_server *server);
+
 /* --- server_conn.c --- */
 
 static inline struct server_conn *server_conn_of(void *net_conn)
@@ -191,22 +205,8 @@ void server_conn_accept(qvt_rpc_server *server, int fd, const struct sockaddr_st
 /* Drops a reference that a call held. */
 void server_conn_release(struct server_conn *conn);
 
-/* --- server_limits.c --- */
-
 /* Counts, and writes at most one line a second about each limit. peer is "ADDR:PORT". */
 void server_limit_passed(qvt_rpc_server *server, qvt_rpc_limit limit, const char *peer);
-
-/* The same for a connection that ends before its TLS handshake is complete. */
-void server_handshake_failed(struct server_conn *conn, const char *reason);
-
-/* Ends the connection with ENHANCE_YOUR_CALM for passing the limit. */
-void server_calm(struct server_conn *conn, qvt_rpc_limit limit);
-
-/* The session's on_noise. */
-bool server_judge_noise(void *net_conn, enum http2_noise kind);
-
-/* Adds a new connection to the unused ones. If they are too many, the oldest is closed. */
-void server_unused_add(struct server_conn *conn);
 
 /* The connection has a call, or is closed. Harmless the second time. */
 void server_unused_remove(struct server_conn *conn);
@@ -214,51 +214,42 @@ void server_unused_remove(struct server_conn *conn);
 /* The call's request holds so many bytes. If all requests together hold too many, the call may be refused. */
 void server_unfinished_count(qvt_rpc_server_call *call, size_t bytes);
 
-/* --- server_large.c --- */
-
-/* The call's request is complete, and waits in line with those of other connections. */
-void server_large_join(qvt_rpc_server_call *call);
-
-/* Serves the requests that may have their turn now. */
-void server_large_serve(qvt_rpc_server *server);
-
-/* The handler needs the call's memory no more. Frees what a large request has taken. Harmless the second time. */
-void server_large_forget(qvt_rpc_server_call *call);
-
-/* --- server_tend.c --- */
-
-void server_tend_start(struct server_conn *conn);
-void server_tend_stop(struct server_conn *conn);
-
 /* The client has max_ms for the next step: the preface, or the answer to the stop's PING. */
 void server_tend_step(struct server_conn *conn, uint32_t max_ms);
 
-/* Events of the connection and of its session. */
-void server_tend_blocked(struct net_conn *net);
-void server_tend_headers(void *net_conn);
-void server_tend_ping(void *net_conn);
+/* --- server_request.c --- */
 
-/* --- server_stop.c --- */
+qvt_status server_request_header(struct http2_stream *stream, qvt_slice name, qvt_slice value);
+void server_request_headers(struct http2_stream *stream, bool end);
 
-/* Announces the stop to the peer: GOAWAY(2^31-1) and PING. why: what the GOAWAY says, such as "max_age", or "". */
-void server_stop_conn(struct server_conn *conn, const char *why);
+/* The call has its answer, and others may begin if it was a large one. */
+void server_receive_answered(qvt_rpc_server_call *call);
 
-/* The client has answered the PING, or has had enough time to. */
-void server_stop_conn_finally(struct server_conn *conn);
+void server_receive_data(struct http2_stream *stream, qvt_slice bytes);
+void server_receive_end(struct http2_stream *stream);
 
-/* Whether streams are being ended and the client of this one may still send. Then the call ends. */
-bool server_stop_stream(qvt_rpc_server_call *call);
+/* Hands out what was held. */
+void server_receive_resume(qvt_rpc_server_call *call);
 
-/* Calls on_closed when nothing is left; the server may be gone afterwards. */
-void server_stop_check(qvt_rpc_server *server);
+/* Begins the calls that wait, as far as there is room for their answers. */
+void server_receive_waiting(struct server_conn *conn);
+
+/* The connection's on_received: the calls that came together begin. */
+void server_receive_batch(struct net_conn *net);
+
+/* The session's on_sent: calls that wait begin in the next turn. */
+void server_receive_room(void *net_conn);
+
+/* The connection's on_turn: calls that wait begin. */
+void server_receive_turn(struct net_conn *net);
+
+/* The handler needs the call's memory no more. Frees what a large request has taken. Harmless the second time. */
+void server_large_forget(qvt_rpc_server_call *call);
 
 /* --- server_call.c --- */
 
 /* A call, fresh or used before; NULL when out of memory. */
 qvt_rpc_server_call *server_call_take(struct server_conn *conn);
-
-/* Gives the call back; neither the stream nor the handler needs it any more. */
-void server_call_release(qvt_rpc_server_call *call);
 
 void server_call_free_spare(qvt_rpc_server *server);
 
@@ -279,51 +270,6 @@ static inline bool server_is_streaming_in(const qvt_rpc_server_call *call)
     qvt_rpc_kind kind = call->method->method->kind;
     return kind == QVT_RPC_CLIENT_STREAMING || kind == QVT_RPC_BIDI_STREAMING;
 }
-
-/* --- server_request.c --- */
-
-qvt_status server_request_header(struct http2_stream *stream, qvt_slice name, qvt_slice value);
-void server_request_headers(struct http2_stream *stream, bool end);
-
-/* --- server_receive.c --- */
-
-/* The message that the call has received last. Borrowed. */
-qvt_slice server_receive_message(const qvt_rpc_server_call *call);
-
-/* Whether so many answers are queued or to come that no other call may begin. */
-bool server_receive_is_full(const struct server_conn *conn);
-
-/* The call has its answer, and others may begin if it was a large one. */
-void server_receive_answered(qvt_rpc_server_call *call);
-
-/* Gives the request to the handler. */
-void server_receive_dispatch(qvt_rpc_server_call *call);
-
-void server_receive_data(struct http2_stream *stream, qvt_slice bytes);
-void server_receive_end(struct http2_stream *stream);
-
-/* Hands out what was held. */
-void server_receive_resume(qvt_rpc_server_call *call);
-
-/* Begins the calls that wait, as far as there is room for their answers. */
-void server_receive_waiting(struct server_conn *conn);
-
-/* The connection's on_received: the calls that came together begin. */
-void server_receive_batch(struct net_conn *net);
-
-/* The session's on_sent: calls that wait begin in the next turn. */
-void server_receive_room(void *net_conn);
-
-/* The connection's on_turn: calls that wait begin. */
-void server_receive_turn(struct net_conn *net);
-
-/* --- server_respond.c --- */
-
-/* Sends the response's headers unless that was done. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status server_respond_headers(qvt_rpc_server_call *call);
-
-/* Resets a call for which there is no memory. If even that fails, the connection is closed. */
-void server_respond_reset(qvt_rpc_server_call *call);
 
 /* Ends the call after what is queued; error NULL: OK. details: an encoded google.rpc.Status; empty: made from the error. */
 void server_respond_end(qvt_rpc_server_call *call, const qvt_error *error, qvt_slice details);

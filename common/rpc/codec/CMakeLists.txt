@@ -5,6 +5,5 @@ qvt_library(qvt_rpc_codec
         assemble.c
         message.c
         message_send.c
-        normalize.c
         precheck.c
     LINK qvt_rpc qvt_base dep::protobuf_c)

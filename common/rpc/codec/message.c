@@ -2,7 +2,6 @@
 
 #include "base/buf.h"
 #include "rpc/codec/assemble.h"
-#include "rpc/codec/normalize.h"
 #include "rpc/codec/precheck.h"
 
 enum { DEFAULT_BUDGET = 16 << 20, STACK_REPLY = 1024 };

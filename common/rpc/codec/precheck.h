@@ -10,6 +10,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
+#include "base/buf.h"
 #include "qvt/error.h"
 #include "qvt/slice.h"
 
@@ -23,7 +24,7 @@ static inline size_t precheck_round(size_t size)
 
 struct precheck {
     size_t cost; /* bytes of its structs, texts and arrays, each rounded by precheck_round */
-    /* The message is valid, but normalize.h must rewrite it first: it holds groups, or a singular message more than once. */
+    /* The message is valid, but normalize_run must rewrite it first: it holds groups, or a singular message more than once. */
     bool irregular;
 };
 
@@ -34,5 +35,10 @@ struct precheck {
  *   RESOURCE_EXHAUSTED  would cost more than budget */
 QVT_MUST_CHECK qvt_status precheck_run(struct precheck *out, const ProtobufCMessageDescriptor *type, qvt_slice wire,
                                        size_t budget, qvt_error *error);
+
+/* Appends the message to `out` without groups, and with the occurrences of each singular message put together as one
+ * (protobuf encoding: merging equals concatenating the encodings). wire has passed precheck_run. The result is never
+ * longer than wire and has to pass precheck_run itself, since its cost differs. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status normalize_run(struct buf *out, const ProtobufCMessageDescriptor *type, qvt_slice wire);
 
 #endif

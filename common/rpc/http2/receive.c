@@ -1,9 +1,18 @@
-/* What a session receives: the callbacks of nghttp2, and judgement of what nghttp2 lets pass. */
+/* What an HTTP/2 session receives.
+ *
+ * Received bytes go to nghttp2, whose callbacks become the session's events. The session looks at each frame's head
+ * first, for two reasons: nghttp2 ignores some frames that RFC 9113 forbids, and a header block that repeats need
+ * not be decoded again (repeat.h).
+ *
+ * A forbidden frame resets its stream or ends the connection. Frames that carry nothing are counted, and the owner
+ * is asked when they are too many. Headers that are a little too large fail only their call. */
 #include <string.h>
 
 #include "rpc/http2/pool.h"
 #include "rpc/http2/session_private.h"
 #include "rpc/wire/metadata.h"
+
+/* ---- the callbacks of nghttp2 ---- */
 
 /* A header list so many times the limit is not an accident. */
 enum { HEADERS_BOMB = 4 };
@@ -69,12 +78,17 @@ static int judge_headers(struct http2_session *session, int32_t id)
     return id <= session->last_id ? judge_ended(session, id) : 0;
 }
 
-bool http2_data_needs_judge(const nghttp2_frame_hd *head, int32_t last_id, bool was_reset)
+/* Whether http2_judge_frame has to see this DATA before nghttp2 does. It need not if the stream begins in the same bytes:
+ * then nghttp2 does not ignore the DATA. last_id: of the requests that came before the bytes; was_reset: there is an
+ * RST_STREAM among the bytes. */
+static bool http2_data_needs_judge(const nghttp2_frame_hd *head, int32_t last_id, bool was_reset)
 {
     return head->stream_id <= last_id || was_reset || is_empty(head);
 }
 
-int http2_judge_frame(struct http2_session *session, const nghttp2_frame_hd *head)
+/* A frame has begun. nghttp2 does not report DATA that it ignores, so the session looks for DATA itself. 0, or
+ * NGHTTP2_ERR_CALLBACK_FAILURE: the connection has to end. */
+static int http2_judge_frame(struct http2_session *session, const nghttp2_frame_hd *head)
 {
     int result = 0;
     if (head->type == NGHTTP2_HEADERS) {
@@ -344,4 +358,99 @@ void http2_receive_callbacks(nghttp2_session_callbacks *callbacks)
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data_chunk);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame_recv);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_close);
+}
+
+/* ---- giving bytes to nghttp2 ---- */
+
+static int give(struct http2_session *session, const uint8_t *bytes, size_t len)
+{
+    ssize_t taken = nghttp2_session_mem_recv(session->ng, bytes, len);
+    return taken < 0 ? (int)taken : 0;
+}
+
+/* Gives nghttp2 the bytes from *fed up to `end`. 0, or a fatal error. */
+static int feed(struct http2_session *session, qvt_slice bytes, size_t *fed, size_t end)
+{
+    if (end <= *fed) {
+        return 0;
+    }
+    size_t from = *fed;
+    *fed = end;
+    return give(session, bytes.data + from, end - from);
+}
+
+/* The frame with the short block in place of its own. */
+static int feed_short(struct http2_session *session, const uint8_t *head)
+{
+    const struct http2_repeat *repeat = &session->repeat;
+    uint8_t frame[HTTP2_FRAME_HEAD_LEN + HTTP2_REPEAT_SHORT_MAX];
+    memcpy(frame, head, HTTP2_FRAME_HEAD_LEN);
+    frame[0] = frame[1] = 0;
+    frame[2] = repeat->short_len;
+    memcpy(frame + HTTP2_FRAME_HEAD_LEN, repeat->short_block, sizeof(repeat->short_block));
+    return give(session, frame, HTTP2_FRAME_HEAD_LEN + (size_t)repeat->short_len);
+}
+
+/* HEADERS; their head ends at `at`. */
+static int feed_headers(struct http2_session *session, const nghttp2_frame_hd *head, qvt_slice bytes, size_t *fed,
+                        size_t at)
+{
+    /* One frame with nothing but the block: no padding, no priority. */
+    bool is_plain = (head->flags | NGHTTP2_FLAG_END_STREAM) == (NGHTTP2_FLAG_END_HEADERS | NGHTTP2_FLAG_END_STREAM);
+    if (!is_plain || at < HTTP2_FRAME_HEAD_LEN || head->length > bytes.len - at) {
+        http2_repeat_forget(&session->repeat);
+        return 0;
+    }
+    enum http2_repeat_state state = http2_repeat_look(&session->repeat, qvt_slice_make(bytes.data + at, head->length));
+    if (state == HTTP2_REPEAT_NEW) {
+        return 0;
+    }
+    int result = feed(session, bytes, fed, at - HTTP2_FRAME_HEAD_LEN);
+    session->repeating = true;
+    if (result == 0 && state == HTTP2_REPEAT_KNOWN) {
+        *fed = at + head->length;
+        result = feed_short(session, bytes.data + at - HTTP2_FRAME_HEAD_LEN);
+    } else if (result == 0) {
+        result = feed(session, bytes, fed, at + head->length);
+    }
+    session->repeating = false;
+    return result;
+}
+
+/* DATA, whose head ends at `at` and is not given to nghttp2 yet: that of an empty frame may end the stream. */
+static int feed_judged(struct http2_session *session, const nghttp2_frame_hd *head, qvt_slice bytes, size_t *fed,
+                       size_t at)
+{
+    int result = feed(session, bytes, fed, at < HTTP2_FRAME_HEAD_LEN ? 0 : at - HTTP2_FRAME_HEAD_LEN);
+    return result == 0 ? http2_judge_frame(session, head) : result;
+}
+
+static int give_window_back(struct http2_session *session)
+{
+    size_t consumed = session->unconsumed;
+    session->unconsumed = 0;
+    return consumed == 0 ? 0 : nghttp2_session_consume_connection(session->ng, consumed);
+}
+
+int http2_session_feed(struct http2_session *session, qvt_slice bytes)
+{
+    const int32_t last_id = session->last_id;
+    size_t fed = 0;
+    size_t at = 0;
+    int result = 0;
+    bool was_reset = false;
+    while (at < bytes.len && result == 0) {
+        const nghttp2_frame_hd *head = http2_frames_next(&session->frames, bytes, &at);
+        if (head == NULL) {
+            continue;
+        }
+        was_reset = was_reset || head->type == NGHTTP2_RST_STREAM;
+        if (head->type == NGHTTP2_HEADERS && session->role == HTTP2_SERVER) {
+            result = feed_headers(session, head, bytes, &fed, at);
+        } else if (head->type == NGHTTP2_DATA && http2_data_needs_judge(head, last_id, was_reset)) {
+            result = feed_judged(session, head, bytes, &fed, at);
+        }
+    }
+    result = result == 0 ? feed(session, bytes, &fed, bytes.len) : result;
+    return result == 0 ? give_window_back(session) : result;
 }

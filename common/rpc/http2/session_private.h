@@ -68,15 +68,6 @@ static inline struct http2_stream *http2_session_find(struct http2_session *sess
 /* Gives nghttp2 received bytes. 0, or a fatal error. */
 int http2_session_feed(struct http2_session *session, qvt_slice bytes);
 
-/* Whether http2_judge_frame has to see this DATA before nghttp2 does. It need not if the stream begins in the same bytes:
- * then nghttp2 does not ignore the DATA. last_id: of the requests that came before the bytes; was_reset: there is an
- * RST_STREAM among the bytes. */
-bool http2_data_needs_judge(const nghttp2_frame_hd *head, int32_t last_id, bool was_reset);
-
-/* A frame has begun. nghttp2 does not report DATA that it ignores, so the session looks for DATA itself. 0, or
- * NGHTTP2_ERR_CALLBACK_FAILURE: the connection has to end. */
-int http2_judge_frame(struct http2_session *session, const nghttp2_frame_hd *head);
-
 /* Set the callbacks of nghttp2 that each of the two files has. */
 void http2_receive_callbacks(nghttp2_session_callbacks *callbacks);
 void http2_send_callbacks(nghttp2_session_callbacks *callbacks);
@@ -86,13 +77,6 @@ void http2_stream_attach(struct http2_stream *stream, struct http2_session *sess
 
 /* Removes the stream from the session and gives it back to its owner. */
 void http2_stream_detach(struct http2_stream *stream, uint32_t code);
-
-/* Where nghttp2 gets a stream's data from: source.ptr is the stream. */
-ssize_t http2_stream_read(nghttp2_session *ng, int32_t id, uint8_t *bytes, size_t len, uint32_t *flags,
-                          nghttp2_data_source *source, void *data);
-
-/* Tells nghttp2 that the stream has data or its end to send. Returns nghttp2's result. */
-int http2_stream_offer(struct http2_stream *stream);
 
 /* Calls on_close for the streams that ended within http2_session_send. */
 void http2_session_tell_over(struct http2_session *session);

@@ -4,25 +4,15 @@
 
 #include "rpc/net/conn.h"
 
-/* Around everything that runs the session. leave closes the connection if that was asked for meanwhile. */
-void net_conn_enter(struct net_conn *conn);
-void net_conn_leave(struct net_conn *conn);
-
 /* Stops all traffic and tells the owner, once. */
 void net_conn_end(struct net_conn *conn, qvt_status status, const char *reason);
 
 /* Makes the poll handle wait for what the connection needs now. */
 void net_conn_update_poll(struct net_conn *conn);
 
-/* The socket has bytes, or its end. False: no bytes came. */
-bool net_conn_read(struct net_conn *conn);
-
 /* The socket takes no more bytes. A client still reads what the server sent before. A server reads at most the TLS alert
  * that says why, because its answers would reach nobody. Then the connection ends. */
 void net_conn_lose(struct net_conn *conn);
-
-/* The socket takes bytes, or a turn has begun after net_conn_yield. */
-void net_conn_write_ready(struct net_conn *conn);
 
 /* Hands bytes in clear to the session, and sends what it answers. */
 void net_conn_receive(struct net_conn *conn, qvt_slice bytes);
@@ -36,7 +26,7 @@ QVT_MUST_CHECK qvt_status net_conn_send_bytes(struct net_conn *conn, qvt_slice b
 /* The last step of a close. */
 void net_conn_close_socket(struct net_conn *conn);
 
-/* --- conn_finish.c --- */
+/* --- conn_timeout.c --- */
 
 /* Shuts our side of the socket and throws away what comes; net_conn_close_socket follows. False: the socket is
  * broken. */

@@ -1,8 +1,4 @@
-/* The end of a connection whose peer still has to receive something.
- *
- * The kernel resets a socket that is closed while bytes of the peer are unread, and drops what it has not delivered. So
- * we shut our side first and throw away what comes, until the peer closes its side too. A peer that has everything and
- * does not close is not waited for long. */
+/* How long a connection waits for its peer: for the answer to a PING, and for the peer to receive the last bytes. */
 #include <errno.h>
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
@@ -10,6 +6,46 @@
 
 #include "base/check.h"
 #include "rpc/net/conn_private.h"
+
+/* ---- keepalive ---- */
+
+static uint64_t sooner(uint64_t left_ms, uint64_t right_ms)
+{
+    return left_ms < right_ms ? left_ms : right_ms;
+}
+
+uint64_t net_conn_keepalive(struct net_conn *conn, uint64_t now_ms, uint32_t silence_ms, uint32_t timeout_ms,
+                            bool may_ask)
+{
+    if (!net_conn_is_read(conn)) {
+        return silence_ms;
+    }
+    uint64_t heard_ms = conn->read_at_ms > conn->reading_ms ? conn->read_at_ms : conn->reading_ms;
+    if (heard_ms >= conn->asked_ms) {
+        conn->asked_ms = 0;
+    }
+    if (conn->asked_ms != 0) {
+        uint64_t waited_ms = now_ms > conn->asked_ms ? now_ms - conn->asked_ms : 0;
+        return waited_ms < timeout_ms ? sooner(timeout_ms - waited_ms, silence_ms) : 0;
+    }
+    uint64_t silent_ms = now_ms > heard_ms ? now_ms - heard_ms : 0;
+    if (silent_ms < silence_ms) {
+        return silence_ms - silent_ms;
+    }
+    /* Without memory for the PING, the next look tries again. */
+    if (may_ask && http2_session_ping(conn->session) == QVT_OK) {
+        conn->asked_ms =
+            net_timer_loop_ms(conn->setup->loop->uv); /* the clock of read_at_ms, which may be a little behind */
+        return sooner(timeout_ms, silence_ms);
+    }
+    return silence_ms;
+}
+
+/* ---- the end of a connection ---- */
+
+/* If a socket is closed while bytes of the peer are unread, the kernel resets it and drops what it has not
+ * delivered. So the connection shuts its side first, and discards what comes until the peer closes its side too. If
+ * the peer has received everything and does not close, the wait is short. */
 
 enum {
     STEP_MS = 1000,               /* for a peer that has everything */

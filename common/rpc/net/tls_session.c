@@ -11,7 +11,6 @@
 
 #include "base/check.h"
 #include "base/secrets.h"
-#include "rpc/net/tls_failure.h"
 #include "rpc/net/tls_verify.h"
 
 /* RFC 8446 §5.1 */

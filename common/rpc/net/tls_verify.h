@@ -1,11 +1,23 @@
-/* Whether the peer's certificate is believed, and why not. */
+/* Decides whether the peer's certificate is accepted, and says in plain words why a TLS session has failed. */
 #ifndef QVT_RPC_NET_TLS_VERIFY_H
 #define QVT_RPC_NET_TLS_VERIFY_H
 
 #include <gnutls/gnutls.h>
 
+#include "rpc/net/tls_session.h"
+
 /* The verify callback of all credentials, for a session whose pointer is its struct tls_session. The library does not call
  * it when a session is resumed. 0, or GNUTLS_E_CERTIFICATE_ERROR with the session's failure and alert set. */
 int tls_verify_peer(gnutls_session_t gnutls);
+
+/* Fills session->failure, unless it is filled, for the library's error code; alert: tell the peer. The result is that
+ * of the session's function. */
+qvt_status tls_failure_set(struct tls_session *session, int code);
+
+/* The peer does not speak TLS. */
+qvt_status tls_failure_plain(struct tls_session *session);
+
+/* No protocol was agreed on. */
+qvt_status tls_failure_protocol(struct tls_session *session);
 
 #endif

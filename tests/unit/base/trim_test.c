@@ -66,7 +66,34 @@ static void a_switch_has_several_words(void)
     CU_ASSERT_FALSE(trim_read_switch("maybe", &on) || trim_read_switch("", &on));
 }
 
-SUITE_MAIN("base/trim", SUITE_CASE(a_switch_has_several_words),
-           SUITE_CASE(blanks_line_ends_and_marks_at_the_ends_are_no_value),
+#define TOKEN "qvt_0011aa_s3cret"
+
+static void a_token_is_found_in_what_people_copy(void)
+{
+    static const char *const texts[] = {TOKEN,
+                                        " " TOKEN "\r\n",
+                                        "\xc2\xa0" TOKEN "\xe2\x80\x8b",
+                                        "\"" TOKEN "\"",
+                                        "Bearer " TOKEN,
+                                        "authorization: Bearer " TOKEN,
+                                        "QVT_TOKEN=" TOKEN "\n",
+                                        "export QVT_TOKEN='" TOKEN "' # mine",
+                                        "token  " TOKEN};
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        EXPECT_SLICE(trim_token(texts[i]), TOKEN);
+    }
+}
+
+static void texts_without_a_token_stay_whole(void)
+{
+    EXPECT_SLICE(trim_token(" eyJh.eyJz.sig\n"), "eyJh.eyJz.sig");
+    EXPECT_SLICE(trim_token("myqvt_1"), "myqvt_1");
+    EXPECT_SLICE(trim_token("two words"), "two words");
+    EXPECT_SLICE(trim_token(TOKEN "\n x"), TOKEN "\n x");
+    EXPECT_SLICE(trim_token(""), "");
+}
+
+SUITE_MAIN("base/trim", SUITE_CASE(a_token_is_found_in_what_people_copy), SUITE_CASE(texts_without_a_token_stay_whole),
+           SUITE_CASE(a_switch_has_several_words), SUITE_CASE(blanks_line_ends_and_marks_at_the_ends_are_no_value),
            SUITE_CASE(quotes_around_a_value_are_none_of_it), SUITE_CASE(a_list_is_cut_at_commas_and_blanks),
            SUITE_CASE(a_list_fills_no_more_than_there_is_room))

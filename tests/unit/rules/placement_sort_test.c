@@ -1,4 +1,4 @@
-#include "rules/placement_sort.h"
+#include "rules/placement_order.h"
 
 #include <stdio.h>
 #include <stdlib.h>

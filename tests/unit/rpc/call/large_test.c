@@ -22,7 +22,7 @@ enum { ANSWER_BYTES = 1024 * 1024 /* as many as a connection may have queued */ 
 /* What server_private.h allows a connection to wait for. */
 enum { LARGE_ANSWERS = 16 };
 
-/* What a call takes until it is answered, and how many of them server_large.c serves at once. */
+/* What a call takes until it is answered, and how many of them server_request.c serves at once. */
 enum { HELD_BYTES = 8 * 1024 * 1024, HELD_CALLS = 4 };
 
 struct fixture {

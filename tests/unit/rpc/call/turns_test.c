@@ -14,7 +14,7 @@
 
 enum { TYPE_RESET = 3, TYPE_SETTINGS = 4, TYPE_WINDOW_UPDATE = 8, ANSWER_BYTES = 32 * 1024, QUEUED_MAX = 1024 * 1024 };
 
-/* What server_receive.c gives: so many calls, or the one that passes so many bytes. */
+/* What server_request.c gives: so many calls, or the one that passes so many bytes. */
 enum { TURN_CALLS = 256, TURN_BYTES = 128 * 1024, TURN_LARGE_CALLS = TURN_BYTES / ANSWER_BYTES };
 
 struct fixture {

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/entropy.h"
-#include "rpc/codec/normalize.h"
 #include "rpc/codec/precheck.h"
 #include "tests/support/suite.h"
 #include "tests/unit/rpc/codec/bytes.h"

@@ -1,4 +1,4 @@
-#include "rpc/standard/symbols.h"
+#include "rpc/standard/files.h"
 
 #include <CUnit/CUnit.h>
 #include <stdlib.h>

@@ -1,10 +1,216 @@
+/* Converts between protobuf-c messages and JSON, by proto3's mapping.
+ *
+ * Both directions walk the message's descriptor beside its generated table. Writing leaves out fields with default
+ * values. Reading takes each name in either spelling and skips null. json_message_set then adds the fields that a
+ * URL has.
+ *
+ * Reading stops at the first unknown field, field that is given twice, or wrong value, and the error has its path. A
+ * failure to write stays in the writer's status. */
 #include "json/message.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
-#include "json/members.h"
 #include "json/value.h"
+
+/* ---- writing ---- */
+
+static bool is_written(const struct json_writer *writer, const ProtobufCFieldDescriptor *field, const void *value,
+                       const void *quantifier)
+{
+    if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+        return *(const size_t *)quantifier > 0 || writer->emit_empty;
+    }
+    if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
+        return *(const uint32_t *)quantifier == field->id;
+    }
+    if (field->label == PROTOBUF_C_LABEL_REQUIRED) {
+        return true;
+    }
+    if (field->label == PROTOBUF_C_LABEL_NONE || field->type == PROTOBUF_C_TYPE_MESSAGE) {
+        return !json_value_is_default(field->type, value);
+    }
+    /* An absent string of proto2 points to its default. */
+    const char *const *text = value;
+    return field->type == PROTOBUF_C_TYPE_STRING ? *text != NULL && *text != field->default_value
+                                                 : *(const protobuf_c_boolean *)quantifier != 0;
+}
+
+/* An absent message among a map's values is an empty one. */
+static void write_empty(struct json_writer *writer, const struct json_message_type *type)
+{
+    ProtobufCMessage *empty = malloc(type->descriptor->sizeof_message);
+    if (empty == NULL) {
+        json_writer_fail(writer, QVT_NO_MEMORY);
+        return;
+    }
+    protobuf_c_message_init(type->descriptor, empty);
+    json_message_write(writer, type, empty);
+    free(empty);
+}
+
+static void write_element(struct json_writer *writer, const ProtobufCFieldDescriptor *field,
+                          const struct json_message_type *type, const void *value)
+{
+    if (field->type != PROTOBUF_C_TYPE_MESSAGE) {
+        json_value_write(writer, field, value);
+    } else if (*(const ProtobufCMessage *const *)value != NULL) {
+        json_message_write(writer, type, *(const ProtobufCMessage *const *)value);
+    } else {
+        write_empty(writer, type);
+    }
+}
+
+static void write_key(struct json_writer *writer, ProtobufCType type, const void *key)
+{
+    switch (type) {
+    case PROTOBUF_C_TYPE_STRING: json_writer_key_string(writer, *(const char *const *)key); break;
+    case PROTOBUF_C_TYPE_BOOL:
+        json_writer_name(writer, *(const protobuf_c_boolean *)key ? "\"true\"" : "\"false\"");
+        break;
+    case PROTOBUF_C_TYPE_UINT32:
+    case PROTOBUF_C_TYPE_FIXED32: json_writer_key_uint(writer, *(const uint32_t *)key); break;
+    case PROTOBUF_C_TYPE_UINT64:
+    case PROTOBUF_C_TYPE_FIXED64: json_writer_key_uint(writer, *(const uint64_t *)key); break;
+    case PROTOBUF_C_TYPE_INT64:
+    case PROTOBUF_C_TYPE_SINT64:
+    case PROTOBUF_C_TYPE_SFIXED64: json_writer_key_int(writer, *(const int64_t *)key); break;
+    default: json_writer_key_int(writer, *(const int32_t *)key); break;
+    }
+}
+
+static void write_map(struct json_writer *writer, const struct json_message_type *type,
+                      const ProtobufCMessage *const *entries, size_t count)
+{
+    json_writer_begin_object(writer);
+    for (size_t i = 0; i < count; i++) {
+        const ProtobufCFieldDescriptor *fields = entries[i]->descriptor->fields;
+        write_key(writer, fields[0].type, (const char *)entries[i] + fields[0].offset);
+        write_element(writer, &fields[1], type, (const char *)entries[i] + fields[1].offset);
+    }
+    json_writer_end_object(writer);
+}
+
+static void write_list(struct json_writer *writer, const ProtobufCFieldDescriptor *field,
+                       const struct json_message_type *type, const void *items, size_t count)
+{
+    size_t size = message_value_size(field->type);
+    json_writer_begin_array(writer);
+    for (size_t i = 0; i < count; i++) {
+        write_element(writer, field, type, (const char *)items + i * size);
+    }
+    json_writer_end_array(writer);
+}
+
+void json_message_write_field(struct json_writer *writer, const struct json_message_type *type,
+                              const ProtobufCMessage *message, unsigned index)
+{
+    const ProtobufCFieldDescriptor *field = &type->descriptor->fields[index];
+    const void *value = (const char *)message + field->offset;
+    const void *quantifier = (const char *)message + field->quantifier_offset;
+    const struct json_message_type *value_type = type->fields[index].type;
+    if (!is_written(writer, field, value, quantifier)) {
+        return;
+    }
+    json_writer_member(writer, type->fields[index].member);
+    if (field->label != PROTOBUF_C_LABEL_REPEATED) {
+        write_element(writer, field, value_type, value);
+    } else if (json_type_is_map(type, index)) {
+        write_map(writer, value_type, *(const ProtobufCMessage *const *const *)value, *(const size_t *)quantifier);
+    } else {
+        write_list(writer, field, value_type, *(const void *const *)value, *(const size_t *)quantifier);
+    }
+}
+
+void json_message_write_fields(struct json_writer *writer, const struct json_message_type *type,
+                               const ProtobufCMessage *message)
+{
+    for (unsigned i = 0; i < type->descriptor->n_fields; i++) {
+        json_message_write_field(writer, type, message, i);
+    }
+}
+
+void json_message_write(struct json_writer *writer, const struct json_message_type *type,
+                        const ProtobufCMessage *message)
+{
+    if (type->write_own != NULL) {
+        type->write_own(writer, message);
+        return;
+    }
+    json_writer_begin_object(writer);
+    json_message_write_fields(writer, type, message);
+    json_writer_end_object(writer);
+}
+
+/* ---- the members of an object ---- */
+
+qvt_status json_members_begin(struct json_members *members, struct json_reader *reader, const struct json_value *value,
+                              const struct json_message_type *type)
+{
+    QVT_TRY(json_reader_expect_object(reader, value));
+    if (reader->depth == JSON_DEPTH_MAX) {
+        return json_reader_refuse(reader, "more than %d messages in each other", JSON_DEPTH_MAX);
+    }
+    reader->depth++;
+    *members = (struct json_members){.type = type, .object = value, .next = value->first};
+    return QVT_OK;
+}
+
+/* Enters the field of the key; false to skip it, with members->status set when it is refused. */
+static bool take(struct json_members *members, struct json_reader *reader, const char *key)
+{
+    const ProtobufCMessageDescriptor *descriptor = members->type->descriptor;
+    /* Members mostly come in the order of the fields. */
+    size_t index = json_type_find_field(members->type, key, strlen(key), members->index);
+    if (index == descriptor->n_fields) {
+        if (!reader->ignore_unknown) {
+            json_reader_enter_field(reader, key);
+            members->status = json_reader_refuse(reader, "unknown field");
+            json_reader_leave(reader);
+        }
+        return false;
+    }
+    const char *proto = descriptor->fields[index].name, *json = members->type->fields[index].name;
+    const char *other = strcmp(key, json) == 0 ? proto : json;
+    members->index = index;
+    json_reader_enter_field(reader, proto);
+    if (strcmp(other, key) != 0 && json_value_member(members->object, other) != NULL) {
+        members->status = json_reader_refuse(reader, "given twice, as \"%s\" and as \"%s\"", proto, json);
+    } else if (members->value->kind != JSON_NULL) {
+        return true;
+    }
+    json_reader_leave(reader);
+    return false;
+}
+
+bool json_members_next(struct json_members *members, struct json_reader *reader)
+{
+    if (members->entered) {
+        json_reader_leave(reader);
+        members->entered = false;
+    }
+    while (members->status == QVT_OK && members->next != NULL) {
+        members->value = members->next;
+        members->next = members->value->next;
+        if (take(members, reader, members->value->name)) {
+            members->entered = true;
+            return true;
+        }
+    }
+    return false;
+}
+
+qvt_status json_members_end(struct json_members *members, struct json_reader *reader)
+{
+    if (members->entered) {
+        json_reader_leave(reader);
+    }
+    reader->depth--;
+    return members->status;
+}
+
+/* ---- reading ---- */
 
 enum { ROOM_MIN = 4 };
 
@@ -19,8 +225,8 @@ static size_t room_for(size_t count)
 }
 
 /* Marks a singular field as set. */
-static qvt_status mark(struct json_reader *reader, const struct json_message_type *type, size_t index,
-                       ProtobufCMessage *message)
+static qvt_status note_set(struct json_reader *reader, const struct json_message_type *type, size_t index,
+                           ProtobufCMessage *message)
 {
     const ProtobufCFieldDescriptor *field = &type->descriptor->fields[index];
     uint32_t *quantifier = (void *)((char *)message + field->quantifier_offset);
@@ -123,7 +329,7 @@ static qvt_status read_field(struct json_reader *reader, const struct json_messa
     void *member = (char *)message + field->offset;
     void *count = (char *)message + field->quantifier_offset;
     if (field->label != PROTOBUF_C_LABEL_REPEATED) {
-        QVT_TRY(mark(reader, type, index, message));
+        QVT_TRY(note_set(reader, type, index, message));
         return read_element(reader, field, value_type, value, member);
     }
     return json_type_is_map(type, index) ? read_map(reader, field->descriptor, value_type, value, member, count)
@@ -281,7 +487,7 @@ static qvt_status set_field(struct json_reader *reader, const struct json_messag
             return expect_same(reader, &from, field, member);
         }
     }
-    QVT_TRY(mark(reader, type, index, message));
+    QVT_TRY(note_set(reader, type, index, message));
     if (inner == NULL) {
         return json_value_read(reader, &from, field, member);
     }
