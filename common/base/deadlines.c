@@ -28,7 +28,7 @@ qvt_status deadlines_reserve(struct deadlines *deadlines, size_t total)
     return QVT_OK;
 }
 
-static void place(struct deadlines *deadlines, size_t index, struct deadline_slot slot)
+static void put(struct deadlines *deadlines, size_t index, struct deadline_slot slot)
 {
     deadlines->slots[index] = slot;
     slot.item->index = index;
@@ -38,10 +38,10 @@ static size_t sift_up(struct deadlines *deadlines, size_t index)
 {
     struct deadline_slot slot = deadlines->slots[index];
     while (index > 0 && deadlines->slots[(index - 1) / CHILDREN].due_us > slot.due_us) {
-        place(deadlines, index, deadlines->slots[(index - 1) / CHILDREN]);
+        put(deadlines, index, deadlines->slots[(index - 1) / CHILDREN]);
         index = (index - 1) / CHILDREN;
     }
-    place(deadlines, index, slot);
+    put(deadlines, index, slot);
     return index;
 }
 
@@ -64,11 +64,11 @@ static void sift_down(struct deadlines *deadlines, size_t index)
     struct deadline_slot slot = deadlines->slots[index];
     size_t child = first_child(deadlines, index);
     while (child < deadlines->count && deadlines->slots[child].due_us < slot.due_us) {
-        place(deadlines, index, deadlines->slots[child]);
+        put(deadlines, index, deadlines->slots[child]);
         index = child;
         child = first_child(deadlines, index);
     }
-    place(deadlines, index, slot);
+    put(deadlines, index, slot);
 }
 
 static void settle(struct deadlines *deadlines, size_t index)
@@ -83,7 +83,7 @@ void deadlines_set(struct deadlines *deadlines, struct deadline *item, int64_t d
         QVT_ASSERT(deadlines->count < deadlines->capacity);
         item->index = deadlines->count++;
     }
-    place(deadlines, item->index, (struct deadline_slot){due_us, item});
+    put(deadlines, item->index, (struct deadline_slot){due_us, item});
     settle(deadlines, item->index);
 }
 
@@ -96,7 +96,7 @@ void deadlines_remove(struct deadlines *deadlines, struct deadline *item)
     struct deadline_slot last = deadlines->slots[--deadlines->count];
     item->index = DEADLINE_NONE;
     if (last.item != item) {
-        place(deadlines, index, last);
+        put(deadlines, index, last);
         settle(deadlines, index);
     }
 }

@@ -85,14 +85,14 @@ static bool needs_quotes(qvt_slice value)
 
 static void put_value(struct line *line, qvt_slice value)
 {
-    static const char mark[] = "…";
-    char text[VALUE_MAX_BYTES + sizeof(mark)] = "";
+    static const char ellipsis[] = "…";
+    char text[VALUE_MAX_BYTES + sizeof(ellipsis)] = "";
     size_t len = value.len == 0 ? 0 : utf8_cut(value, VALUE_MAX_BYTES);
     bool is_cut = len < value.len;
     value.len = len;
     if (value.len > 0 && memchr(value.data, '\0', value.len) == NULL) {
         memcpy(text, value.data, value.len);
-        memcpy(text + value.len, is_cut ? mark : "", is_cut ? sizeof(mark) : 1);
+        memcpy(text + value.len, is_cut ? ellipsis : "", is_cut ? sizeof(ellipsis) : 1);
         secrets_mask(text);
         value = qvt_slice_text(text);
     }

@@ -24,20 +24,20 @@ struct room {
     size_t used;
 };
 
-/* Copies the bytes that the pointer at `place` points to, and lets it point to the copy. Returns what it points to then. */
-static void *move(struct room *room, void *place, size_t size)
+/* Copies the bytes that *pointer points to, and sets *pointer to the copy. Returns *pointer. */
+static void *move(struct room *room, void *pointer, size_t size)
 {
     void *bytes;
-    memcpy(&bytes, place, sizeof bytes);
+    memcpy(&bytes, pointer, sizeof bytes);
     if (room->memory != NULL) {
         bytes = size == 0 ? NULL : memcpy(room->memory + room->used, bytes, size);
-        memcpy(place, &bytes, sizeof bytes);
+        memcpy(pointer, &bytes, sizeof bytes);
     }
     room->used += (size + 7) & ~(size_t)7;
     return bytes;
 }
 
-static void move_message(struct room *room, void *place);
+static void move_message(struct room *room, void *pointer);
 
 static void move_value(struct room *room, const ProtobufCFieldDescriptor *field, void *value)
 {
@@ -68,15 +68,15 @@ static void move_field(struct room *room, const ProtobufCFieldDescriptor *field,
     }
 }
 
-static void move_message(struct room *room, void *place)
+static void move_message(struct room *room, void *pointer)
 {
     ProtobufCMessage *message;
-    memcpy(&message, place, sizeof(void *));
+    memcpy(&message, pointer, sizeof(void *));
     if (message == NULL) {
         return;
     }
     const ProtobufCMessageDescriptor *type = message->descriptor;
-    message = move(room, place, type->sizeof_message);
+    message = move(room, pointer, type->sizeof_message);
     for (unsigned i = 0; i < type->n_fields; i++) {
         move_field(room, &type->fields[i], (uint8_t *)message);
     }

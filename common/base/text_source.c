@@ -10,9 +10,9 @@ void text_source_init(struct text_source *source, FILE *file)
     if (source->ahead_len == 3 && first[0] == 0xef && first[1] == 0xbb && first[2] == 0xbf) {
         source->ahead_at = 3;
     } else if (source->ahead_len >= 2) {
-        bool has_mark = (first[0] == 0xff && first[1] == 0xfe) || (first[0] == 0xfe && first[1] == 0xff);
-        source->ahead_at = has_mark ? 2 : 0;
-        if (has_mark) {
+        bool has_bom = (first[0] == 0xff && first[1] == 0xfe) || (first[0] == 0xfe && first[1] == 0xff);
+        source->ahead_at = has_bom ? 2 : 0;
+        if (has_bom) {
             source->high = first[0] == 0xff ? 1 : 0;
         } else if ((first[0] == 0) != (first[1] == 0)) {
             /* RFC 4627 §3: these texts begin with an ASCII character, so the zero byte tells the encoding. */

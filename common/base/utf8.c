@@ -186,15 +186,15 @@ size_t utf8_escape(qvt_slice text, char *out, size_t cap)
 
 void utf8_show(qvt_slice text, enum utf8_lines lines, char *out, size_t size)
 {
-    static const char mark[] = "…";
+    static const char ellipsis[] = "…";
     qvt_slice rest = text;
     size_t len = escape(&rest, lines, out, size - 1);
     if (rest.len == 0) {
         out[len] = '\0';
         return;
     }
-    len = escape(&text, lines, out, size - sizeof(mark));
-    memcpy(out + len, mark, sizeof(mark));
+    len = escape(&text, lines, out, size - sizeof(ellipsis));
+    memcpy(out + len, ellipsis, sizeof(ellipsis));
 }
 
 const char *utf8_shorten(qvt_slice text, struct utf8_short *room)

@@ -230,19 +230,19 @@ qvt_status wire_put_bytes(struct buf *out, uint32_t number, qvt_slice bytes)
     return end(out, at + bytes.len);
 }
 
-qvt_status wire_open(struct buf *out, uint32_t number, size_t *mark)
+qvt_status wire_open(struct buf *out, uint32_t number, size_t *offset)
 {
     QVT_TRY(wire_put_head(out, number, 0));
-    *mark = out->len;
+    *offset = out->len;
     return QVT_OK;
 }
 
-qvt_status wire_close(struct buf *out, size_t mark)
+qvt_status wire_close(struct buf *out, size_t offset)
 {
-    if (out->len - mark >= 0x80u) { /* the length does not fit into the one byte that wire_open has written */
+    if (out->len - offset >= 0x80u) { /* the length does not fit into the one byte that wire_open has written */
         QVT_TRY(buf_reserve(out, WIRE_VARINT_MAX));
     }
-    return end(out, wire_end_message(out->data + mark, out->data + out->len));
+    return end(out, wire_end_message(out->data + offset, out->data + out->len));
 }
 
 /* A Timestamp or Duration has two numbers with tags of one byte. */

@@ -65,8 +65,8 @@ QVT_MUST_CHECK qvt_status wire_put_text(struct buf *out, uint32_t number, qvt_sl
 QVT_MUST_CHECK qvt_status wire_put_head(struct buf *out, uint32_t number, size_t len);
 
 /* The same for a message whose length is not known yet: open it, append its fields, and close it with the mark. */
-QVT_MUST_CHECK qvt_status wire_open(struct buf *out, uint32_t number, size_t *mark);
-QVT_MUST_CHECK qvt_status wire_close(struct buf *out, size_t mark);
+QVT_MUST_CHECK qvt_status wire_open(struct buf *out, uint32_t number, size_t *offset);
+QVT_MUST_CHECK qvt_status wire_close(struct buf *out, size_t offset);
 
 /* Most fields have a tag of one byte and a length of one. */
 static inline bool wire_next(qvt_slice *rest, struct wire_field *field)

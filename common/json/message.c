@@ -506,6 +506,6 @@ static qvt_status set_field(struct json_reader *reader, const struct json_messag
 qvt_status json_message_set(struct json_reader *reader, const struct json_message_type *type, ProtobufCMessage *message,
                             const char *path, const char *text)
 {
-    reader->place_count = 0;
+    reader->step_count = 0;
     return set_field(reader, type, message, path, text);
 }

@@ -39,7 +39,7 @@ void json_reader_init(struct json_reader *reader, void *(*alloc)(void *data, siz
     reader->ignore_unknown = false;
     reader->given = NULL;
     reader->depth = 0;
-    reader->place_count = 0;
+    reader->step_count = 0;
     arena_init(&reader->tree, TREE_BYTES_MAX);
 }
 
@@ -48,32 +48,32 @@ void json_reader_deinit(struct json_reader *reader)
     arena_deinit(&reader->tree);
 }
 
-static void enter(struct json_reader *reader, struct json_place place)
+static void enter(struct json_reader *reader, struct json_step step)
 {
-    if (reader->place_count < JSON_PLACE_MAX) {
-        reader->places[reader->place_count] = place;
+    if (reader->step_count < JSON_STEP_MAX) {
+        reader->steps[reader->step_count] = step;
     }
-    reader->place_count++;
+    reader->step_count++;
 }
 
 void json_reader_enter_index(struct json_reader *reader, size_t index)
 {
-    enter(reader, (struct json_place){.index = index});
+    enter(reader, (struct json_step){.index = index});
 }
 
 void json_reader_enter_key(struct json_reader *reader, const char *key)
 {
-    enter(reader, (struct json_place){.key = key});
+    enter(reader, (struct json_step){.key = key});
 }
 
 void json_reader_enter_field(struct json_reader *reader, const char *name)
 {
-    enter(reader, (struct json_place){.name = name});
+    enter(reader, (struct json_step){.name = name});
 }
 
 void json_reader_leave(struct json_reader *reader)
 {
-    reader->place_count--;
+    reader->step_count--;
 }
 
 /* "silo.labels[\"a\"]", as much as fits. */
@@ -81,15 +81,15 @@ static void format_path(const struct json_reader *reader, char *out, size_t cap)
 {
     size_t len = 0;
     out[0] = '\0';
-    for (size_t i = 0; i < reader->place_count && i < JSON_PLACE_MAX && len < cap; i++) {
-        const struct json_place *place = &reader->places[i];
+    for (size_t i = 0; i < reader->step_count && i < JSON_STEP_MAX && len < cap; i++) {
+        const struct json_step *step = &reader->steps[i];
         int width;
-        if (place->name != NULL) {
-            width = snprintf(out + len, cap - len, "%s%s", i == 0 ? "" : ".", place->name);
-        } else if (place->key != NULL) {
-            width = snprintf(out + len, cap - len, "[\"%s\"]", place->key);
+        if (step->name != NULL) {
+            width = snprintf(out + len, cap - len, "%s%s", i == 0 ? "" : ".", step->name);
+        } else if (step->key != NULL) {
+            width = snprintf(out + len, cap - len, "[\"%s\"]", step->key);
         } else {
-            width = snprintf(out + len, cap - len, "[%zu]", place->index);
+            width = snprintf(out + len, cap - len, "[%zu]", step->index);
         }
         len += width < 0 ? 0 : (size_t)width;
     }

@@ -22,12 +22,12 @@ extern "C" {
 #endif
 
 enum {
-    JSON_DEPTH_MAX = 64,                       /* messages in each other */
-    JSON_PLACE_MAX = 2 * (JSON_DEPTH_MAX + 2), /* a field and an index or key for each */
+    JSON_DEPTH_MAX = 64,                      /* messages in each other */
+    JSON_STEP_MAX = 2 * (JSON_DEPTH_MAX + 2), /* a field and an index or key for each */
 };
 
 /* A step of the path to the value being read. */
-struct json_place {
+struct json_step {
     const char *name; /* a field; or NULL */
     const char *key;  /* of a map; or NULL: */
     size_t index;     /* of a repeated field */
@@ -42,8 +42,8 @@ struct json_reader {
     struct json_given *given;    /* the fields that json_message_set has set; NULL forgets them */
     struct arena tree;           /* of json_reader_parse */
     unsigned depth;
-    size_t place_count;
-    struct json_place places[JSON_PLACE_MAX];
+    size_t step_count;
+    struct json_step steps[JSON_STEP_MAX];
 };
 
 /* data is given to alloc. error may be NULL. */

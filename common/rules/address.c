@@ -203,7 +203,7 @@ bool address_is_displaced(enum placement_scheduling scheduling, qvt_slice displa
     return scheduling == PLACEMENT_DRAINING && displaced_by.len > 0;
 }
 
-enum placement_scheduling address_scheduling_after(enum placement_scheduling mark)
+enum placement_scheduling address_scheduling_after(enum placement_scheduling operator_scheduling)
 {
-    return mark == PLACEMENT_SCHEDULING_UNSPECIFIED ? PLACEMENT_SCHEDULABLE : mark;
+    return operator_scheduling == PLACEMENT_SCHEDULING_UNSPECIFIED ? PLACEMENT_SCHEDULABLE : operator_scheduling;
 }

@@ -34,6 +34,6 @@ bool address_displaces(size_t open);
 bool address_is_displaced(enum placement_scheduling scheduling, qvt_slice displaced_by);
 
 /* The scheduling that a displaced silo has when it is offered again. mark: what operators had set (rules/incarnation.h). */
-enum placement_scheduling address_scheduling_after(enum placement_scheduling mark);
+enum placement_scheduling address_scheduling_after(enum placement_scheduling operator_scheduling);
 
 #endif

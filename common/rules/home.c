@@ -37,12 +37,12 @@ static qvt_status write_group(struct buf *out, uint32_t members, const struct ho
         [TARGET] = slot->target,    [TARGET_TERM] = slot->target_term, [CANCELLED] = slot->is_cancelled,
         [PINNED] = slot->is_pinned, [OVERDUE] = slot->is_overdue,
     };
-    size_t mark;
-    QVT_TRY(wire_open(out, BLOCK_GROUPS, &mark));
+    size_t offset;
+    QVT_TRY(wire_open(out, BLOCK_GROUPS, &offset));
     for (uint32_t number = SLOTS; number < GROUP_FIELDS; number++) {
         QVT_TRY(wire_put_uint(out, number, values[number]));
     }
-    return wire_close(out, mark);
+    return wire_close(out, offset);
 }
 
 const struct home_groups *home_groups_make(union home_groups_room *room, const struct home_slot slots[HOME_BLOCK_SLOTS])

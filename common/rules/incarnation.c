@@ -57,15 +57,15 @@ static enum placement_status asked_status(const struct incarnation_claim *claim)
  * incarnation: a process that keeps the one it held may say that it drains, and a new incarnation starts without. */
 static struct incarnation begin_another(const struct incarnation_claim *claim, struct incarnation before, bool is_held)
 {
-    enum placement_scheduling mark =
+    enum placement_scheduling by_operator =
         before.number == 0 ? incarnation_mark(claim->scheduling, PLACEMENT_SCHEDULING_UNSPECIFIED) : before.mark;
     struct incarnation begun = {
         .instance_id = claim->instance_id,
         .number = is_held ? claim->held : next_number(claim),
         .registered_at_us = claim->now_us,
         .status = asked_status(claim),
-        .scheduling = mark == PLACEMENT_SCHEDULING_UNSPECIFIED ? PLACEMENT_SCHEDULABLE : mark,
-        .mark = mark,
+        .scheduling = by_operator == PLACEMENT_SCHEDULING_UNSPECIFIED ? PLACEMENT_SCHEDULABLE : by_operator,
+        .mark = by_operator,
     };
     if (is_held && claim->scheduling == PLACEMENT_DRAINING) {
         begun.scheduling = PLACEMENT_DRAINING;
@@ -104,8 +104,9 @@ qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_
 
 enum placement_scheduling incarnation_mark(enum placement_scheduling scheduling, enum placement_scheduling after_drain)
 {
-    enum placement_scheduling mark = scheduling == PLACEMENT_DRAINING ? after_drain : scheduling;
-    return mark == PLACEMENT_STAGED || mark == PLACEMENT_CORDONED ? mark : PLACEMENT_SCHEDULING_UNSPECIFIED;
+    enum placement_scheduling by_operator = scheduling == PLACEMENT_DRAINING ? after_drain : scheduling;
+    return by_operator == PLACEMENT_STAGED || by_operator == PLACEMENT_CORDONED ? by_operator
+                                                                                : PLACEMENT_SCHEDULING_UNSPECIFIED;
 }
 
 qvt_status incarnation_refuse_unknown(qvt_slice silo_id, qvt_error *error)

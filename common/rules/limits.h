@@ -61,11 +61,11 @@ static inline uint32_t limits_clamp_lease(const struct registry_limits *limits, 
 
 /* Whether the silo that died first of `count` is forgotten now. If operators have marked them (rules/incarnation.h), only their
  * number counts, because the marks come back with the silos. Both times are of one clock. */
-static inline bool limits_forget_dead(const struct registry_limits *limits, bool is_marked, uint32_t count,
-                                      int64_t dead_since_us, int64_t now_us)
+static inline bool limits_forget_dead(const struct registry_limits *limits, bool has_operator_scheduling,
+                                      uint32_t count, int64_t dead_since_us, int64_t now_us)
 {
-    return is_marked ? count > limits->dead_marked
-                     : count > limits->dead_silos || dead_since_us <= now_us - limits->dead_us;
+    return has_operator_scheduling ? count > limits->dead_marked
+                                   : count > limits->dead_silos || dead_since_us <= now_us - limits->dead_us;
 }
 
 #endif

@@ -8,7 +8,7 @@
 #define SECOND_US INT64_C(1000000)
 #define COLD_US (30 * SECOND_US)
 #define GRACE_US (2 * SECOND_US)
-#define MARK_EVERY_US (5 * SECOND_US)
+#define SAMPLE_EVERY_US (5 * SECOND_US)
 #define QUIET_US (15 * SECOND_US)      /* without a call for so long, a suspicion stands */
 #define SUSPICION_US (120 * SECOND_US) /* unconfirmed for so long, it is cleared */
 
@@ -67,7 +67,7 @@ void verdict_add_step(struct comparison_past *past, struct comparison_sides *car
 
 void verdict_begin_step(struct verdict_memory *memory, const struct comparison_sides *carried, int64_t now_us)
 {
-    *memory = (struct verdict_memory){.carried = *carried, .marked_us = now_us, .clearings = memory->clearings};
+    *memory = (struct verdict_memory){.carried = *carried, .sampled_us = now_us, .clearings = memory->clearings};
 }
 
 void verdict_begin_suspicion(struct verdict_memory *memory, int64_t now_us)
@@ -81,8 +81,8 @@ static void forget_calls(struct verdict_memory *memory, const struct comparison_
 {
     memset(&memory->carried, 0, sizeof memory->carried);
     memory->cleared = *until;
-    for (size_t i = 0; i < VERDICT_MARKS; i++) {
-        memory->marks[i] = *until;
+    for (size_t i = 0; i < VERDICT_SAMPLES; i++) {
+        memory->samples[i] = *until;
     }
 }
 
@@ -96,16 +96,16 @@ void verdict_clear_suspicion(struct verdict_memory *memory, const struct verdict
 static void remember(struct verdict_memory *memory, const struct verdict_question *question)
 {
     const struct comparison_sides *step = &question->counts->step;
-    struct comparison_sides *newest = &memory->marks[VERDICT_MARKS - 1];
+    struct comparison_sides *newest = &memory->samples[VERDICT_SAMPLES - 1];
     /* Sums shrink when the store forgets the counts of a tracker that has ended. */
     if (comparison_count(&step->target) < comparison_count(&newest->target) ||
         comparison_count(&step->current) < comparison_count(&newest->current)) {
         forget_calls(memory, step);
     }
-    if (question->now_us - memory->marked_us >= MARK_EVERY_US) {
-        memmove(memory->marks, memory->marks + 1, (VERDICT_MARKS - 1) * sizeof memory->marks[0]);
+    if (question->now_us - memory->sampled_us >= SAMPLE_EVERY_US) {
+        memmove(memory->samples, memory->samples + 1, (VERDICT_SAMPLES - 1) * sizeof memory->samples[0]);
         *newest = *step;
-        memory->marked_us = question->now_us;
+        memory->sampled_us = question->now_us;
     }
     if (comparison_count(&question->counts->doubted.target) > memory->called) {
         memory->called = comparison_count(&question->counts->doubted.target);
@@ -147,7 +147,7 @@ static bool speaks_against(const struct verdict_question *question, const struct
 
 static struct comparison_sides last_30_s(const struct verdict_memory *memory, const struct verdict_question *question)
 {
-    return comparison_since(&question->counts->step, &memory->marks[0]);
+    return comparison_since(&question->counts->step, &memory->samples[0]);
 }
 
 static bool suspects(const struct verdict_memory *memory, const struct verdict_question *question,

@@ -43,14 +43,14 @@ void verdict_add_step(struct comparison_past *past, struct comparison_sides *car
 
 /* ---- judging ---- */
 
-enum { VERDICT_MARKS = 7 };
+enum { VERDICT_SAMPLES = 7 };
 
 /* What a judge remembers from one verdict to the next. Private; start from all zero, and call verdict_begin_step. */
 struct verdict_memory {
-    struct comparison_sides carried;              /* from steps with few calls */
-    struct comparison_sides cleared;              /* the step's calls that a cleared suspicion was about */
-    struct comparison_sides marks[VERDICT_MARKS]; /* the step's calls every 5 s, the oldest first */
-    int64_t marked_us;
+    struct comparison_sides carried;                  /* from steps with few calls */
+    struct comparison_sides cleared;                  /* the step's calls that a cleared suspicion was about */
+    struct comparison_sides samples[VERDICT_SAMPLES]; /* the step's calls every 5 s, the oldest first */
+    int64_t sampled_us;
     int64_t suspected_us;
     int64_t called_us; /* when the target last had a call under suspicion */
     uint64_t called;   /* how many it had then */

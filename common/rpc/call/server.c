@@ -97,7 +97,7 @@ void server_stop_conn(struct server_conn *conn, const char *why)
         net_conn_close_soon(&conn->net);
         return;
     }
-    server_tend_step(conn, conn->owes_nothing ? IDLE_PING_TIMEOUT_MS : PING_TIMEOUT_MS);
+    server_timer_step(conn, conn->owes_nothing ? IDLE_PING_TIMEOUT_MS : PING_TIMEOUT_MS);
 }
 
 void server_stop_conn_finally(struct server_conn *conn)
@@ -277,7 +277,7 @@ static void on_accept(struct net_listener *net, int fd, const struct sockaddr_st
         close(fd);
         return;
     }
-    qvt_status status = net_addresses_take(&server->addresses, peer, max, &address);
+    qvt_status status = net_address_counts_take(&server->addresses, peer, max, &address);
     if (status == QVT_OK) {
         server_conn_accept(server, fd, peer, address);
         return;

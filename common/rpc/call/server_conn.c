@@ -305,8 +305,8 @@ static uint64_t check_headers(struct server_conn *conn, uint64_t now_ms)
 static void look_within(struct server_conn *conn, uint64_t max_ms)
 {
     uint64_t due_ms = net_timer_now_ms() + max_ms;
-    if (max_ms > 0 && (!net_timer_is_active(&conn->tend) || conn->tend.due_ms > due_ms)) {
-        net_timer_start(&conn->server->runtime->loop->timers, &conn->tend, max_ms);
+    if (max_ms > 0 && (!net_timer_is_active(&conn->timer) || conn->timer.due_ms > due_ms)) {
+        net_timer_start(&conn->server->runtime->loop->timers, &conn->timer, max_ms);
     }
 }
 
@@ -314,7 +314,7 @@ static void on_due(struct net_timer *timer)
 {
     static uint64_t (*const checks[])(struct server_conn *, uint64_t) = {check_step,    check_write, check_headers,
                                                                          check_silence, check_age,   check_idle};
-    struct server_conn *conn = LIST_ENTRY(timer, struct server_conn, tend);
+    struct server_conn *conn = LIST_ENTRY(timer, struct server_conn, timer);
     uint64_t now_ms = net_timer_now_ms();
     uint64_t next_ms = UINT64_MAX;
     for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]) && !conn->net.closing; i++) {
@@ -326,7 +326,7 @@ static void on_due(struct net_timer *timer)
     }
 }
 
-void server_tend_step(struct server_conn *conn, uint32_t max_ms)
+void server_timer_step(struct server_conn *conn, uint32_t max_ms)
 {
     conn->step_ms = net_timer_now_ms();
     conn->step_max_ms = max_ms;
@@ -340,29 +340,29 @@ static uint64_t spread(uint64_t age_ms)
     return age_ms - tenth + entropy_u64(entropy_system()) % (2 * tenth + 1);
 }
 
-static void server_tend_start(struct server_conn *conn)
+static void server_timer_start(struct server_conn *conn)
 {
     const qvt_rpc_server_options *options = &conn->server->options;
     uint64_t now_ms = net_timer_now_ms();
-    conn->tend.on_due = on_due;
+    conn->timer.on_due = on_due;
     conn->idle_since_ms = now_ms;
     conn->end_ms = options->max_age_ms == 0 ? 0 : now_ms + spread(options->max_age_ms);
-    server_tend_step(conn, conn->net.securing ? options->handshake_timeout_ms : options->preface_timeout_ms);
-    on_due(&conn->tend);
+    server_timer_step(conn, conn->net.securing ? options->handshake_timeout_ms : options->preface_timeout_ms);
+    on_due(&conn->timer);
 }
 
-static void server_tend_stop(struct server_conn *conn)
+static void server_timer_stop(struct server_conn *conn)
 {
-    net_timer_stop(&conn->server->runtime->loop->timers, &conn->tend);
+    net_timer_stop(&conn->server->runtime->loop->timers, &conn->timer);
 }
 
-static void server_tend_blocked(struct net_conn *net)
+static void server_timer_blocked(struct net_conn *net)
 {
     struct server_conn *conn = server_conn_of(net);
     look_within(conn, conn->server->options.write_timeout_ms);
 }
 
-static void server_tend_headers(void *net_conn)
+static void server_timer_headers(void *net_conn)
 {
     struct server_conn *conn = server_conn_of(net_conn);
     conn->headers_ms = net_timer_now_ms();
@@ -371,7 +371,7 @@ static void server_tend_headers(void *net_conn)
 
 /* Counts PINGs that come too soon after the last one that did not, with
  * no answer of ours between them (grpc proposal A8). */
-static void server_tend_ping(void *net_conn)
+static void server_timer_ping(void *net_conn)
 {
     struct server_conn *conn = server_conn_of(net_conn);
     const qvt_rpc_server_options *options = &conn->server->options;
@@ -398,7 +398,7 @@ void server_conn_accept(qvt_rpc_server *server, int fd, const struct sockaddr_st
 {
     struct server_conn *conn = calloc(1, sizeof(*conn));
     if (conn == NULL) {
-        net_addresses_give_back(&server->addresses, address);
+        net_address_counts_give_back(&server->addresses, address);
         close(fd);
         return;
     }
@@ -408,14 +408,14 @@ void server_conn_accept(qvt_rpc_server *server, int fd, const struct sockaddr_st
     list_init(&conn->waiting);
     list_init(&conn->unused);
     if (net_conn_accept(&conn->net, &server->setup, fd, peer) != QVT_OK) {
-        net_addresses_give_back(&server->addresses, address);
+        net_address_counts_give_back(&server->addresses, address);
         free(conn);
         return;
     }
     list_push_back(&server->conns, &conn->node);
     server->counters.connections_total++;
     server->counters.connections_open++;
-    server_tend_start(conn);
+    server_timer_start(conn);
     server_unused_add(conn);
     if (server->stopping) {
         server_stop_conn(conn, "");
@@ -429,7 +429,7 @@ static void on_connected(struct net_conn *net, qvt_status status)
     QVT_ASSERT(status == QVT_OK);
     conn->server->counters.handshakes_done++;
     if (net_conn_take_names(net, &conn->names) == QVT_OK) {
-        server_tend_step(conn, conn->server->options.preface_timeout_ms);
+        server_timer_step(conn, conn->server->options.preface_timeout_ms);
     } else {
         net_conn_close(net);
     }
@@ -464,10 +464,10 @@ static void on_closed(struct net_conn *net)
 {
     struct server_conn *conn = server_conn_of(net);
     qvt_rpc_server *server = conn->server;
-    server_tend_stop(conn);
+    server_timer_stop(conn);
     server_unused_remove(conn);
     list_remove(&conn->node);
-    net_addresses_give_back(&server->addresses, conn->address);
+    net_address_counts_give_back(&server->addresses, conn->address);
     server->counters.connections_open--;
     server->counters.bytes_received += net->bytes_received;
     server->counters.bytes_sent += net->bytes_sent;
@@ -479,7 +479,7 @@ static void on_closed(struct net_conn *net)
 const struct net_conn_events server_conn_net_events = {
     .on_connected = on_connected,
     .on_ended = on_ended,
-    .on_blocked = server_tend_blocked,
+    .on_blocked = server_timer_blocked,
     .on_received = server_receive_batch,
     .on_turn = server_receive_turn,
     .on_closed = on_closed,
@@ -546,10 +546,10 @@ const struct http2_events server_conn_http2_events = {
     .on_trailers = server_respond_trailers,
     .on_close = on_close,
     .on_ping_ack = on_ping_ack,
-    .on_ping = server_tend_ping,
+    .on_ping = server_timer_ping,
     .on_noise = server_judge_noise,
     .on_bomb = on_bomb,
-    .on_unfinished_headers = server_tend_headers,
+    .on_unfinished_headers = server_timer_headers,
     .on_refused = on_refused,
     .on_output = net_conn_on_output,
 };

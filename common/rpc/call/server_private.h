@@ -66,7 +66,7 @@ struct server_conn {
     uint64_t turn_bytes;     /* sent and queued by the connection before it */
     size_t turn_calls;       /* given to their handlers in it */
     uint64_t noise_since_ms; /* when the session began to count */
-    struct net_timer tend;   /* checks the limits of time, by the members below */
+    struct net_timer timer;  /* checks the limits of time, by the members below */
     uint64_t step_ms; /* since when the client owes the handshake, the preface or the answer to the stop's PING */
     uint32_t step_max_ms;
     uint64_t end_ms;        /* of its age; once it is passed, of its grace; 0: none */
@@ -98,7 +98,7 @@ struct qvt_rpc_server {
     struct log_pace handshakes;
     struct log_pace complaints[QVT_RPC_LIMIT_COUNT];
     uint64_t limit_counts[QVT_RPC_LIMIT_COUNT];
-    struct net_addresses addresses;
+    struct net_address_counts addresses;
     void (*on_closed)(void *data);
     void *on_closed_data;
     bool stopping;
@@ -198,7 +198,7 @@ static inline struct server_conn *server_conn_of(void *net_conn)
     return LIST_ENTRY(net_conn, struct server_conn, net);
 }
 
-/* Takes the accepted socket, or closes it. address: what net_addresses_take gave for it. */
+/* Takes the accepted socket, or closes it. address: what net_address_counts_take gave for it. */
 void server_conn_accept(qvt_rpc_server *server, int fd, const struct sockaddr_storage *peer,
                         struct net_address_count *address);
 
@@ -215,7 +215,7 @@ void server_unused_remove(struct server_conn *conn);
 void server_unfinished_count(qvt_rpc_server_call *call, size_t bytes);
 
 /* The client has max_ms for the next step: the preface, or the answer to the stop's PING. */
-void server_tend_step(struct server_conn *conn, uint32_t max_ms);
+void server_timer_step(struct server_conn *conn, uint32_t max_ms);
 
 /* --- server_request.c --- */
 

@@ -12,7 +12,7 @@ struct assembly {
 };
 
 /* The message being put together, at a member of it. */
-struct place {
+struct cursor {
     const ProtobufCMessageDescriptor *type;
     const ProtobufCFieldDescriptor *field; /* of the last member that is known */
     ProtobufCMessage *message;
@@ -123,15 +123,15 @@ static size_t count_values(const ProtobufCFieldDescriptor *field, const struct w
 }
 
 /* The array of a repeated field, for the values of this member and of those behind it. */
-static void *make_array(struct assembly *assembly, const struct place *place, const struct wire_field *member)
+static void *make_array(struct assembly *assembly, const struct cursor *cursor, const struct wire_field *member)
 {
-    size_t count = count_values(place->field, member);
-    qvt_slice rest = place->rest;
+    size_t count = count_values(cursor->field, member);
+    qvt_slice rest = cursor->rest;
     struct wire_field other;
     while (wire_next(&rest, &other)) {
-        count += other.number == place->field->id ? count_values(place->field, &other) : 0;
+        count += other.number == cursor->field->id ? count_values(cursor->field, &other) : 0;
     }
-    return take(assembly, count * field_form(place->field)->size);
+    return take(assembly, count * field_form(cursor->field)->size);
 }
 
 /* Returns how many values the payload has. */
@@ -146,15 +146,15 @@ static size_t put_packed(unsigned char *at, const ProtobufCFieldDescriptor *fiel
     return count;
 }
 
-static qvt_status put_repeated(struct assembly *assembly, const struct place *place, const struct wire_field *member)
+static qvt_status put_repeated(struct assembly *assembly, const struct cursor *cursor, const struct wire_field *member)
 {
-    const ProtobufCFieldDescriptor *field = place->field;
+    const ProtobufCFieldDescriptor *field = cursor->field;
     unsigned char *array;
-    void *array_member = member_at(place->message, field->offset);
-    size_t *count = member_at(place->message, field->quantifier_offset);
+    void *array_member = member_at(cursor->message, field->offset);
+    size_t *count = member_at(cursor->message, field->quantifier_offset);
     memcpy(&array, array_member, sizeof(array));
     if (array == NULL) {
-        array = make_array(assembly, place, member);
+        array = make_array(assembly, cursor, member);
         if (array == NULL) {
             return QVT_INTERNAL;
         }
@@ -170,59 +170,59 @@ static qvt_status put_repeated(struct assembly *assembly, const struct place *pl
 }
 
 /* Clears the member of the oneof that came before. */
-static void choose(const struct place *place)
+static void choose(const struct cursor *cursor)
 {
-    uint32_t *chosen = member_at(place->message, place->field->quantifier_offset);
+    uint32_t *chosen = member_at(cursor->message, cursor->field->quantifier_offset);
     const ProtobufCFieldDescriptor *before =
-        *chosen == 0 ? NULL : protobuf_c_message_descriptor_get_field(place->type, *chosen);
+        *chosen == 0 ? NULL : protobuf_c_message_descriptor_get_field(cursor->type, *chosen);
     if (before != NULL) {
-        memset(member_at(place->message, before->offset), 0, field_form(before)->size);
+        memset(member_at(cursor->message, before->offset), 0, field_form(before)->size);
     }
-    *chosen = place->field->id;
+    *chosen = cursor->field->id;
 }
 
 /* Inlined where members are looped over: most of them are plain texts. */
-static inline qvt_status put_known(struct assembly *assembly, const struct place *place,
+static inline qvt_status put_known(struct assembly *assembly, const struct cursor *cursor,
                                    const struct wire_field *member)
 {
-    const ProtobufCFieldDescriptor *field = place->field;
+    const ProtobufCFieldDescriptor *field = cursor->field;
     if (field->type == PROTOBUF_C_TYPE_STRING && field->label == PROTOBUF_C_LABEL_NONE && field->flags == 0) {
-        return put_text(assembly, member_at(place->message, field->offset), member->bytes);
+        return put_text(assembly, member_at(cursor->message, field->offset), member->bytes);
     }
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-        return put_repeated(assembly, place, member);
+        return put_repeated(assembly, cursor, member);
     }
     if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
-        choose(place);
+        choose(cursor);
     } else if (field->label != PROTOBUF_C_LABEL_REQUIRED && field->quantifier_offset != 0) {
-        *(protobuf_c_boolean *)member_at(place->message, field->quantifier_offset) = 1;
+        *(protobuf_c_boolean *)member_at(cursor->message, field->quantifier_offset) = 1;
     }
-    return put_value(assembly, member_at(place->message, field->offset), field, member);
+    return put_value(assembly, member_at(cursor->message, field->offset), field, member);
 }
 
 /* For this unknown member and those behind it. */
-static qvt_status make_unknown(struct assembly *assembly, const struct place *place)
+static qvt_status make_unknown(struct assembly *assembly, const struct cursor *cursor)
 {
     size_t count = 1;
-    qvt_slice rest = place->rest;
+    qvt_slice rest = cursor->rest;
     struct wire_field other;
     while (wire_next(&rest, &other)) {
-        count += field_find(place->type, NULL, other.number) == NULL ? 1 : 0;
+        count += field_find(cursor->type, NULL, other.number) == NULL ? 1 : 0;
     }
-    place->message->unknown_fields = take(assembly, count * sizeof(*place->message->unknown_fields));
-    return place->message->unknown_fields == NULL ? QVT_INTERNAL : QVT_OK;
+    cursor->message->unknown_fields = take(assembly, count * sizeof(*cursor->message->unknown_fields));
+    return cursor->message->unknown_fields == NULL ? QVT_INTERNAL : QVT_OK;
 }
 
 /* protobuf-c keeps what stands behind the tag, lengths too. */
-static qvt_status put_unknown(struct assembly *assembly, const struct place *place, const struct wire_field *member)
+static qvt_status put_unknown(struct assembly *assembly, const struct cursor *cursor, const struct wire_field *member)
 {
-    if (place->message->unknown_fields == NULL) {
-        QVT_TRY(make_unknown(assembly, place));
+    if (cursor->message->unknown_fields == NULL) {
+        QVT_TRY(make_unknown(assembly, cursor));
     }
     qvt_slice content = member->raw;
     uint64_t tag;
     QVT_ASSERT(wire_next_number(&content, WIRE_VARINT, &tag));
-    ProtobufCMessageUnknownField *unknown = &place->message->unknown_fields[place->message->n_unknown_fields];
+    ProtobufCMessageUnknownField *unknown = &cursor->message->unknown_fields[cursor->message->n_unknown_fields];
     *unknown = (ProtobufCMessageUnknownField){
         .tag = member->number,
         .wire_type = (ProtobufCWireType)member->type,
@@ -233,7 +233,7 @@ static qvt_status put_unknown(struct assembly *assembly, const struct place *pla
         return QVT_INTERNAL;
     }
     memcpy(unknown->data, content.data, unknown->len);
-    place->message->n_unknown_fields++;
+    cursor->message->n_unknown_fields++;
     return QVT_OK;
 }
 
@@ -265,23 +265,23 @@ static qvt_status check_required(struct assembly *assembly, const ProtobufCMessa
 static qvt_status assemble(struct assembly *assembly, const ProtobufCMessageDescriptor *type, qvt_slice wire,
                            ProtobufCMessage **out)
 {
-    struct place place = {.type = type, .message = take(assembly, type->sizeof_message), .rest = wire};
-    if (place.message == NULL) {
+    struct cursor cursor = {.type = type, .message = take(assembly, type->sizeof_message), .rest = wire};
+    if (cursor.message == NULL) {
         return QVT_INTERNAL;
     }
-    protobuf_c_message_init(type, place.message);
-    while (place.rest.len > 0) {
+    protobuf_c_message_init(type, cursor.message);
+    while (cursor.rest.len > 0) {
         struct wire_field member;
-        QVT_ASSERT(wire_next(&place.rest, &member));
-        const ProtobufCFieldDescriptor *field = field_find(type, place.field, member.number);
+        QVT_ASSERT(wire_next(&cursor.rest, &member));
+        const ProtobufCFieldDescriptor *field = field_find(type, cursor.field, member.number);
         if (field == NULL) {
-            QVT_TRY(put_unknown(assembly, &place, &member));
+            QVT_TRY(put_unknown(assembly, &cursor, &member));
             continue;
         }
-        place.field = field;
-        QVT_TRY(put_known(assembly, &place, &member));
+        cursor.field = field;
+        QVT_TRY(put_known(assembly, &cursor, &member));
     }
-    *out = place.message;
+    *out = cursor.message;
     return check_required(assembly, type, wire);
 }
 

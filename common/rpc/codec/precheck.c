@@ -279,10 +279,10 @@ struct task {
 /* Recursion is bounded by the depth that precheck_run allows. */
 static qvt_status append_message(struct buf *out, const ProtobufCFieldDescriptor *field, qvt_slice payload)
 {
-    size_t mark = 0;
-    QVT_TRY(wire_open(out, field->id, &mark));
+    size_t offset = 0;
+    QVT_TRY(wire_open(out, field->id, &offset));
     QVT_TRY(normalize_run(out, field->descriptor, payload));
-    return wire_close(out, mark);
+    return wire_close(out, offset);
 }
 
 static bool is_oneof(const ProtobufCFieldDescriptor *field)

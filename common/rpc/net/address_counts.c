@@ -36,11 +36,11 @@ static uint32_t bucket_of(const uint8_t key[KEY_LEN])
     for (size_t i = 0; i < KEY_LEN; i++) {
         hash = (hash ^ key[i]) * 16777619;
     }
-    return (hash ^ hash >> 16) % NET_ADDRESSES_BUCKETS;
+    return (hash ^ hash >> 16) % NET_ADDRESS_COUNTS_BUCKETS;
 }
 
 /* The link that points to the address's count, or the last of its bucket. */
-static struct net_address_count **find(struct net_addresses *addresses, const uint8_t key[KEY_LEN])
+static struct net_address_count **find(struct net_address_counts *addresses, const uint8_t key[KEY_LEN])
 {
     struct net_address_count **link = &addresses->buckets[bucket_of(key)];
     while (*link != NULL && memcmp((*link)->key, key, KEY_LEN) != 0) {
@@ -49,8 +49,8 @@ static struct net_address_count **find(struct net_addresses *addresses, const ui
     return link;
 }
 
-qvt_status net_addresses_take(struct net_addresses *addresses, const struct sockaddr_storage *peer, uint32_t max,
-                              struct net_address_count **out)
+qvt_status net_address_counts_take(struct net_address_counts *addresses, const struct sockaddr_storage *peer,
+                                   uint32_t max, struct net_address_count **out)
 {
     uint8_t key[KEY_LEN];
     *out = NULL;
@@ -74,7 +74,7 @@ qvt_status net_addresses_take(struct net_addresses *addresses, const struct sock
     return QVT_OK;
 }
 
-void net_addresses_give_back(struct net_addresses *addresses, struct net_address_count *count)
+void net_address_counts_give_back(struct net_address_counts *addresses, struct net_address_count *count)
 {
     if (count == NULL || --count->open > 0) {
         return;

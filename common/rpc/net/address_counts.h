@@ -9,21 +9,22 @@
 
 #include "qvt/status.h"
 
-enum { NET_ADDRESSES_BUCKETS = 1024 };
+enum { NET_ADDRESS_COUNTS_BUCKETS = 1024 };
 
 struct net_address_count;
 
 /* Start from zeroed memory. Invariant: every count in it is above 0. */
-struct net_addresses {
-    struct net_address_count *buckets[NET_ADDRESSES_BUCKETS];
+struct net_address_counts {
+    struct net_address_count *buckets[NET_ADDRESS_COUNTS_BUCKETS];
 };
 
 /* Counts a new connection of the peer. Give *out back when it is closed; NULL: it is not counted. RESOURCE_EXHAUSTED if
  * the address has max connections already, NO_MEMORY. */
-QVT_MUST_CHECK qvt_status net_addresses_take(struct net_addresses *addresses, const struct sockaddr_storage *peer,
-                                             uint32_t max, struct net_address_count **out);
+QVT_MUST_CHECK qvt_status net_address_counts_take(struct net_address_counts *addresses,
+                                                  const struct sockaddr_storage *peer, uint32_t max,
+                                                  struct net_address_count **out);
 
 /* One connection less. NULL is fine. */
-void net_addresses_give_back(struct net_addresses *addresses, struct net_address_count *count);
+void net_address_counts_give_back(struct net_address_counts *addresses, struct net_address_count *count);
 
 #endif

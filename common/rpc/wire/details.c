@@ -46,22 +46,22 @@ static qvt_status put_error_info(struct buf *out, const qvt_error *error)
     }
     QVT_TRY(put_text(out, ERROR_INFO_DOMAIN, QVT_ERROR_DOMAIN));
     for (size_t i = 0; i < error->fact_count; i++) {
-        size_t mark = 0;
-        QVT_TRY(wire_open(out, ERROR_INFO_METADATA, &mark));
+        size_t offset = 0;
+        QVT_TRY(wire_open(out, ERROR_INFO_METADATA, &offset));
         QVT_TRY(put_text(out, MAP_KEY, error->facts[i].name));
         QVT_TRY(put_text(out, MAP_VALUE, error->facts[i].value));
-        QVT_TRY(wire_close(out, mark));
+        QVT_TRY(wire_close(out, offset));
     }
     return QVT_OK;
 }
 
 static qvt_status put_bad_request(struct buf *out, const qvt_error *error)
 {
-    size_t mark = 0;
-    QVT_TRY(wire_open(out, BAD_REQUEST_VIOLATIONS, &mark));
+    size_t offset = 0;
+    QVT_TRY(wire_open(out, BAD_REQUEST_VIOLATIONS, &offset));
     QVT_TRY(put_text(out, VIOLATION_FIELD, error->field));
     QVT_TRY(put_text(out, VIOLATION_DESCRIPTION, error->message));
-    return wire_close(out, mark);
+    return wire_close(out, offset);
 }
 
 static qvt_status put_retry_info(struct buf *out, const qvt_error *error)

@@ -72,12 +72,12 @@ static qvt_status reserve_entry(struct metadata_list *list)
 /* Appends to text that has room; gives the place. */
 static qvt_slice put_text(struct metadata_list *list, qvt_slice source)
 {
-    qvt_slice place = qvt_slice_make(list->text.data + list->text.len, source.len);
+    qvt_slice copy = qvt_slice_make(list->text.data + list->text.len, source.len);
     if (source.len > 0) {
         memcpy(list->text.data + list->text.len, source.data, source.len);
         list->text.len += source.len;
     }
-    return place;
+    return copy;
 }
 
 qvt_status metadata_list_add(struct metadata_list *list, qvt_slice name, qvt_slice value)

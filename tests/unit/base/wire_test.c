@@ -123,12 +123,12 @@ static void what_is_no_field_is_refused(void)
 static qvt_status put_message(struct buf *out)
 {
     char text[200] = {0};
-    size_t mark = 0;
-    QVT_TRY(wire_open(out, 1, &mark));
+    size_t offset = 0;
+    QVT_TRY(wire_open(out, 1, &offset));
     QVT_TRY(wire_put_bytes(out, 2, qvt_slice_make(text, sizeof text)));
     QVT_TRY(wire_put_fixed64(out, 3, 3));
     QVT_TRY(wire_put_varint(out, 4, 4));
-    return wire_close(out, mark);
+    return wire_close(out, offset);
 }
 
 static void writers_report_that_memory_is_out(void)

@@ -224,7 +224,7 @@ static void idle_client_that_reads_nothing_is_left_soon(void)
     CU_ASSERT_TRUE(raw_client_wait(&fixture.client, qvt_rpc_runtime_loop(fixture.runtime), TYPE_WINDOW_UPDATE, 0));
     qvt_rpc_server_shutdown(fixture.server, GRACE_MS, on_closed, &fixture);
     const struct server_conn *conn = LIST_ENTRY(fixture.server->conns.next, struct server_conn, node);
-    CU_ASSERT(conn->tend.due_ms <= net_timer_now_ms() + SOON_MS);
+    CU_ASSERT(conn->timer.due_ms <= net_timer_now_ms() + SOON_MS);
     while (!fixture.closed) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
