@@ -21,7 +21,7 @@ qvt_library(qvt_rules
         rollout.c
         scan.c
         semver.c
-        slot_key.c
+        slot_hash.c
         validate.c
         watch_names.c
     LINK qvt_base)
@@ -33,5 +33,5 @@ qvt_library(qvt_guard_rules SOURCES comparison.c crashes.c rollout_plan.c shares
 set_source_files_properties(address.c capabilities.c error_field.c incarnation.c range_parse.c watch_names.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")
 
-# Only the header: slot_hash.h compiles the hash function into its callers, so that libqvt needs no further library.
+# Only the header: the hash function is compiled into slot_hash.c and rollout.c, so that libqvt needs no further library.
 target_include_directories(qvt_rules PUBLIC "$<TARGET_PROPERTY:dep::xxhash,INTERFACE_INCLUDE_DIRECTORIES>")

@@ -1,5 +1,9 @@
 #include "rules/rollout.h"
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "base/word.h"
 #include "rules/slot_hash.h"
 
 uint32_t rollout_slot(qvt_slice actor_type, qvt_slice actor_id)

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include <CUnit/CUnit.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #include "base/entropy.h"
 #include "rules/slot_hash.h"
@@ -118,7 +120,7 @@ static void the_slot_is_the_hash_of_type_zero_and_id_at_every_length(void)
             const struct slot_key start = slot_key_make(type);
             const uint64_t hash = XXH64(key, type_len + 1 + id_len, 0);
             wrong += rollout_slot(type, id) != hash % ROLLOUT_SLOTS;
-            wrong += slot_hash(&start, id) != hash || slot_key_hash(&start, id) != hash;
+            wrong += slot_hash(&start, id) != hash;
         }
     }
     CU_ASSERT_EQUAL(wrong, 0);

@@ -1,6 +1,10 @@
-#include "rules/slot_key.h"
-
 #include "rules/slot_hash.h"
+
+/* Compiles xxHash into this file, so that programs that link libqvt need no further library. */
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "base/word.h"
 
 enum { JOINED_MAX = 256 };
 
@@ -42,7 +46,7 @@ static void join(uint8_t *joined, const struct slot_key *key, qvt_slice actor_id
 }
 
 /* The hash of one piece is faster than that of three. */
-__attribute__((flatten)) uint64_t slot_key_hash(const struct slot_key *key, qvt_slice actor_id)
+__attribute__((flatten)) uint64_t slot_hash(const struct slot_key *key, qvt_slice actor_id)
 {
     uint8_t joined[JOINED_MAX + WORD_BYTES];
     const size_t len = key->actor_type.len + 1 + actor_id.len;
@@ -51,11 +55,4 @@ __attribute__((flatten)) uint64_t slot_key_hash(const struct slot_key *key, qvt_
     }
     join(joined, key, actor_id);
     return XXH64(joined, len, 0);
-}
-
-__attribute__((flatten)) uint64_t slot_hash_finish(uint64_t state, uint64_t word, size_t len)
-{
-    uint8_t bytes[WORD_BYTES];
-    word_write(bytes, word);
-    return XXH64_finalize(state, bytes, len % WORD_BYTES, XXH_unaligned);
 }
