@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <CUnit/CUnit.h>
 
@@ -78,11 +79,30 @@ static void events_below_the_level_are_dropped(void)
     CU_ASSERT_EQUAL(sink.count, 1);
 }
 
+/* How many bytes the event writes to stdout and stderr. */
+static long count_printed(const struct log *log)
+{
+    FILE *caught = tmpfile();
+    const int out = dup(STDOUT_FILENO), err = dup(STDERR_FILENO);
+    CU_ASSERT_FATAL(caught != NULL && out >= 0 && err >= 0 && fflush(NULL) == 0);
+    bool is_caught = dup2(fileno(caught), STDOUT_FILENO) >= 0 && dup2(fileno(caught), STDERR_FILENO) >= 0;
+    log_event(log, LOG_ERROR, "trouble", NULL, 0);
+    (void)fflush(NULL);
+    CU_ASSERT_FATAL(dup2(out, STDOUT_FILENO) >= 0 && dup2(err, STDERR_FILENO) >= 0 && is_caught);
+    long printed = lseek(fileno(caught), 0, SEEK_END);
+    (void)close(out);
+    (void)close(err);
+    (void)fclose(caught);
+    return printed;
+}
+
 static void no_log_and_no_sink_are_silent(void)
 {
-    struct log log = {.level = LOG_DEBUG};
-    log_event(NULL, LOG_ERROR, "trouble", NULL, 0);
-    log_event(&log, LOG_ERROR, "trouble", NULL, 0);
+    struct log log = {.level = LOG_DEBUG, .data = stderr};
+    CU_ASSERT_EQUAL(count_printed(NULL), 0);
+    CU_ASSERT_EQUAL(count_printed(&log), 0);
+    log.sink = log_sink_file;
+    CU_ASSERT_EQUAL(count_printed(&log), sizeof "level=error event=trouble\n" - 1);
 }
 
 static void peer_data_is_escaped(void)
