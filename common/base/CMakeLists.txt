@@ -24,7 +24,9 @@ qvt_library(qvt_base
         trace.c
         trim.c
         utf8.c
-        wire.c)
+        wire.c
+    # For the generated field numbers and enums. These headers need no library.
+    INCLUDE "${PROJECT_SOURCE_DIR}/generated/qvt")
 
 # Small, because these run when a process starts.
 set_source_files_properties(secret_file.c text_source.c trim.c

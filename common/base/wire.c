@@ -2,6 +2,8 @@
 
 #include "base/check.h"
 #include "base/wire_write.h"
+#include "google/protobuf/duration.fields.h"
+#include "google/protobuf/timestamp.fields.h"
 
 #define WIRE_NUMBER_MAX ((1u << 29) - 1u)
 
@@ -161,15 +163,19 @@ bool wire_read_fields(qvt_slice message, struct wire_field *fields, size_t count
     return message.len == 0;
 }
 
+_Static_assert((int)DURATION_FIELD_SECONDS == TIMESTAMP_FIELD_SECONDS &&
+                   (int)DURATION_FIELD_NANOS == TIMESTAMP_FIELD_NANOS,
+               "one function serves both messages");
+
 int64_t wire_read_time_us(qvt_slice message)
 {
     struct wire_field field;
     int64_t seconds = 0;
     int64_t nanos = 0;
     while (wire_next(&message, &field)) {
-        if (field.number == 1 && field.type == WIRE_VARINT) {
+        if (field.number == TIMESTAMP_FIELD_SECONDS && field.type == WIRE_VARINT) {
             seconds = (int64_t)field.value;
-        } else if (field.number == 2 && field.type == WIRE_VARINT) {
+        } else if (field.number == TIMESTAMP_FIELD_NANOS && field.type == WIRE_VARINT) {
             nanos = (int32_t)field.value;
         }
     }
@@ -270,8 +276,8 @@ qvt_status wire_put_time_us(struct buf *out, uint32_t number, int64_t time_us)
         return QVT_NO_MEMORY;
     }
     uint8_t *length = at++;
-    at = write_part(at, 1, (uint64_t)seconds);
-    at = write_part(at, 2, (uint64_t)micros * 1000u);
+    at = write_part(at, TIMESTAMP_FIELD_SECONDS, (uint64_t)seconds);
+    at = write_part(at, TIMESTAMP_FIELD_NANOS, (uint64_t)micros * 1000u);
     *length = (uint8_t)(at - length - 1);
     return end(out, at);
 }

@@ -48,7 +48,7 @@ bool wire_next_number(qvt_slice *rest, enum wire_type type, uint64_t *value);
  * False: the message is malformed. */
 bool wire_read_fields(qvt_slice message, struct wire_field *fields, size_t count);
 
-/* seconds (1) and nanos (2) of an encoded Timestamp or Duration, in microseconds; 0 if they are out of range. */
+/* Reads an encoded Timestamp or Duration as microseconds. Returns 0 if it is out of range. */
 int64_t wire_read_time_us(qvt_slice message);
 
 /* Each appends one field with a number from 1 to 2^29-1. NO_MEMORY: a part of the field may have been written. */

@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "quark/version/v1/upgrade.fields.h"
+
 /* Bucket i counts the calls that took at least 2^(i-1) ms and less than 2^i ms. The last one also counts all longer calls. */
 enum { COMPARISON_BUCKETS = 24 };
 
@@ -38,13 +40,13 @@ struct comparison_past {
     struct comparison_calls lately;   /* of the current version, earlier in this step */
 };
 
-/* The values equal those of the contract's Verdict. */
+/* The contract's Verdict. Its UNSPECIFIED has a meaning here, which the name says. */
 enum comparison_verdict {
-    COMPARISON_TOO_FEW, /* one of the versions has too few calls */
-    COMPARISON_NOT_WORSE,
-    COMPARISON_FAILS_MORE,
-    COMPARISON_SLOWER,
-    COMPARISON_CRASHES /* rules/crashes.h */
+    COMPARISON_TOO_FEW = VERDICT_UNSPECIFIED, /* one of the versions has too few calls */
+    COMPARISON_NOT_WORSE = VERDICT_NOT_WORSE,
+    COMPARISON_FAILS_MORE = VERDICT_FAILS_MORE,
+    COMPARISON_SLOWER = VERDICT_SLOWER,
+    COMPARISON_CRASHES = VERDICT_CRASHES /* rules/crashes.h */
 };
 
 /* A verdict, and the numbers that people are shown for it. */

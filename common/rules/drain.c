@@ -2,8 +2,17 @@
 
 const char *drain_phase_name(enum drain_phase phase)
 {
-    static const char *const NAMES[] = {"",      "QUEUED",    "ANNOUNCED", "UNREACHABLE", "EMPTYING",
-                                        "EMPTY", "TIMED_OUT", "LOST",      "CANCELLED"};
+    static const char *const NAMES[] = {
+        [DRAIN_NONE] = "",
+        [DRAIN_QUEUED] = "QUEUED",
+        [DRAIN_ANNOUNCED] = "ANNOUNCED",
+        [DRAIN_UNREACHABLE] = "UNREACHABLE",
+        [DRAIN_EMPTYING] = "EMPTYING",
+        [DRAIN_EMPTY] = "EMPTY",
+        [DRAIN_TIMED_OUT] = "TIMED_OUT",
+        [DRAIN_LOST] = "LOST",
+        [DRAIN_CANCELLED] = "CANCELLED",
+    };
     return (unsigned)phase < sizeof NAMES / sizeof NAMES[0] ? NAMES[phase] : "";
 }
 

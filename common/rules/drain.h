@@ -5,17 +5,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The values of the contract's DrainPhase. */
+#include "quark/version/v1/upgrade.fields.h"
+
 enum drain_phase {
-    DRAIN_NONE,
-    DRAIN_QUEUED,
-    DRAIN_ANNOUNCED,
-    DRAIN_UNREACHABLE,
-    DRAIN_EMPTYING,
-    DRAIN_EMPTY,
-    DRAIN_TIMED_OUT,
-    DRAIN_LOST,
-    DRAIN_CANCELLED
+    DRAIN_NONE = DRAIN_PHASE_UNSPECIFIED,
+    DRAIN_QUEUED = DRAIN_PHASE_QUEUED,
+    DRAIN_ANNOUNCED = DRAIN_PHASE_ANNOUNCED,
+    DRAIN_UNREACHABLE = DRAIN_PHASE_UNREACHABLE,
+    DRAIN_EMPTYING = DRAIN_PHASE_EMPTYING,
+    DRAIN_EMPTY = DRAIN_PHASE_EMPTY,
+    DRAIN_TIMED_OUT = DRAIN_PHASE_TIMED_OUT,
+    DRAIN_LOST = DRAIN_PHASE_LOST,
+    DRAIN_CANCELLED = DRAIN_PHASE_CANCELLED
 };
 
 #define DRAIN_TIMEOUT_US INT64_C(60000000) /* unless the request names another */

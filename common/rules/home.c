@@ -4,9 +4,10 @@
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "quark/version/v1/homes.fields.h"
 
-enum { BLOCK_GROUPS = 1 };
-enum { SLOTS = 1, HOLDER, TERM, TARGET, TARGET_TERM, CANCELLED, PINNED, OVERDUE, GROUP_FIELDS };
+/* The size of an array that has a value for each field number of a SlotGroup. */
+enum { GROUP_FIELDS = SLOT_GROUP_FIELD_OVERDUE + 1 };
 
 bool home_slot_equal(const struct home_slot *a, const struct home_slot *b)
 {
@@ -33,13 +34,18 @@ bool home_key_read(qvt_slice key, qvt_slice *actor_type, uint32_t *block)
 static qvt_status write_group(struct buf *out, uint32_t members, const struct home_slot *slot)
 {
     const uint64_t values[GROUP_FIELDS] = {
-        [SLOTS] = members,          [HOLDER] = slot->holder,           [TERM] = slot->term,
-        [TARGET] = slot->target,    [TARGET_TERM] = slot->target_term, [CANCELLED] = slot->is_cancelled,
-        [PINNED] = slot->is_pinned, [OVERDUE] = slot->is_overdue,
+        [SLOT_GROUP_FIELD_SLOTS] = members,
+        [SLOT_GROUP_FIELD_HOLDER] = slot->holder,
+        [SLOT_GROUP_FIELD_TERM] = slot->term,
+        [SLOT_GROUP_FIELD_TARGET] = slot->target,
+        [SLOT_GROUP_FIELD_TARGET_TERM] = slot->target_term,
+        [SLOT_GROUP_FIELD_CANCELLED] = slot->is_cancelled,
+        [SLOT_GROUP_FIELD_PINNED] = slot->is_pinned,
+        [SLOT_GROUP_FIELD_OVERDUE] = slot->is_overdue,
     };
     size_t offset;
-    QVT_TRY(wire_open(out, BLOCK_GROUPS, &offset));
-    for (uint32_t number = SLOTS; number < GROUP_FIELDS; number++) {
+    QVT_TRY(wire_open(out, HOME_BLOCK_FIELD_GROUPS, &offset));
+    for (uint32_t number = SLOT_GROUP_FIELD_SLOTS; number < GROUP_FIELDS; number++) {
         QVT_TRY(wire_put_uint(out, number, values[number]));
     }
     return wire_close(out, offset);
@@ -99,15 +105,15 @@ static bool read_group(qvt_slice group, struct home_slot slots[HOME_BLOCK_SLOTS]
         }
     }
     const struct home_slot slot = {
-        .holder = values[HOLDER],
-        .term = values[TERM],
-        .target = values[TARGET],
-        .target_term = values[TARGET_TERM],
-        .is_cancelled = values[CANCELLED] != 0,
-        .is_pinned = values[PINNED] != 0,
-        .is_overdue = values[OVERDUE] != 0,
+        .holder = values[SLOT_GROUP_FIELD_HOLDER],
+        .term = values[SLOT_GROUP_FIELD_TERM],
+        .target = values[SLOT_GROUP_FIELD_TARGET],
+        .target_term = values[SLOT_GROUP_FIELD_TARGET_TERM],
+        .is_cancelled = values[SLOT_GROUP_FIELD_CANCELLED] != 0,
+        .is_pinned = values[SLOT_GROUP_FIELD_PINNED] != 0,
+        .is_overdue = values[SLOT_GROUP_FIELD_OVERDUE] != 0,
     };
-    spread_group((uint32_t)values[SLOTS], &slot, slots);
+    spread_group((uint32_t)values[SLOT_GROUP_FIELD_SLOTS], &slot, slots);
     return group.len == 0;
 }
 
@@ -116,7 +122,7 @@ bool home_block_read(qvt_slice block, struct home_slot slots[HOME_BLOCK_SLOTS])
     struct wire_field field;
     memset(slots, 0, HOME_BLOCK_SLOTS * sizeof *slots);
     while (wire_next(&block, &field)) {
-        if (field.number == BLOCK_GROUPS && (field.type != WIRE_BYTES || !read_group(field.bytes, slots))) {
+        if (field.number == HOME_BLOCK_FIELD_GROUPS && (field.type != WIRE_BYTES || !read_group(field.bytes, slots))) {
             return false;
         }
     }

@@ -143,7 +143,10 @@ qvt_status incarnation_check(struct incarnation current, qvt_slice silo_id, uint
 qvt_status incarnation_check_status(struct incarnation current, qvt_slice silo_id, enum placement_status next,
                                     qvt_error *error)
 {
-    static const char *const names[] = {"UNSPECIFIED", "JOINING", "ACTIVE", "SHUTTING_DOWN", "DEAD"};
+    static const char *const names[] = {
+        [PLACEMENT_STATUS_UNSPECIFIED] = "UNSPECIFIED", [PLACEMENT_JOINING] = "JOINING", [PLACEMENT_ACTIVE] = "ACTIVE",
+        [PLACEMENT_SHUTTING_DOWN] = "SHUTTING_DOWN",    [PLACEMENT_DEAD] = "DEAD",
+    };
     if (next >= current.status) {
         return QVT_OK;
     }

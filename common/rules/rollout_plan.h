@@ -6,16 +6,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "quark/version/v1/upgrade.fields.h"
 #include "rules/rollout.h"
 #include "rules/shares.h"
 
-/* The values of the contract's RolloutState. */
 enum rollout_state {
-    ROLLOUT_RUNNING = 1,
-    ROLLOUT_PAUSED = 2,
-    ROLLOUT_FROZEN = 3,
-    ROLLOUT_COMPLETED = 4,
-    ROLLOUT_ROLLED_BACK = 5
+    ROLLOUT_RUNNING = ROLLOUT_STATE_RUNNING,
+    ROLLOUT_PAUSED = ROLLOUT_STATE_PAUSED,
+    ROLLOUT_FROZEN = ROLLOUT_STATE_FROZEN,
+    ROLLOUT_COMPLETED = ROLLOUT_STATE_COMPLETED,
+    ROLLOUT_ROLLED_BACK = ROLLOUT_STATE_ROLLED_BACK
 };
 
 static inline bool rollout_is_open(enum rollout_state state)

@@ -7,6 +7,7 @@
 #include "client/cli/ask.h"
 #include "client/cli/output/report.h"
 #include "client/cli/output/show.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/position.h"
 
@@ -126,21 +127,21 @@ static void add_age(struct table *table, const Google__Protobuf__Duration *age)
 static void add_expiry(struct table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)
 {
     static const char *const texts[] = {
-        [QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_UNSPECIFIED] = "running",
-        [QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_SILENT_SILOS] = "paused: too many leases lapsed at once",
-        [QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_STORE_SILENT] = "paused: the store is out of reach",
-        [QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_NEW_LEASES] =
-            "running; every silo got a new lease, and some have sent no heartbeat since",
+        [EXPIRY_PAUSE_UNSPECIFIED] = "running",
+        [EXPIRY_PAUSE_SILENT_SILOS] = "paused: too many leases lapsed at once",
+        [EXPIRY_PAUSE_STORE_SILENT] = "paused: the store is out of reach",
+        [EXPIRY_PAUSE_NEW_LEASES] = "running; every silo got a new lease, and some have sent no heartbeat since",
     };
     /* An older tracker says only whether there is a pause, and a newer one may have other reasons. */
-    unsigned reason = answer->expiry_paused ? QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_SILENT_SILOS : 0;
-    if (answer->expiry_pause > 0 && (size_t)answer->expiry_pause < sizeof texts / sizeof texts[0]) {
+    unsigned reason = answer->expiry_paused ? EXPIRY_PAUSE_SILENT_SILOS : EXPIRY_PAUSE_UNSPECIFIED;
+    if ((int)answer->expiry_pause > EXPIRY_PAUSE_UNSPECIFIED &&
+        (size_t)answer->expiry_pause < sizeof texts / sizeof texts[0]) {
         reason = (unsigned)answer->expiry_pause;
     }
     char room[24];
     const Google__Protobuf__Duration *left = answer->expiry_pause_left;
     table_add(table, "expiry");
-    table_add_styled(table, reason == 0 ? STYLE_PLAIN : STYLE_BAD, "%s%s%s", texts[reason],
+    table_add_styled(table, reason == EXPIRY_PAUSE_UNSPECIFIED ? STYLE_PLAIN : STYLE_BAD, "%s%s%s", texts[reason],
                      left != NULL ? "; this state ends within " : "", left != NULL ? show_duration(left, room) : "");
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/utf8.h"
 #include "protobuf-c/quark/version/v1/policy.pb-c.h"
+#include "quark/version/v1/policy.fields.h"
 
 const char *show_enum(const ProtobufCEnumDescriptor *type, int value, char *room)
 {
@@ -39,12 +40,11 @@ const char *show_no_older(const Quark__Version__V1__Policy *policy)
 const char *show_mode(const Quark__Version__V1__Policy *policy, char *room)
 {
     int mode = (int)policy->mode;
-    if (mode == 0 && policy->range[0] == '\0' && policy->actor_type[0] != '\0') {
+    if (mode == COMPATIBILITY_MODE_UNSPECIFIED && policy->range[0] == '\0' && policy->actor_type[0] != '\0') {
         return SHOW_DEFAULT;
     }
-    if (mode == 0) {
-        mode = policy->range[0] != '\0' ? QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_RANGE
-                                        : QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_STRICT;
+    if (mode == COMPATIBILITY_MODE_UNSPECIFIED) {
+        mode = policy->range[0] != '\0' ? COMPATIBILITY_MODE_RANGE : COMPATIBILITY_MODE_STRICT;
     }
     return show_enum(&quark__version__v1__compatibility_mode__descriptor, mode, room);
 }
@@ -52,10 +52,10 @@ const char *show_mode(const Quark__Version__V1__Policy *policy, char *room)
 const char *show_selector(const Quark__Version__V1__Policy *policy, char *room)
 {
     int selector = (int)policy->selector;
-    if (selector == 0 && policy->actor_type[0] != '\0') {
+    if (selector == SELECTOR_UNSPECIFIED && policy->actor_type[0] != '\0') {
         return SHOW_DEFAULT;
     }
-    selector = selector != 0 ? selector : QUARK__VERSION__V1__SELECTOR__SELECTOR_ALL;
+    selector = selector != SELECTOR_UNSPECIFIED ? selector : SELECTOR_ALL;
     return show_enum(&quark__version__v1__selector__descriptor, selector, room);
 }
 

@@ -8,28 +8,12 @@
 #include <stdlib.h>
 
 #include "base/wire.h"
+#include "google/protobuf/descriptor.fields.h"
 
 /* ---- inside one encoded file ---- */
 
-/* Field numbers of descriptor.proto. */
-enum {
-    FILE_PACKAGE = 2,
-    FILE_DEPENDENCY = 3,
-    FILE_MESSAGE = 4,
-    FILE_ENUM = 5,
-    FILE_SERVICE = 6,
-    FILE_EXTENSION = 7,
-    ANY_NAME = 1, /* of messages, fields, oneofs, enums, values, services, methods */
-    MESSAGE_FIELD = 2,
-    MESSAGE_NESTED = 3,
-    MESSAGE_ENUM = 4,
-    MESSAGE_EXTENSION = 6,
-    MESSAGE_ONEOF = 8,
-    ENUM_VALUE = 2,
-    SERVICE_METHOD = 2,
-    FIELD_EXTENDEE = 2,
-    FIELD_NUMBER = 3
-};
+/* Messages, fields, oneofs, enums, their values, services and methods all have their name in this field. */
+enum { NAME_FIELD = DESCRIPTOR_PROTO_FIELD_NAME };
 
 /* The next field with that number; false: no more. */
 static bool next(qvt_slice *rest, uint32_t number, struct wire_field *out)
@@ -64,7 +48,7 @@ static bool has_child(qvt_slice parent, uint32_t number, qvt_slice name)
 {
     struct wire_field child;
     while (next(&parent, number, &child)) {
-        if (qvt_slice_equal(first(child.bytes, ANY_NAME), name)) {
+        if (qvt_slice_equal(first(child.bytes, NAME_FIELD), name)) {
             return true;
         }
     }
@@ -79,7 +63,7 @@ static bool has_enum(qvt_slice parent, uint32_t number, qvt_slice symbol)
         return true;
     }
     while (next(&parent, number, &child)) {
-        if (has_child(child.bytes, ENUM_VALUE, symbol)) {
+        if (has_child(child.bytes, ENUM_DESCRIPTOR_PROTO_FIELD_VALUE, symbol)) {
             return true;
         }
     }
@@ -89,9 +73,10 @@ static bool has_enum(qvt_slice parent, uint32_t number, qvt_slice symbol)
 static bool has_method(qvt_slice file, qvt_slice symbol)
 {
     struct wire_field service;
-    while (next(&file, FILE_SERVICE, &service)) {
+    while (next(&file, FILE_DESCRIPTOR_PROTO_FIELD_SERVICE, &service)) {
         qvt_slice inner = symbol;
-        if (skip_part(&inner, first(service.bytes, ANY_NAME)) && has_child(service.bytes, SERVICE_METHOD, inner)) {
+        if (skip_part(&inner, first(service.bytes, NAME_FIELD)) &&
+            has_child(service.bytes, SERVICE_DESCRIPTOR_PROTO_FIELD_METHOD, inner)) {
             return true;
         }
     }
@@ -103,7 +88,7 @@ static bool has_in_message(qvt_slice parent, uint32_t number, qvt_slice symbol, 
 {
     struct wire_field child;
     while (next(&parent, number, &child)) {
-        qvt_slice name = first(child.bytes, ANY_NAME);
+        qvt_slice name = first(child.bytes, NAME_FIELD);
         qvt_slice inner = symbol;
         if (qvt_slice_equal(name, symbol)) {
             return true;
@@ -111,10 +96,11 @@ static bool has_in_message(qvt_slice parent, uint32_t number, qvt_slice symbol, 
         if (!skip_part(&inner, name)) {
             continue;
         }
-        if (has_in_message(child.bytes, MESSAGE_NESTED, inner, only_messages) ||
-            (!only_messages &&
-             (has_child(child.bytes, MESSAGE_FIELD, inner) || has_child(child.bytes, MESSAGE_ONEOF, inner) ||
-              has_child(child.bytes, MESSAGE_EXTENSION, inner) || has_enum(child.bytes, MESSAGE_ENUM, inner)))) {
+        if (has_in_message(child.bytes, DESCRIPTOR_PROTO_FIELD_NESTED_TYPE, inner, only_messages) ||
+            (!only_messages && (has_child(child.bytes, DESCRIPTOR_PROTO_FIELD_FIELD, inner) ||
+                                has_child(child.bytes, DESCRIPTOR_PROTO_FIELD_ONEOF_DECL, inner) ||
+                                has_child(child.bytes, DESCRIPTOR_PROTO_FIELD_EXTENSION, inner) ||
+                                has_enum(child.bytes, DESCRIPTOR_PROTO_FIELD_ENUM_TYPE, inner)))) {
             return true;
         }
     }
@@ -130,19 +116,21 @@ static bool skip_package(qvt_slice file, qvt_slice *symbol)
 bool symbols_declares(qvt_slice file, qvt_slice symbol)
 {
     return skip_package(file, &symbol) &&
-           (has_in_message(file, FILE_MESSAGE, symbol, false) || has_child(file, FILE_SERVICE, symbol) ||
-            has_method(file, symbol) || has_enum(file, FILE_ENUM, symbol) || has_child(file, FILE_EXTENSION, symbol));
+           (has_in_message(file, FILE_DESCRIPTOR_PROTO_FIELD_MESSAGE_TYPE, symbol, false) ||
+            has_child(file, FILE_DESCRIPTOR_PROTO_FIELD_SERVICE, symbol) || has_method(file, symbol) ||
+            has_enum(file, FILE_DESCRIPTOR_PROTO_FIELD_ENUM_TYPE, symbol) ||
+            has_child(file, FILE_DESCRIPTOR_PROTO_FIELD_EXTENSION, symbol));
 }
 
 bool symbols_declares_message(qvt_slice file, qvt_slice symbol)
 {
-    return skip_package(file, &symbol) && has_in_message(file, FILE_MESSAGE, symbol, true);
+    return skip_package(file, &symbol) && has_in_message(file, FILE_DESCRIPTOR_PROTO_FIELD_MESSAGE_TYPE, symbol, true);
 }
 
 bool symbols_next_import(qvt_slice *rest, qvt_slice *name)
 {
     struct wire_field field;
-    bool found = next(rest, FILE_DEPENDENCY, &field);
+    bool found = next(rest, FILE_DESCRIPTOR_PROTO_FIELD_DEPENDENCY, &field);
     *name = found ? field.bytes : qvt_slice_make(NULL, 0);
     return found;
 }
@@ -150,22 +138,22 @@ bool symbols_next_import(qvt_slice *rest, qvt_slice *name)
 bool symbols_next_service(qvt_slice *rest, qvt_slice *name)
 {
     struct wire_field field;
-    bool found = next(rest, FILE_SERVICE, &field);
-    *name = found ? first(field.bytes, ANY_NAME) : qvt_slice_make(NULL, 0);
+    bool found = next(rest, FILE_DESCRIPTOR_PROTO_FIELD_SERVICE, &field);
+    *name = found ? first(field.bytes, NAME_FIELD) : qvt_slice_make(NULL, 0);
     return found;
 }
 
 qvt_slice symbols_package(qvt_slice file)
 {
-    return first(file, FILE_PACKAGE);
+    return first(file, FILE_DESCRIPTOR_PROTO_FIELD_PACKAGE);
 }
 
 static bool tell_extension(qvt_slice extension, bool (*on_extension)(void *data, qvt_slice extendee, int32_t number),
                            void *data)
 {
     struct wire_field number;
-    qvt_slice extendee = first(extension, FIELD_EXTENDEE);
-    if (!next(&extension, FIELD_NUMBER, &number)) {
+    qvt_slice extendee = first(extension, FIELD_DESCRIPTOR_PROTO_FIELD_EXTENDEE);
+    if (!next(&extension, FIELD_DESCRIPTOR_PROTO_FIELD_NUMBER, &number)) {
         return true;
     }
     /* Written with a dot in front: ".package.Type". */
@@ -183,8 +171,8 @@ static bool each_extension(qvt_slice parent, uint32_t extensions, uint32_t messa
         if (child.number == extensions && !tell_extension(child.bytes, on_extension, data)) {
             return false;
         }
-        if (child.number == messages &&
-            !each_extension(child.bytes, MESSAGE_EXTENSION, MESSAGE_NESTED, on_extension, data)) {
+        if (child.number == messages && !each_extension(child.bytes, DESCRIPTOR_PROTO_FIELD_EXTENSION,
+                                                        DESCRIPTOR_PROTO_FIELD_NESTED_TYPE, on_extension, data)) {
             return false;
         }
     }
@@ -194,7 +182,8 @@ static bool each_extension(qvt_slice parent, uint32_t extensions, uint32_t messa
 bool symbols_each_extension(qvt_slice file, bool (*on_extension)(void *data, qvt_slice extendee, int32_t number),
                             void *data)
 {
-    return each_extension(file, FILE_EXTENSION, FILE_MESSAGE, on_extension, data);
+    return each_extension(file, FILE_DESCRIPTOR_PROTO_FIELD_EXTENSION, FILE_DESCRIPTOR_PROTO_FIELD_MESSAGE_TYPE,
+                          on_extension, data);
 }
 
 /* ---- all files ---- */

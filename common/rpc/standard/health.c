@@ -14,6 +14,11 @@ typedef Grpc__Health__V1__HealthCheckResponse response_message;
 
 enum { SERVICE_UNKNOWN = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVICE_UNKNOWN, TOLD_NOTHING = -1 };
 
+#define IS_AS_IN_PROTO(name)                                                                                           \
+    ((int)QVT_RPC_HEALTH_##name == GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__##name)
+_Static_assert(IS_AS_IN_PROTO(UNKNOWN) && IS_AS_IN_PROTO(SERVING) && IS_AS_IN_PROTO(NOT_SERVING),
+               "the installed enum is sent as it is");
+
 struct qvt_rpc_health {
     struct list services;
     struct list watches;

@@ -5,24 +5,10 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "base/wire.h"
-
-/* Names and numbers of google/rpc/status.proto, error_details.proto and any.proto. */
-enum {
-    STATUS_CODE = 1,
-    STATUS_MESSAGE = 2,
-    STATUS_DETAILS = 3,
-    ANY_TYPE_URL = 1,
-    ANY_VALUE = 2,
-    ERROR_INFO_REASON = 1,
-    ERROR_INFO_DOMAIN = 2,
-    ERROR_INFO_METADATA = 3,
-    MAP_KEY = 1,
-    MAP_VALUE = 2,
-    BAD_REQUEST_VIOLATIONS = 1,
-    VIOLATION_FIELD = 1,
-    VIOLATION_DESCRIPTION = 2,
-    RETRY_INFO_DELAY = 1
-};
+#include "google/protobuf/any.fields.h"
+#include "google/rpc/error_details.fields.h"
+#include "google/rpc/status.fields.h"
+#include "map_entry.fields.h"
 
 #define DETAILS_TYPE_PREFIX "type.googleapis.com/"
 #define DETAILS_ERROR_INFO "google.rpc.ErrorInfo"
@@ -42,14 +28,14 @@ static qvt_status put_text(struct buf *out, uint32_t field, const char *text)
 static qvt_status put_error_info(struct buf *out, const qvt_error *error)
 {
     if (error->reason != NULL) {
-        QVT_TRY(put_text(out, ERROR_INFO_REASON, error->reason));
+        QVT_TRY(put_text(out, ERROR_INFO_FIELD_REASON, error->reason));
     }
-    QVT_TRY(put_text(out, ERROR_INFO_DOMAIN, QVT_ERROR_DOMAIN));
+    QVT_TRY(put_text(out, ERROR_INFO_FIELD_DOMAIN, QVT_ERROR_DOMAIN));
     for (size_t i = 0; i < error->fact_count; i++) {
         size_t offset = 0;
-        QVT_TRY(wire_open(out, ERROR_INFO_METADATA, &offset));
-        QVT_TRY(put_text(out, MAP_KEY, error->facts[i].name));
-        QVT_TRY(put_text(out, MAP_VALUE, error->facts[i].value));
+        QVT_TRY(wire_open(out, ERROR_INFO_FIELD_METADATA, &offset));
+        QVT_TRY(put_text(out, MAP_ENTRY_FIELD_KEY, error->facts[i].name));
+        QVT_TRY(put_text(out, MAP_ENTRY_FIELD_VALUE, error->facts[i].value));
         QVT_TRY(wire_close(out, offset));
     }
     return QVT_OK;
@@ -58,15 +44,15 @@ static qvt_status put_error_info(struct buf *out, const qvt_error *error)
 static qvt_status put_bad_request(struct buf *out, const qvt_error *error)
 {
     size_t offset = 0;
-    QVT_TRY(wire_open(out, BAD_REQUEST_VIOLATIONS, &offset));
-    QVT_TRY(put_text(out, VIOLATION_FIELD, error->field));
-    QVT_TRY(put_text(out, VIOLATION_DESCRIPTION, error->message));
+    QVT_TRY(wire_open(out, BAD_REQUEST_FIELD_FIELD_VIOLATIONS, &offset));
+    QVT_TRY(put_text(out, BAD_REQUEST_FIELD_VIOLATION_FIELD_FIELD, error->field));
+    QVT_TRY(put_text(out, BAD_REQUEST_FIELD_VIOLATION_FIELD_DESCRIPTION, error->message));
     return wire_close(out, offset);
 }
 
 static qvt_status put_retry_info(struct buf *out, const qvt_error *error)
 {
-    return wire_put_time_us(out, RETRY_INFO_DELAY, (int64_t)error->retry_delay_ms * 1000);
+    return wire_put_time_us(out, RETRY_INFO_FIELD_RETRY_DELAY, (int64_t)error->retry_delay_ms * 1000);
 }
 
 static qvt_status put_any(struct buf *out, const char *type_url, qvt_status (*put)(struct buf *, const qvt_error *),
@@ -74,9 +60,9 @@ static qvt_status put_any(struct buf *out, const char *type_url, qvt_status (*pu
 {
     size_t any = 0;
     size_t value = 0;
-    QVT_TRY(wire_open(out, STATUS_DETAILS, &any));
-    QVT_TRY(put_text(out, ANY_TYPE_URL, type_url));
-    QVT_TRY(wire_open(out, ANY_VALUE, &value));
+    QVT_TRY(wire_open(out, STATUS_FIELD_DETAILS, &any));
+    QVT_TRY(put_text(out, ANY_FIELD_TYPE_URL, type_url));
+    QVT_TRY(wire_open(out, ANY_FIELD_VALUE, &value));
     QVT_TRY(put(out, error));
     QVT_TRY(wire_close(out, value));
     return wire_close(out, any);
@@ -84,16 +70,16 @@ static qvt_status put_any(struct buf *out, const char *type_url, qvt_status (*pu
 
 qvt_status details_write_status(struct buf *out, const qvt_error *error)
 {
-    QVT_TRY(wire_put_varint(out, STATUS_CODE, (uint64_t)qvt_status_to_grpc(error->status)));
-    return put_text(out, STATUS_MESSAGE, error->message);
+    QVT_TRY(wire_put_varint(out, STATUS_FIELD_CODE, (uint64_t)qvt_status_to_grpc(error->status)));
+    return put_text(out, STATUS_FIELD_MESSAGE, error->message);
 }
 
 qvt_status details_write_any(struct buf *out, const char *type_url, qvt_slice value)
 {
     size_t any = 0;
-    QVT_TRY(wire_open(out, STATUS_DETAILS, &any));
-    QVT_TRY(put_text(out, ANY_TYPE_URL, type_url));
-    QVT_TRY(wire_put_bytes(out, ANY_VALUE, value));
+    QVT_TRY(wire_open(out, STATUS_FIELD_DETAILS, &any));
+    QVT_TRY(put_text(out, ANY_FIELD_TYPE_URL, type_url));
+    QVT_TRY(wire_put_bytes(out, ANY_FIELD_VALUE, value));
     return wire_close(out, any);
 }
 
@@ -142,14 +128,14 @@ static void read_text(char *out, size_t size, qvt_slice message, uint32_t number
 
 static void read_error_info(struct details *out, qvt_slice info)
 {
-    read_text(out->reason, sizeof(out->reason), info, ERROR_INFO_REASON);
+    read_text(out->reason, sizeof(out->reason), info, ERROR_INFO_FIELD_REASON);
     out->error.reason = out->reason[0] == '\0' ? NULL : out->reason;
     struct wire_field field;
     while (out->error.fact_count < QVT_ERROR_FACT_MAX && wire_next(&info, &field)) {
-        if (field.number == ERROR_INFO_METADATA) {
+        if (field.number == ERROR_INFO_FIELD_METADATA) {
             size_t i = out->error.fact_count++;
-            read_text(out->fact_names[i], sizeof(out->fact_names[i]), field.bytes, MAP_KEY);
-            read_text(out->error.facts[i].value, sizeof(out->error.facts[i].value), field.bytes, MAP_VALUE);
+            read_text(out->fact_names[i], sizeof(out->fact_names[i]), field.bytes, MAP_ENTRY_FIELD_KEY);
+            read_text(out->error.facts[i].value, sizeof(out->error.facts[i].value), field.bytes, MAP_ENTRY_FIELD_VALUE);
             out->error.facts[i].name = out->fact_names[i];
         }
     }
@@ -159,15 +145,15 @@ static void read_bad_request(struct details *out, qvt_slice request)
 {
     struct wire_field field;
     while (out->error.field[0] == '\0' && wire_next(&request, &field)) {
-        if (field.number == BAD_REQUEST_VIOLATIONS) {
-            read_text(out->error.field, sizeof(out->error.field), field.bytes, VIOLATION_FIELD);
+        if (field.number == BAD_REQUEST_FIELD_FIELD_VIOLATIONS) {
+            read_text(out->error.field, sizeof(out->error.field), field.bytes, BAD_REQUEST_FIELD_VIOLATION_FIELD_FIELD);
         }
     }
 }
 
 static void read_retry_info(struct details *out, qvt_slice info)
 {
-    int64_t delay_ms = wire_read_time_us(find_field(info, RETRY_INFO_DELAY, WIRE_BYTES).bytes) / 1000;
+    int64_t delay_ms = wire_read_time_us(find_field(info, RETRY_INFO_FIELD_RETRY_DELAY, WIRE_BYTES).bytes) / 1000;
     out->error.retry_delay_ms = delay_ms < 0 ? 0 : delay_ms > UINT32_MAX ? UINT32_MAX : (uint32_t)delay_ms;
 }
 
@@ -180,8 +166,8 @@ static bool type_is(qvt_slice type_url, const char *type)
 
 static void read_detail(struct details *out, qvt_slice any)
 {
-    qvt_slice type = find_field(any, ANY_TYPE_URL, WIRE_BYTES).bytes;
-    qvt_slice value = find_field(any, ANY_VALUE, WIRE_BYTES).bytes;
+    qvt_slice type = find_field(any, ANY_FIELD_TYPE_URL, WIRE_BYTES).bytes;
+    qvt_slice value = find_field(any, ANY_FIELD_VALUE, WIRE_BYTES).bytes;
     if (type_is(type, DETAILS_ERROR_INFO) && out->error.reason == NULL) {
         read_error_info(out, value);
     } else if (type_is(type, DETAILS_BAD_REQUEST)) {
@@ -193,14 +179,14 @@ static void read_detail(struct details *out, qvt_slice any)
 
 qvt_status details_read(struct details *out, qvt_slice bytes)
 {
-    uint64_t code = find_field(bytes, STATUS_CODE, WIRE_VARINT).value;
+    uint64_t code = find_field(bytes, STATUS_FIELD_CODE, WIRE_VARINT).value;
     qvt_error_clear(&out->error);
     out->error.status = qvt_status_from_grpc(code > INT_MAX ? -1 : (long)code);
-    utf8_show(find_field(bytes, STATUS_MESSAGE, WIRE_BYTES).bytes, UTF8_LINES, out->error.message,
+    utf8_show(find_field(bytes, STATUS_FIELD_MESSAGE, WIRE_BYTES).bytes, UTF8_LINES, out->error.message,
               sizeof(out->error.message));
     struct wire_field field;
     while (wire_next(&bytes, &field)) {
-        if (field.number == STATUS_DETAILS) {
+        if (field.number == STATUS_FIELD_DETAILS) {
             read_detail(out, field.bytes);
         }
     }
