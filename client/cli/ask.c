@@ -12,7 +12,7 @@
 #include "client/cli/output/table.h"
 #include "protobuf-c/quark/version/v1/change.pb-c.h"
 
-/* A list's last answer, whose position is the newest, gets the items of all. */
+/* Returns the last page, because its position is the newest. It gets the items of all pages. */
 qvt_status ask_pages(struct session *session, const struct question *question, ProtobufCMessage *request,
                      ProtobufCMessage **answer, qvt_error *error)
 {
@@ -88,7 +88,7 @@ enum exit_code ask_on(struct session *session, const struct question *question, 
     return code == EXIT_DONE && is_missed ? EXIT_NOT_FOUND : code;
 }
 
-/* Whether the list is another one than in the view before. Ages, which change all the time, are in neither. */
+/* Whether the list differs from the last view. Both are printed without ages, which change all the time. */
 static bool has_changed(const struct question *question, const ProtobufCMessage *answer, struct output_view *view)
 {
     const Quark__Version__V1__Position *position = position_of(answer);
@@ -100,7 +100,7 @@ static bool has_changed(const struct question *question, const ProtobufCMessage 
     return output_view_end(view);
 }
 
-/* On a terminal, each view of the list takes the place of the one before. Elsewhere, a list is printed again when it has
+/* On a terminal, each view of the list replaces the one before. Elsewhere, a list is printed again when it has
  * changed. */
 static enum exit_code show_change(const struct session *session, const struct question *question,
                                   const ProtobufCMessage *answer, struct output_view *view)

@@ -181,7 +181,7 @@ bool value_read(struct flag_parse *parse, const struct flag *flag, struct reques
     uint64_t number = 0;
     switch (field.type) {
     case PROTOBUF_C_TYPE_STRING:
-        /* Only a question: nobody will see how the version was written. */
+        /* A find stores nothing, so it need not keep how the version was typed. */
         *(char **)field.member =
             flag->field != NULL && strcmp(flag->field, "version") == 0 ? plain_version(parse->memory, text) : text;
         return true;

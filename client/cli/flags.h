@@ -62,9 +62,9 @@ const struct flag *flags_find(const struct flag *flags, const char *name, size_t
 
 /* ---- values as people type them ---- */
 
-/* Reads the text into the place, by its type: an enum's value by its name in any case, a Duration as value_duration, where 0
- * leaves NULL, a map's entry as KEY=VALUE. text is NULL for a switch; the place may point into it. False: parse->error says
- * what is allowed. */
+/* Reads the text into the field, as its type demands. An enum's value is a name in any case. A Duration is read by
+ * value_duration, and 0 leaves NULL. A map's entry is KEY=VALUE. text is NULL for a switch, and the field may point
+ * into it afterwards. False: parse->error says what is allowed. */
 bool value_read(struct flag_parse *parse, const struct flag *flag, struct request_field field, char *text);
 
 /* "500ms", "30s", "2m", "1h", or "15" for seconds; a fraction is allowed ("1.5s"). At most 49 days. Returns false for any

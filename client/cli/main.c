@@ -139,7 +139,7 @@ static const char *find_fault(struct invocation *invocation, struct flag_parse *
     return NULL;
 }
 
-/* Names that an earlier version took may have such ends, so the command goes on. */
+/* An earlier version accepted names with blanks or quotes at their ends, so this is only a warning. */
 static void warn_of_odd_ends(const struct invocation *invocation)
 {
     qvt_error error;
@@ -220,8 +220,8 @@ static size_t collect_words(char *words[WORDS_MAX], bool *wants_help, int argc, 
     return count;
 }
 
-/* What somebody wants who names no command: help, or the version. words: what stands where the command should be; the rest is
- * NULL. */
+/* Handles a command line without a command: prints the help or the version, or reports wrong usage. words: what
+ * stands where the command should be, padded with NULL. */
 static enum exit_code run_without_command(char *const words[2], int argc, char **argv)
 {
     char text[512];

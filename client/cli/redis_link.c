@@ -71,7 +71,7 @@ static bool fail_session(struct redis_link *link)
     return fail(link, link->tls->failure[0] == '\0' ? "out of memory" : link->tls->failure);
 }
 
-/* What follows the handshake at once is a ticket at most: Redis does not speak first. */
+/* Bytes right behind the handshake can only be a ticket, because Redis does not speak first. */
 static bool shake_hands(struct redis_link *link)
 {
     qvt_slice bytes = qvt_slice_make(NULL, 0);

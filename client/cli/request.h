@@ -17,8 +17,8 @@ struct request_field {
     bool is_repeated;
 };
 
-/* The place of the field with that path, such as "silo.port". The messages on the way are made, and a repeated field gets
- * a new element. The field then counts as set, and is named in the request's update_mask, if it has one. */
+/* Returns the field with that path, such as "silo.port". It creates the messages on the way, and adds an element to
+ * a repeated field. The field then counts as set, and is added to the request's update_mask if there is one. */
 struct request_field request_field(struct arena *memory, ProtobufCMessage *message, const char *path);
 
 /* A new element of `size` bytes at the end of an array that grew only by this function. */

@@ -15,7 +15,7 @@
 
 enum { ENDPOINTS_MAX = 16, PATIENCE_S = 60 };
 #define MESSAGE_BYTES_MAX (64u << 20) /* as much as --max-message-bytes lets a tracker send */
-/* A list of many silos is an honest answer; the bytes on the wire are bounded already. */
+/* A list of many silos needs much memory. MESSAGE_BYTES_MAX already bounds the bytes on the wire. */
 #define ANSWER_BUDGET_BYTES ((size_t)256 << 20)
 
 /* *out is NULL: cleartext. */
@@ -59,7 +59,7 @@ static qvt_status open_channel(struct session *session, qvt_error *error)
         entries[options.metadata.count++] =
             (qvt_rpc_metadata_entry){qvt_slice_text(TRACE_HEADER), qvt_slice_text(trace.parent)};
     }
-    /* In place: a command opens one session. */
+    /* This cuts the text of the settings, which is harmless because a command opens one session. */
     size_t count = trim_list(session->settings->endpoints, endpoints, ENDPOINTS_MAX);
     status = count == 0 ? qvt_error_field(error, "endpoint", "no endpoint given")
                         : qvt_rpc_channel_new(&session->channel, session->runtime, endpoints, count, &options, error);

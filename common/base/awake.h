@@ -1,7 +1,8 @@
-/* Time in which a program runs. It stands still while the program does not: stopped, frozen with its container, moved
- * with its machine, or asleep. A server judges its peers by such a clock, because it hears nothing while it does not run.
+/* A clock that stops while the program does not run: when it is stopped, frozen with its container, moved with its
+ * machine, or asleep. A server judges its peers by this clock, because it hears nothing while it does not run.
  *
- * Pure. The program reads the time at least every AWAKE_LOOK_MS. If nobody did for AWAKE_GAP_MS, it did not run. */
+ * Pure. The program reads the time at least every AWAKE_LOOK_MS. After a gap of AWAKE_GAP_MS, it counts as not
+ * having run. */
 #ifndef QVT_BASE_AWAKE_H
 #define QVT_BASE_AWAKE_H
 
@@ -15,8 +16,8 @@ struct awake {
     int64_t lost; /* for how long the program did not run */
 };
 
-/* The time in which the program ran, as the clock says `now`. gap: AWAKE_GAP_MS in the clock's unit. The whole time since
- * the last reading is lost if it was longer. */
+/* Returns `now` minus the time in which the program did not run. gap: AWAKE_GAP_MS in the clock's unit. If the last
+ * reading is longer ago than the gap, all time since then is lost. */
 static inline int64_t awake_time(struct awake *awake, int64_t now, int64_t gap)
 {
     if (awake->seen != 0 && now - awake->seen > gap) {

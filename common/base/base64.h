@@ -14,7 +14,7 @@ QVT_MUST_CHECK qvt_status base64_encode_padded(struct buf *out, qvt_slice bytes)
  * NO_MEMORY; both leave out as it was. */
 QVT_MUST_CHECK qvt_status base64_decode(struct buf *out, qvt_slice text);
 
-/* The room that base64_read needs for a text of len characters. */
+/* How many bytes base64_read may write for a text of len characters. */
 static inline size_t base64_bytes_max(size_t len)
 {
     return len / 4 * 3 + 2;

@@ -7,7 +7,7 @@
 
 #include "qvt/status.h"
 
-/* Embedded in what is due. Start with index DEADLINE_NONE. */
+/* Embedded in the item that has the deadline. Start with index DEADLINE_NONE. */
 struct deadline {
     int64_t due_us;
     size_t index; /* private; DEADLINE_NONE: not in the heap */
@@ -15,7 +15,7 @@ struct deadline {
 
 #define DEADLINE_NONE SIZE_MAX
 
-/* The moment is copied beside the pointer, so that the heap is put in order without looking at what is due. */
+/* The time is copied beside the pointer, so that the heap is ordered without reading the items. */
 struct deadline_slot {
     int64_t due_us;
     struct deadline *item;

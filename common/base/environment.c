@@ -16,7 +16,7 @@ extern char **environ;
 
 #define TLS_SWITCH "QVT_CLIENT_TLS"
 
-/* Those that have a text. TLS_SWITCH is beside them. */
+/* The variables whose value is a text. TLS_SWITCH is the only other one. */
 static const struct {
     const char *name;
     size_t offset;

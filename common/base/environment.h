@@ -1,4 +1,4 @@
-/* What a program that calls a tracker takes from its environment: where the trackers are, and what it shows them. */
+/* The environment variables of a program that calls a tracker: endpoints, token and TLS files. */
 #ifndef QVT_BASE_ENVIRONMENT_H
 #define QVT_BASE_ENVIRONMENT_H
 

@@ -18,7 +18,8 @@ void qvt_error_clear(qvt_error *error)
 
 static void format_into(char *out, size_t size, const char *format, va_list arguments) QVT_PRINTF(3, 0);
 
-/* The raw text is longer than any `out` by one character, so that a character cut by vsnprintf is never reached. */
+/* `raw` has room for one character more than any `out`. If vsnprintf cuts a character, that character is therefore
+ * never copied. */
 static void format_into(char *out, size_t size, const char *format, va_list arguments)
 {
     char raw[QVT_ERROR_MESSAGE_MAX + 4];

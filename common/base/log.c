@@ -1,3 +1,7 @@
+/* Formats an event as one line of key=value pairs or of JSON, and gives the line to the sink.
+ *
+ * The line is built on the stack. Each text value is cut to 256 bytes, loses its secrets, and is escaped. If a field
+ * does not fit, it and all later ones are left out, and the line ends with cut=true. Logging never fails. */
 #include "base/log.h"
 
 #include <inttypes.h>
@@ -13,7 +17,7 @@
 
 enum { LINE_MAX_BYTES = 2048, VALUE_MAX_BYTES = 256, TAIL_MAX_BYTES = 16 };
 
-/* Room for the tail that says "cut" is kept free: writes stop at `limit` and set `full`. */
+/* Writes stop at `limit` and set `full`, so that room remains for the field "cut". */
 struct line {
     char text[LINE_MAX_BYTES];
     size_t len;

@@ -6,7 +6,7 @@
 
 #include "qvt/status.h"
 
-/* Room for a password or for a token that takes its place, which may have several KiB, and the NUL. */
+/* Room for a password and its NUL. The password may be a token of several KiB. */
 #define SECRET_FILE_CAP (16u << 10)
 
 /* Writes that line without its end (CR, LF or NUL), and a NUL, to out; the caller wipes it after use. The file may

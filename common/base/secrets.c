@@ -4,7 +4,7 @@
 
 static const char STARS[] = "***";
 
-/* Returns where the text goes on. */
+/* Replaces the secret by stars. Returns the rest of the text. */
 static char *cover(char *secret, size_t len)
 {
     size_t stars = len < sizeof(STARS) - 1 ? len : sizeof(STARS) - 1;

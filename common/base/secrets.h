@@ -4,7 +4,7 @@
 
 #include <stddef.h>
 
-/* People put secrets in wrong places, and errors repeat what they typed. Writes *** over the secret part of each token
+/* People paste secrets into wrong fields, and errors repeat what they typed. Writes *** over the secret part of each token
  * (qvt_ID_SECRET), over the login's password in each URL (redis://USER:PASSWORD@HOST), and over private keys in PEM. The
  * text gets no longer. */
 void secrets_mask(char *text);

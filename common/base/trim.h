@@ -7,16 +7,16 @@
 
 #include "qvt/slice.h"
 
-/* A character of ASCII that shows. */
+/* Whether the byte is printable ASCII and not a blank. */
 static inline bool trim_is_visible(uint8_t byte)
 {
     return byte > ' ' && byte < 0x7f;
 }
 
-/* Looks for them. */
+/* The slow path of trim_blanks. */
 qvt_slice trim_blanks_of(qvt_slice text);
 
-/* The text without the blanks, line ends and invisible marks at its ends. Nearly all texts have none. */
+/* The text without the blanks, line ends and invisible characters at its ends. Nearly all texts have none. */
 static inline qvt_slice trim_blanks(qvt_slice text)
 {
     bool has_none = text.len == 0 || (trim_is_visible(text.data[0]) && trim_is_visible(text.data[text.len - 1]));

@@ -1,3 +1,7 @@
+/* Checks, cuts and escapes UTF-8.
+ *
+ * The checks read ASCII eight bytes at a time, and decode only other characters. Nothing here fails: a check says
+ * how much of the text is valid, and escaping writes each other byte as \xNN. */
 #include "base/utf8.h"
 
 #include <string.h>
@@ -154,7 +158,7 @@ static size_t layout_len(qvt_slice text)
     return text.len > 0 && (text.data[0] == '\n' || text.data[0] == '\t') ? 1 : 0;
 }
 
-/* Takes from the text what it writes. */
+/* Removes from *text the part that it has written. */
 static size_t escape(qvt_slice *text, enum utf8_lines lines, char *out, size_t cap)
 {
     size_t written = 0;

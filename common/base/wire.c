@@ -1,3 +1,8 @@
+/* Reads and writes encoded protobuf fields.
+ *
+ * A reader cuts one field off the front of a slice, and borrows its bytes. If the bytes are not a field, it leaves
+ * the slice as it was. A writer reserves room for the longest form of its field, and then appends it. Its only
+ * failure is NO_MEMORY. */
 #include "base/wire.h"
 
 #include "base/check.h"
@@ -9,7 +14,7 @@
 
 enum { SHORT_VARINT_MAX = 5 }; /* bytes of a tag or a length */
 
-/* Readers return where they stopped; NULL: the bytes end too early. */
+/* Each reader returns where it stopped, or NULL if the bytes end too early. */
 static const uint8_t *read_varint(const uint8_t *at, const uint8_t *end, uint64_t *value)
 {
     uint64_t result = 0;

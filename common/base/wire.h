@@ -64,7 +64,8 @@ QVT_MUST_CHECK qvt_status wire_put_text(struct buf *out, uint32_t number, qvt_sl
 /* Tag and length of a BYTES field whose `len` bytes follow. */
 QVT_MUST_CHECK qvt_status wire_put_head(struct buf *out, uint32_t number, size_t len);
 
-/* The same for a message whose length is not known yet: open it, append its fields, and close it with the mark. */
+/* The same for a message whose length is not known yet: open it, append its fields, and close it with the offset
+ * that wire_open gave. */
 QVT_MUST_CHECK qvt_status wire_open(struct buf *out, uint32_t number, size_t *offset);
 QVT_MUST_CHECK qvt_status wire_close(struct buf *out, size_t offset);
 

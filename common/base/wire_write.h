@@ -1,5 +1,5 @@
-/* Writes encoded protobuf fields into room that the caller has made, and returns where they end. base/wire.h makes the
- * room itself, field by field. */
+/* Writes encoded protobuf fields into memory that the caller has reserved. Each function returns the end of what it
+ * wrote. base/wire.h reserves the memory itself, field by field. */
 #ifndef QVT_BASE_WIRE_WRITE_H
 #define QVT_BASE_WIRE_WRITE_H
 

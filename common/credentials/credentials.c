@@ -130,7 +130,7 @@ const char *role_name(enum role role)
 
 /* ---- parsing ---- */
 
-/* A word is shown no further than a token's public part reaches: somebody may have put one in a wrong place. */
+/* Errors show no more of a word than the public part of a token, because somebody may have pasted a token there. */
 enum { SILO_PATTERN_MAX = 128, TYPE_PATTERN_MAX = 4096, CERTIFICATE_MAX = 256, SHOWN_MAX = 20 };
 
 struct parsing {
@@ -150,7 +150,7 @@ struct parsing {
 
 /* ---- one line ---- */
 
-/* Once a line has begun. */
+/* The credential of the current line. */
 static struct credential *last(const struct parsing *parsing)
 {
     QVT_ASSERT(parsing->list.len > 0);
@@ -211,7 +211,7 @@ static qvt_status read_clusters(struct parsing *parsing, const char *list)
     return QVT_OK;
 }
 
-/* rule: of what they are patterns, and an example. */
+/* rule and example are for the error: what the patterns match, and one valid pattern. */
 static qvt_status read_patterns(struct parsing *parsing, const char **out, const char *key, const char *list,
                                 size_t max, const char *rule, const char *example)
 {

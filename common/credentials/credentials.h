@@ -11,7 +11,7 @@
 
 enum { CREDENTIAL_NAME_MAX = 64, CREDENTIALS_FILE_MAX = 4 << 20 };
 
-/* Each may do what the one before may. */
+/* Each role includes the rights of the one before it. */
 enum role { ROLE_NONE, ROLE_READER, ROLE_SILO, ROLE_ADMIN };
 
 /* A role in some clusters; lists are texts with commas. */
@@ -31,7 +31,7 @@ struct credential {
     bool is_proven; /* true once the file is read: a credential without a proof is refused */
 };
 
-/* What a caller shows to be a credential: a token, or the name in a certificate that was verified. */
+/* How a caller proves that it has a credential: by a token, or by the name in a verified certificate. */
 struct proof {
     const struct credential *credential;
     const char *certificate; /* NULL: it is a token */

@@ -1,6 +1,6 @@
 #include "credentials/pattern.h"
 
-/* After a mismatch the last `*` takes one byte more; earlier ones never need to. */
+/* After a mismatch, the last `*` matches one more byte. Earlier ones never need to. */
 bool pattern_fits(qvt_slice pattern, qvt_slice text)
 {
     size_t p = 0;

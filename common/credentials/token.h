@@ -41,7 +41,7 @@ void token_format(char out[TOKEN_TEXT_LEN + 1], const struct token *token);
 /* INVALID_ARGUMENT: the text is no token. */
 QVT_MUST_CHECK qvt_status token_parse(struct token *out, qvt_slice text);
 
-/* Overwrites the secret, which a compiler does not leave out. */
+/* Overwrites the secret. The compiler cannot optimize this away. */
 void token_wipe(struct token *token);
 
 /* The token's record with a fresh salt. INTERNAL: the library refuses to hash. */
@@ -53,7 +53,7 @@ void token_record_format(char out[TOKEN_RECORD_LEN + 1], const struct token_reco
 /* INVALID_ARGUMENT: the text is no record. */
 QVT_MUST_CHECK qvt_status token_record_parse(struct token_record *out, qvt_slice text);
 
-/* Whether the record was made of the token's secret; takes as long either way. The ids are not looked at. */
+/* Whether the record was made from the token's secret. It takes the same time in both cases, and ignores the ids. */
 bool token_record_matches(const struct token_record *record, const struct token *token);
 
 #endif

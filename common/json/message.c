@@ -214,7 +214,8 @@ qvt_status json_members_end(struct json_members *members, struct json_reader *re
 
 enum { ROOM_MIN = 4 };
 
-/* For how many elements an array of `count` is made: query parameters may follow those of a body. */
+/* The capacity of an array with `count` elements. It has spare room, because query parameters may add to a list of
+ * the body. */
 static size_t room_for(size_t count)
 {
     size_t room = ROOM_MIN;
@@ -224,7 +225,7 @@ static size_t room_for(size_t count)
     return room;
 }
 
-/* Marks a singular field as set. */
+/* Notes that a singular field is set. */
 static qvt_status note_set(struct json_reader *reader, const struct json_message_type *type, size_t index,
                            ProtobufCMessage *message)
 {
@@ -384,7 +385,7 @@ qvt_status json_message_read_body(struct json_reader *reader, const struct json_
     return QVT_OK;
 }
 
-/* A new element behind the others, which now and then move to larger memory. */
+/* Appends an element. If the array is full, it moves to larger memory. */
 static qvt_status grow(struct json_reader *reader, const ProtobufCFieldDescriptor *field, const struct json_value *from,
                        char **items, size_t *count)
 {
@@ -412,7 +413,7 @@ struct json_given {
     const void *member;
 };
 
-/* Which of two values should count? */
+/* Refuses a field that is set a second time, because nobody can tell which value should count. */
 static qvt_status refuse_second(struct json_reader *reader, const void *member)
 {
     for (const struct json_given *given = reader->given; given != NULL; given = given->next) {

@@ -10,7 +10,7 @@
 extern "C" {
 #endif
 
-/* What the message points to must have passed the checks of a decoder. */
+/* The message and all that it points to must have passed the checks of a decoder. */
 void json_message_write(struct json_writer *writer, const struct json_message_type *type,
                         const ProtobufCMessage *message);
 

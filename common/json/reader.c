@@ -27,7 +27,7 @@ struct json_parser {
 
 /* ---- the path, errors and memory ---- */
 
-/* What a tree may take. A text of brackets costs many times its size. */
+/* The most memory that a tree may take. A text of brackets costs many times its size. */
 enum { TREE_BYTES_MAX = 32 << 20 };
 
 void json_reader_init(struct json_reader *reader, void *(*alloc)(void *data, size_t size), void *data, qvt_error *error)
@@ -261,7 +261,7 @@ static bool json_parser_string(struct json_parser *parser, char **out)
     return (bits & 0x80u) == 0 || utf8_is_valid(content) || refuse_bytes(parser, content);
 }
 
-/* Objects and arrays in each other, more than any message has. */
+/* How deeply objects and arrays may be nested. No message needs as much. */
 enum { DEPTH_MAX = 512 };
 
 static void skip_blanks(struct json_parser *parser)
@@ -285,7 +285,8 @@ static int compare_names(const void *a, const void *b)
     return x->hash != y->hash ? (x->hash < y->hash ? -1 : 1) : strcmp(x->text, y->text);
 }
 
-/* Whether two members have the same name. Sorting is never slow, whatever names a client chooses. */
+/* Fails if two members have the same name. It sorts, because a client could choose names that make a hash table
+ * slow. */
 static bool expect_different_names(struct json_parser *parser, const struct json_value *object)
 {
     enum { FEW = 8 };

@@ -75,7 +75,7 @@ void *json_reader_alloc(struct json_reader *reader, size_t count, size_t size);
 QVT_MUST_CHECK qvt_status json_reader_expect_array(struct json_reader *reader, const struct json_value *value);
 QVT_MUST_CHECK qvt_status json_reader_expect_object(struct json_reader *reader, const struct json_value *value);
 
-/* Fails with INVALID_ARGUMENT at the place reached so far. */
+/* Fails with INVALID_ARGUMENT. The error has the path of the value that is being read. */
 QVT_MUST_CHECK qvt_status json_reader_refuse(struct json_reader *reader, const char *format, ...) QVT_PRINTF(2, 3);
 
 #ifdef __cplusplus

@@ -1,5 +1,4 @@
-/* A value before it is a field of a message: JSON that was parsed, or plain text, as a path, a query and the keys of a map
- * have it. */
+/* A value that is to be read into a field: parsed JSON, or the plain text of a path, a query or a map's key. */
 #ifndef QVT_JSON_VALUE_H
 #define QVT_JSON_VALUE_H
 
@@ -21,7 +20,7 @@ enum json_kind {
     JSON_OBJECT
 };
 
-/* Its 32 bytes are most of what a text with many small values costs. */
+/* Keep it small: for a text with many small values, these 32 bytes are most of the memory. */
 struct json_value {
     struct json_value *next; /* the next element or member; NULL: this is the last one */
     char *name;              /* of a member; else NULL */
@@ -45,7 +44,7 @@ static inline bool json_value_is_text(const struct json_value *value)
     return value->kind <= JSON_STRING;
 }
 
-/* Reads and writes a value of the field, which is no message, in the place where protobuf-c keeps it. */
+/* Read and write a value of a field that is not a message. The pointer is to its member in the protobuf-c struct. */
 QVT_MUST_CHECK qvt_status json_value_read(struct json_reader *reader, const struct json_value *from,
                                           const ProtobufCFieldDescriptor *field, void *out);
 void json_value_write(struct json_writer *writer, const ProtobufCFieldDescriptor *field, const void *value);

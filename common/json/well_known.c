@@ -164,7 +164,7 @@ static qvt_status write_path(struct buf *out, const char *path)
     return QVT_OK;
 }
 
-/* A path that does not survive the way to camel case and back is INVALID_ARGUMENT. */
+/* INVALID_ARGUMENT for a path that would change if it were converted to camel case and back. */
 static qvt_status write_paths(struct buf *out, const Google__Protobuf__FieldMask *mask)
 {
     for (size_t i = 0; i < mask->n_paths; i++) {

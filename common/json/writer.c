@@ -1,3 +1,8 @@
+/* Writes compact JSON text into a buffer, one value after another, and adds the commas.
+ *
+ * Numbers of 64 bits are strings, as proto3 wants it. A floating-point number gets the first precision that reads
+ * back as the same value. A lack of memory, or a string that is not UTF-8, sets the writer's status. Later calls
+ * then do nothing. */
 #include "json/writer.h"
 
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* Writes JSON text, compact: proto3's JSON mapping, one function a kind of value.
  *
- * 1. Values come in the order of the text; commas are the writer's affair.
- * 2. The first failure sticks in `status`; what follows does nothing, so that callers check only at the end. */
+ * 1. Values come in the order of the text; the writer adds the commas.
+ * 2. The first failure stays in `status`. Later calls do nothing, so callers check only at the end. */
 #ifndef QVT_JSON_WRITER_H
 #define QVT_JSON_WRITER_H
 
@@ -62,7 +62,7 @@ void json_writer_enum(struct json_writer *writer, const ProtobufCEnumDescriptor 
 /* Text that is one JSON value already. */
 void json_writer_raw(struct json_writer *writer, const char *text, size_t len);
 
-/* Makes the status sticky unless there is one. */
+/* Sets the status, unless the writer has failed before. */
 void json_writer_fail(struct json_writer *writer, qvt_status status);
 
 #ifdef __cplusplus

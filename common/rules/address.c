@@ -1,3 +1,8 @@
+/* Compares the addresses of silos, and finds mistakes in them.
+ *
+ * Both begin with the normal form of an address. address_fault then looks for what people get wrong most often, such
+ * as 0.0.0.0, a URL, a port, or a variable that nobody replaced. No name is resolved, so an address without a known
+ * fault may still be unreachable. */
 #include "rules/address.h"
 
 #include <arpa/inet.h>
@@ -151,7 +156,7 @@ const char *address_fault(qvt_slice address)
     char text[ADDRESS_TEXT_MAX + 1];
     qvt_slice plain = qvt_slice_make(text, address_normalize(address, text));
     text[plain.len] = '\0';
-    /* Nearly all addresses begin otherwise. */
+    /* Only these first characters need the comparisons below. */
     bool may_be_every = plain.len > 0 && strchr("0:*+", text[0]) != NULL;
     for (size_t i = 0; may_be_every && i < sizeof every / sizeof every[0]; i++) {
         if (qvt_slice_equal(plain, qvt_slice_text(every[i]))) {

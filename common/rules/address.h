@@ -1,7 +1,7 @@
 /* Two silos at one address and port: the rules of docs/reference/silos.md as pure functions that the server, the library's local
  * tracker and qvtctl share.
  *
- * Most often, one process has taken the place of another that crashed. The silo of the old process is then *displaced*:
+ * Most often, a new process has replaced one that crashed. The silo of the old process is then *displaced*:
  * DRAINING, so that callers do not get it, until it sends a heartbeat. If it does, both silos live and share the address,
  * for example behind a proxy. */
 #ifndef QVT_RULES_ADDRESS_H
@@ -16,8 +16,8 @@
  * empty or longer than ADDRESS_TEXT_MAX. */
 size_t address_normalize(qvt_slice address, char out[ADDRESS_TEXT_MAX]);
 
-/* Why no other machine can reach a silo at this address, as a static text that goes on behind the address; NULL: nothing is
- * known against it. Pure. */
+/* Returns why no other machine can reach a silo at this address, or NULL if no reason is known. The text is static,
+ * and continues a sentence that begins with the address. Pure. */
 const char *address_fault(qvt_slice address);
 
 /* Whether callers of both reach the same process. The port 0 stands for no port, and equals none. */
@@ -26,14 +26,15 @@ bool address_is_same(qvt_slice one, uint32_t one_port, qvt_slice other, uint32_t
 /* Whether callers may get a silo now, or as soon as operators allow it. Only such a silo can be displaced. */
 bool address_is_open(enum placement_status status, enum placement_scheduling scheduling);
 
-/* Whether a silo that comes to an address displaces those that are open there. Two that are open share the address on
- * purpose: the later one displaced the other, and that one has sent a heartbeat since. */
+/* Whether a new silo displaces the open silos at its address. If two are open, they share the address on purpose:
+ * the later one displaced the other, which has sent a heartbeat since. */
 bool address_displaces(size_t open);
 
 /* Whether the silo is displaced. displaced_by: as its record says; empty: nobody. */
 bool address_is_displaced(enum placement_scheduling scheduling, qvt_slice displaced_by);
 
-/* The scheduling that a displaced silo has when it is offered again. mark: what operators had set (rules/incarnation.h). */
+/* The scheduling that a displaced silo gets when it is offered again: what operators had set (rules/incarnation.h),
+ * or else SCHEDULABLE. */
 enum placement_scheduling address_scheduling_after(enum placement_scheduling operator_scheduling);
 
 #endif

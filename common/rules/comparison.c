@@ -1,3 +1,10 @@
+/* Decides whether the target version of a rollout has more failed or slow calls than the current version.
+ *
+ * A call is slow if it takes longer than 99 % of the current version's calls. The target is worse if its odds of a
+ * bad call are clearly larger, chance does not explain that, and the whole type has more bad calls than usual. If
+ * the current version has too few calls now, its past calls are used, and the difference must be larger.
+ *
+ * With too little evidence, the target is not worse. An outage that is over is left out of the baseline. */
 #include "rules/comparison.h"
 
 #include <math.h>

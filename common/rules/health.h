@@ -1,4 +1,5 @@
-/* How well a silo feels, and when it counts as unhealthy. The server and the library's local tracker share it. */
+/* The health score of a silo, and when the silo counts as unhealthy. The server and the library's local tracker
+ * share it. */
 #ifndef QVT_RULES_HEALTH_H
 #define QVT_RULES_HEALTH_H
 
@@ -19,8 +20,8 @@ struct health health_make(double cpu_percent, double memory_percent, double late
 
 enum health_verdict { HEALTH_UNCHANGED, HEALTH_UNHEALTHY, HEALTH_RECOVERED };
 
-/* What the last health of a silo means at a renewal. One bad score is enough to make the silo unhealthy; it recovers after some
- * renewals in a row with a good one, which *fit counts. in_time: no renewal was late since the one before. */
+/* Judges the last health of a silo when it renews its lease. One bad score makes the silo unhealthy. It recovers
+ * after some renewals in a row with a good score, which *fit counts. in_time: this renewal was not late. */
 enum health_verdict health_judge(const struct health *health, const struct registry_limits *limits, bool in_time,
                                  uint32_t *fit);
 

@@ -184,7 +184,7 @@ static void count_slot(struct plan *plan, uint32_t index)
     }
 }
 
-/* Of the silos without slots, the plan needs no more than there are slots. */
+/* Lists the silos that take slots. Of those without slots, it lists no more in each rank than there are slots. */
 static void list_takers(struct plan *plan)
 {
     uint32_t idle[HOME_RANKS] = {0};
@@ -234,7 +234,7 @@ static bool are_alike(const struct plan *plan, uint32_t a, uint32_t b)
     return plan->holders[a] == plan->holders[b] && plan->wants_target[a] == plan->wants_target[b];
 }
 
-/* Leaves only the slots unsettled that must move and can. They no longer count for their holders. */
+/* Finds the slots that must move and can. Only these stay unsettled, and they no longer count for their holders. */
 static void find_displaced(struct plan *plan)
 {
     uint32_t judged = NOBODY;
@@ -287,7 +287,8 @@ static bool is_spare(const struct plan *plan, uint32_t slot)
     return plan->goals[slot] == plan->holders[slot] && plan->goals[slot] != NOBODY && !plan->slots[slot].is_pinned;
 }
 
-/* Of equally full silos, one with a slot in a block that changes anyway, because watchers get each changed block whole. */
+/* The fullest silo that has a spare slot. Among equally full ones, it prefers a silo with a slot in a block that
+ * changes anyway, because watchers get each changed block whole. */
 static uint32_t fullest_giver(const struct plan *plan)
 {
     uint32_t best = NOBODY, best_score = 0;
@@ -337,8 +338,8 @@ static uint32_t emptiest_peer(const struct plan *plan, uint32_t giver)
     return best;
 }
 
-/* Returns how many gifts even out the loads. No other slot moves in the place of one that rests, because that move would
- * probably fail for the same reason. */
+/* Lists the gifts that even out the loads, and returns their number. A gift is one slot from a giver to a taker. If
+ * a slot rests, no other slot moves instead, because that move would probably fail for the same reason. */
 static uint32_t list_gifts(struct plan *plan)
 {
     uint32_t count = 0;

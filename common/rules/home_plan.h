@@ -15,8 +15,8 @@ enum home_role {
     HOME_GONE    /* its lease is over too */
 };
 
-/* How much slots want a version, best first. The slots that a rollout has taken want its target most. While a rollout is open,
- * other versions are third ones. */
+/* How much a slot prefers a version, best first. A slot that a rollout has taken prefers the target to all others.
+ * While a rollout is open, any version but the current one and the target is a third one. */
 enum home_rank { HOME_CURRENT, HOME_OTHER, HOME_TARGET, HOME_THIRD, HOME_ROLLED_BACK, HOME_RANKS };
 
 struct home_silo {

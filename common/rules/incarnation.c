@@ -17,7 +17,8 @@ static bool is_held_elsewhere(const struct incarnation_claim *claim, uint64_t he
 /* The first rule that fits. */
 static enum verdict judge(const struct incarnation_claim *claim, struct incarnation before)
 {
-    /* Two silos never share an incarnation, because it names a lease: one that claims the number of another holds nothing. */
+    /* Two silos never share an incarnation, because it names a lease. So a claim to another silo's number is
+     * ignored. */
     uint64_t held = claim->held_by_another ? 0 : claim->held;
     if (before.number == 0) {
         return is_held_elsewhere(claim, held) ? VERDICT_HELD : VERDICT_NEW;
@@ -52,9 +53,9 @@ static enum placement_status asked_status(const struct incarnation_claim *claim)
     return claim->status == PLACEMENT_STATUS_UNSPECIFIED ? PLACEMENT_ACTIVE : claim->status;
 }
 
-/* What operators set stays with the silo id: a new incarnation gets it back, and only they lift it. If the silo was never
- * seen, its deployer may set it: the silo comes STAGED or CORDONED when the registration says so. DRAINING belongs to one
- * incarnation: a process that keeps the one it held may say that it drains, and a new incarnation starts without. */
+/* What operators set stays with the silo id: a new incarnation gets it back, and only operators lift it. If the silo
+ * is new, its registration may ask for STAGED or CORDONED. DRAINING belongs to one incarnation. A process that keeps
+ * its incarnation may say that it drains, and a new incarnation does not drain. */
 static struct incarnation begin_another(const struct incarnation_claim *claim, struct incarnation before, bool is_held)
 {
     enum placement_scheduling by_operator =

@@ -39,7 +39,8 @@ struct incarnation_claim {
 QVT_MUST_CHECK qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_claim *claim,
                                              struct incarnation before, qvt_error *error);
 
-/* The mark of a record with this scheduling; `after_drain` is what a DRAINING one keeps for later. */
+/* What operators have set for a record with this scheduling: STAGED, CORDONED or UNSPECIFIED. A DRAINING record
+ * keeps that in `after_drain`. */
 enum placement_scheduling incarnation_mark(enum placement_scheduling scheduling, enum placement_scheduling after_drain);
 
 /* NOT_FOUND SILO_NOT_FOUND: the answer of every operation to a silo id without record. */

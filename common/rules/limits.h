@@ -1,5 +1,5 @@
-/* The limits of a cluster: sizes, leases, history. Each is a flag of qvtd (docs/reference/configuration.md), but for closed_rollouts.
- * The local tracker of the library has the defaults. */
+/* The limits of a cluster: sizes, leases, history. Each but closed_rollouts is a flag of qvtd
+ * (docs/reference/configuration.md). The local tracker of the library uses the defaults. */
 #ifndef QVT_RULES_LIMITS_H
 #define QVT_RULES_LIMITS_H
 
@@ -21,7 +21,7 @@ struct registry_limits {
     uint32_t unhealthy_below;  /* the health score, 0 to 100 */
     uint32_t bulk_silos;       /* in one change of expiry, suspicion or purge */
     uint32_t bulk_bytes;
-    uint32_t dead_silos;    /* kept, without a mark */
+    uint32_t dead_silos;    /* kept, of those that operators did not cordon or stage */
     int64_t dead_us;        /* how long they are kept */
     uint32_t dead_marked;   /* kept, because operators cordoned or staged them */
     uint32_t audit_entries; /* kept */
@@ -59,8 +59,8 @@ static inline uint32_t limits_clamp_lease(const struct registry_limits *limits, 
     return ms > limits->lease_max_ms ? limits->lease_max_ms : (uint32_t)ms;
 }
 
-/* Whether the silo that died first of `count` is forgotten now. If operators have marked them (rules/incarnation.h), only their
- * number counts, because the marks come back with the silos. Both times are of one clock. */
+/* Whether the oldest of `count` dead silos is forgotten now. If operators had cordoned or staged them, only their
+ * number counts, because a silo that comes back gets its scheduling again. Both times are of one clock. */
 static inline bool limits_forget_dead(const struct registry_limits *limits, bool has_operator_scheduling,
                                       uint32_t count, int64_t dead_since_us, int64_t now_us)
 {

@@ -24,8 +24,8 @@ static enum placement_mode placement_match_mode(const struct placement_question 
     return question->range != NULL ? PLACEMENT_RANGE : PLACEMENT_STRICT;
 }
 
-/* Whether a ramp or a rollout opens this pre-release to callers that do not name one: the target names those of its
- * numbers, and the current version is offered like a release. */
+/* Whether callers get this pre-release without naming one. A target that is a pre-release opens all pre-releases of
+ * its numbers. The current version is offered like a release. */
 static bool is_open_prerelease(const struct placement_question *question, const struct semver *version)
 {
     const struct semver *target = question->ramp_target;
@@ -302,8 +302,8 @@ static bool is_every_one_dead(const struct placement_candidate *candidates, uint
     return true;
 }
 
-/* Why nothing was found. Only silos of a compatible version count, unless every silo is dead and no version was looked
- * at; dead ones only when there are no others, because their records stay for days. */
+/* Why nothing was found. Only silos of a compatible version count, unless every silo is dead. Dead silos count only
+ * if there are no others, because their records stay for days. */
 static enum placement_empty explain_empty(const struct placement_question *question, enum placement_mode mode,
                                           const struct placement_candidate *candidates, uint32_t count)
 {

@@ -1,5 +1,5 @@
-/* Which silos can serve a request, best first: the rules of docs/reference/versions.md as one pure function that the server,
- * the library share. Same question, same candidates: same answer. */
+/* Which silos can serve a request, best first: the rules of docs/reference/versions.md as one pure function that the
+ * server and the library share. The same question and candidates always give the same answer. */
 #ifndef QVT_RULES_PLACEMENT_H
 #define QVT_RULES_PLACEMENT_H
 
@@ -93,16 +93,16 @@ struct placement_state {
     uint64_t rollout;      /* the number of the open rollout; 0 or PLACEMENT_OVERFLOW: none is open */
 };
 
-/* Stands in place of a rollout's number while the current version has too few silos. The target then takes its overflow. */
+/* Replaces a rollout's number while the current version has too few silos. The target then takes its overflow. */
 #define PLACEMENT_OVERFLOW UINT32_MAX
 
-/* state NULL: no. */
+/* False if state is NULL. */
 static inline bool placement_has_rollout(const struct placement_state *state)
 {
     return state != NULL && state->rollout != 0 && state->rollout != PLACEMENT_OVERFLOW;
 }
 
-/* Whether the version is the state's current one or its target, whichever is given. NULL: no. */
+/* Whether the version equals of_state, which is a state's current version or its target. False if of_state is NULL. */
 static inline bool placement_is(const struct semver *of_state, const struct semver *version)
 {
     return of_state != NULL && semver_compare(of_state, version) == 0;
@@ -153,16 +153,16 @@ struct placement_policy {
     const struct semver *ramp_target; /* NULL: no ramp */
 };
 
-/* Fills what the request leaves open from the policy, then checks as placement_check. A range in the request asks for
- * the mode RANGE. The policy's mode serves requests with a version (without one no mode applies), its range
- * the mode RANGE, its selector and its ramp all, but CLOSEST is ALL for a request without version. INVALID_ARGUMENT: as
- * placement_check. Pure. */
+/* Fills what the request leaves open from the policy, and then calls placement_check. Pure.
+ * - A range in the request asks for the mode RANGE.
+ * - The policy's mode applies only to requests with a version, and its range only in the mode RANGE.
+ * - Its selector and its ramp apply to all requests, but CLOSEST becomes ALL if the request has no version. */
 QVT_MUST_CHECK qvt_status placement_combine(struct placement_question *request, const struct placement_policy *policy,
                                             const char **field, const char **why);
 
-/* The parts of a question that contradict each other: RANGE without range, CLOSEST without version, RAMP (all selectors
- * follow rollouts) and values outside the enums. INVALID_ARGUMENT: *field is the request's field, *why the rule; both
- * static. Pure. */
+/* Refuses a question that contradicts itself: RANGE without a range, CLOSEST without a version, RAMP (all selectors
+ * follow rollouts), or a value outside its enum. INVALID_ARGUMENT: *field is the request's field, and *why is the
+ * rule. Both are static. Pure. */
 QVT_MUST_CHECK qvt_status placement_check(const struct placement_question *question, const char **field,
                                           const char **why);
 

@@ -34,7 +34,7 @@ bool placement_was_rolled_back(const struct placement_state *state, const struct
     return false;
 }
 
-/* What rollouts say of a version: the lower, the earlier. */
+/* The rank that rollouts give a version. Lower ranks come first. */
 enum turn { TURN_CURRENT, TURN_ANY, TURN_TARGET, TURN_THIRD, TURN_ROLLED_BACK };
 
 static enum turn find_turn(const struct placement_order *order, const struct semver *version)

@@ -16,7 +16,7 @@ struct placement_order {
 int placement_order_versions(const struct placement_order *order, const struct placement_candidate *x,
                              const struct placement_candidate *y);
 
-/* As they come in an answer if the ids are left out of account. */
+/* Compares two silos as an answer orders them, but ignores their ids. */
 int placement_order_kinds(const struct placement_order *order, const struct placement_candidate *x,
                           const struct placement_candidate *y);
 

@@ -1,5 +1,5 @@
-/* A find as it was asked, completed by the rules in force and judged: the one way from a request to a question, for the
- * server and the library. */
+/* Turns the request of a find into a question for rules/placement.h: parses it, adds the rules in force, and checks
+ * it. The server and the library share it. */
 #ifndef QVT_RULES_PLACEMENT_REQUEST_H
 #define QVT_RULES_PLACEMENT_REQUEST_H
 

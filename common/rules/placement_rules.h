@@ -19,9 +19,9 @@ struct placement_rules {
     bool no_older; /* never offer a version below the one that the request names */
 };
 
-/* The rules in force: each from the type's own policy, else from the cluster's default, else STRICT, ALL, min_ready 2 and
- * no no_older; NULL: no such policy. A policy that sets a range and no mode asks for the mode RANGE. Nothing is left
- * unset but maybe range and ramp. Pure. */
+/* Takes each rule from the type's own policy, or else from the cluster's default. If neither sets it, the rules are
+ * STRICT, ALL, min_ready 2, and no_older off. Either policy may be NULL. A policy with a range and without a mode
+ * asks for the mode RANGE. Only the range and the ramp may stay unset. Pure. */
 struct placement_rules placement_rules_in_force(const struct placement_rules *own,
                                                 const struct placement_rules *cluster_default);
 

@@ -5,7 +5,7 @@
 
 #include "base/hex.h"
 
-/* By hand: it is part of every change, where printf costs more than the rest of the draft. */
+/* Every change needs this text, and printf would cost more than the rest of the change. */
 unsigned position_format(char out[POSITION_TEXT_MAX], uint64_t revision, uint64_t token)
 {
     char reversed[20];

@@ -35,7 +35,7 @@ struct position position_make(const char *store_id, uint64_t revision, uint64_t 
 /* Same store, revision and token. */
 bool position_equal(const struct position *a, const struct position *b);
 
-/* ---- where somebody goes on who has seen a cluster up to a position ---- */
+/* ---- where a reader resumes that has seen a cluster up to a position ---- */
 
 enum resume {
     RESUME_LIVE, /* in the history, which keeps the next change or waits for it: a watch goes on there */

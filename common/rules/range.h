@@ -1,4 +1,4 @@
-/* Ranges with the grammar and results of node-semver, not loose, includePrerelease off . */
+/* Ranges with the grammar and the results of node-semver, with its options `loose` and `includePrerelease` off. */
 #ifndef QVT_RULES_RANGE_H
 #define QVT_RULES_RANGE_H
 

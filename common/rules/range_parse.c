@@ -83,7 +83,7 @@ static qvt_status emit_below_next(struct range_builder *builder, const struct ra
     return emit_below(builder, bound);
 }
 
-/* node-semver strikes a ">=0.0.0" out by its text, so that one written ">=v0.0.0" stays. */
+/* node-semver drops ">=0.0.0" by comparing text. It therefore keeps ">=v0.0.0", and so does this. */
 static qvt_status emit_from(struct range_builder *builder, const struct range_partial *partial)
 {
     struct semver bound = numbers_of(partial);

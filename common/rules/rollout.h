@@ -11,10 +11,10 @@
 #define ROLLOUT_SLOTS 1024u
 #define ROLLOUT_BASIS_POINTS_ALL 10000u
 
-/* The slot that an actor belongs to for good: 0 to 1023. Pure. */
+/* The slot of an actor: 0 to 1023. It never changes. Pure. */
 uint32_t rollout_slot(qvt_slice actor_type, qvt_slice actor_id);
 
-/* The place of the slot in the rollout's order: 0 to 1023. No two slots have the same rank. Pure. */
+/* The position of the slot in the rollout's order: 0 to 1023. No two slots have the same rank. Pure. */
 uint32_t rollout_rank(uint64_t number, uint32_t slot);
 
 /* How many slots this share is, rounded up. Pure. */

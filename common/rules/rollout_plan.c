@@ -60,7 +60,7 @@ static bool find_marked(const struct rollout_plan_question *question, unsigned m
     return false;
 }
 
-/* What speaks against the target version stops the rollout at once, whatever the time. */
+/* An objection to the target version stops the rollout at once, even if the step has time left. */
 static bool find_objection(const struct rollout_plan_question *question, struct rollout_plan *plan)
 {
     if (!question->one_way && find_marked(question, ROLLOUT_UNREADABLE, plan)) {

@@ -1,3 +1,8 @@
+/* Parses, normalizes and compares versions.
+ *
+ * A version has one to four numbers, and may have a pre-release and build metadata. The parsed form borrows its
+ * pre-release from the text, so nothing is allocated. The order is that of semver.org §11. A text that is not a
+ * version is INVALID_ARGUMENT, with a static sentence that names the rule. */
 #include "rules/semver.h"
 
 #include <string.h>

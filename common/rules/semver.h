@@ -22,16 +22,17 @@ struct semver {
  * the rule, such as "a numeric part must not exceed 4294967295". Pure. */
 QVT_MUST_CHECK qvt_status semver_parse(struct semver *out, qvt_slice text, const char **why);
 
-/* A version as records and messages have it: `plain` is without 'v', leading zeros and blanks, so programs of before read it
- * too; `typed` is what somebody wrote, and empty if that is plain. Both borrow from the texts given or from `room`. */
+/* A version as records and messages have it. `plain` has no 'v', leading zeros or blanks, so that older programs can
+ * read it. `typed` is what somebody wrote, and is empty if that equals `plain`. Both borrow from the given texts or
+ * from `room`. */
 struct semver_texts {
     qvt_slice plain;
     qvt_slice typed;
     char room[SEMVER_TEXT_MAX];
 };
 
-/* The text must parse. `typed` is what the message has beside it; it counts if it is the same version. Do not move *out.
- * Pure. */
+/* The text must be a valid version. `typed` is the message's typed_version, and is used only if it is the same
+ * version. Do not move *out. Pure. */
 void semver_texts(struct semver_texts *out, qvt_slice text, qvt_slice typed);
 
 /* SemVer precedence (semver.org §11), the fourth part compared after the third: < 0, 0, > 0. Numeric pre-release

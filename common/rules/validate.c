@@ -1,3 +1,8 @@
+/* Checks the names, texts and numbers of requests.
+ *
+ * Each function checks one value, and changes nothing. The first rule that the value breaks gives INVALID_ARGUMENT.
+ * The error names the field and the rule, and the flag of qvtd if one sets the limit. Long values are shortened in
+ * the message. */
 #include "rules/validate.h"
 
 #include <inttypes.h>

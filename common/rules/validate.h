@@ -1,5 +1,5 @@
-/* What names, texts and numbers must look like before any rule reads them: each refusal names field, value
- * and rule. Shared by the tracker and the library. */
+/* Checks names, texts and numbers before any rule reads them. Each refusal names the field, the value and the rule.
+ * The tracker and the library share these checks. */
 #ifndef QVT_RULES_VALIDATE_H
 #define QVT_RULES_VALIDATE_H
 
@@ -27,7 +27,7 @@ QVT_MUST_CHECK qvt_status validate_silo_id(qvt_slice silo_id, const char *field,
 /* 1 to 65536 bytes of UTF-8. */
 QVT_MUST_CHECK qvt_status validate_actor_type(qvt_slice actor_type, const char *field, qvt_error *error);
 
-/* Inline, because each find for an actor in a silo's process asks. */
+/* Inline, because libqvt calls it in each find for an actor. */
 static inline bool actor_id_is_valid(qvt_slice actor_id)
 {
     return actor_id.len <= ACTOR_ID_MAX && (utf8_is_ascii(actor_id) || utf8_is_valid(actor_id));
@@ -41,12 +41,12 @@ QVT_MUST_CHECK qvt_status validate_actor_id(qvt_slice actor_id, const char *fiel
 QVT_MUST_CHECK qvt_status validate_address(qvt_slice address, const char *field, qvt_error *error);
 QVT_MUST_CHECK qvt_status validate_port(uint32_t port, const char *field, qvt_error *error);
 
-/* For a name or text that a write keeps: no blank, line end or byte-order mark at its ends, which nobody sees and which
- * makes it another name. Reads accept them, because records of earlier versions may have them. */
+/* For a name or text that a write stores. It must have no blank, line end or byte-order mark at its ends, because
+ * nobody sees these and they make it another name. Reads accept them, because records of earlier versions may have
+ * them. */
 QVT_MUST_CHECK qvt_status validate_ends(qvt_slice text, const char *field, qvt_error *error);
 
-/* As validate_ends, for a name that people also type: it is not in quotes either. Docker keeps those of ID="a" in an env
- * file. */
+/* As validate_ends, and the name must not be in quotes. Docker keeps the quotes of ID="a" in an env file. */
 QVT_MUST_CHECK qvt_status validate_bare(qvt_slice name, const char *field, qvt_error *error);
 
 /* A list has at most max entries; `things` names them, such as "steps". */
@@ -62,7 +62,7 @@ QVT_MUST_CHECK qvt_status validate_type_count(size_t count, const struct registr
 /* The name of an actor type that a write keeps has at most max bytes, and is bare (validate_bare). */
 QVT_MUST_CHECK qvt_status validate_new_type(qvt_slice actor_type, uint32_t max, const char *field, qvt_error *error);
 
-/* Of a silo's registration. */
+/* A silo's registration has at most max bytes. */
 QVT_MUST_CHECK qvt_status validate_registration_size(size_t bytes, uint32_t max, qvt_error *error);
 
 /* Key 1 to max bytes, value at most max bytes, of UTF-8. */

@@ -1,3 +1,11 @@
+/* Judges the calls of one actor type in one step of a rollout.
+ *
+ * Each verdict compares the versions twice: over the last 30 s, and over the whole step. If the target is worse in
+ * either, a suspicion begins. Calls that began after the suspicion then confirm it or clear it. It is also confirmed
+ * if the target gets no more calls.
+ *
+ * Apart from that, a target is silent if it has answered none of the many calls that its share should bring. Nothing
+ * here fails. With too few calls, no suspicion begins. */
 #include "rules/verdict.h"
 
 #include <math.h>
@@ -131,7 +139,7 @@ static struct comparison_past past_of(const struct verdict_question *question, c
     return past;
 }
 
-/* Sets *out if the window speaks against the target. */
+/* Whether the target's calls in the window are worse. If so, *out has the numbers. */
 static bool speaks_against(const struct verdict_question *question, const struct comparison_sides *window,
                            enum comparison_verdict kind, double needed, struct comparison *out)
 {

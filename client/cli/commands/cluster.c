@@ -56,7 +56,7 @@ static enum exit_code show_deleted(const void *message)
     return EXIT_DONE;
 }
 
-/* The argument has taken the place of --cluster in the request. */
+/* The argument has replaced --cluster in the request. */
 static enum exit_code delete_cluster(const struct invocation *invocation)
 {
     const char *other = invocation->settings->cluster;

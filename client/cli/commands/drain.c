@@ -174,7 +174,7 @@ static void show_step(const drain_message *drain)
     (void)fflush(stdout);
 }
 
-/* Says what became of a silo that is not empty. */
+/* Returns the exit code for a drain that has ended, and reports why if the silo is not empty. */
 static enum exit_code end_of(const drain_message *drain)
 {
     switch (drain->phase) {

@@ -236,7 +236,7 @@ static char *copy_text(struct arena *memory, const char *text)
     return memcpy(command_alloc(memory, size), text, size);
 }
 
-/* Prints every open rollout, or a line that says that no rollout is open. */
+/* Finds the open rollouts. If there is none, it says so. */
 static enum exit_code find_open(struct session *session, const struct invocation *invocation, struct followed *out)
 {
     Quark__Version__V1__ListRolloutsRequest request;
@@ -262,7 +262,7 @@ static enum exit_code find_open(struct session *session, const struct invocation
     return EXIT_DONE;
 }
 
-/* On a terminal, each view takes the place of the one before. The last one shows how the rollouts ended. */
+/* On a terminal, each view replaces the one before. The last one shows how the rollouts ended. */
 static enum exit_code follow(struct session *session, const struct status_options *options,
                              const struct followed *followed)
 {

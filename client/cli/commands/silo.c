@@ -49,7 +49,7 @@ static bool host_port_read(struct host_port *out, const char *text)
     return colon[1 + strspn(colon + 1, "0123456789")] == '\0' && errno == 0 && port >= 1 && port <= 65535;
 }
 
-/* Moves the port that was typed in the address of the request's silo to its port. Otherwise a fault was reported. */
+/* If --address has a port, moves it into the silo's port. Any result but EXIT_DONE was reported. */
 static enum exit_code host_port_split(const struct invocation *invocation, const Quark__Version__V1__SiloInfo *silo)
 {
     struct host_port typed;
@@ -235,7 +235,7 @@ static enum exit_code show_silos(const void *message)
     return table_show(&table);
 }
 
-/* A label may hold any character, so a selector of Kubernetes is a valid label, which no silo has. */
+/* Warns of a Kubernetes selector. It is a valid label, because a label may hold any character, but no silo has it. */
 static enum exit_code run_list(const struct invocation *invocation)
 {
     const Quark__Version__V1__ListSilosRequest *request = (const void *)invocation->request;

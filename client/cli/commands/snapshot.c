@@ -66,7 +66,7 @@ static qvt_status add_policies(struct session *session, snapshot_message *snapsh
     return QVT_OK;
 }
 
-/* What GetSnapshot says of a silo, if operators set something. */
+/* Adds the silo as GetSnapshot would, if operators have set its scheduling. */
 static void add_silo(struct session *session, snapshot_message *snapshot, const Quark__Version__V1__SiloInfo *silo)
 {
     bool drains = silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
@@ -405,7 +405,7 @@ static enum exit_code show_report(const restore_response *answer)
     return table_show(&table);
 }
 
-/* Of all clusters before the first one changes. */
+/* Makes a dry run for every cluster, before any of them changes. */
 static enum exit_code preview(struct restore *restore, size_t *newer)
 {
     const struct settings *settings = restore->invocation->settings;
@@ -462,7 +462,7 @@ static enum exit_code restore_all(struct restore *restore)
     return apply(restore);
 }
 
-/* Those of the file that --cluster names. */
+/* Chooses the snapshot that --cluster names, or else all snapshots of the file. */
 static enum exit_code choose(struct restore *restore, const Quark__Version__V1__SnapshotFile *file)
 {
     const char *cluster = restore->invocation->settings->cluster;

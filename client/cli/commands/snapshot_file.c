@@ -43,7 +43,7 @@ static bool write_content(FILE *file, const void *bytes, size_t len)
     return fwrite(bytes, 1, len, file) == len && fflush(file) == 0;
 }
 
-/* A new name is only on the disk with its folder. */
+/* A rename is durable only after its folder is synced. */
 static bool sync_folder(char *path)
 {
     char *slash = strrchr(path, '/');
@@ -79,7 +79,7 @@ static bool replace(char *path, char *temporary, const void *bytes, size_t len)
     return sync_folder(path);
 }
 
-/* A link goes on leading to the file. Pipes and devices must not be replaced by one. */
+/* Replaces the target of a symbolic link, and not the link. Refuses pipes and devices. */
 static enum exit_code write_file(struct arena *memory, const char *path, const void *bytes, size_t len)
 {
     struct stat found;

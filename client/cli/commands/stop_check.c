@@ -111,7 +111,7 @@ static bool read_list(struct flag_parse *parse, const struct flag *flag, char *l
     return true;
 }
 
-/* Puts the options of the invocation into its request, a CheckStopRequest. EXIT_USAGE: the fault was reported. */
+/* Puts the options of the invocation into its CheckStopRequest. EXIT_USAGE: the fault was reported. */
 static enum exit_code what_if_read(const struct invocation *invocation)
 {
     const struct what_if *options = invocation->options;

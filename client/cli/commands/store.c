@@ -20,10 +20,10 @@
 #include "qvt/quark/version/v1/change.json.h"
 #include "rules/position.h"
 
-/* The newest format that qvtd writes (server/store/redis/redis.h); a test holds the two together. */
+/* The newest format that qvtd writes (server/store/redis/redis.h). A test checks that both are equal. */
 #define STORE_REDIS_FORMAT "2"
 
-/* The options of these commands, and rows of a table of flags for them. */
+/* The options of these commands. */
 struct store_redis {
     char *address;
     char *user;
@@ -241,7 +241,7 @@ static enum exit_code store_redis_run(const struct invocation *invocation,
 
 static const struct flag inspect_flags[] = {STORE_REDIS_FLAGS, {.name = NULL}};
 
-/* What is kept of a record is the contract's Record, with two fields of the store's own behind it. */
+/* Redis keeps the contract's Record, followed by two fields of the store. */
 static enum exit_code show_record(const redisReply *reply, const char *field)
 {
     if (reply->type != REDIS_REPLY_STRING) {
@@ -263,7 +263,7 @@ static void add_row(struct table *table, const char *name, const redisReply *val
     table_add(table, value->str != NULL ? value->str : "");
 }
 
-/* Under the names that the fields have in Redis. */
+/* Prints the fields under their names in Redis. */
 static enum exit_code show_log_json(redisReply *const *fields)
 {
     const char *pairs[] = {"head", fields[0]->str, "format", fields[1]->str, "tick", fields[2]->str,
@@ -414,7 +414,7 @@ static const struct flag upgrade_flags[] = {
     {.name = NULL},
 };
 
-/* Answers what it did, and the format it found. */
+/* The script returns what it did, and the format that it found. */
 static const char UPGRADE_SCRIPT[] = "local found = redis.call('HMGET', KEYS[1], 'head', 'format')\n"
                                      "local format = found[2] or '0'\n"
                                      "if not found[1] then return {'nothing', format} end\n"

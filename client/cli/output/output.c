@@ -73,7 +73,8 @@ enum exit_code output_end(enum exit_code code)
         (void)signal(SIGPIPE, SIG_DFL);
         (void)raise(SIGPIPE);
     }
-    /* Some file systems tell only now. EBADF: stdout was closed from the start, and nothing was printed. */
+    /* Some file systems report errors only at the close. EBADF: stdout was closed from the start, and nothing was
+     * printed. */
     if (is_written && (fclose(stdout) == 0 || errno == EBADF)) {
         return code;
     }

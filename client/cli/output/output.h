@@ -16,10 +16,10 @@ FILE *output(void);
 /* Whether lists are printed on a terminal, so that a person reads them. */
 bool output_is_terminal(void);
 
-/* Lets what follows take the place of what the terminal shows. */
+/* Clears the terminal. */
 void output_clear(void);
 
-/* The same output again and again. Start from {0}. */
+/* Output that is printed repeatedly, and compared with the last time. Start from {0}. */
 struct output_view {
     char *last; /* the text of the view before; NULL: there was none */
     char *text;
@@ -31,7 +31,7 @@ void output_view_begin(struct output_view *view);
 bool output_view_end(struct output_view *view);
 void output_view_free(struct output_view *view);
 
-/* Whether nobody reads what stdout leads to, as after `qvtctl watch | head -1`. */
+/* Whether the reader of stdout has gone, as after `qvtctl watch | head -1`. */
 bool output_is_unread(void);
 
 /* Closes stdout and returns the exit code of a command that ended with this one. A full disk is reported. When nobody reads

@@ -26,7 +26,7 @@ static void print_escaped(const char *before, const char *text, const char *afte
     fprintf(stderr, "%s%.*s%s", before, (int)len, line, after);
 }
 
-/* Its lines stay lines. */
+/* Escapes the text, but keeps its line breaks. */
 static void print_message(const char *text)
 {
     char lines[1024];

@@ -25,7 +25,7 @@ const char *show_mode(const Quark__Version__V1__Policy *policy, char *room);
 const char *show_no_older(const Quark__Version__V1__Policy *policy);
 const char *show_selector(const Quark__Version__V1__Policy *policy, char *room);
 
-/* The status with its marks, "ACTIVE,suspect", and the scheduling, as coloured cells. */
+/* The status with its conditions, such as "ACTIVE,suspect", and the scheduling, as coloured cells. */
 void show_status_cell(struct table *table, const Quark__Version__V1__SiloInfo *silo, const char *between);
 void show_scheduling_cell(struct table *table, const Quark__Version__V1__SiloInfo *silo);
 

@@ -34,7 +34,7 @@ struct table_view {
     const char *sort_by; /* a column's name in any case; NULL: the rows stay in order */
 };
 
-/* From now on. Returns the view before. */
+/* Sets the view for all later tables. Returns the old one. */
 struct table_view table_set_view(struct table_view view);
 
 /* Which columns lists have. Programs may count on those of PLAIN. */

@@ -25,7 +25,8 @@ static void on_message(qvt_rpc_client_call *call, qvt_slice message, void *data)
     }
 }
 
-/* reason and the names of facts live only as long as on_end: the channel keeps a copy of the last ones. */
+/* The reason and the names of facts are valid only during on_end. So the channel keeps a copy of those of the last
+ * error. */
 static void keep_error(struct wait *wait, const qvt_error *error)
 {
     wait->error = *error;
@@ -61,7 +62,7 @@ static void on_closed(void *data)
     qvt_rpc_runtime_stop(wait->runtime);
 }
 
-/* Others may stop the loop too. */
+/* Runs the loop again if somebody else has stopped it. */
 static void run_until_done(const struct wait *wait)
 {
     while (!wait->done) {

@@ -44,7 +44,7 @@ static bool split_host(const char *text, const char *colon, const char **host, s
     return is_made_of(text, all, name_characters);
 }
 
-/* Other programs want http:// in front, and gRPC's own dns:/// */
+/* Users know the prefixes http:// and dns:/// from other gRPC programs. */
 static const char *skip_scheme(const char *text, const char *scheme)
 {
     return strncmp(text, scheme, strlen(scheme)) == 0 ? text + strlen(scheme) : text;
@@ -86,7 +86,7 @@ qvt_status channel_endpoint_parse(struct channel_endpoint *out, const char *give
     return QVT_OK;
 }
 
-/* Many silos have one name for all trackers. Each begins with another address. */
+/* One name may stand for all trackers. Each client starts at a random address, so that the load is spread. */
 static void spread(struct channel_round *round)
 {
     struct sockaddr_storage before[CHANNEL_ADDRESSES_MAX];
@@ -303,7 +303,7 @@ static const struct net_conn_events net_events = {
 
 static void channel_conn_fill_setup(struct net_conn_setup *setup, struct net_loop *loop)
 {
-    /* A client always reads: two ends that only write would wait for each other. */
+    /* A client always reads. If both ends only wrote, they would wait for each other. */
     *setup = (struct net_conn_setup){
         .loop = loop,
         .role = HTTP2_CLIENT,

@@ -431,7 +431,7 @@ void client_on_drain(struct http2_stream *stream)
     }
 }
 
-/* Whether the server provably did not begin: it said so, and nothing of an answer came. */
+/* Whether the call can safely be sent again: the server refused the stream, and no part of an answer came. */
 static bool may_try_again(const qvt_rpc_client_call *call, uint32_t code)
 {
     return code == HTTP2_REFUSED_STREAM && call->replayable && !call->response.started && call->attempts < 2 &&
@@ -541,7 +541,7 @@ static qvt_status apply_options(qvt_rpc_client_call *call, const qvt_rpc_call_op
     return QVT_OK;
 }
 
-/* Frees a call that nobody will hear of. */
+/* Frees a call without calling on_end. */
 static void discard(qvt_rpc_client_call *call)
 {
     client_call_set_over(call);

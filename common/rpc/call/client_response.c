@@ -73,7 +73,7 @@ static bool is_grpc_type(qvt_slice value)
            (value.len == type.len || value.data[type.len] == '+' || value.data[type.len] == ';');
 }
 
-/* Details that cannot be decoded are as good as none: the code and the message still stand. */
+/* Details that cannot be decoded are ignored. The code and the message still count. */
 static qvt_status take_details(struct client_response *response, qvt_slice value)
 {
     buf_clear(&response->ending.details);
@@ -143,7 +143,7 @@ enum client_block client_response_block(struct client_response *response, bool e
     return CLIENT_BLOCK_FOREIGN;
 }
 
-/* grpc statuscodes: a wrong number of answers to a unary request is UNIMPLEMENTED, seen by the client. */
+/* If a unary call gets no answer or several, gRPC's table of status codes tells the client to report UNIMPLEMENTED. */
 void client_response_finish(struct client_response *response, qvt_rpc_kind kind, bool inside_message)
 {
     bool wants_one = kind == QVT_RPC_UNARY || kind == QVT_RPC_CLIENT_STREAMING;

@@ -29,7 +29,7 @@ struct client_response {
     bool started; /* the first final block is complete */
 };
 
-/* Replaces the ending; text that finds no memory is dropped. */
+/* Replaces the ending. If there is no memory for the text, the text is dropped. */
 void client_ending_set(struct client_ending *ending, qvt_status status, const char *format, ...) QVT_PRINTF(3, 4);
 
 void client_response_deinit(struct client_response *response);

@@ -81,7 +81,7 @@ void server_stop_conn(struct server_conn *conn, const char *why)
         return;
     }
     conn->stop_announced = true;
-    /* Connections that age have time. */
+    /* A connection that ends for its age gets the longer timeout. */
     conn->owes_nothing = conn->server->stopping && conn->calls == 0;
     if (conn->net.securing) {
         /* No call can have begun, and no GOAWAY can be sent. */
@@ -151,7 +151,8 @@ bool server_stop_stream(qvt_rpc_server_call *call)
 void qvt_rpc_server_end_streams(qvt_rpc_server *server, const qvt_error *error)
 {
     server->stream_end = *error;
-    /* To end one may close its connection, and with it others of the list. Those that are held end when they resume. */
+    /* Ending one call may close its connection, and so end other calls of the list. A call that is held ends when it
+     * resumes. */
     while (!list_is_empty(&server->streams)) {
         qvt_rpc_server_call *call = LIST_ENTRY(server->streams.next, qvt_rpc_server_call, in_streams);
         const struct server_call_flags *flags = &call->flags;

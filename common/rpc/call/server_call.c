@@ -93,7 +93,7 @@ static void clear_buf(struct buf *buf)
     }
 }
 
-/* As new_call leaves it, but for the memory. */
+/* Resets the call to the state that new_call gives it, but keeps small buffers. */
 static void clean(qvt_rpc_server_call *call)
 {
     http2_stream_recycle(&call->stream, KEEP_BYTES);
@@ -607,7 +607,7 @@ void qvt_rpc_server_call_finish_with(qvt_rpc_server_call *call, const qvt_error 
                                      size_t count)
 {
     struct buf encoded = BUF_INIT;
-    /* Without memory for the details the code and the message have to do. */
+    /* If there is no memory for the details, only the code and the message are sent. */
     if (count > 0 && encode_status(&encoded, error, details, count) != QVT_OK) {
         buf_clear(&encoded);
     }

@@ -158,8 +158,7 @@ static void set_unfinished(qvt_rpc_server_call *call, size_t bytes)
     call->unfinished_bytes = bytes;
 }
 
-/* Only connections that hold more than an equal share have to give way, so that one client does not shut out the
- * others. */
+/* Only a connection that holds more than an equal share is refused, so that one client cannot shut out the others. */
 static bool has_too_much(const struct server_conn *conn)
 {
     const qvt_rpc_server *server = conn->server;
@@ -203,7 +202,7 @@ static uint64_t close_for(struct server_conn *conn, qvt_rpc_limit limit)
     return UINT64_MAX;
 }
 
-/* A new connection owes the TLS handshake, then the preface; a stopping one owes the answer to a PING. */
+/* A new connection must finish the TLS handshake, and then send the preface. A stopping one must answer a PING. */
 static uint64_t check_step(struct server_conn *conn, uint64_t now_ms)
 {
     bool is_done = conn->stop_announced ? conn->stop_final : http2_session_is_ready(conn->net.session);
@@ -301,7 +300,7 @@ static uint64_t check_headers(struct server_conn *conn, uint64_t now_ms)
     return waited_ms < max_ms ? max_ms - waited_ms : close_for(conn, QVT_RPC_LIMIT_HEADER_TIMEOUT);
 }
 
-/* Looks within max_ms; 0: a limit that is off. */
+/* Makes the timer due within max_ms. 0 stands for a limit that is off. */
 static void look_within(struct server_conn *conn, uint64_t max_ms)
 {
     uint64_t due_ms = net_timer_now_ms() + max_ms;
@@ -369,8 +368,8 @@ static void server_timer_headers(void *net_conn)
     look_within(conn, conn->server->options.header_timeout_ms);
 }
 
-/* Counts PINGs that come too soon after the last one that did not, with
- * no answer of ours between them (grpc proposal A8). */
+/* Counts PINGs that come too soon after the last timely one. A response of the server resets the count (grpc
+ * proposal A8). */
 static void server_timer_ping(void *net_conn)
 {
     struct server_conn *conn = server_conn_of(net_conn);

@@ -185,7 +185,8 @@ void server_stop_conn(struct server_conn *conn, const char *why);
 /* The client has answered the PING, or has had enough time to. */
 void server_stop_conn_finally(struct server_conn *conn);
 
-/* Whether streams are being ended and the client of this one may still send. Then the call ends. */
+/* Ends the call if the server is ending all streams and the client may still send on this one. Returns whether it
+ * did. */
 bool server_stop_stream(qvt_rpc_server_call *call);
 
 /* Calls on_closed when nothing is left; the server may be gone afterwards. */
@@ -211,7 +212,7 @@ void server_limit_passed(qvt_rpc_server *server, qvt_rpc_limit limit, const char
 /* The connection has a call, or is closed. Harmless the second time. */
 void server_unused_remove(struct server_conn *conn);
 
-/* The call's request holds so many bytes. If all requests together hold too many, the call may be refused. */
+/* Notes how many bytes the call's request holds. If all requests together hold too many, the call may be refused. */
 void server_unfinished_count(qvt_rpc_server_call *call, size_t bytes);
 
 /* The client has max_ms for the next step: the preface, or the answer to the stop's PING. */
@@ -222,13 +223,13 @@ void server_timer_step(struct server_conn *conn, uint32_t max_ms);
 qvt_status server_request_header(struct http2_stream *stream, qvt_slice name, qvt_slice value);
 void server_request_headers(struct http2_stream *stream, bool end);
 
-/* The call has its answer, and others may begin if it was a large one. */
+/* The call has its answer. If that was a large one, calls that wait may begin. */
 void server_receive_answered(qvt_rpc_server_call *call);
 
 void server_receive_data(struct http2_stream *stream, qvt_slice bytes);
 void server_receive_end(struct http2_stream *stream);
 
-/* Hands out what was held. */
+/* Gives the handler the messages that came while it held the call. */
 void server_receive_resume(qvt_rpc_server_call *call);
 
 /* Begins the calls that wait, as far as there is room for their answers. */

@@ -493,8 +493,8 @@ static void on_late(struct net_timer *timer)
     server_large_serve(LIST_ENTRY(timer, qvt_rpc_server, large_timer));
 }
 
-/* The next turn of this connection calls server_large_serve. The turn does not come if the connection ends before, or if its
- * client reads nothing. The timer is for these cases. */
+/* Asks for a turn of the first call's connection, which calls server_large_serve. That turn does not come if the
+ * connection ends first, or if its client reads nothing. The timer covers these cases. */
 static void want_turn(qvt_rpc_server *server)
 {
     if (!may_serve(server)) {
@@ -532,7 +532,7 @@ static void count_memory(qvt_rpc_server_call *call)
     }
 }
 
-/* A connection without room for the answer takes the call back. */
+/* If the connection has no room for the answer, the call waits on the connection again. */
 static void serve(qvt_rpc_server_call *call)
 {
     qvt_rpc_server *server = call->server;

@@ -1,3 +1,8 @@
+/* Builds the protobuf-c structs of a message that precheck.c has accepted.
+ *
+ * One recursive walk takes all structs, texts and arrays from one block, whose size the pre-check has counted.
+ * Unknown fields are kept. The walk does not check the syntax again. It fails with INTERNAL if a required field is
+ * missing, or if the block is too small. */
 #include "rpc/codec/assemble.h"
 
 #include <string.h>
@@ -11,7 +16,7 @@ struct assembly {
     qvt_error *error;
 };
 
-/* The message being put together, at a member of it. */
+/* The message that is being built, and how far its encoding has been read. */
 struct cursor {
     const ProtobufCMessageDescriptor *type;
     const ProtobufCFieldDescriptor *field; /* of the last member that is known */

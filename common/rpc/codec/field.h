@@ -1,4 +1,4 @@
-/* What the descriptor of a field says about its encoding and its place in the struct. */
+/* What the descriptor of a field says about its encoding and its member in the struct. */
 #ifndef QVT_RPC_CODEC_FIELD_H
 #define QVT_RPC_CODEC_FIELD_H
 

@@ -1,3 +1,8 @@
+/* The bytes that a stream has still to send, as a ring of segments.
+ *
+ * A segment is a run of copied bytes or a part of a shared blob. Adding a message first reserves all the memory that
+ * it needs, so a failure leaves the queue as it was. Sending moves bytes from the front to the output, and drops a
+ * blob's reference when its segment is empty. */
 #include "rpc/http2/queue.h"
 
 #include <stdlib.h>

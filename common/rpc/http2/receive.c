@@ -14,7 +14,7 @@
 
 /* ---- the callbacks of nghttp2 ---- */
 
-/* A header list so many times the limit is not an accident. */
+/* A header list of this many times the limit counts as an attack. */
 enum { HEADERS_BOMB = 4 };
 
 static int fail_connection(struct http2_session *session, uint32_t code)
@@ -117,8 +117,8 @@ static int on_begin_frame(nghttp2_session *ng, const nghttp2_frame_hd *head, voi
     return head->type == NGHTTP2_DATA ? 0 : http2_judge_frame(data, head);
 }
 
-/* A list that is a little too large costs only its call. A few bytes that expand to a huge list are an attack on the
- * processor. */
+/* A header list that is a little too large fails only its call. A few bytes that expand to a huge list are an attack
+ * on the processor, and end the connection. */
 static int judge_size(struct http2_session *session, const struct http2_stream *stream)
 {
     bool is_bomb = stream->header_bytes / HEADERS_BOMB > session->options.max_header_bytes;
@@ -379,7 +379,7 @@ static int feed(struct http2_session *session, qvt_slice bytes, size_t *fed, siz
     return give(session, bytes.data + from, end - from);
 }
 
-/* The frame with the short block in place of its own. */
+/* Gives nghttp2 the frame with the short block instead of its own. */
 static int feed_short(struct http2_session *session, const uint8_t *head)
 {
     const struct http2_repeat *repeat = &session->repeat;
@@ -417,7 +417,8 @@ static int feed_headers(struct http2_session *session, const nghttp2_frame_hd *h
     return result;
 }
 
-/* DATA, whose head ends at `at` and is not given to nghttp2 yet: that of an empty frame may end the stream. */
+/* Handles DATA whose head ends at `at`. The frame is judged before nghttp2 gets its head, because the head of an
+ * empty frame may end the stream. */
 static int feed_judged(struct http2_session *session, const nghttp2_frame_hd *head, qvt_slice bytes, size_t *fed,
                        size_t at)
 {

@@ -6,7 +6,7 @@
 
 enum {
     BLOCK_MAX = 4096, /* longer blocks are not kept */
-    OTHERS_MAX = 8    /* so many other blocks in a row, and the last of them takes the place of a known one */
+    OTHERS_MAX = 8    /* after this many other blocks in a row, the last one replaces the known one */
 };
 
 void http2_repeat_forget(struct http2_repeat *repeat)

@@ -1,6 +1,6 @@
 /* Most clients send the same header fields with each call. The header block then has the same bytes, and it means the same
  * as long as no other block has changed HPACK's table (RFC 7541 §2.3.2). So a session lets nghttp2 decode and check it
- * once, and keeps the fields. With later calls, nghttp2 gets a short block in its place. */
+ * once, and keeps the fields. With later calls, nghttp2 gets a short block instead. */
 #ifndef QVT_RPC_HTTP2_REPEAT_H
 #define QVT_RPC_HTTP2_REPEAT_H
 

@@ -1,3 +1,11 @@
+/* An HTTP/2 session around nghttp2: its start, its input and output, and its stop.
+ *
+ * A client makes its nghttp2 session at once. A server waits for the first bytes, so that a silent connection costs
+ * little. receive.c handles what comes, and stream.c what streams send. A graceful stop sends two GOAWAYs with a
+ * PING between them.
+ *
+ * If the peer floods, sends something that is not HTTP/2, or memory runs out, a function returns an error. The owner
+ * then sends what is queued, and closes the connection. */
 #include "rpc/http2/session.h"
 
 #include <stdlib.h>
@@ -120,7 +128,7 @@ void http2_session_free(struct http2_session *session)
     if (session == NULL) {
         return;
     }
-    /* nghttp2 frees its streams without a word. */
+    /* nghttp2 calls no callback when it frees its streams. */
     while (!list_is_empty(&session->streams)) {
         http2_stream_detach(LIST_ENTRY(session->streams.next, struct http2_stream, open), HTTP2_CANCEL);
     }
@@ -301,6 +309,6 @@ qvt_status http2_session_goaway(struct http2_session *session, uint32_t code, qv
 void http2_session_calm(struct http2_session *session, const char *debug)
 {
     session->calmed = true;
-    /* Without memory for the GOAWAY the connection is closed without a word. */
+    /* Without memory for the GOAWAY, the connection is closed without it. */
     (void)!http2_session_goaway(session, HTTP2_ENHANCE_YOUR_CALM, qvt_slice_text(debug));
 }

@@ -68,7 +68,7 @@ static inline struct http2_stream *http2_session_find(struct http2_session *sess
 /* Gives nghttp2 received bytes. 0, or a fatal error. */
 int http2_session_feed(struct http2_session *session, qvt_slice bytes);
 
-/* Set the callbacks of nghttp2 that each of the two files has. */
+/* Set the callbacks of nghttp2 that receive.c and stream.c have. */
 void http2_receive_callbacks(nghttp2_session_callbacks *callbacks);
 void http2_send_callbacks(nghttp2_session_callbacks *callbacks);
 

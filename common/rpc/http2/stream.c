@@ -56,8 +56,8 @@ static ssize_t http2_stream_read(nghttp2_session *ng, int32_t id, uint8_t *bytes
 
 static int http2_stream_offer(struct http2_stream *stream);
 
-/* The DATA frame that was sent left its stream without data. nghttp2 has forgotten the data source, which is cheaper than
- * to be asked in vain. */
+/* The DATA frame that was sent has emptied its stream's queue, and nghttp2 has dropped the data source. That is
+ * cheaper than a source that is asked in vain. Offers a new source if there is more to send. */
 static int renew_source(struct http2_session *session)
 {
     struct http2_stream *stream = session->emptied;
@@ -148,7 +148,7 @@ static int on_frame_send(nghttp2_session *ng, const nghttp2_frame *frame, void *
     return result != 0 && nghttp2_is_fatal(result) ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
 }
 
-/* A request that cannot leave any more provably did not start. */
+/* A request that nghttp2 can no longer send has not started, so it counts as refused. */
 static int on_frame_not_send(nghttp2_session *ng, const nghttp2_frame *frame, int error, void *data)
 {
     (void)ng;

@@ -292,7 +292,7 @@ void net_conn_on_output(void *data)
     }
 }
 
-/* Whether these first bytes are a request or an answer of HTTP/1.1: somebody has taken the port for another one. */
+/* Whether these first bytes are a request or an answer of HTTP/1.1. That happens if somebody uses the wrong port. */
 static bool is_http1(const struct net_conn *conn, qvt_slice bytes)
 {
     bool is_client = conn->setup->role == HTTP2_CLIENT;
@@ -318,8 +318,8 @@ void net_conn_receive(struct net_conn *conn, qvt_slice bytes)
     if (conn->closing) {
         return;
     }
-    /* Answers that are ready leave while what they were made of is still in the processor's cache; a GOAWAY that says
-     * what was wrong leaves before the end. */
+    /* Sends ready answers now, while their data are still in the processor's cache. After an error, this sends the
+     * GOAWAY with the reason before the connection ends. */
     net_conn_flush(conn);
     if (status != QVT_OK) {
         net_conn_end(conn, status, http1 ? "the client speaks HTTP/1.1, not gRPC" : "protocol violated");
@@ -459,7 +459,8 @@ static qvt_status send_batch(struct net_conn *conn, struct http2_output *output,
     return status;
 }
 
-/* What the session still has, while the socket takes all, waits for the peer's window. */
+/* If the socket is not blocked and the session still has messages, they wait for the peer's window. Notes since
+ * when. */
 static void note_window(struct net_conn *conn)
 {
     uint64_t sent = http2_session_sent(conn->session);
@@ -535,8 +536,8 @@ static void write_pending(struct net_conn *conn)
     net_conn_flush(conn);
 }
 
-/* The socket takes bytes, or a turn has begun after net_conn_yield. The session's next bytes first, so that what the
- * turn adds finds room. */
+/* The socket takes bytes, or a turn has begun after net_conn_yield. Sends first, so that on_turn finds room for
+ * new answers. */
 static void net_conn_write_ready(struct net_conn *conn)
 {
     bool was_yielded = conn->yielded;

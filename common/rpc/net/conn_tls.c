@@ -1,4 +1,4 @@
-/* The seam between a connection and its TLS session: a connection without one never comes here. */
+/* Connects a net_conn with its TLS session: the handshake, and encryption in both directions. */
 #include <errno.h>
 #include <string.h>
 

@@ -27,7 +27,7 @@ static int open_spare(void)
     return open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
-/* Without a descriptor to accept it, the connection would wake the loop for ever. */
+/* Uses the spare descriptor to accept the connection and close it. Otherwise it would wake the loop for ever. */
 static void refuse_one(struct net_listener *listener)
 {
     struct sockaddr_storage peer = {0};
@@ -55,7 +55,7 @@ static void on_pause_over(uv_timer_t *handle)
     watch(handle->data);
 }
 
-/* Whether it is worth trying again at once. */
+/* Accepts one connection. Returns whether to try another one at once. */
 static bool take_one(struct net_listener *listener)
 {
     struct sockaddr_storage peer = {0};

@@ -21,7 +21,7 @@ uint64_t net_timer_now_ms(void)
     return awake_ms;
 }
 
-/* The loop may have looked before the process stood still. */
+/* The loop's time may be from before the process stood still. */
 uint64_t net_timer_loop_ms(const uv_loop_t *loop)
 {
     int64_t loop_ms = (int64_t)uv_now(loop) - awake.lost;
@@ -118,7 +118,7 @@ static void on_handle(uv_timer_t *handle)
     arm(timers);
 }
 
-/* A handle that waits for an earlier moment than the first timer's is left: it fires and is set anew, which costs less
+/* If the handle is due before the first timer, it is left alone. It then fires and is set again, which costs less
  * than setting it for every timer that comes and goes. */
 static void arm(struct net_timers *timers)
 {

@@ -1,4 +1,5 @@
-/* Timers by the thousand on one uv_timer: adding and removing never allocates, nothing runs while there are none. */
+/* Thousands of timers on one uv_timer. Adding and removing a timer never allocates. Nothing runs while there are
+ * none. */
 #ifndef QVT_RPC_NET_TIMER_H
 #define QVT_RPC_NET_TIMER_H
 
@@ -38,7 +39,7 @@ static inline bool net_timer_is_active(const struct net_timer *timer)
 /* Milliseconds of the clock that due_ms is on: monotonic, read now. */
 uint64_t net_timer_now_ms(void);
 
-/* The same clock when the loop last looked at it: costs nothing. */
+/* The same clock at the loop's last reading. It makes no system call. */
 uint64_t net_timer_loop_ms(const uv_loop_t *loop);
 
 /* From now on, the clock stands still while the process does not run (base/awake.h). Call it in the thread of the loop, which

@@ -70,7 +70,7 @@ static qvt_status refuse_empty(qvt_error *error, const char *what, const char *f
     return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "TLS %s %s holds no %s", what, file, missing);
 }
 
-/* Content that may be a key does not stay in memory. */
+/* Wipes and frees content that may be a key. */
 static void forget(struct buf *content)
 {
     secrets_wipe(content->data, content->len);

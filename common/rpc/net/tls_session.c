@@ -1,3 +1,11 @@
+/* One TLS connection through GnuTLS, without I/O.
+ *
+ * Each function lends GnuTLS the received bytes and a buffer for its output, and takes both back before it returns.
+ * The handshake comes first. It is complete when the peer is verified and the protocol is agreed. Then records are
+ * read and written.
+ *
+ * After a failure, session->failure says why, and the output may hold an alert for the peer. The caller sends it and
+ * frees the session. */
 #include "rpc/net/tls_session.h"
 
 #include <errno.h>
@@ -37,7 +45,8 @@ static int pull_timeout(gnutls_transport_ptr_t pointer, unsigned wait_ms)
     return session->in.len > 0 ? 1 : 0;
 }
 
-/* Takes everything: the library must not wait for what the caller cannot tell it. */
+/* Takes all bytes, because GnuTLS must not wait for a socket that it cannot see. A lack of memory is noted for
+ * later. */
 static ssize_t push(gnutls_transport_ptr_t pointer, const giovec_t *pieces, int count)
 {
     struct tls_session *session = pointer;
@@ -89,7 +98,8 @@ static int set_side(struct tls_session *session)
 static int set_up(struct tls_session *session)
 {
     const qvt_rpc_tls *credentials = session->credentials;
-    /* Else a certificate that the server will not accept is silently kept back, and nobody learns why. */
+    /* Without FORCE_CLIENT_CERT, GnuTLS silently withholds a certificate that the server would refuse, and nobody
+     * learns why. */
     unsigned side = credentials->is_server ? GNUTLS_SERVER : GNUTLS_CLIENT | GNUTLS_FORCE_CLIENT_CERT;
     int code = gnutls_init(&session->gnutls, side | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL);
     if (code < 0) {
@@ -160,7 +170,7 @@ static qvt_status leave(struct tls_session *session, qvt_slice *rest, qvt_status
     return session->no_memory ? QVT_NO_MEMORY : status;
 }
 
-/* The peer is told, unless it was the one that told us. */
+/* Sends the peer an alert, unless the failure is an alert of the peer. */
 static qvt_status fail(struct tls_session *session, int code)
 {
     if (code != GNUTLS_E_FATAL_ALERT_RECEIVED) {
@@ -173,8 +183,8 @@ static qvt_status fail(struct tls_session *session, int code)
     return tls_failure_set(session, code);
 }
 
-/* Whether to ask the library once more. It also asks to be called again after a record that held no data for us (a
- * ticket), although the next is there. */
+/* Whether to call GnuTLS again. It also returns AGAIN after a record without data, such as a ticket, although the
+ * next record has arrived. */
 static bool is_passing(const struct tls_session *session, int code)
 {
     return code == GNUTLS_E_INTERRUPTED || code == GNUTLS_E_WARNING_ALERT_RECEIVED ||
@@ -287,7 +297,7 @@ qvt_status tls_session_read(struct tls_session *session, qvt_slice *bytes, void 
         status = read_record(session, (char *)plain + total, &got);
         total += got;
     }
-    /* What came before the end is still of use: the end is met again by the next read. */
+    /* Returns the bytes that came before the end or error. The next read meets the end again. */
     *len = total;
     return leave(session, bytes, total > 0 ? QVT_OK : status);
 }

@@ -121,7 +121,7 @@ static int judge(struct tls_session *session, gnutls_x509_crt_t certificate, uns
     return refuse_other(session, verdict);
 }
 
-/* The library takes bytes that it only reads. */
+/* GnuTLS wants a pointer without const, but only reads the bytes. */
 static gnutls_typed_vdata_st text_data(gnutls_vdata_types_t type, const char *text)
 {
     union {

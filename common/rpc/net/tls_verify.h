@@ -10,8 +10,8 @@
  * it when a session is resumed. 0, or GNUTLS_E_CERTIFICATE_ERROR with the session's failure and alert set. */
 int tls_verify_peer(gnutls_session_t gnutls);
 
-/* Fills session->failure, unless it is filled, for the library's error code; alert: tell the peer. The result is that
- * of the session's function. */
+/* Describes the error code of GnuTLS in session->failure, unless that has a reason already. Returns the status for
+ * the session's caller. */
 qvt_status tls_failure_set(struct tls_session *session, int code);
 
 /* The peer does not speak TLS. */

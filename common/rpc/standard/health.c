@@ -107,8 +107,8 @@ static void tell(const qvt_rpc_health *health, struct watch *watch)
     }
 }
 
-/* To tell a watch may end its connection, and with it other watches of the list. So each step takes the first one and
- * moves it to the back, until the marker is the first. */
+/* Sending to a watch may end its connection, and so remove other watches from the list. Each step therefore moves
+ * the first watch to the back, until the marker is first. */
 static void tell_all(qvt_rpc_health *health)
 {
     list_push_back(&health->watches, &health->marker);
@@ -245,7 +245,7 @@ void qvt_rpc_health_shutdown(qvt_rpc_health *health)
         struct watch *watch = LIST_ENTRY(health->watches.next, struct watch, node);
         int status = status_of(health, watch->name);
         if (status != watch->told) {
-            (void)!send_status(watch, status); /* without memory for it, the end has to do */
+            (void)!send_status(watch, status); /* without memory, the client gets only the end */
         }
         end_watch(watch, QVT_UNAVAILABLE, "the server shuts down");
     }

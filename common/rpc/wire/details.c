@@ -1,3 +1,8 @@
+/* Converts between a qvt_error and an encoded google.rpc.Status.
+ *
+ * The reason and the facts travel as ErrorInfo, the field as BadRequest, and the delay as RetryInfo. Reading skips
+ * unknown details, and cuts texts that do not fit. Bytes that are not a Status are INTERNAL. Writing fails only for
+ * lack of memory. */
 #include "rpc/wire/details.h"
 
 #include <limits.h>

@@ -13,8 +13,8 @@ bool details_are_needed(const qvt_error *error);
 /* Appends the error as an encoded google.rpc.Status. NO_MEMORY leaves out as it was. */
 QVT_MUST_CHECK qvt_status details_write(struct buf *out, const qvt_error *error);
 
-/* In two steps, for details of another's making: code and message, then each detail. NO_MEMORY; then the end of out is
- * undefined. */
+/* Write a Status with details that the caller has encoded: first the code and the message, then each detail. After
+ * NO_MEMORY, the end of out is undefined. */
 QVT_MUST_CHECK qvt_status details_write_status(struct buf *out, const qvt_error *error);
 QVT_MUST_CHECK qvt_status details_write_any(struct buf *out, const char *type_url, qvt_slice value);
 

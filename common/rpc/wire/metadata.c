@@ -69,7 +69,7 @@ static qvt_status reserve_entry(struct metadata_list *list)
     return QVT_OK;
 }
 
-/* Appends to text that has room; gives the place. */
+/* Appends to the text, which has room. Returns the copy. */
 static qvt_slice put_text(struct metadata_list *list, qvt_slice source)
 {
     qvt_slice copy = qvt_slice_make(list->text.data + list->text.len, source.len);
