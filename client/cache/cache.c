@@ -4,10 +4,306 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "client/codec/watch_message.h"
 #include "client/core/client.h"
 #include "client/core/watch.h"
-#include "client/codec/watch_message.h"
 #include "rules/validate.h"
+
+/* How long an answer may be used, as with a tracker's default --cache-ttl. */
+#define CACHE_TTL_MS 10000u
+
+/* Publishing may take a fifth of the loop's time. */
+#define REST_FACTOR 4
+#define REST_LEAST_US 250
+
+/* A question that nobody asked for so many reports is forgotten. */
+#define IDLE_TICKS_MAX 6u
+
+/* Demand is counted in buckets of 10 s: every second tick reports. */
+#define TICK_MS 5000
+#define REPORT_US 9000000
+
+/* ---- snapshots ---- */
+
+static void free_snapshot(struct retired *retired)
+{
+    free(LIST_ENTRY(retired, struct snapshot, retired));
+}
+
+static void free_found(struct retired *retired)
+{
+    found_unref(LIST_ENTRY(retired, struct found, retired));
+}
+
+static void free_retired_question(struct retired *retired)
+{
+    struct question *question = LIST_ENTRY(retired, struct question, retired);
+    reader_counter_give(question->counter);
+    free(question);
+}
+
+static void free_table(struct retired *retired)
+{
+    type_table_unref(LIST_ENTRY(retired, struct type_table, retired));
+}
+
+static void drop_found(struct cache *cache, struct found **found)
+{
+    if (*found != NULL) {
+        retire_push(&cache->replaced, &(*found)->retired, *found, free_found);
+        *found = NULL;
+    }
+}
+
+static void drop_answer(struct cache *cache, struct question *question)
+{
+    drop_found(cache, &question->found);
+    drop_found(cache, &question->targeted);
+}
+
+static void drop_mirror(struct cache *cache)
+{
+    if (cache->mirror == NULL) {
+        return;
+    }
+    for (struct text_node *node = NULL; (node = text_map_next(&cache->mirror->types, node)) != NULL;) {
+        struct mirror_type *type = LIST_ENTRY(node, struct mirror_type, node);
+        if (type->table != NULL) {
+            retire_push(&cache->replaced, &type->table->retired, NULL, free_table);
+            type->table = NULL;
+        }
+    }
+    mirror_free(cache->mirror);
+    cache->mirror = NULL;
+}
+
+/* The answer to an invalid find, such as CLOSEST without version, is not kept. If one of the two
+ * answers cannot be made, neither is kept. */
+static void prepare(struct cache *cache, struct question *question, struct type_table *table)
+{
+    const struct placement_state *state =
+        question->request.actor_id == NULL || table->slots != NULL ? NULL : rollout_state_placement(table->state);
+    drop_answer(cache, question);
+    if (found_answer_for(&question->found, table, &question->request, state == NULL ? NULL : state->current) ==
+            QVT_OK &&
+        state != NULL && state->target != NULL &&
+        found_answer_for(&question->targeted, table, &question->request, state->target) != QVT_OK) {
+        drop_found(cache, &question->found);
+    }
+}
+
+static struct type_table *table_of(const struct cache *cache, const struct question *question)
+{
+    const struct mirror_type *type = mirror_type(cache->mirror, question->request.actor_type);
+    return type == NULL ? NULL : type->table;
+}
+
+/* Makes the tables of dirty types and the answers from them. False: some are still dirty. */
+static bool refresh(struct cache *cache)
+{
+    while (!list_is_empty(&cache->mirror->dirty)) {
+        struct mirror_type *type = LIST_ENTRY(cache->mirror->dirty.next, struct mirror_type, dirty);
+        struct type_table *old;
+        if (mirror_refresh(cache->mirror, type, &old) != QVT_OK) {
+            return false;
+        }
+        if (old != NULL) {
+            retire_push(&cache->replaced, &old->retired, NULL, free_table);
+        }
+    }
+    for (struct list *node = cache->questions.next; node != &cache->questions; node = node->next) {
+        struct question *question = LIST_ENTRY(node, struct question, node);
+        struct type_table *table = table_of(cache, question);
+        if (table != NULL && (question->found == NULL || question->found->table != table)) {
+            prepare(cache, question, table);
+        }
+    }
+    return true;
+}
+
+static void describe(const struct cache *cache, qvt_answer *out)
+{
+    int64_t now_us = monotonic_us();
+    const struct snapshot *before = atomic_load_explicit(&cache->snapshot, memory_order_relaxed);
+    out->cache_ttl_ms = CACHE_TTL_MS;
+    out->is_stale = cache->stale_until_us > now_us;
+    out->is_aged = cache->is_interrupted || out->is_stale;
+    int64_t since_us = out->is_stale ? cache->stale_since_us : cache->heard_us;
+    out->age_ms = out->is_aged ? (uint32_t)((now_us - since_us) / 1000) : 0;
+    if (cache->shown != NULL && cache->shown->mirror == cache->mirror) {
+        out->position = cache->shown->position;
+    } else if (before != NULL) {
+        out->position = before->answer.position;
+    }
+}
+
+/* Half of the slots stay empty, so that a look-up ends soon. */
+static size_t slots_for(size_t count)
+{
+    size_t slots = 4;
+    while (slots < count * 2) {
+        slots *= 2;
+    }
+    return slots;
+}
+
+static qvt_status new_snapshot(struct snapshot **out, size_t questions, size_t types)
+{
+    size_t question_slots = slots_for(questions);
+    size_t type_slots = slots_for(types);
+    struct snapshot *snapshot = calloc(1, sizeof *snapshot + question_slots * sizeof(struct snapshot_question) +
+                                              type_slots * sizeof(struct snapshot_type));
+    if (snapshot == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    snapshot->questions = (struct snapshot_question *)(void *)(snapshot + 1);
+    snapshot->types = (struct snapshot_type *)(void *)(snapshot->questions + question_slots);
+    snapshot->question_slots = question_slots;
+    snapshot->type_slots = type_slots;
+    *out = snapshot;
+    return QVT_OK;
+}
+
+static void add_type(struct snapshot *snapshot, struct type_table *table)
+{
+    uint64_t hash = text_hash(table->actor_type, strlen(table->actor_type));
+    size_t i = hash & (snapshot->type_slots - 1);
+    while (snapshot->types[i].table != NULL) {
+        i = (i + 1) & (snapshot->type_slots - 1);
+    }
+    snapshot->types[i] = (struct snapshot_type){hash, table};
+}
+
+static void add_question(struct snapshot *snapshot, struct question *question)
+{
+    size_t i = question->hash & (snapshot->question_slots - 1);
+    while (snapshot->questions[i].question != NULL) {
+        i = (i + 1) & (snapshot->question_slots - 1);
+    }
+    snapshot->questions[i] = (struct snapshot_question){question->hash, question, question->found, question->targeted};
+}
+
+static qvt_status build(struct cache *cache, struct snapshot **out)
+{
+    struct snapshot *snapshot;
+    const struct text_map *types = &cache->mirror->types;
+    QVT_TRY(new_snapshot(&snapshot, cache->question_count, types->count));
+    for (struct text_node *node = NULL; (node = text_map_next(types, node)) != NULL;) {
+        add_type(snapshot, LIST_ENTRY(node, struct mirror_type, node)->table);
+    }
+    for (struct list *node = cache->questions.next; node != &cache->questions; node = node->next) {
+        add_question(snapshot, LIST_ENTRY(node, struct question, node));
+    }
+    describe(cache, &snapshot->answer);
+    *out = snapshot;
+    return QVT_OK;
+}
+
+/* No snapshot shows them any more. */
+static void retire_replaced(struct cache *cache)
+{
+    struct retired *retired;
+    while ((retired = cache->replaced.first) != NULL) {
+        cache->replaced.first = retired->next;
+        retire_push(&cache->retired, retired, retired->held_as, retired->free);
+    }
+}
+
+/* False, out of memory: the old snapshot stays, with all that it shows. */
+static bool publish(struct cache *cache)
+{
+    struct snapshot *snapshot;
+    if (!refresh(cache) || build(cache, &snapshot) != QVT_OK) {
+        return false;
+    }
+    struct snapshot *before = atomic_exchange(&cache->snapshot, snapshot);
+    if (before != NULL) {
+        retire_push(&cache->retired, &before->retired, &before->answer, free_snapshot);
+    }
+    retire_replaced(cache);
+    if (cache->shown != NULL && cache->shown->mirror == cache->mirror && !snapshot->answer.is_stale) {
+        watch_stream_acknowledge(cache->shown->watch, &snapshot->answer.position);
+    }
+    return true;
+}
+
+static void on_pace(uv_timer_t *timer);
+
+static void publish_now(struct cache *cache)
+{
+    int64_t began_us = monotonic_us();
+    bool is_done = cache->mirror == NULL || cache->mirror->is_damaged || publish(cache);
+    int64_t took_us = monotonic_us() - began_us;
+    cache->is_publishing = !is_done || took_us > REST_LEAST_US;
+    cache->is_due = !is_done;
+    if (cache->is_publishing) {
+        uv_timer_start(&cache->pace, on_pace, 1 + (uint64_t)took_us * REST_FACTOR / 1000, 0);
+    }
+    retire_sweep(&cache->retired);
+}
+
+/* The rest is over. */
+static void on_pace(uv_timer_t *timer)
+{
+    struct cache *cache = timer->data;
+    cache->is_publishing = false;
+    if (cache->is_due) {
+        publish_now(cache);
+    }
+}
+
+static void on_publishing(struct job *job)
+{
+    struct cache *cache = LIST_ENTRY(job, struct cache, publishing);
+    if (!uv_is_closing((uv_handle_t *)&cache->pace)) {
+        publish_now(cache);
+    }
+}
+
+/* Once a turn of the loop, however many messages it brought. */
+void cache_publish(struct cache *cache)
+{
+    cache->is_due = true;
+    if (!cache->is_publishing) {
+        cache->is_publishing = true;
+        cache->publishing.run = on_publishing;
+        loop_post(&cache->client->loop, &cache->publishing);
+    }
+}
+
+void cache_show(struct cache *cache, struct mirror *mirror)
+{
+    if (cache->mirror != mirror) {
+        drop_mirror(cache);
+        cache->mirror = mirror;
+    }
+    cache_publish(cache);
+}
+
+/* The next snapshot is without the question. */
+static void forget_question(struct cache *cache, struct question *question)
+{
+    list_remove(&question->node);
+    cache->question_count--;
+    drop_answer(cache, question);
+    retire_push(&cache->replaced, &question->retired, NULL, free_retired_question);
+    cache_publish(cache);
+}
+
+void cache_unpublish(struct cache *cache)
+{
+    struct snapshot *snapshot = atomic_exchange(&cache->snapshot, NULL);
+    for (struct list *node = cache->questions.next; node != &cache->questions; node = node->next) {
+        drop_answer(cache, LIST_ENTRY(node, struct question, node));
+    }
+    if (snapshot != NULL) {
+        retire_push(&cache->retired, &snapshot->retired, &snapshot->answer, free_snapshot);
+    }
+    drop_mirror(cache);
+    retire_replaced(cache);
+}
+
+/* ---- questions ---- */
 
 /* A type to watch. */
 struct want {
@@ -18,25 +314,6 @@ struct want {
 static void free_want(struct text_node *node)
 {
     free(LIST_ENTRY(node, struct want, node));
-}
-
-/* A question that nobody asked for so many reports is forgotten. */
-#define IDLE_TICKS_MAX 6u
-
-/* Demand is counted in buckets of 10 s: every second tick reports. */
-#define TICK_MS 5000
-#define REPORT_US 9000000
-
-void cache_init(struct cache *cache, qvt_client *client, bool is_on)
-{
-    *cache = (struct cache){.client = client, .is_on = is_on, .tick_ms = TICK_MS, .report_us = REPORT_US};
-    atomic_init(&cache->snapshot, NULL);
-    atomic_init(&cache->telling, 0);
-    list_init(&cache->questions);
-    QVT_ASSERT(uv_timer_init(&client->loop.uv, &cache->pace) == 0);
-    QVT_ASSERT(uv_timer_init(&client->loop.uv, &cache->tick) == 0);
-    cache->pace.data = cache;
-    cache->tick.data = cache;
 }
 
 qvt_status cache_want(struct cache *cache, const char *actor_type)
@@ -56,28 +333,6 @@ qvt_status cache_want(struct cache *cache, const char *actor_type)
     }
     return QVT_OK;
 }
-
-void cache_close(struct cache *cache)
-{
-    uv_close((uv_handle_t *)&cache->pace, NULL);
-    uv_close((uv_handle_t *)&cache->tick, NULL);
-}
-
-/* No thread finds any more. Only what holds still have outlives the cache. */
-void cache_deinit(struct cache *cache)
-{
-    cache_unpublish(cache);
-    while (!list_is_empty(&cache->questions)) {
-        struct question *question = LIST_ENTRY(cache->questions.next, struct question, node);
-        list_remove(&question->node);
-        reader_counter_give(question->counter);
-        free(question);
-    }
-    text_map_deinit(&cache->wanted, free_want);
-    retire_abandon(&cache->retired);
-}
-
-/* ---- questions ---- */
 
 static struct question *find_same(const struct cache *cache, const struct question *question)
 {
@@ -166,7 +421,7 @@ void cache_report(struct cache *cache)
             add_count(&counts, question, silo == NULL ? NULL : silo->options.silo_id);
         }
         if (is_idle(question)) {
-            cache_forget(cache, question);
+            forget_question(cache, question);
         }
     }
     if (counts.len > 0) {
@@ -174,4 +429,38 @@ void cache_report(struct cache *cache)
         (void)!stream_send(&watch->stream, buf_slice(&counts));
     }
     buf_deinit(&counts);
+}
+
+/* ---- the cache ---- */
+
+void cache_init(struct cache *cache, qvt_client *client, bool is_on)
+{
+    *cache = (struct cache){.client = client, .is_on = is_on, .tick_ms = TICK_MS, .report_us = REPORT_US};
+    atomic_init(&cache->snapshot, NULL);
+    atomic_init(&cache->telling, 0);
+    list_init(&cache->questions);
+    QVT_ASSERT(uv_timer_init(&client->loop.uv, &cache->pace) == 0);
+    QVT_ASSERT(uv_timer_init(&client->loop.uv, &cache->tick) == 0);
+    cache->pace.data = cache;
+    cache->tick.data = cache;
+}
+
+void cache_close(struct cache *cache)
+{
+    uv_close((uv_handle_t *)&cache->pace, NULL);
+    uv_close((uv_handle_t *)&cache->tick, NULL);
+}
+
+/* No thread finds any more. Only what holds still have outlives the cache. */
+void cache_deinit(struct cache *cache)
+{
+    cache_unpublish(cache);
+    while (!list_is_empty(&cache->questions)) {
+        struct question *question = LIST_ENTRY(cache->questions.next, struct question, node);
+        list_remove(&question->node);
+        reader_counter_give(question->counter);
+        free(question);
+    }
+    text_map_deinit(&cache->wanted, free_want);
+    retire_abandon(&cache->retired);
 }

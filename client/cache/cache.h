@@ -12,16 +12,40 @@
 
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <string.h>
 
 #include <uv.h>
 
 #include "qvt/find.h"
 #include "qvt/watch.h"
-#include "client/core/loop.h"
+#include "client/cache/found.h"
 #include "client/cache/mirror.h"
-#include "client/cache/snapshot.h"
+#include "client/cache/question.h"
+#include "client/core/loop.h"
 
 #define CACHE_TYPES_MAX 4096u /* as many names as a watch may have */
+
+struct snapshot_question {
+    uint64_t hash;
+    struct question *question; /* NULL: the slot is empty */
+    struct found *found;
+    struct found *targeted; /* as in the question */
+};
+
+struct snapshot_type {
+    uint64_t hash;
+    struct type_table *table; /* NULL: the slot is empty */
+};
+
+/* Nothing in it is owned: what it refers to is retired after it was replaced. Slots: powers of two, one empty at least. */
+struct snapshot {
+    qvt_answer answer;
+    struct retired retired;
+    struct snapshot_question *questions;
+    struct snapshot_type *types;
+    size_t question_slots;
+    size_t type_slots;
+};
 
 /* One watch and what it told. Freed by its on_closed. */
 struct feed {
@@ -95,9 +119,6 @@ void cache_publish(struct cache *cache);
 /* Takes this mirror and shows it from now on. The one before is freed, but for what the snapshot shows. */
 void cache_show(struct cache *cache, struct mirror *mirror);
 
-/* Forgets a question: the next snapshot is without it. */
-void cache_forget(struct cache *cache, struct question *question);
-
 /* Shows nothing any more, so that finds go to the tracker. */
 void cache_unpublish(struct cache *cache);
 
@@ -108,5 +129,8 @@ void cache_note(struct question *question);
 
 /* Reports how often each was asked to the tracker, and forgets those that nobody asks any more. */
 void cache_report(struct cache *cache);
+
+/* The client is being freed: ends the finds that wait for a moving actor with CANCELLED. Loop thread. */
+void pursuit_end_all(qvt_client *client);
 
 #endif

@@ -1,13 +1,48 @@
+#include "client/cache/lookup.h"
+
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "client/cache/cache.h"
 #include "client/core/client.h"
+#include "rules/placement_request.h"
 #include "rules/rollout.h"
 
 enum { TELLING_MAX = 256 };
+
+/* ---- prepared answers: the less usual cases ---- */
+
+const struct snapshot_question *prepared_search(struct reader *reader, const struct snapshot *snapshot,
+                                                const qvt_find_request *request)
+{
+    const size_t last = snapshot->question_slots - 1;
+    const uint64_t hash = question_hash(request);
+    for (size_t i = hash & last; snapshot->questions[i].question != NULL; i = (i + 1) & last) {
+        const struct snapshot_question *slot = &snapshot->questions[i];
+        if (slot->hash == hash && question_is(slot->question, request, find_has_text(request->actor_id))) {
+            struct reader_guess *guess = reader_guess_for(reader, request->actor_type, request->version);
+            *guess = (struct reader_guess){(uint16_t)i, guess->slot == i};
+            return slot;
+        }
+    }
+    return NULL;
+}
+
+struct found *prepared_choose(const struct snapshot_question *slot, qvt_slice actor_id)
+{
+    const struct placement_state *state = &slot->targeted->table->state->placement;
+    const bool is_targeted = placement_home(state, slot->question->key.actor_type, actor_id) == state->target;
+    return is_targeted ? slot->targeted : slot->found;
+}
+
+qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found *found)
+{
+    qvt_find_result *result;
+    return result_new(&result, found_ref(found), &snapshot->answer) == QVT_OK ? result : NULL;
+}
+
+/* ---- answers from the table of a type ---- */
 
 /* NULL: the type is not watched. */
 static struct type_table *find_type(const struct snapshot *snapshot, const char *actor_type)
@@ -100,6 +135,8 @@ bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_r
     }
     return true;
 }
+
+/* ---- single silos ---- */
 
 /* NULL: the silo does not have the type. */
 static struct silo_image *find_host(const struct type_table *table, const char *silo_id)

@@ -6,33 +6,11 @@
 #include <stdatomic.h>
 
 #include "qvt/find.h"
-#include "qvt/record.h"
+#include "client/cache/cached_silo.h"
 #include "client/cache/readers.h"
-#include "client/core/text_map.h"
 #include "client/codec/watch_message.h"
-#include "client/cache/version_list.h"
 #include "rules/placement.h"
 #include "rules/placement_rules.h"
-
-/* A silo as its record said it; one memory block, shared by the tables that list it. */
-struct silo_image {
-    struct text_node node; /* in mirror.silos */
-    _Atomic(uint32_t) refs;
-    struct version_list *versions;
-    const char *silo_id;
-    const char *address;
-    uint64_t incarnation;
-    uint32_t port;
-    enum placement_status status;
-    enum placement_scheduling scheduling;
-    bool suspect;
-    bool unhealthy;
-};
-
-/* NO_MEMORY. */
-QVT_MUST_CHECK qvt_status silo_image_new(struct silo_image **out, struct version_pool *pool, const qvt_silo_info *info);
-struct silo_image *silo_image_ref(struct silo_image *image);
-void silo_image_unref(struct silo_image *image); /* any thread; NULL is fine */
 
 /* What finds need of the state that the tracker keeps for an actor type since its first rollout. Immutable and shared. */
 struct rollout_state {

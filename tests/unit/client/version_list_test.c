@@ -1,4 +1,4 @@
-#include "client/cache/version_list.h"
+#include "client/cache/cached_silo.h"
 
 #include <stdio.h>
 

@@ -1,12 +1,14 @@
 /* The versions of a silo as the mirror keeps them: parsed, never changed, and shared by all silos with the same ones, of
  * which a cluster has few at a time. */
-#ifndef QVT_CLIENT_CACHE_VERSION_LIST_H
-#define QVT_CLIENT_CACHE_VERSION_LIST_H
+#ifndef QVT_CLIENT_CACHE_CACHED_SILO_H
+#define QVT_CLIENT_CACHE_CACHED_SILO_H
 
 #include <stdatomic.h>
 
-#include "qvt/silo.h"
+#include "qvt/record.h"
 #include "client/codec/silo_copy.h"
+#include "client/core/text_map.h"
+#include "rules/placement.h"
 #include "rules/semver.h"
 
 struct version_list {
@@ -36,5 +38,25 @@ void version_list_unref(struct version_list *list);
 /* Drops the pool's reference to lists that nobody else uses. */
 void version_pool_trim(struct version_pool *pool);
 void version_pool_deinit(struct version_pool *pool);
+
+/* A silo as its record said it; one memory block, shared by the tables that list it. */
+struct silo_image {
+    struct text_node node; /* in mirror.silos */
+    _Atomic(uint32_t) refs;
+    struct version_list *versions;
+    const char *silo_id;
+    const char *address;
+    uint64_t incarnation;
+    uint32_t port;
+    enum placement_status status;
+    enum placement_scheduling scheduling;
+    bool suspect;
+    bool unhealthy;
+};
+
+/* NO_MEMORY. */
+QVT_MUST_CHECK qvt_status silo_image_new(struct silo_image **out, struct version_pool *pool, const qvt_silo_info *info);
+struct silo_image *silo_image_ref(struct silo_image *image);
+void silo_image_unref(struct silo_image *image); /* any thread; NULL is fine */
 
 #endif

@@ -1,10 +1,11 @@
-#include "client/cache/version_list.h"
+#include "client/cache/cached_silo.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
-#include "client/core/text_map.h"
+
+/* ---- lists of versions ---- */
 
 /* So many lists that nobody uses may always wait for the next trim. */
 enum { SPARE_MAX = 64 };
@@ -122,4 +123,50 @@ void version_pool_trim(struct version_pool *pool)
 void version_pool_deinit(struct version_pool *pool)
 {
     drop(pool, true);
+}
+
+/* ---- silos ---- */
+
+qvt_status silo_image_new(struct silo_image **out, struct version_pool *pool, const qvt_silo_info *info)
+{
+    size_t id_size = strlen(info->silo_id) + 1;
+    size_t address_size = strlen(info->address) + 1;
+    struct silo_image *image = malloc(sizeof *image + id_size + address_size);
+    if (image == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    char *texts = (char *)(image + 1);
+    memcpy(texts, info->silo_id, id_size);
+    memcpy(texts + id_size, info->address, address_size);
+    *image = (struct silo_image){
+        .silo_id = texts,
+        .address = texts + id_size,
+        .incarnation = info->incarnation,
+        .port = info->port,
+        .status = (enum placement_status)info->status,
+        .scheduling = (enum placement_scheduling)info->scheduling,
+        .suspect = info->suspect,
+        .unhealthy = info->unhealthy,
+    };
+    atomic_init(&image->refs, 1);
+    if (version_list_get(&image->versions, pool, info->versions, info->version_count) != QVT_OK) {
+        free(image);
+        return QVT_NO_MEMORY;
+    }
+    *out = image;
+    return QVT_OK;
+}
+
+struct silo_image *silo_image_ref(struct silo_image *image)
+{
+    atomic_fetch_add_explicit(&image->refs, 1, memory_order_relaxed);
+    return image;
+}
+
+void silo_image_unref(struct silo_image *image)
+{
+    if (image != NULL && atomic_fetch_sub_explicit(&image->refs, 1, memory_order_acq_rel) == 1) {
+        version_list_unref(image->versions);
+        free(image);
+    }
 }

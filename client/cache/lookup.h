@@ -1,14 +1,25 @@
 /* Answers a find that was asked before, with the answer that the snapshot has prepared for it. Any thread; no lock, allocation
  * or system call. The usual way is inline, because a call costs a noticeable part of such a find. */
-#ifndef QVT_CLIENT_CACHE_PREPARED_H
-#define QVT_CLIENT_CACHE_PREPARED_H
+#ifndef QVT_CLIENT_CACHE_LOOKUP_H
+#define QVT_CLIENT_CACHE_LOOKUP_H
 
 #include "client/cache/cache.h"
 #include "rules/rollout.h"
 #include "rules/slot_hash.h"
 #include "rules/validate.h"
 
-/* ---- prepared.c: the less usual ways ---- */
+/* Whether the snapshot is known to be at the position or after it. Only the tracker can tell that for older positions. */
+static inline bool snapshot_reaches(const struct snapshot *snapshot, const qvt_position *wanted)
+{
+    if (wanted == NULL || wanted->revision == 0) {
+        return true;
+    }
+    const qvt_position *at = &snapshot->answer.position;
+    return wanted->revision == at->revision && wanted->token == at->token &&
+           strcmp(wanted->store_id, at->store_id) == 0;
+}
+
+/* ---- the less usual cases, in lookup.c ---- */
 
 /* Finds the question by its hash, and notes its slot as the reader's guess. NULL: it was not asked before. */
 const struct snapshot_question *prepared_search(struct reader *reader, const struct snapshot *snapshot,
