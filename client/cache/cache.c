@@ -1,3 +1,13 @@
+/* Publishes the snapshots from which finds are answered, and keeps the questions that finds have asked. Everything here
+ * runs on the loop thread.
+ *
+ * When the mirror changes, cache_publish posts a job. The job makes new tables for the types that changed, and prepares
+ * the answer to each question about them. Then it swaps in a new snapshot. What the old snapshot showed is freed when
+ * no reader uses it any more. After a slow publication the cache rests for a while. The feed's timer calls
+ * cache_report, which tells the tracker how often each question was asked.
+ *
+ * If memory runs out, the old snapshot stays, and the cache tries again after the rest. A mirror that has lost a record
+ * is never published. */
 #include "client/cache/cache.h"
 
 #include <stdlib.h>
@@ -12,14 +22,14 @@
 /* How long an answer may be used, as with a tracker's default --cache-ttl. */
 #define CACHE_TTL_MS 10000u
 
-/* Publishing may take a fifth of the loop's time. */
+/* Publishing may take a fifth of the loop's time, so the cache rests four times as long as it published. */
 #define REST_FACTOR 4
 #define REST_LEAST_US 250
 
-/* A question that nobody asked for so many reports is forgotten. */
+/* A question is forgotten if nobody asked it during this many reports. */
 #define IDLE_TICKS_MAX 6u
 
-/* Demand is counted in buckets of 10 s: every second tick reports. */
+/* The tracker counts demand in buckets of 10 s, so every second tick reports. */
 #define TICK_MS 5000
 #define REPORT_US 9000000
 
@@ -98,7 +108,8 @@ static struct type_table *table_of(const struct cache *cache, const struct quest
     return type == NULL ? NULL : type->table;
 }
 
-/* Makes the tables of dirty types and the answers from them. False: some are still dirty. */
+/* Makes new tables for the dirty types, and prepares answers from them. False: out of memory; some types are still
+ * dirty. */
 static bool refresh(struct cache *cache)
 {
     while (!list_is_empty(&cache->mirror->dirty)) {
@@ -199,7 +210,7 @@ static qvt_status build(struct cache *cache, struct snapshot **out)
     return QVT_OK;
 }
 
-/* No snapshot shows them any more. */
+/* Call this when the snapshot that showed the replaced objects has been swapped out. */
 static void retire_replaced(struct cache *cache)
 {
     struct retired *retired;
@@ -209,7 +220,7 @@ static void retire_replaced(struct cache *cache)
     }
 }
 
-/* False, out of memory: the old snapshot stays, with all that it shows. */
+/* False: out of memory. The old snapshot then stays, with all that it shows. */
 static bool publish(struct cache *cache)
 {
     struct snapshot *snapshot;
@@ -260,7 +271,7 @@ static void on_publishing(struct job *job)
     }
 }
 
-/* Once a turn of the loop, however many messages it brought. */
+/* Publishes at most once in each turn of the loop, however many messages arrived. */
 void cache_publish(struct cache *cache)
 {
     cache->is_due = true;
@@ -345,7 +356,8 @@ static struct question *find_same(const struct cache *cache, const struct questi
     return NULL;
 }
 
-/* False: the cache does not keep the question. Finds for which no counter is left are answered from the table each time. */
+/* False: the cache does not keep the question, because it has an equal one or no counter is left. Without a counter,
+ * each such find is answered from the table. */
 static bool keep(struct cache *cache, struct question *question)
 {
     struct question *same = find_same(cache, question);
@@ -425,7 +437,7 @@ void cache_report(struct cache *cache)
         }
     }
     if (counts.len > 0) {
-        /* Lost only with the stream, or for want of memory. */
+        /* This fails only if the stream has ended or memory is out. The counts are then lost. */
         (void)!stream_send(&watch->stream, buf_slice(&counts));
     }
     buf_deinit(&counts);
@@ -451,7 +463,7 @@ void cache_close(struct cache *cache)
     uv_close((uv_handle_t *)&cache->tick, NULL);
 }
 
-/* No thread finds any more. Only what holds still have outlives the cache. */
+/* No thread finds any more. Objects that results still hold are freed with the last of these results. */
 void cache_deinit(struct cache *cache)
 {
     cache_unpublish(cache);

@@ -1,12 +1,12 @@
-/* The snapshot cache: answers finds on any thread, without the network.
+/* The snapshot cache answers finds on any thread, without the network.
  *
- * The loop thread watches the actor types that were asked for, and publishes snapshots of what the watch tells:
+ * The loop thread watches the actor types that finds have asked for. Such a watch is called a feed (feed.c). The feed
+ * fills a mirror (mirror.c), and the cache publishes snapshots of the mirror (cache.c). Finds read the newest snapshot
+ * (lookup.h).
  *
- *   finds ──► questions and types ──► feed, a watch of those types ──► mirror ──► snapshot
- *
- * The first find of a type goes to the tracker. Then a new feed with all types begins its walk beside the one that is shown,
- * and replaces it when the walk is over. The last snapshot stays, and says how old it is, while the tracker is silent and
- * while silos register with a new store. */
+ * The first find of a type goes to the tracker. The cache then starts a new feed for all types beside the one that it
+ * shows. When the new feed has all records, it replaces the old one. The last snapshot stays while the tracker is
+ * silent, and while silos register with a new store. Its answers then say how old they are. */
 #ifndef QVT_CLIENT_CACHE_CACHE_H
 #define QVT_CLIENT_CACHE_CACHE_H
 
@@ -37,7 +37,9 @@ struct snapshot_type {
     struct type_table *table; /* NULL: the slot is empty */
 };
 
-/* Nothing in it is owned: what it refers to is retired after it was replaced. Slots: powers of two, one empty at least. */
+/* What finds are answered from at one moment: the tables of the watched types, and the answers to earlier questions. It
+ * is immutable, and readers load it inside reader_enter. It owns nothing that it points to. Both hash tables have a
+ * power of two of slots, and at least one empty slot. */
 struct snapshot {
     qvt_answer answer;
     struct retired retired;
@@ -47,15 +49,15 @@ struct snapshot {
     size_t type_slots;
 };
 
-/* One watch and what it told. Freed by its on_closed. */
+/* One watch, and the mirror that it fills. The watch's on_closed frees it. */
 struct feed {
     struct cache *cache;
     qvt_watch *watch;
     struct mirror *mirror;
-    qvt_position position; /* that the mirror shows */
+    qvt_position position; /* of the mirror */
     size_t type_count;
     bool is_walking; /* the mirror is not complete */
-    bool is_broken;  /* something was lost for want of memory, until the next walk */
+    bool is_broken;  /* a record was lost because memory ran out; the next walk clears this */
 };
 
 struct cache {
@@ -64,38 +66,38 @@ struct cache {
     _Atomic(uint32_t) telling;           /* finds that the loop thread has not yet noted */
     _Atomic(uint64_t) incarnation;       /* of the client's silo; 0: it was never registered */
     /* Of the loop thread: */
-    struct mirror *mirror; /* that the snapshot shows */
-    struct feed *shown;    /* that fills it; NULL: none */
-    struct feed *next;     /* that will; NULL: none */
+    struct mirror *mirror; /* the snapshot is made from it */
+    struct feed *shown;    /* fills the mirror; NULL: none */
+    struct feed *next;     /* replaces `shown` when its walk ends; NULL: none */
     struct text_map wanted;
     struct list questions;
     size_t question_count;
-    struct retire_list replaced; /* what the snapshot may show and the next one will not */
+    struct retire_list replaced; /* objects that the current snapshot may show, but the next one will not */
     struct retire_list retired;
     struct job publishing;
     uv_timer_t pace;
     uv_timer_t tick;
-    int64_t heard_us; /* from the tracker, by the monotonic clock */
+    int64_t heard_us; /* when the tracker was last heard, by the monotonic clock */
     int64_t stale_since_us;
-    int64_t stale_until_us; /* what is shown is of a store that is gone; 0: it is not */
+    int64_t stale_until_us; /* until then the snapshot of a lost store is shown; 0: no store was lost */
     int64_t reported_us;
-    int64_t report_us;   /* between two reports of demand; constant */
+    int64_t report_us;   /* the time between two reports of demand; constant */
     uint64_t tick_ms;    /* constant */
     bool is_on;          /* constant */
-    bool is_refused;     /* the tracker has no watch for us */
-    bool is_publishing;  /* the job waits, or rests after the last time */
-    bool is_due;         /* something changed since */
-    bool is_interrupted; /* nothing was heard since heard_us, or the tracker has not heard its store since */
+    bool is_refused;     /* the tracker has refused the watch */
+    bool is_publishing;  /* the job is posted, or the cache rests after publishing */
+    bool is_due;         /* something has changed since the last snapshot */
+    bool is_interrupted; /* since heard_us, the tracker is silent or cannot reach its store */
     bool ticks_fast;
 };
 
 /* Before the loop's thread runs. */
 void cache_init(struct cache *cache, qvt_client *client, bool is_on);
 
-/* Types to watch from the start. NO_MEMORY. Before the thread runs; cache_start begins. */
+/* Adds a type to watch; cache_start then watches it. NO_MEMORY. On the loop thread, or before that runs. */
 QVT_MUST_CHECK qvt_status cache_want(struct cache *cache, const char *actor_type);
 
-/* Watches what is wanted and not watched. Loop thread. */
+/* Starts a new feed if a wanted type is not watched yet. Loop thread. */
 void cache_start(struct cache *cache);
 
 /* Closes the timers; the watches are closed by watch_close_all. Loop thread. */
@@ -108,26 +110,29 @@ void cache_deinit(struct cache *cache);
  * Either way the type is watched and the find prepared from now on. */
 bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_result **out, qvt_error *error);
 
-/* The image and versions of a silo, with one reference, and what the answer speaks of; NULL: only the tracker knows. */
-struct silo_image *cache_silo(struct cache *cache, const char *silo_id, qvt_answer *answer);
+/* A silo from the snapshot, with one reference. Sets *answer to the snapshot's position and age. NULL: the snapshot
+ * does not have the silo. */
+struct cached_silo *cache_silo(struct cache *cache, const char *silo_id, qvt_answer *answer);
 
-/* ---- cache_publish.c, loop thread ---- */
+/* ---- snapshots, loop thread ---- */
 
-/* Publishes a new snapshot soon, because the mirror changed, or its age. */
+/* Publishes a new snapshot soon. Call it when the mirror or its age has changed. */
 void cache_publish(struct cache *cache);
 
-/* Takes this mirror and shows it from now on. The one before is freed, but for what the snapshot shows. */
+/* Takes over this mirror, and makes snapshots of it from now on. Frees the previous one; its tables stay while a
+ * snapshot shows them. */
 void cache_show(struct cache *cache, struct mirror *mirror);
 
-/* Shows nothing any more, so that finds go to the tracker. */
+/* Withdraws the snapshot, so that finds go to the tracker. */
 void cache_unpublish(struct cache *cache);
 
 /* ---- questions, loop thread ---- */
 
-/* Takes a question that was asked: keeps it to prepare its answer, or counts it, and watches its actor type. */
+/* Takes over a question, and watches its actor type. If the question is new, the cache prepares its answer. Otherwise
+ * it adds its count to the equal one. */
 void cache_note(struct question *question);
 
-/* Reports how often each was asked to the tracker, and forgets those that nobody asks any more. */
+/* Tells the tracker how often each question was asked, and forgets those that nobody asks any more. */
 void cache_report(struct cache *cache);
 
 /* The client is being freed: ends the finds that wait for a moving actor with CANCELLED. Loop thread. */

@@ -7,7 +7,7 @@
 
 /* ---- lists of versions ---- */
 
-/* So many lists that nobody uses may always wait for the next trim. */
+/* This many unused lists may always wait for the next trim. */
 enum { SPARE_MAX = 64 };
 
 static uint64_t hash_versions(const qvt_actor_version *versions, size_t count)
@@ -96,7 +96,7 @@ void version_list_unref(struct version_list *list)
     }
 }
 
-/* Drops the pool's reference where it is the only one, or to all. */
+/* Drops the pool's reference to each list that nobody else uses, or to all lists. */
 static void drop(struct version_pool *pool, bool all)
 {
     for (size_t i = 0; i < sizeof pool->buckets / sizeof pool->buckets[0]; i++) {
@@ -127,18 +127,18 @@ void version_pool_deinit(struct version_pool *pool)
 
 /* ---- silos ---- */
 
-qvt_status silo_image_new(struct silo_image **out, struct version_pool *pool, const qvt_silo_info *info)
+qvt_status cached_silo_new(struct cached_silo **out, struct version_pool *pool, const qvt_silo_info *info)
 {
     size_t id_size = strlen(info->silo_id) + 1;
     size_t address_size = strlen(info->address) + 1;
-    struct silo_image *image = malloc(sizeof *image + id_size + address_size);
-    if (image == NULL) {
+    struct cached_silo *silo = malloc(sizeof *silo + id_size + address_size);
+    if (silo == NULL) {
         return QVT_NO_MEMORY;
     }
-    char *texts = (char *)(image + 1);
+    char *texts = (char *)(silo + 1);
     memcpy(texts, info->silo_id, id_size);
     memcpy(texts + id_size, info->address, address_size);
-    *image = (struct silo_image){
+    *silo = (struct cached_silo){
         .silo_id = texts,
         .address = texts + id_size,
         .incarnation = info->incarnation,
@@ -148,25 +148,25 @@ qvt_status silo_image_new(struct silo_image **out, struct version_pool *pool, co
         .suspect = info->suspect,
         .unhealthy = info->unhealthy,
     };
-    atomic_init(&image->refs, 1);
-    if (version_list_get(&image->versions, pool, info->versions, info->version_count) != QVT_OK) {
-        free(image);
+    atomic_init(&silo->refs, 1);
+    if (version_list_get(&silo->versions, pool, info->versions, info->version_count) != QVT_OK) {
+        free(silo);
         return QVT_NO_MEMORY;
     }
-    *out = image;
+    *out = silo;
     return QVT_OK;
 }
 
-struct silo_image *silo_image_ref(struct silo_image *image)
+struct cached_silo *cached_silo_ref(struct cached_silo *silo)
 {
-    atomic_fetch_add_explicit(&image->refs, 1, memory_order_relaxed);
-    return image;
+    atomic_fetch_add_explicit(&silo->refs, 1, memory_order_relaxed);
+    return silo;
 }
 
-void silo_image_unref(struct silo_image *image)
+void cached_silo_unref(struct cached_silo *silo)
 {
-    if (image != NULL && atomic_fetch_sub_explicit(&image->refs, 1, memory_order_acq_rel) == 1) {
-        version_list_unref(image->versions);
-        free(image);
+    if (silo != NULL && atomic_fetch_sub_explicit(&silo->refs, 1, memory_order_acq_rel) == 1) {
+        version_list_unref(silo->versions);
+        free(silo);
     }
 }

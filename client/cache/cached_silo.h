@@ -1,5 +1,5 @@
-/* The versions of a silo as the mirror keeps them: parsed, never changed, and shared by all silos with the same ones, of
- * which a cluster has few at a time. */
+/* A silo as the cache keeps it: only what finds need, and its parsed versions. Silos with equal versions share one list
+ * of them, because a cluster has few different lists at a time. Silos and lists are immutable. */
 #ifndef QVT_CLIENT_CACHE_CACHED_SILO_H
 #define QVT_CLIENT_CACHE_CACHED_SILO_H
 
@@ -16,12 +16,12 @@ struct version_list {
     struct version_list *next; /* in its bucket */
     uint64_t hash;
     struct version_set *set; /* by actor type in byte order */
-    struct semver *parsed;   /* one for each of the set; what cannot be parsed is not offered … */
-    bool *is_parsed;         /* … and false here */
+    struct semver *parsed;   /* one for each version of the set */
+    bool *is_parsed;         /* false: the version cannot be parsed, and finds do not offer it */
 };
 
-/* All lists of one mirror, which holds a reference to each. If there are twice as many as after the last trim, it trims itself.
- * Starts zeroed; one thread. */
+/* All lists of one mirror. The pool holds a reference to each. It trims itself when it has twice as many as after the
+ * last trim. Starts zeroed; one thread. */
 struct version_pool {
     struct version_list *buckets[256];
     size_t count;
@@ -39,8 +39,8 @@ void version_list_unref(struct version_list *list);
 void version_pool_trim(struct version_pool *pool);
 void version_pool_deinit(struct version_pool *pool);
 
-/* A silo as its record said it; one memory block, shared by the tables that list it. */
-struct silo_image {
+/* One block of memory, shared by the tables that list the silo. */
+struct cached_silo {
     struct text_node node; /* in mirror.silos */
     _Atomic(uint32_t) refs;
     struct version_list *versions;
@@ -55,8 +55,14 @@ struct silo_image {
 };
 
 /* NO_MEMORY. */
-QVT_MUST_CHECK qvt_status silo_image_new(struct silo_image **out, struct version_pool *pool, const qvt_silo_info *info);
-struct silo_image *silo_image_ref(struct silo_image *image);
-void silo_image_unref(struct silo_image *image); /* any thread; NULL is fine */
+QVT_MUST_CHECK qvt_status cached_silo_new(struct cached_silo **out, struct version_pool *pool,
+                                          const qvt_silo_info *info);
+struct cached_silo *cached_silo_ref(struct cached_silo *silo);
+void cached_silo_unref(struct cached_silo *silo); /* any thread; NULL is fine */
+
+#define silo_image cached_silo
+#define silo_image_new cached_silo_new
+#define silo_image_ref cached_silo_ref
+#define silo_image_unref cached_silo_unref
 
 #endif

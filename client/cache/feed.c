@@ -1,3 +1,12 @@
+/* A feed is a watch that fills a mirror for the cache. Everything here runs on the loop thread.
+ *
+ * cache_start opens a feed for all wanted types. The feed puts the records of its walk into a new mirror. At the end of
+ * the walk, the cache shows this mirror and closes the previous feed. From then on each change updates the mirror, and
+ * the cache publishes it.
+ *
+ * If the tracker is silent or cannot reach its store, the snapshot stays, and a timer renews its age. If the tracker
+ * has a new store, the old snapshot stays for one lease time. If memory runs out, the feed walks again. If the tracker
+ * refuses the watch, the cache withdraws its snapshot, and all finds go to the tracker. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -40,14 +49,14 @@ static struct mirror *new_mirror(const struct text_map *types)
     return mirror;
 }
 
-/* A watch that lost something for want of memory begins again, with a walk. */
+/* Starts the watch again with a walk, because a record was lost when memory ran out. */
 static void break_feed(struct feed *feed)
 {
     feed->is_walking = true;
     watch_stream_walk_again(feed->watch);
 }
 
-static void check(struct feed *feed, qvt_status status)
+static void break_on_error(struct feed *feed, qvt_status status)
 {
     if (status != QVT_OK && !feed->is_broken) {
         feed->is_broken = true;
@@ -63,7 +72,7 @@ static uint32_t ttl_ms(const struct cache *cache)
 }
 
 /* If the snapshot shows another store, it stays for a lease time, because silos still have to register with this one. */
-static void meet_store(struct cache *cache, const char *store_id)
+static void note_store(struct cache *cache, const char *store_id)
 {
     const struct snapshot *snapshot = atomic_load_explicit(&cache->snapshot, memory_order_relaxed);
     bool is_other = snapshot != NULL && snapshot->answer.position.store_id[0] != '\0' &&
@@ -88,8 +97,8 @@ static void keep_ticking(struct cache *cache)
     }
 }
 
-/* The tracker was heard, so what is shown is as old as the tracker's own records. */
-static void hear(struct feed *feed)
+/* Notes a message of the tracker. The snapshot is then only as old as the tracker's own records. */
+static void note_heard(struct feed *feed)
 {
     struct cache *cache = feed->cache;
     const uint32_t age_ms = feed->watch->age_ms;
@@ -118,20 +127,20 @@ static void on_reset(void *data, const qvt_watch_reset *reset)
         mirror_free(feed->mirror);
     }
     feed->mirror = mirror;
-    meet_store(cache, reset->position.store_id);
+    note_store(cache, reset->position.store_id);
     keep_ticking(cache);
 }
 
 static void on_record(void *data, const qvt_record *record)
 {
     struct feed *feed = data;
-    check(feed, feed->is_broken ? QVT_OK : mirror_put(feed->mirror, record));
+    break_on_error(feed, feed->is_broken ? QVT_OK : mirror_put(feed->mirror, record));
 }
 
 static void on_state(void *data, const struct told_state *state)
 {
     struct feed *feed = data;
-    check(feed, feed->is_broken ? QVT_OK : mirror_put_state(feed->mirror, state));
+    break_on_error(feed, feed->is_broken ? QVT_OK : mirror_put_state(feed->mirror, state));
 }
 
 static void on_removed(void *data, const qvt_record_key *key)
@@ -140,7 +149,7 @@ static void on_removed(void *data, const qvt_record_key *key)
     mirror_remove(feed->mirror, key);
 }
 
-/* The mirror that is shown is the cache's. */
+/* If the cache shows the feed's mirror, the cache owns it and frees it. */
 static void retire_feed(struct feed *feed)
 {
     if (feed->mirror == feed->cache->mirror) {
@@ -149,7 +158,7 @@ static void retire_feed(struct feed *feed)
     qvt_watch_close(feed->watch);
 }
 
-/* Shows a complete feed, unless the snapshot of another store still stays. */
+/* Shows the feed's mirror if its walk is over, unless the snapshot of a lost store is still to be shown. */
 static void show(struct feed *feed)
 {
     struct cache *cache = feed->cache;
@@ -180,14 +189,14 @@ static void on_walk_end(void *data, const qvt_position *position)
     feed->is_walking = false;
     feed->position = *position;
     version_pool_trim(&feed->mirror->pool);
-    hear(feed);
+    note_heard(feed);
     show(feed);
 }
 
 static void move_on(struct feed *feed, const qvt_position *position)
 {
     feed->position = *position;
-    hear(feed);
+    note_heard(feed);
     if (feed->mirror == feed->cache->mirror) {
         cache_publish(feed->cache);
     }
@@ -197,7 +206,7 @@ static void on_change(void *data, const qvt_change *change)
 {
     struct feed *feed = data;
     for (size_t i = 0; i < change->put_count && !feed->is_broken; i++) {
-        check(feed, mirror_put(feed->mirror, &change->puts[i]));
+        break_on_error(feed, mirror_put(feed->mirror, &change->puts[i]));
         lease_see(&feed->cache->client->registration.lease, change->puts[i].silo);
     }
     for (size_t i = 0; i < change->delete_count; i++) {
@@ -278,7 +287,7 @@ static qvt_status open_watch(struct feed *feed)
         names[options.actor_type_count++] = node->key;
     }
     options.actor_types = names;
-    /* A silo hears at once that somebody drains it, also if it does not watch its own types. */
+    /* With its own id in the filter, a silo learns of its drain at once, even if it does not watch its own types. */
     const struct silo_copy *silo = feed->cache->client->registration.silo;
     const char *const own_id = silo == NULL ? NULL : silo->options.silo_id;
     options.silo_ids = &own_id;
@@ -298,7 +307,7 @@ static qvt_status open_watch(struct feed *feed)
     return status;
 }
 
-/* One walk at a time: types that are asked for meanwhile come with the next. */
+/* Only one feed walks at a time. Types that are wanted meanwhile wait for the next feed. */
 void cache_start(struct cache *cache)
 {
     size_t watched = cache->shown == NULL ? 0 : cache->shown->type_count;

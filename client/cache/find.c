@@ -1,3 +1,12 @@
+/* qvt_client_find and qvt_client_find_async.
+ *
+ * A find first tries the answer that the snapshot has prepared for an equal question (lookup.h). It then tries the
+ * snapshot's table of the actor type. If the cache has neither, the find asks the tracker. Silos that the application
+ * has noted as silent go to the end of the result. If the actor is moving, the find asks again with growing pauses,
+ * until the move has ended or the deadline has passed.
+ *
+ * Errors of the tracker go to the caller. An invalid request gets the same error from the cache as from the tracker. A
+ * find that waits for a move ends with CANCELLED when the client is freed. */
 #include "qvt/find.h"
 
 #include <stdlib.h>
@@ -21,7 +30,7 @@
 /* A find that was sent to the tracker. */
 struct finding {
     struct query query;
-    struct found *found; /* that the answer fills */
+    struct found *found; /* filled from the tracker's answer */
     qvt_answer answer;
     bool has_home;
     qvt_home home;
@@ -133,7 +142,7 @@ static void on_answered(struct query *query, const qvt_error *error)
     free_finding(finding);
 }
 
-/* NULL out of memory. */
+/* NULL: out of memory. */
 static struct finding *new_finding(void)
 {
     struct finding *finding = calloc(1, sizeof *finding);
@@ -330,7 +339,7 @@ static bool find_cached(qvt_client *client, const qvt_find_request *request, qvt
     return true;
 }
 
-/* An answer of our own on its way to the loop thread, where callbacks run. */
+/* A result from the snapshot on its way to the loop thread, where callbacks run. */
 struct delivery {
     struct job job;
     qvt_find_result *result;
@@ -359,7 +368,7 @@ static qvt_status deliver(struct call *call, qvt_find_result *result, qvt_find_d
     return QVT_OK;
 }
 
-/* Lets on_done get the result of the snapshot, which this function takes, or the tracker's if that is NULL. */
+/* Takes over the snapshot's result and passes it to on_done. If the result is NULL, asks the tracker instead. */
 static qvt_status begin(struct call *call, const qvt_find_request *request, qvt_find_result *result,
                         qvt_find_done *on_done, void *data)
 {
@@ -384,7 +393,7 @@ static void on_waited(void *data, qvt_find_result *result, const qvt_error *erro
     call_end(data, error, result);
 }
 
-/* Resolves both option structs; not OK: finished. */
+/* Reads the call options and the request, which may come from an older program. After an error the call is finished. */
 static qvt_status read_find(struct call *call, qvt_client *client, const qvt_call_options *options,
                             qvt_find_request *request, const qvt_find_request *given)
 {
@@ -414,7 +423,7 @@ __attribute__((noinline)) static qvt_status find(qvt_find_result **out, qvt_clie
     return QVT_OK;
 }
 
-/* The short way, for a request of today's size without call options. If no prepared answer serves, it takes the long way. */
+/* The fast path, for a request of the current size without call options. Without a prepared answer, it calls find. */
 __attribute__((always_inline)) static inline qvt_status find_quickly(qvt_find_result **out, qvt_client *client,
                                                                      const qvt_find_request *request, bool has_actor)
 {
@@ -428,7 +437,7 @@ __attribute__((always_inline)) static inline qvt_status find_quickly(qvt_find_re
     return QVT_OK;
 }
 
-/* Two copies, so that each has only the work of its kind of find. */
+/* Two copies of the fast path, so that the compiler removes what each kind of find does not need. */
 __attribute__((noinline, flatten)) static qvt_status find_actor(qvt_find_result **out, qvt_client *client,
                                                                 const qvt_find_request *request)
 {

@@ -47,14 +47,14 @@ static struct placement_request as_asked(const qvt_find_request *request)
     };
 }
 
-/* The table is in order of silo ids, as the tracker's explanation. */
+/* The table is sorted by silo id, so the dropped silos have the same order as in a tracker's answer. */
 static void fill_dropped(qvt_dropped_silo *dropped, const struct type_table *table, const struct sorting *sorting)
 {
     for (uint32_t i = 0; i < table->count; i++) {
         if (sorting->drops[i] != PLACEMENT_DROP_UNSPECIFIED) {
             const struct type_host *host = &table->hosts[i];
             *dropped++ = (qvt_dropped_silo){
-                .silo_id = host->image->silo_id,
+                .silo_id = host->silo->silo_id,
                 .version = host->version->version,
                 .reason = (qvt_drop_reason)sorting->drops[i],
             };
@@ -62,7 +62,7 @@ static void fill_dropped(qvt_dropped_silo *dropped, const struct type_table *tab
     }
 }
 
-/* One block: the found, its silos, those dropped. */
+/* Allocates one block for the found, its silos and the dropped silos. */
 static qvt_status build(struct found **out, struct type_table *table, const struct sorting *sorting, bool explain)
 {
     size_t dropped = explain ? table->count - sorting->chosen : 0;
@@ -94,7 +94,7 @@ static qvt_status build(struct found **out, struct type_table *table, const stru
     return QVT_OK;
 }
 
-/* One block: the found, all silos of the table, and their verdicts. */
+/* Allocates one block for the found, all silos of the table, and their verdicts. */
 static qvt_status judge_holders(struct found **out, struct type_table *table, const struct placement_question *question)
 {
     struct found *found =

@@ -1,3 +1,8 @@
+/* Reads the snapshot, on any thread and without a lock. lookup.h has the usual case inline.
+ *
+ * A find that was not asked before is answered from the table of its actor type. It also posts its question to the loop
+ * thread, which prepares the answer for the next time. If the snapshot lacks the type or is too old for the request,
+ * the caller asks the tracker. */
 #include "client/cache/lookup.h"
 
 #include <stdlib.h>
@@ -57,7 +62,7 @@ static struct type_table *find_type(const struct snapshot *snapshot, const char 
     return NULL;
 }
 
-/* The table of the type with one more reference, and what an answer from it speaks of. */
+/* The table of the type with one more reference, or NULL. Sets *answer to the snapshot's position and age. */
 static struct type_table *borrow_table(struct cache *cache, const qvt_find_request *request, qvt_answer *answer)
 {
     struct type_table *table = NULL;
@@ -85,8 +90,9 @@ static void on_noting(struct job *job)
     cache_note(question);
 }
 
-/* Tells the loop thread of a find, and whether it was answered here: the tracker counts its own. Without memory, or while the
- * loop thread has many others to note, another find will tell. */
+/* Posts the find to the loop thread. It counts as demand only if it was answered here, because the tracker counts the
+ * finds that it answers. Does nothing if memory is out or too many finds are waiting; a later find is then posted
+ * instead. */
 static void tell_loop(struct cache *cache, const qvt_find_request *request, bool is_answered)
 {
     bool may_tell = atomic_fetch_add_explicit(&cache->telling, 1, memory_order_relaxed) < TELLING_MAX;
@@ -102,7 +108,7 @@ static void tell_loop(struct cache *cache, const qvt_find_request *request, bool
 }
 
 /* The tracker refuses a caller that is not UTF-8. If the watch reported one, the tracker would end it. */
-static bool has_sound_caller(const qvt_find_request *request)
+static bool has_valid_caller(const qvt_find_request *request)
 {
     return request->caller == NULL || utf8_is_valid(qvt_slice_text(request->caller));
 }
@@ -112,7 +118,7 @@ bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_r
     struct found *found;
     qvt_answer answer;
     if (!cache->is_on || request->linearizable || request->actor_type == NULL || request->actor_type[0] == '\0' ||
-        !has_sound_caller(request)) {
+        !has_valid_caller(request)) {
         return false;
     }
     struct type_table *table = borrow_table(cache, request, &answer);
@@ -139,15 +145,15 @@ bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_r
 /* ---- single silos ---- */
 
 /* NULL: the silo does not have the type. */
-static struct silo_image *find_host(const struct type_table *table, const char *silo_id)
+static struct cached_silo *find_host(const struct type_table *table, const char *silo_id)
 {
     uint32_t low = 0;
     uint32_t high = table->count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        int order = strcmp(table->hosts[middle].image->silo_id, silo_id);
+        int order = strcmp(table->hosts[middle].silo->silo_id, silo_id);
         if (order == 0) {
-            return table->hosts[middle].image;
+            return table->hosts[middle].silo;
         }
         low = order < 0 ? middle + 1 : low;
         high = order < 0 ? high : middle;
@@ -155,22 +161,22 @@ static struct silo_image *find_host(const struct type_table *table, const char *
     return NULL;
 }
 
-/* The image of a silo that has any of the watched types, or NULL. */
-static struct silo_image *find_silo(const struct snapshot *snapshot, const char *silo_id)
+/* NULL: the silo has none of the watched types. */
+static struct cached_silo *find_silo(const struct snapshot *snapshot, const char *silo_id)
 {
     for (size_t i = 0; i < snapshot->type_slots; i++) {
         const struct type_table *table = snapshot->types[i].table;
-        struct silo_image *image = table == NULL ? NULL : find_host(table, silo_id);
-        if (image != NULL) {
-            return image;
+        struct cached_silo *silo = table == NULL ? NULL : find_host(table, silo_id);
+        if (silo != NULL) {
+            return silo;
         }
     }
     return NULL;
 }
 
-struct silo_image *cache_silo(struct cache *cache, const char *silo_id, qvt_answer *answer)
+struct cached_silo *cache_silo(struct cache *cache, const char *silo_id, qvt_answer *answer)
 {
-    struct silo_image *image = NULL;
+    struct cached_silo *silo = NULL;
     struct reader *reader = cache->is_on ? reader_of_thread() : NULL;
     if (reader == NULL) {
         return NULL;
@@ -178,12 +184,12 @@ struct silo_image *cache_silo(struct cache *cache, const char *silo_id, qvt_answ
     reader_enter(reader);
     const struct snapshot *snapshot = atomic_load(&cache->snapshot);
     if (snapshot != NULL) {
-        image = find_silo(snapshot, silo_id);
-        if (image != NULL) {
-            silo_image_ref(image);
+        silo = find_silo(snapshot, silo_id);
+        if (silo != NULL) {
+            cached_silo_ref(silo);
             *answer = snapshot->answer;
         }
     }
     reader_leave(reader);
-    return image;
+    return silo;
 }

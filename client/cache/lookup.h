@@ -1,5 +1,6 @@
-/* Answers a find that was asked before, with the answer that the snapshot has prepared for it. Any thread; no lock, allocation
- * or system call. The usual way is inline, because a call costs a noticeable part of such a find. */
+/* Answers a find that was asked before, with the answer that the snapshot has prepared for it. Works on any thread,
+ * without a lock, an allocation or a system call. The usual case is inline, because a function call is a noticeable
+ * part of such a find. */
 #ifndef QVT_CLIENT_CACHE_LOOKUP_H
 #define QVT_CLIENT_CACHE_LOOKUP_H
 
@@ -8,7 +9,8 @@
 #include "rules/slot_hash.h"
 #include "rules/validate.h"
 
-/* Whether the snapshot is known to be at the position or after it. Only the tracker can tell that for older positions. */
+/* Whether the request wants no position, or exactly that of the snapshot. Only the tracker can tell whether an older
+ * position is in its history. */
 static inline bool snapshot_reaches(const struct snapshot *snapshot, const qvt_position *wanted)
 {
     if (wanted == NULL || wanted->revision == 0) {
@@ -31,7 +33,7 @@ struct found *prepared_choose(const struct snapshot_question *slot, qvt_slice ac
 /* A result with memory of its own, for a thread that has no free hold. NULL: out of memory. */
 __attribute__((cold)) qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found *found);
 
-/* ---- the usual way ---- */
+/* ---- the usual case ---- */
 
 /* NULL: the question was not asked before.
  *

@@ -1,3 +1,11 @@
+/* Keeps the records of a watch, so that the cache can make a table for each actor type.
+ *
+ * A silo's record replaces the previous one, and the silo joins the members of each watched type that it serves. A
+ * policy, a state or a block of homes is stored with its type. Each of these changes sets the affected types dirty.
+ * mirror_refresh then makes a new table for a dirty type.
+ *
+ * The only failure is NO_MEMORY. After a failed put, the mirror may lack a record, so its owner must fill a new one.
+ * After a failed refresh, the type stays dirty. */
 #include "client/cache/mirror.h"
 
 #include <stdlib.h>
@@ -13,7 +21,7 @@ struct mirror_policy {
 };
 
 #define TYPE_OF(link) LIST_ENTRY(link, struct mirror_type, node)
-#define SILO_OF(link) LIST_ENTRY(link, struct silo_image, node)
+#define SILO_OF(link) LIST_ENTRY(link, struct cached_silo, node)
 #define POLICY_OF(link) LIST_ENTRY(link, struct mirror_policy, node)
 
 void mirror_init(struct mirror *mirror)
@@ -24,7 +32,7 @@ void mirror_init(struct mirror *mirror)
 
 static void free_silo(struct text_node *node)
 {
-    silo_image_unref(SILO_OF(node));
+    cached_silo_unref(SILO_OF(node));
 }
 
 static void free_policy(struct text_node *node)
@@ -58,7 +66,7 @@ void mirror_free(struct mirror *mirror)
     }
 }
 
-static void mark(struct mirror *mirror, struct mirror_type *type)
+static void set_dirty(struct mirror *mirror, struct mirror_type *type)
 {
     if (list_is_empty(&type->dirty)) {
         list_push_back(&mirror->dirty, &type->dirty);
@@ -87,18 +95,18 @@ qvt_status mirror_add_type(struct mirror *mirror, const char *actor_type)
         free(type);
         return QVT_NO_MEMORY;
     }
-    mark(mirror, type);
+    set_dirty(mirror, type);
     return QVT_OK;
 }
 
-/* Where the silo is among the members, or would be. */
-static uint32_t place_of(const struct mirror_type *type, const char *silo_id)
+/* The index of the silo among the members, or the index where it would be inserted. */
+static uint32_t index_of(const struct mirror_type *type, const char *silo_id)
 {
     uint32_t low = 0;
     uint32_t high = type->count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        bool is_before = strcmp(type->members[middle].image->silo_id, silo_id) < 0;
+        bool is_before = strcmp(type->members[middle].silo->silo_id, silo_id) < 0;
         low = is_before ? middle + 1 : low;
         high = is_before ? high : middle;
     }
@@ -112,42 +120,42 @@ static qvt_status join(struct mirror_type *type, const struct type_member *membe
         return QVT_NO_MEMORY;
     }
     type->members = members;
-    uint32_t place = place_of(type, member->image->silo_id);
-    memmove(&type->members[place + 1], &type->members[place], (type->count - place) * sizeof *member);
-    type->members[place] = *member;
+    uint32_t index = index_of(type, member->silo->silo_id);
+    memmove(&type->members[index + 1], &type->members[index], (type->count - index) * sizeof *member);
+    type->members[index] = *member;
     type->count++;
     return QVT_OK;
 }
 
 static void leave(struct mirror_type *type, const char *silo_id)
 {
-    uint32_t place = place_of(type, silo_id);
-    if (place < type->count && strcmp(type->members[place].image->silo_id, silo_id) == 0) {
+    uint32_t index = index_of(type, silo_id);
+    if (index < type->count && strcmp(type->members[index].silo->silo_id, silo_id) == 0) {
         type->count--;
-        memmove(&type->members[place], &type->members[place + 1], (type->count - place) * sizeof *type->members);
+        memmove(&type->members[index], &type->members[index + 1], (type->count - index) * sizeof *type->members);
     }
 }
 
-static void leave_all(struct mirror *mirror, const struct silo_image *image)
+static void leave_all(struct mirror *mirror, const struct cached_silo *silo)
 {
-    const struct version_set *set = image->versions->set;
+    const struct version_set *set = silo->versions->set;
     for (size_t i = 0; i < set->count; i++) {
         struct mirror_type *type = mirror_type(mirror, set->versions[i].actor_type);
         if (type != NULL) {
-            leave(type, image->silo_id);
-            mark(mirror, type);
+            leave(type, silo->silo_id);
+            set_dirty(mirror, type);
         }
     }
 }
 
-static qvt_status join_all(struct mirror *mirror, struct silo_image *image)
+static qvt_status join_all(struct mirror *mirror, struct cached_silo *silo)
 {
-    const struct version_set *set = image->versions->set;
+    const struct version_set *set = silo->versions->set;
     for (uint32_t i = 0; i < set->count; i++) {
         struct mirror_type *type = mirror_type(mirror, set->versions[i].actor_type);
         if (type != NULL) {
-            mark(mirror, type);
-            QVT_TRY(join(type, &(struct type_member){image, i}));
+            set_dirty(mirror, type);
+            QVT_TRY(join(type, &(struct type_member){silo, i}));
         }
     }
     return QVT_OK;
@@ -165,28 +173,28 @@ static void remove_silo(struct mirror *mirror, const char *silo_id)
 
 static qvt_status put_silo(struct mirror *mirror, const qvt_silo_info *info)
 {
-    struct silo_image *image;
+    struct cached_silo *silo;
     remove_silo(mirror, info->silo_id);
-    QVT_TRY(silo_image_new(&image, &mirror->pool, info));
-    if (text_map_add(&mirror->silos, &image->node, image->silo_id) != QVT_OK) {
-        silo_image_unref(image);
+    QVT_TRY(cached_silo_new(&silo, &mirror->pool, info));
+    if (text_map_add(&mirror->silos, &silo->node, silo->silo_id) != QVT_OK) {
+        cached_silo_unref(silo);
         return QVT_NO_MEMORY;
     }
-    return join_all(mirror, image);
+    return join_all(mirror, silo);
 }
 
-/* The cluster's default policy is in every table. */
-static void mark_governed(struct mirror *mirror, const char *actor_type)
+/* Sets the types dirty to which a policy applies. The cluster's default policy applies to all. */
+static void set_governed_dirty(struct mirror *mirror, const char *actor_type)
 {
     if (actor_type[0] != '\0') {
         struct mirror_type *type = mirror_type(mirror, actor_type);
         if (type != NULL) {
-            mark(mirror, type);
+            set_dirty(mirror, type);
         }
         return;
     }
     for (struct text_node *node = NULL; (node = text_map_next(&mirror->types, node)) != NULL;) {
-        mark(mirror, TYPE_OF(node));
+        set_dirty(mirror, TYPE_OF(node));
     }
 }
 
@@ -196,7 +204,7 @@ static void remove_policy(struct mirror *mirror, const char *actor_type)
     if (node != NULL) {
         text_map_remove(&mirror->policies, node);
         free_policy(node);
-        mark_governed(mirror, actor_type);
+        set_governed_dirty(mirror, actor_type);
     }
 }
 
@@ -225,7 +233,7 @@ static qvt_status put_policy(struct mirror *mirror, const qvt_policy *policy)
         free(copy);
         return QVT_NO_MEMORY;
     }
-    mark_governed(mirror, policy->actor_type);
+    set_governed_dirty(mirror, policy->actor_type);
     return QVT_OK;
 }
 
@@ -239,7 +247,7 @@ static void set_state(struct mirror *mirror, const char *actor_type, struct roll
     }
     rollout_state_unref(type->state);
     type->state = state;
-    mark(mirror, type);
+    set_dirty(mirror, type);
 }
 
 static qvt_status put_homes(struct mirror *mirror, const struct told_state *told)
@@ -252,7 +260,7 @@ static qvt_status put_homes(struct mirror *mirror, const struct told_state *told
         return QVT_NO_MEMORY;
     }
     memcpy(&type->slots[(size_t)told->block * HOME_BLOCK_SLOTS], told->slots, HOME_BLOCK_SLOTS * sizeof *told->slots);
-    mark(mirror, type);
+    set_dirty(mirror, type);
     return QVT_OK;
 }
 
@@ -266,7 +274,7 @@ static void remove_homes(struct mirror *mirror, const char *key)
     if (type != NULL) {
         free(type->slots);
         type->slots = NULL;
-        mark(mirror, type);
+        set_dirty(mirror, type);
     }
 }
 

@@ -29,27 +29,28 @@ struct mirror {
     struct text_map types;
     struct list dirty;
     struct version_pool pool;
-    bool is_damaged; /* a record was lost: not to be shown */
+    bool is_damaged; /* a record was lost, so the mirror must not be published */
 };
 
 void mirror_init(struct mirror *mirror);
 void mirror_deinit(struct mirror *mirror);
 void mirror_free(struct mirror *mirror); /* one on the heap; NULL is fine */
 
-/* Adds a type to watch, before any silo is put; a second time: nothing. NO_MEMORY. */
+/* Adds a type to watch, unless it is there already. Call it before any silo is put. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status mirror_add_type(struct mirror *mirror, const char *actor_type);
 
 struct mirror_type *mirror_type(const struct mirror *mirror, const char *actor_type);
 
-/* Takes a record as it is now, copied; kinds that answer no find are ignored. NO_MEMORY: the mirror may have lost the
+/* Copies a record into the mirror. Ignores kinds that finds do not need. NO_MEMORY: the mirror may have lost the
  * record, and must be filled anew. */
 QVT_MUST_CHECK qvt_status mirror_put(struct mirror *mirror, const qvt_record *record);
 void mirror_remove(struct mirror *mirror, const qvt_record_key *key);
 
-/* Takes what the tracker remembers of an actor type, copied; types that are not watched are ignored. NO_MEMORY, as above. */
+/* Copies the state of an actor type, or a block of its homes. Ignores types that are not watched. NO_MEMORY, as above. */
 QVT_MUST_CHECK qvt_status mirror_put_state(struct mirror *mirror, const struct told_state *told);
 
-/* Makes the table of a dirty type anew; the old one is the caller's. NO_MEMORY: it stays dirty, *old is NULL. */
+/* Makes a new table for a dirty type. The caller gets the old one in *old, with its reference. NO_MEMORY: the type
+ * stays dirty, and *old is NULL. */
 QVT_MUST_CHECK qvt_status mirror_refresh(struct mirror *mirror, struct mirror_type *type, struct type_table **old);
 
 #endif

@@ -1,4 +1,5 @@
-/* A find that was asked: what the answer depends on, copied, and how often it was asked. */
+/* A question is a copy of a find without its actor id. The cache prepares an answer for it, and counts how often it is
+ * asked. */
 #ifndef QVT_CLIENT_CACHE_QUESTION_H
 #define QVT_CLIENT_CACHE_QUESTION_H
 
@@ -23,13 +24,13 @@ struct question {
     struct job noting;
     struct cache *cache;
     struct retired retired;
-    qvt_find_request request; /* texts never NULL, in the same block; but actor_id: NULL, or any id */
+    qvt_find_request request; /* its texts are in the same block; only actor_id may be NULL */
     _Atomic(bool) is_asked;   /* since the loop thread looked last */
     uint32_t counter;         /* of reader_counter_take, once the cache keeps the question */
     /* Of the loop thread: */
-    uint32_t counted;       /* of the counter, when counts were reported last */
-    uint32_t extra;         /* finds since that the counter does not have */
-    uint32_t idle_ticks;    /* without being asked */
+    uint32_t counted;       /* the counter's sum at the last report */
+    uint32_t extra;         /* finds since then that the counter does not have */
+    uint32_t idle_ticks;    /* reports in a row without a find */
     struct found *found;    /* the prepared answer; NULL: none yet, or the find is invalid */
     struct found *targeted; /* for actors that belong to the target of an open rollout; NULL: as for the others */
 };
@@ -42,7 +43,7 @@ static inline bool find_has_text(const char *text)
     return text != NULL && text[0] != '\0';
 }
 
-/* Who asks: whom the request names, or else the silo. */
+/* The caller that the request names, or else the client's silo. */
 static inline const char *find_caller(const qvt_find_request *request, const char *silo_id)
 {
     return find_has_text(request->caller) ? request->caller : silo_id;

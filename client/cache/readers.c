@@ -1,3 +1,12 @@
+/* Frees shared objects only when no reader can use them any more (epoch-based reclamation).
+ *
+ * The era is a counter that grows each time an object is retired. A thread writes the current era into its reader when
+ * it enters. A sweep frees a retired object if all threads that are inside have entered since it was retired, and no
+ * hold points to it. A thread gets its reader with its first find, and gives it back when it ends. Readers are never
+ * freed.
+ *
+ * Only making a reader can fail, for lack of memory; the thread's find then goes to the tracker. In the child of a
+ * fork, the readers of the other threads become free. */
 #include "client/cache/readers.h"
 
 #include <pthread.h>
@@ -105,7 +114,7 @@ struct reader *reader_join(void)
     if (reader == NULL) {
         reader = make();
     }
-    /* Without the key the reader stays with a thread that is gone: a leak of one reader, and nothing else. */
+    /* Without the key, the reader stays taken when its thread ends. This only leaks one reader. */
     if (reader != NULL && has_thread_end) {
         (void)pthread_setspecific(thread_end, reader);
     }
@@ -145,7 +154,7 @@ uint32_t reader_counter_sum(uint32_t counter)
     return sum;
 }
 
-/* The era ends with the unlinking: who enters in a later one does not find the object any more. */
+/* Begins a new era. The object is unlinked already, so a thread that enters in this era or a later one cannot find it. */
 void retire_push(struct retire_list *list, struct retired *retired, const void *held_as,
                  void (*free)(struct retired *retired))
 {
@@ -180,7 +189,7 @@ static bool is_held(const void *object)
     return false;
 }
 
-/* Cuts out what nobody uses any more. */
+/* Unlinks and returns the objects that nobody uses any more. */
 static struct retired *take_unused(struct retire_list *list)
 {
     struct retired *unused = NULL;
@@ -199,7 +208,7 @@ static struct retired *take_unused(struct retire_list *list)
     return unused;
 }
 
-/* Without the lock, because what is freed may give a counter back, which takes it. */
+/* Call this without the lock, because freeing a question gives back its counter, and that takes the lock. */
 static void free_unused(struct retired *unused)
 {
     while (unused != NULL) {

@@ -84,10 +84,10 @@ static inline void reader_count(struct reader *reader, uint32_t counter)
 bool reader_counter_take(uint32_t *counter);
 void reader_counter_give(uint32_t counter);
 
-/* What all readers counted, since the beginning of time and modulo 2^32. Any thread. */
+/* The sum over all readers since the process began, modulo 2^32. Any thread. */
 uint32_t reader_counter_sum(uint32_t counter);
 
-/* Embedded in what is retired. */
+/* Embedded in each object that can be retired. */
 struct retired {
     struct retired *next;
     uint64_t era;
@@ -100,7 +100,7 @@ struct retire_list {
     struct retired *first;
 };
 
-/* The object cannot be loaded by anyone who enters from now on. */
+/* Lists an object to be freed. The caller has unlinked it, so threads that enter from now on cannot load it. */
 void retire_push(struct retire_list *list, struct retired *retired, const void *held_as,
                  void (*free)(struct retired *retired));
 

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "client/cache/found.h"
 
-/* With memory of its own the result answers for itself, and `answer` points to it. */
+/* A result that is not a hold of a reader. It has its own copy of the qvt_answer. */
 struct own_result {
     qvt_find_result result;
     qvt_answer answer;

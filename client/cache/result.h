@@ -1,4 +1,5 @@
-/* The answer to a find that the application gets: a hold of a reader on a prepared answer, or memory of its own. */
+/* The result of a find, as the application gets it. It is either a reader's hold on a prepared answer, or has memory of
+ * its own. */
 #ifndef QVT_CLIENT_CACHE_RESULT_H
 #define QVT_CLIENT_CACHE_RESULT_H
 
@@ -14,7 +15,7 @@ struct found;
 struct qvt_find_result {
     _Atomic(struct found *) found;
     _Atomic(const qvt_answer *) answer;
-    bool is_hold; /* of a reader; constant */
+    bool is_hold; /* it is part of a reader; constant */
     bool has_home;
     uint32_t holder; /* if the found has verdicts: which of its silos */
     qvt_home home;
@@ -23,7 +24,7 @@ struct qvt_find_result {
 /* A result with memory of its own: takes over one reference to the found, also when it fails. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status result_new(qvt_find_result **out, struct found *found, const qvt_answer *answer);
 
-/* Makes the hold keep both; inside reader_enter. */
+/* Points the hold to the found and the answer, which keeps them from being freed. Call it inside reader_enter. */
 static inline void result_hold(qvt_find_result *hold, struct found *found, const qvt_answer *answer)
 {
     hold->has_home = false;

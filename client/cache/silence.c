@@ -11,8 +11,8 @@
 
 /* ---- noting ---- */
 
-/* That of this silo, or else the oldest. */
-static struct silence *place_for(struct silences *silences, uint64_t incarnation)
+/* The entry of this silo, or else the oldest entry. */
+static struct silence *entry_for(struct silences *silences, uint64_t incarnation)
 {
     struct silence *found = &silences->list[0];
     for (size_t i = 0; i < SILENCES_MAX; i++) {
@@ -32,7 +32,7 @@ void silence_note(struct silences *silences, uint64_t incarnation)
     struct silence *silence;
     int64_t before_us;
     do {
-        silence = place_for(silences, incarnation);
+        silence = entry_for(silences, incarnation);
         before_us = atomic_load(&silence->until_us);
     } while (!atomic_compare_exchange_weak(&silence->until_us, &before_us, until_us));
     atomic_store(&silence->incarnation, incarnation);
@@ -96,8 +96,8 @@ uint32_t silence_limit(struct silences *silences, const qvt_find_request *reques
     return limit > UINT32_MAX - more ? limit : limit + more;
 }
 
-/* The same answer with its silos in this order. It borrows everything else from `base`, and keeps a reference to it. NULL: out
- * of memory. */
+/* The same answer with the silent silos last. It borrows everything else from `base`, and keeps a reference to it.
+ * NULL: out of memory. */
 static struct found *reorder(struct found *base, const struct silent *silent, size_t limit)
 {
     size_t count = 0;

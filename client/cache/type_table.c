@@ -1,3 +1,10 @@
+/* Makes the immutable table of an actor type, from which finds are answered.
+ *
+ * A table is one block of memory with two entries for each silo: a candidate for rules/placement, and a host with the
+ * texts for results. It holds references to its silos and to the type's rollout state. The last reference to the table
+ * releases them, on any thread.
+ *
+ * Silos whose version cannot be parsed are left out. The only failure is NO_MEMORY, which leaves nothing behind. */
 #include "client/cache/type_table.h"
 
 #include <stdlib.h>
@@ -77,34 +84,34 @@ void rollout_state_unref(struct rollout_state *state)
 
 qvt_found_silo type_host_show(const struct type_host *host)
 {
-    const struct silo_image *image = host->image;
+    const struct cached_silo *silo = host->silo;
     return (qvt_found_silo){
-        .silo_id = image->silo_id,
-        .address = image->address,
-        .port = image->port,
+        .silo_id = silo->silo_id,
+        .address = silo->address,
+        .port = silo->port,
         .version = host->version->version,
-        .incarnation = image->incarnation,
-        .suspect = image->suspect,
-        .unhealthy = image->unhealthy,
+        .incarnation = silo->incarnation,
+        .suspect = silo->suspect,
+        .unhealthy = silo->unhealthy,
     };
 }
 
 static void add_member(struct type_table *table, const struct type_member *member)
 {
-    struct silo_image *image = silo_image_ref(member->image);
-    const qvt_actor_version *version = &image->versions->set->versions[member->version];
-    table->hosts[table->count] = (struct type_host){image, version};
+    struct cached_silo *silo = cached_silo_ref(member->silo);
+    const qvt_actor_version *version = &silo->versions->set->versions[member->version];
+    table->hosts[table->count] = (struct type_host){silo, version};
     table->candidates[table->count] = (struct placement_candidate){
-        .silo_id = qvt_slice_text(image->silo_id),
-        .version = &image->versions->parsed[member->version],
+        .silo_id = qvt_slice_text(silo->silo_id),
+        .version = &silo->versions->parsed[member->version],
         .fingerprint = version->contract_fingerprint,
         .has_fingerprint = version->has_contract_fingerprint,
         .schema = state_schema_make(version->reads_min, version->reads_max, version->writes),
         .has_schema = version->has_state_schema,
-        .suspect = image->suspect,
-        .unhealthy = image->unhealthy,
-        .status = image->status,
-        .scheduling = image->scheduling,
+        .suspect = silo->suspect,
+        .unhealthy = silo->unhealthy,
+        .status = silo->status,
+        .scheduling = silo->scheduling,
     };
     table->count++;
 }
@@ -140,7 +147,7 @@ qvt_status type_table_new(struct type_table **out, const char *actor_type, const
     table->actor_type = texts;
     rules_copy_texts(&table->rules, texts + name_size);
     for (uint32_t i = 0; i < count; i++) {
-        if (members[i].image->versions->is_parsed[members[i].version]) {
+        if (members[i].silo->versions->is_parsed[members[i].version]) {
             add_member(table, &members[i]);
         }
     }
@@ -151,13 +158,13 @@ qvt_status type_table_new(struct type_table **out, const char *actor_type, const
 static uint32_t find_incarnation(const struct type_table *table, uint64_t incarnation)
 {
     uint32_t host = 0;
-    while (host < table->count && table->hosts[host].image->incarnation != incarnation) {
+    while (host < table->count && table->hosts[host].silo->incarnation != incarnation) {
         host++;
     }
     return host;
 }
 
-/* Neighbours mostly have the same holder. */
+/* Searches a holder only where it changes, because neighbouring slots mostly have the same one. */
 qvt_status type_table_add_homes(struct type_table *table, const struct home_slot slots[HOME_SLOTS])
 {
     uint32_t host = 0;
@@ -186,7 +193,7 @@ void type_table_unref(struct type_table *table)
         return;
     }
     for (uint32_t i = 0; i < table->count; i++) {
-        silo_image_unref(table->hosts[i].image);
+        cached_silo_unref(table->hosts[i].silo);
     }
     rollout_state_unref(table->state);
     free(table->slots);

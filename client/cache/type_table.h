@@ -1,5 +1,5 @@
-/* One actor type at one moment: every silo that has it, and the rules in force. Immutable and shared; what finds are
- * answered from. */
+/* One actor type at one moment: every silo that serves it, and the rules in force. Finds are answered from such a
+ * table. It is immutable and shared. */
 #ifndef QVT_CLIENT_CACHE_TYPE_TABLE_H
 #define QVT_CLIENT_CACHE_TYPE_TABLE_H
 
@@ -32,7 +32,7 @@ static inline const struct placement_state *rollout_state_placement(const struct
 }
 
 struct type_host {
-    struct silo_image *image;
+    struct cached_silo *silo;
     const qvt_actor_version *version;
 };
 
@@ -57,9 +57,9 @@ struct type_table {
     struct type_slot *slots;     /* HOME_SLOTS; NULL: the type has no homes */
 };
 
-/* A silo of the type, and the place of the type in its versions. */
+/* A silo of the type, and the index of the type in the silo's versions. */
 struct type_member {
-    struct silo_image *image;
+    struct cached_silo *silo;
     uint32_t version;
 };
 
@@ -71,7 +71,7 @@ QVT_MUST_CHECK qvt_status type_table_new(struct type_table **out, const char *ac
 /* Gives a new table its slots. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status type_table_add_homes(struct type_table *table, const struct home_slot slots[HOME_SLOTS]);
 
-/* Copies what the rules borrow to this memory, which has room for it, and lets them borrow from there. */
+/* Copies the texts of the rules to this memory, which has room for them, and points the rules to the copies. */
 void rules_copy_texts(struct placement_rules *rules, char *texts);
 
 struct type_table *type_table_ref(struct type_table *table);

@@ -1,3 +1,8 @@
+/* Gives nanopb a stream whose state is a decode_source, so that each callback finds the arena of its message.
+ *
+ * Callbacks copy texts into the arena, and collect the elements of repeated fields in lists there. A callback that
+ * fails sets the stream's error, and nanopb stops. decode_error then tells a full arena from a malformed message.
+ * Nothing has to be freed but the arena. */
 #include "client/codec/decode.h"
 
 #include <stdio.h>

@@ -1,3 +1,10 @@
+/* Each function encodes one request of a silo, or decodes one answer.
+ *
+ * Silo records and their versions go through the binder (field_tables.c). All other fields are set in nanopb's structs.
+ * The decoders keep only a few fields, and copy them into structs of a fixed size, so the caller has nothing to free.
+ *
+ * Encoding fails only without memory. Decoding fails with INTERNAL if the answer is malformed, or if a registration got
+ * no incarnation or no lease. */
 #include "client/codec/silo_messages.h"
 
 #include <stdio.h>

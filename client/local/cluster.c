@@ -1,3 +1,11 @@
+/* The state of the local tracker: its clusters, their silos, and a ring of their last changes.
+ *
+ * local_cluster_put copies the new records, replaces the old ones, adds the change to the ring, and calls the
+ * listeners. The ring drops its oldest changes when it is full. If a DEAD silo is due to be forgotten, a second change
+ * deletes it.
+ *
+ * A put allocates everything before it changes anything, so NO_MEMORY leaves the cluster as it was. The child of a fork
+ * does not use the clusters of its parent. */
 #include "client/local/cluster.h"
 
 #include <pthread.h>
@@ -26,7 +34,7 @@ void local_unlock(void)
     QVT_ASSERT(pthread_mutex_unlock(&lock) == 0);
 }
 
-/* A child of fork gets the lock free, whoever held it. The clusters that it inherits are its parent's. */
+/* Makes sure that the lock is free in the child of a fork, whichever thread held it. */
 __attribute__((constructor)) static void on_load(void)
 {
     (void)pthread_atfork(local_lock, local_unlock, local_unlock);
@@ -142,8 +150,8 @@ void local_cluster_close(struct local_cluster *cluster)
     local_unlock();
 }
 
-/* Where the silo is among the entries, or would be. */
-static size_t place_of(const struct local_cluster *cluster, const char *silo_id)
+/* The index of the silo among the entries, or the index where it would be inserted. */
+static size_t index_of(const struct local_cluster *cluster, const char *silo_id)
 {
     size_t low = 0;
     size_t high = cluster->entry_count;
@@ -158,14 +166,14 @@ static size_t place_of(const struct local_cluster *cluster, const char *silo_id)
 
 struct local_entry *local_cluster_find(const struct local_cluster *cluster, const char *silo_id)
 {
-    size_t place = place_of(cluster, silo_id);
-    bool is_there = place < cluster->entry_count && strcmp(cluster->entries[place].silo->info.silo_id, silo_id) == 0;
-    return is_there ? &cluster->entries[place] : NULL;
+    size_t index = index_of(cluster, silo_id);
+    bool is_there = index < cluster->entry_count && strcmp(cluster->entries[index].silo->info.silo_id, silo_id) == 0;
+    return is_there ? &cluster->entries[index] : NULL;
 }
 
 const struct local_change *local_cluster_change(const struct local_cluster *cluster, uint64_t revision)
 {
-    uint64_t back = cluster->head.revision - revision; /* beyond the head: huge */
+    uint64_t back = cluster->head.revision - revision; /* wraps around for a revision behind the head */
     if (back >= cluster->change_count) {
         return NULL;
     }
@@ -225,7 +233,7 @@ void local_cluster_tell(struct local_cluster *cluster)
     }
 }
 
-/* Deletes the DEAD silo that changed first if it is forgotten. One is enough, because a change adds at most one. */
+/* Deletes the oldest DEAD silo if the limits say so. One is enough, because a change adds at most one. */
 static void purge(struct local_cluster *cluster, int64_t wall_us)
 {
     struct local_entry *oldest = NULL;
@@ -255,11 +263,11 @@ static void purge(struct local_cluster *cluster, int64_t wall_us)
 /* Returns the silo that was there before, with its reference; NULL: none. */
 static struct local_silo *replace_silo(struct local_cluster *cluster, struct local_silo *silo)
 {
-    size_t place = place_of(cluster, silo->info.silo_id);
+    size_t index = index_of(cluster, silo->info.silo_id);
     struct local_entry *entry = local_cluster_find(cluster, silo->info.silo_id);
     if (entry == NULL) {
-        entry = &cluster->entries[place];
-        memmove(entry + 1, entry, (cluster->entry_count - place) * sizeof *entry);
+        entry = &cluster->entries[index];
+        memmove(entry + 1, entry, (cluster->entry_count - index) * sizeof *entry);
         *entry = (struct local_entry){.silo = NULL};
         cluster->entry_count++;
     }
@@ -271,7 +279,7 @@ static struct local_silo *replace_silo(struct local_cluster *cluster, struct loc
     return before;
 }
 
-/* The silos as the change will leave them. NO_MEMORY: none. */
+/* Makes the records that the change will put. After NO_MEMORY none of them is left. */
 static qvt_status make_silos(struct local_change *change, const struct local_next *next, size_t count)
 {
     char etag[POSITION_TEXT_MAX];

@@ -22,7 +22,7 @@
 #include "rules/placement.h"
 #include "rules/position.h"
 
-/* What is kept of the changes. */
+/* The limits of the history. */
 #define LOCAL_HISTORY_CHANGES 1024u
 #define LOCAL_HISTORY_BYTES ((size_t)16 << 20)
 
@@ -38,18 +38,18 @@ struct local_silo {
     int64_t changed_us;                     /* by the monotonic clock */
 };
 
-/* A silo, and what of its heartbeats decides whether it is unhealthy. */
+/* A silo's record, and what the tracker keeps beside it. */
 struct local_entry {
     struct local_silo *silo;
-    uint64_t incarnation; /* whose heartbeats these are */
+    uint64_t incarnation; /* the two members below are from its heartbeats */
     uint32_t fit;         /* renewals in a row with a good score */
     struct health health; /* the last that it reported */
     /* As in the tracker's record, for the rules of rules/address.h: */
-    char displaced_by[FACTS_SILO_ID_MAX + 1]; /* "": nobody */
-    enum placement_scheduling mark;           /* from before it was displaced */
+    char displaced_by[FACTS_SILO_ID_MAX + 1];      /* "": nobody */
+    enum placement_scheduling operator_scheduling; /* its scheduling before it was displaced */
 };
 
-/* What a change made of one silo. */
+/* One silo before and after a change. */
 struct local_put {
     struct local_silo *before; /* NULL: it was not there */
     struct local_silo *after;  /* NULL: it is gone */
@@ -69,10 +69,10 @@ struct local_change {
     size_t bytes;
 };
 
-/* Who is told of each change. */
+/* Is called after each change. */
 struct local_listener {
     struct list node;                                   /* in cluster.listeners */
-    void (*on_change)(struct local_listener *listener); /* runs with the lock held: it may only leave a note */
+    void (*on_change)(struct local_listener *listener); /* runs with the lock held, so it may only post work */
 };
 
 /* Invariants: entries in byte order of silo ids; changes[(first + i) % LOCAL_HISTORY_CHANGES] has revision
@@ -117,14 +117,15 @@ const struct local_change *local_cluster_change(const struct local_cluster *clus
 /* Where a watcher or reader that has seen everything up to this position goes on. */
 enum resume local_cluster_resume(const struct local_cluster *cluster, const qvt_position *seen);
 
-/* What a silo becomes. */
+/* The new record of a silo. */
 struct local_next {
     const qvt_silo_info *info;
     const uint8_t *instance_id; /* INSTANCE_ID_BYTES */
 };
 
-/* Makes one to LOCAL_PUTS_MAX silos what the infos say, which are copied; mod_revision and etag become those of this
- * change. Only the first may be new. *out, the first, is borrowed until the next change. NO_MEMORY changes nothing. */
+/* Commits one change that copies 1 to LOCAL_PUTS_MAX infos into the records of their silos, and sets their mod_revision
+ * and etag. Only the first silo may be new. *out is the first record, borrowed until the next change. NO_MEMORY changes
+ * nothing. */
 QVT_MUST_CHECK qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event event,
                                             const struct local_next *next, size_t count, const struct local_silo **out);
 

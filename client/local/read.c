@@ -1,3 +1,7 @@
+/* The methods of the local tracker that only read: find, and the capabilities of silos. They run with the lock held.
+ *
+ * A find puts the silos of its actor type into a temporary mirror. So it is answered by the same code as a find in the
+ * snapshot cache. */
 #include <inttypes.h>
 
 #include "base/check.h"
@@ -47,7 +51,7 @@ static qvt_status check_min_position(const struct local_cluster *cluster, const 
                          "min_position %" PRIu64 " is not in the history of this cluster", wanted->revision);
 }
 
-/* Puts the silos that have the type, with this one version, because an answer looks at no other. */
+/* Puts the silos that have the type. Each gets only its version of this type, because the answer needs no other. */
 static qvt_status fill_mirror(struct mirror *mirror, const struct local_cluster *cluster, const char *actor_type)
 {
     struct home_slot slots[HOME_BLOCK_SLOTS];

@@ -1,3 +1,12 @@
+/* Makes the messages of a watch on the local tracker, one at a time and with the lock held.
+ *
+ * A watch waits until its cluster has a first change. If the history still has the position that the watch resumes
+ * after, it sends the changes from there. Otherwise it walks: it sends a reset, each silo that matches its filter, the
+ * homes if it wants them, and the end of the walk. Then it sends each new change that matches, and a message of
+ * progress when its stream asks for one.
+ *
+ * If the next change has left the history, the watch walks again. An invalid filter is refused at the start. After
+ * NO_MEMORY a message is lost, so the caller must end the watch. */
 #include "client/local/watch.h"
 
 #include <stdlib.h>
@@ -20,8 +29,8 @@ struct local_watch {
     struct arena arena; /* of the names */
     struct watch_names names[WATCH_NAME_KINDS];
     enum stage stage;
-    qvt_position seen; /* LIVE: the last change that was told; before: where to resume, revision 0: nowhere */
-    bool is_due;       /* a message of progress */
+    qvt_position seen; /* LIVE: the last change that was sent; before: where to resume (revision 0: nowhere) */
+    bool is_due;       /* a message of progress is due */
     /* The walk: every silo at one moment, in order of its last change. */
     struct local_silo **silos;
     size_t silo_count, silo_at;
@@ -180,8 +189,8 @@ static qvt_status tell_position(const struct local_watch *watch, struct buf *out
     return encode_field(out, quark_version_v1_WatchResponse_position_tag, quark_version_v1_Position_fields, &position);
 }
 
-/* The end of the walk, or progress: the position, and an event without content. */
-static qvt_status tell_mark(const struct local_watch *watch, uint32_t event, struct buf *out)
+/* Appends the position and an event without content: the end of the walk, or progress. */
+static qvt_status tell_empty_event(const struct local_watch *watch, uint32_t event, struct buf *out)
 {
     const quark_version_v1_WatchProgress nothing = quark_version_v1_WatchProgress_init_zero;
     QVT_TRY(tell_position(watch, out));
@@ -192,7 +201,7 @@ static qvt_status tell_end(struct local_watch *watch, struct buf *out)
 {
     end_walk(watch);
     watch->stage = LIVE;
-    return tell_mark(watch, quark_version_v1_WatchResponse_walk_end_tag, out);
+    return tell_empty_event(watch, quark_version_v1_WatchResponse_walk_end_tag, out);
 }
 
 static qvt_status write_homes(const struct told_state *told, struct buf *out)
@@ -279,7 +288,7 @@ static qvt_status tell_live(struct local_watch *watch, struct buf *out)
         return QVT_OK;
     }
     watch->is_due = false;
-    return tell_mark(watch, quark_version_v1_WatchResponse_progress_tag, out);
+    return tell_empty_event(watch, quark_version_v1_WatchResponse_progress_tag, out);
 }
 
 /* If nothing happened since the position that the watch resumes after, its first message says so. */

@@ -1,4 +1,5 @@
-/* A watch of the local tracker: a place in a cluster's history, from which its stream takes one message after the other. */
+/* A watch of the local tracker. It has a position in the cluster's history, and its stream takes one message after the
+ * other from it. */
 #ifndef QVT_CLIENT_LOCAL_WATCH_H
 #define QVT_CLIENT_LOCAL_WATCH_H
 
@@ -12,10 +13,10 @@ QVT_MUST_CHECK qvt_status local_watch_new(struct local_watch **out, struct local
                                           qvt_error *error);
 void local_watch_free(struct local_watch *watch); /* NULL is fine */
 
-/* Appends the next message, if there is one now. NO_MEMORY: the message is lost, and the watch of no more use. */
+/* Appends the next message, if there is one now. NO_MEMORY: the message is lost, and the caller must end the watch. */
 QVT_MUST_CHECK qvt_status local_watch_next(struct local_watch *watch, struct buf *out);
 
-/* If there is nothing else to say, the next message says so. */
+/* Makes a message of progress due. It is sent if there is no change to send. */
 void local_watch_tick(struct local_watch *watch);
 
 #endif

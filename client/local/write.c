@@ -1,3 +1,12 @@
+/* The methods of the local tracker that change a silo: register, set versions, update, unregister and heartbeat. They
+ * run with the lock held.
+ *
+ * Each method decodes its request and checks it with the rules that qvtd uses too (common/rules). It then makes the
+ * silo's new qvt_silo_info. If that differs from the record, the cluster commits it. Fields without rules pass through
+ * the binder, and are not named here.
+ *
+ * A request that breaks a rule gets the same error as from qvtd. After NO_MEMORY the change may have been committed
+ * without an answer. */
 #include <stdio.h>
 #include <string.h>
 
@@ -18,15 +27,16 @@ static bool is_displaced(const struct local_entry *entry)
                                 qvt_slice_text(entry->displaced_by));
 }
 
-/* For the rules of rules/incarnation.h: as if the silo was not displaced. NULL: there is no record. */
+/* Describes the silo for rules/incarnation.h, as if it were not displaced. entry is NULL if there is no record. */
 static struct incarnation incarnation_of(const struct local_entry *entry)
 {
     if (entry == NULL) {
         return (struct incarnation){.number = 0};
     }
     const qvt_silo_info *info = &entry->silo->info;
-    const enum placement_scheduling scheduling =
-        is_displaced(entry) ? address_scheduling_after(entry->mark) : (enum placement_scheduling)info->scheduling;
+    const enum placement_scheduling scheduling = is_displaced(entry)
+                                                     ? address_scheduling_after(entry->operator_scheduling)
+                                                     : (enum placement_scheduling)info->scheduling;
     return (struct incarnation){
         .instance_id = qvt_slice_make(entry->silo->instance_id, INSTANCE_ID_BYTES),
         .number = info->incarnation,
@@ -39,7 +49,7 @@ static struct incarnation incarnation_of(const struct local_entry *entry)
     };
 }
 
-/* The silo of a request, which must be alive to change. */
+/* Finds the silo of a request. Fails unless it lives and has this incarnation. */
 static qvt_status find_living(const struct local_request *request, const char *silo_id, uint64_t incarnation,
                               struct local_entry **out)
 {
@@ -114,7 +124,7 @@ static bool another_has(const struct local_cluster *cluster, uint64_t incarnatio
     return false;
 }
 
-/* Completes the claim by what the cluster knows, and the info by what the claim comes to. */
+/* Adds what the cluster knows to the claim, lets rules/incarnation.h decide, and writes the result to the info. */
 static qvt_status decide(const struct local_request *request, struct incarnation_claim *claim, qvt_silo_info *info)
 {
     struct incarnation incarnation;
@@ -139,12 +149,12 @@ static qvt_status decide(const struct local_request *request, struct incarnation
 
 /* ---- two silos at one address: rules/address.h ---- */
 
-static bool is_same_place(const qvt_silo_info *one, const qvt_silo_info *other)
+static bool is_same_address(const qvt_silo_info *one, const qvt_silo_info *other)
 {
     return address_is_same(qvt_slice_text(one->address), one->port, qvt_slice_text(other->address), other->port);
 }
 
-/* The silo that this one displaces when it comes to its address. NULL: none. */
+/* The silo that the arriving one displaces from their common address. NULL: none. */
 static struct local_entry *find_displaced(const struct local_cluster *cluster, const qvt_silo_info *arrival)
 {
     struct local_entry *found = NULL;
@@ -152,7 +162,7 @@ static struct local_entry *find_displaced(const struct local_cluster *cluster, c
     for (size_t i = 0; i < cluster->entry_count; i++) {
         const qvt_silo_info *silo = &cluster->entries[i].silo->info;
         if (address_is_open((enum placement_status)silo->status, (enum placement_scheduling)silo->scheduling) &&
-            strcmp(silo->silo_id, arrival->silo_id) != 0 && is_same_place(silo, arrival)) {
+            strcmp(silo->silo_id, arrival->silo_id) != 0 && is_same_address(silo, arrival)) {
             found = &cluster->entries[i];
             open++;
         }
@@ -165,7 +175,8 @@ static qvt_status commit_registration(struct local_request *request, const qvt_s
 {
     struct local_cluster *cluster = request->cluster;
     struct local_entry *before = local_cluster_find(cluster, info->silo_id);
-    bool stays = before != NULL && before->incarnation == info->incarnation && is_same_place(&before->silo->info, info);
+    bool stays =
+        before != NULL && before->incarnation == info->incarnation && is_same_address(&before->silo->info, info);
     struct local_entry *displaced = stays ? NULL : find_displaced(cluster, info);
     if (displaced == NULL) {
         QVT_TRY(commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, NULL));
@@ -175,7 +186,7 @@ static qvt_status commit_registration(struct local_request *request, const qvt_s
         other.scheduling = QVT_SCHEDULING_DRAINING;
         other.suspect = true;
         const struct local_next next = {&other, silo->instance_id};
-        displaced->mark = incarnation_of(displaced).mark;
+        displaced->operator_scheduling = incarnation_of(displaced).mark;
         snprintf(displaced->displaced_by, sizeof displaced->displaced_by, "%s", info->silo_id);
         QVT_TRY(commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, &next));
     }
@@ -187,7 +198,7 @@ static qvt_status offer_again(struct local_request *request, struct local_entry 
 {
     qvt_silo_info info = entry->silo->info;
     const struct local_next next = {&info, entry->silo->instance_id};
-    info.scheduling = (qvt_scheduling)address_scheduling_after(entry->mark);
+    info.scheduling = (qvt_scheduling)address_scheduling_after(entry->operator_scheduling);
     info.suspect = false;
     QVT_TRY(local_cluster_put(request->cluster, QVT_CHANGE_SILO_UPDATED, &next, 1, silo));
     entry->displaced_by[0] = '\0';
@@ -234,7 +245,7 @@ qvt_status local_register(struct local_request *request)
     return commit_registration(request, &info, instance_id);
 }
 
-/* ---- what a registered silo says ---- */
+/* ---- requests of a registered silo ---- */
 
 qvt_status local_set_versions(struct local_request *request)
 {
@@ -259,7 +270,7 @@ qvt_status local_set_versions(struct local_request *request)
     return commit(request, QVT_CHANGE_SILO_VERSIONS_REGISTERED, &info, entry->silo->instance_id, NULL);
 }
 
-/* The library names one path: its silo drains, or has another status. */
+/* The library sends one path in the mask: "scheduling" if its silo drains, or else "status". */
 qvt_status local_update(struct local_request *request)
 {
     struct local_entry *entry;
