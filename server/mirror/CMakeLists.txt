@@ -3,6 +3,7 @@ qvt_library(qvt_mirror
         apply.c
         audit_view.c
         cluster_info.c
+        contents.c
         decisions.c
         decisions_compare.c
         drain_view.c
@@ -27,4 +28,4 @@ qvt_library(qvt_mirror
         version_facts.c
         version_set.c
         walk.c
-    LINK qvt_record qvt_guard_rules qvt_propose)
+    LINK qvt_record qvt_guard_rules)

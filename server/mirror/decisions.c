@@ -178,8 +178,7 @@ void decisions_yield(struct decisions *decisions, struct image *image)
 
 enum placement_scheduling decisions_mark_of(struct image *image)
 {
-    struct registry_silo room;
-    const struct registry_silo *silo = image == NULL ? NULL : silo_view_of(image, &room);
+    const struct registry_silo *silo = image == NULL ? NULL : image_silo(image);
     return silo == NULL ? PLACEMENT_SCHEDULING_UNSPECIFIED : silo->mark;
 }
 
@@ -202,9 +201,8 @@ void decisions_recall(struct decisions *decisions, const struct change *change)
 /* Without memory, the silo has to pass the readiness check again. */
 static void meet_ready(struct decisions *decisions, const struct registry_silo *now)
 {
-    struct registry_silo room;
     struct image *known = images_find(&decisions->awaited, RECORD_SILO, now->id);
-    const struct registry_silo *before = known == NULL ? NULL : silo_view_of(known, &room);
+    const struct registry_silo *before = known == NULL ? NULL : image_silo(known);
     bool is_due = before != NULL && !now->was_ready && qvt_slice_equal(before->versions, now->versions);
     struct lost_silo *lost = is_due ? decisions_keep_silo(decisions, known, NULL) : NULL;
     if (lost != NULL) {
@@ -226,8 +224,7 @@ static void meet_drain(struct decisions *decisions, const struct registry_silo *
 
 void decisions_meet_silo(struct decisions *decisions, struct image *image)
 {
-    struct registry_silo room;
-    const struct registry_silo *now = silo_view_of(image, &room);
+    const struct registry_silo *now = image_silo(image);
     if (now != NULL && now->status != PLACEMENT_DEAD) {
         meet_ready(decisions, now);
         meet_drain(decisions, now);

@@ -39,7 +39,7 @@ struct registry_drain registry_drain(const struct registry *registry, qvt_slice 
 
 bool registry_silo_drains(const struct registry_silo *silo)
 {
-    return silo != NULL && silo->status != PLACEMENT_DEAD && silo->scheduling == PLACEMENT_DRAINING &&
+    return silo_lives(silo) && silo->scheduling == PLACEMENT_DRAINING &&
            !address_is_displaced(silo->scheduling, silo->displaced_by);
 }
 

@@ -5,21 +5,8 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/propose/home_edit.h"
-
-enum homed registry_silo_homed(const struct registry_silo *silo)
-{
-    enum homed homed = HOMED_NOT;
-    if (silo == NULL || silo->peer_port == 0) {
-        return homed;
-    }
-    struct silo_versions versions = silo_versions_of(silo);
-    struct silo_view_version version;
-    while (homed != HOMED_STOP && silo_versions_next(&versions, &version)) {
-        homed = version.homed == HOMED_NOT ? homed : (enum homed)version.homed;
-    }
-    return homed;
-}
+#include "quark/version/v1/change.pb-c.h"
+#include "server/mirror/state.h"
 
 static bool has_incarnation(const void *item, const void *incarnation)
 {
@@ -36,7 +23,7 @@ const struct registry_silo *registry_silo_with(const struct registry *registry, 
 static bool lives(const struct registry *registry, uint64_t incarnation)
 {
     const struct registry_silo *silo = registry_silo_with(registry, incarnation);
-    return silo != NULL && silo->status != PLACEMENT_DEAD;
+    return silo_lives(silo);
 }
 
 bool registry_has_homes(const struct registry *registry)

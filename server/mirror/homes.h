@@ -6,11 +6,11 @@
 #include "rules/home_plan.h"
 #include "server/mirror/registry.h"
 
-/* The values of the contract's Homed. */
-enum homed { HOMED_NOT, HOMED_STOP, HOMED_CONTINUE };
-
-/* HOMED_STOP if any type of the silo stops without a lease, HOMED_NOT if none has homes. NULL is fine. */
-enum homed registry_silo_homed(const struct registry_silo *silo);
+/* NULL is fine. */
+static inline enum homed registry_silo_homed(const struct registry_silo *silo)
+{
+    return silo == NULL ? HOMED_NOT : silo->homed;
+}
 
 /* The silo that has this incarnation now, DEAD or not; or NULL. */
 const struct registry_silo *registry_silo_with(const struct registry *registry, uint64_t incarnation);
@@ -21,6 +21,9 @@ bool registry_has_homes(const struct registry *registry);
 /* Whether the hold lasts. Then the tracker gives no slot away, because silos may hold slots that the store has lost. Each
  * history begins with a hold, and COMMAND_END_HOLD ends it. */
 bool registry_homes_are_on_hold(const struct registry *registry);
+
+/* The same for a history with this head and this record SETTING_HOMES, which may be NULL. */
+bool homes_are_on_hold(const struct image *setting, const struct position *head);
 
 /* Whether the record says that the hold is over. It is true only for its own history, so nobody saves or restores it. */
 bool registry_is_end_of_hold(const struct image *record);

@@ -39,7 +39,7 @@ void pins_retire(struct registry *registry, struct silo *silo)
         free(silo);
         return;
     }
-    silo->view.set = NULL;
+    silo->set = NULL;
     (void)image_ref(silo->view.image);
     silo->retired_at = registry->head.revision + 1;
     list_push_back(&registry->retired, &silo->dead_link);
@@ -79,7 +79,7 @@ bool registry_is_pinned(const struct registry *registry)
 
 bool registry_silo_is_current(const struct registry_silo *silo)
 {
-    return ((const struct silo *)(const void *)silo)->retired_at == 0;
+    return silo_entry(silo)->retired_at == 0;
 }
 
 bool registry_silo_read_version(const struct registry *registry, const struct registry_silo *silo, qvt_slice actor_type,
@@ -92,7 +92,7 @@ bool registry_silo_read_version(const struct registry *registry, const struct re
         }
         return version != NULL;
     }
-    qvt_slice rest = image_value(silo->image);
+    qvt_slice rest = silo->versions;
     struct silo_view_version version;
     const char *why = NULL;
     while (silo_view_next_version(&rest, &version)) {

@@ -37,7 +37,7 @@ const struct registry_silo *registry_silo_after(const struct registry *registry,
 
 const struct registry_silo *registry_silo_next(const struct registry_silo *silo)
 {
-    const struct silo *inner = (const struct silo *)(const void *)silo;
+    const struct silo *inner = silo_entry(silo);
     return as_silo(inner->record->next[0]);
 }
 
@@ -112,7 +112,7 @@ bool registry_silo_version(const struct registry_silo *silo, qvt_slice actor_typ
 const struct version_entry *silo_version(const struct registry *registry, const struct registry_silo *silo,
                                          qvt_slice actor_type)
 {
-    const struct version_set *set = silo->set;
+    const struct version_set *set = silo_entry(silo)->set;
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
     /* Each of the two lists names the other one, so the shorter one is enough. */
     for (uint32_t i = 0; type != NULL && set != NULL && i < set->type_count && i < type->set_count; i++) {

@@ -7,16 +7,13 @@
 
 #include "base/buf.h"
 #include "server/record/change.h"
-#include "server/record/image.h"
+#include "server/record/silo_view.h"
 #include "rules/limits.h"
 #include "rules/incarnation.h"
 #include "rules/placement_rules.h"
 #include "rules/position.h"
 
 struct registry;
-struct registry_silo;
-struct silo_view_version;
-struct version_set;
 
 /* ---- life and log ---- */
 
@@ -80,35 +77,8 @@ uint64_t registry_offers_revision(const struct registry *registry);
 
 /* ---- silos ---- */
 
-/* What a silo's record says, without its maps. Slices borrow from `image`; valid until the next apply. */
-struct registry_silo {
-    struct image *image; /* value: SiloInfo, ready to be copied into an answer */
-    qvt_slice id;
-    qvt_slice instance_id;
-    qvt_slice address;
-    qvt_slice zone_id;
-    qvt_slice etag;
-    qvt_slice displaced_by; /* another silo, by the rules of rules/address.h; empty: none */
-    qvt_slice versions; /* encoded, from the first to the last entry; empty: none. Equal bytes mean equal versions */
-    const struct silo_view_version *given; /* private to silo_versions.h, as `set` is: type_count versions, or NULL */
-    struct version_set *set;               /* what the registry's index has of them, or NULL */
-    uint64_t incarnation;
-    uint64_t mod_revision;
-    uint64_t place; /* a hash of address and port, however they were written; 0: none */
-    int64_t registered_at_us;
-    int64_t dead_since_us; /* wall clock, while DEAD */
-    uint32_t port;
-    uint32_t peer_port; /* 0: none, so the silo has no homed types */
-    uint32_t lease_ttl_ms;
-    enum placement_status status;
-    enum placement_scheduling scheduling;
-    enum placement_scheduling mark; /* what operators set for the id, also while it drains: STAGED, CORDONED, or 0 */
-    bool suspect;
-    bool unhealthy;
-    bool was_ready;      /* a readiness check succeeded for this id with these versions */
-    bool is_lease_over;  /* it is DEAD, and other silos may get its slots at once */
-    uint32_t type_count; /* actor types */
-};
+/* A silo of the registry is valid until the next apply. Functions that take one find its entries in the indexes by its address, so
+ * they take neither a copy nor what image_silo returns. */
 
 /* Whether only a rollback can fail the silo's readiness check. */
 static inline bool registry_silo_was_ready(const struct registry_silo *silo)

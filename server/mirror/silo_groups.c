@@ -46,8 +46,7 @@ static const struct silo *find_next(const struct silo_group *group, const struct
     const struct record *record = silo->record->next[0];
     for (unsigned i = 0; i < LOOKS && record != NULL && record->silo != NULL; i++, record = record->next[0]) {
         const struct silo *other = record->silo;
-        if (other->view.set == silo->view.set && other->runs[SILO_ORDER_GROUP] != NULL &&
-            belongs(group, &other->view)) {
+        if (other->set == silo->set && other->runs[SILO_ORDER_GROUP] != NULL && belongs(group, &other->view)) {
             return other;
         }
     }

@@ -4,19 +4,12 @@
 #include "rules/address.h"
 #include "server/mirror/state.h"
 
-/* The set that the silo will be in: that of the one before as long as the versions stay. */
+/* The silo stays in the set of its record before, unless its versions change. */
 static qvt_status prepare_set(struct registry *registry, struct silo *silo, const struct silo *old)
 {
-    struct version_set *set = NULL;
     silo->keeps_set = old != NULL && qvt_slice_equal(silo->view.versions, old->view.versions);
-    if (silo->keeps_set) {
-        set = old->view.set;
-    } else {
-        QVT_TRY(version_set_reserve(&registry->index, &silo->view, &set));
-    }
-    silo->view.set = set;
-    silo->view.given = NULL; /* goes with the batch */
-    return QVT_OK;
+    silo->set = silo->keeps_set ? old->set : NULL;
+    return silo->keeps_set ? QVT_OK : version_set_reserve(&registry->index, &silo->view, &silo->set);
 }
 
 qvt_status silo_prepare(struct registry *registry, struct image *image, const struct silo *old, struct silo **out)
@@ -32,12 +25,8 @@ qvt_status silo_prepare(struct registry *registry, struct image *image, const st
     silo->rival = NULL;
     silo->retired_at = 0;
     silo->runs[SILO_ORDER_ALL] = silo->runs[SILO_ORDER_GROUP] = NULL;
-    const struct registry_silo *view = silo_view_of(image, &silo->view);
-    qvt_status status = QVT_DATA_LOSS;
-    if (view != NULL) {
-        silo->view = *view;
-        status = prepare_set(registry, silo, old);
-    }
+    silo->view = *image_silo(image);
+    qvt_status status = prepare_set(registry, silo, old);
     if (status != QVT_OK) {
         free(silo);
         return status;
@@ -49,7 +38,7 @@ qvt_status silo_prepare(struct registry *registry, struct image *image, const st
 void silo_abandon(struct registry *registry, struct silo *silo)
 {
     if (!silo->keeps_set) {
-        version_set_release(&registry->index, silo->view.set);
+        version_set_release(&registry->index, silo->set);
     }
     free(silo);
 }
@@ -71,22 +60,21 @@ static void count_in_set(const struct silo *silo, bool add)
 {
     const struct registry_silo *view = &silo->view;
     uint32_t one = add ? 1u : UINT32_MAX; /* unsigned minus one */
-    if (view->set == NULL || view->status > PLACEMENT_ACTIVE || view->scheduling > PLACEMENT_SCHEDULABLE) {
+    if (silo->set == NULL || view->status > PLACEMENT_ACTIVE || view->scheduling > PLACEMENT_SCHEDULABLE) {
         return;
     }
-    view->set->living += one;
+    silo->set->living += one;
     if (view->status == PLACEMENT_ACTIVE) {
-        view->set->offered += one;
-        view->set->eligible += view->suspect ? 0 : one;
-        view->set->healthy += view->suspect || view->unhealthy ? 0 : one;
+        silo->set->offered += one;
+        silo->set->eligible += view->suspect ? 0 : one;
+        silo->set->healthy += view->suspect || view->unhealthy ? 0 : one;
     }
 }
 
 /* The set stays if another silo, or the silo's next record, has a place in it. */
 static void leave_set(struct registry *registry, const struct silo *silo)
 {
-    struct silo *moved =
-        silo->view.set == NULL ? NULL : version_set_leave(&registry->index, silo->view.set, silo->position);
+    struct silo *moved = silo->set == NULL ? NULL : version_set_leave(&registry->index, silo->set, silo->position);
     if (moved != NULL) {
         moved->position = silo->position;
     }
@@ -133,7 +121,6 @@ static void note_incarnation(struct registry *registry, struct record *record, u
 /* Takes the silo, which has left its place and its set, out of the other lists and frees it. */
 static void drop_silo(struct registry *registry, struct silo *silo)
 {
-    image_take_back_silo(silo->view.image, &silo->view);
     list_remove(&silo->dead_link);
     count_silo(registry, silo, false);
     image_unref(silo->rival);
@@ -166,8 +153,8 @@ static void note_conflicts(struct silo *silo, const struct silo *old)
 
 static void join_group(struct silo *silo)
 {
-    if (silo->view.set != NULL) {
-        silo_groups_join(&silo->view.set->groups, silo, silo->view.set->members, silo->view.set->member_count);
+    if (silo->set != NULL) {
+        silo_groups_join(&silo->set->groups, silo, silo->set->members, silo->set->member_count);
     }
 }
 
@@ -182,11 +169,11 @@ void silo_commit(struct registry *registry, struct record *record, struct silo *
     if (old != NULL && !silo->keeps_set) {
         leave_set(registry, old);
     }
-    if (silo->keeps_set && silo->view.set != NULL) {
+    if (silo->keeps_set && silo->set != NULL) {
         silo->position = old->position;
-        version_set_renew(silo->view.set, silo->position, silo);
-    } else if (silo->view.set != NULL) {
-        silo->position = version_set_join(silo->view.set, silo);
+        version_set_renew(silo->set, silo->position, silo);
+    } else if (silo->set != NULL) {
+        silo->position = version_set_join(silo->set, silo);
     }
     if (old != NULL) {
         note_conflicts(silo, old);
@@ -200,7 +187,6 @@ void silo_commit(struct registry *registry, struct record *record, struct silo *
         silo_link_dead(registry, silo);
     }
     record->silo = silo;
-    image_lend_silo(silo->view.image, &silo->view);
     count_in_set(silo, true);
     count_silo(registry, silo, true);
     if (old != NULL && !silo->keeps_set) {

@@ -3,7 +3,7 @@
  * Invariants:
  * 1. a record is in `table`, in the ordered chain, and unless it is an audit entry in `order`, or in none of them;
  * 2. each place with open silos (rules/address.h) has one of them in `places`, and the others hang at it by place_link;
- * 3. view.set->members[position] of a silo is the silo; view.set is NULL if it has no versions. */
+ * 3. set->members[position] of a silo is the silo; set is NULL if it has no versions. */
 #ifndef QVT_SERVER_MIRROR_STATE_H
 #define QVT_SERVER_MIRROR_STATE_H
 
@@ -31,8 +31,10 @@ struct order_node {
 
 struct record;
 
+/* A silo's entry in the indexes. */
 struct silo {
-    struct registry_silo view;
+    struct registry_silo view; /* a copy of image_silo, so that a pointer to it also leads to this entry */
+    struct version_set *set;
     struct record *record;
     struct list place_link; /* to the other open silos at its place */
     struct takeover takeover;
@@ -40,11 +42,16 @@ struct silo {
     struct image *rival;   /* the record that the takeover ended, if that is news; else NULL */
     struct list dead_link; /* in registry->dead or dead_marked while DEAD; in registry->retired once it has left */
     uint64_t retired_at;   /* the first revision that does not have it any more; 0: it is there */
-    uint32_t position;     /* in view.set->members */
+    uint32_t position;     /* in set->members */
     struct silo_run *runs[SILO_ORDER_KINDS]; /* where it is in registry->everyone, and in its group of the set */
     uint32_t places[SILO_ORDER_KINDS];       /* in those runs, when it was put there */
     bool keeps_set;                          /* prepared: stays in the set of the silo before */
 };
+
+static inline const struct silo *silo_entry(const struct registry_silo *view)
+{
+    return (const struct silo *)(const void *)view;
+}
 
 struct policy {
     struct registry_policy view;
@@ -129,12 +136,40 @@ struct record *records_before(const struct registry *registry, uint32_t kind, qv
 
 /* ---- places.c ---- */
 
+/* Whether the silo has an address and is open there (rules/address.h). */
+bool silo_is_open(const struct registry_silo *silo);
+
+/* Whether both have the same address and port. */
+bool silos_share_address(const struct registry_silo *one, const struct registry_silo *other);
+
+/* The silos that are open at the address and port of `at`, one after the other. NULL: no more. */
+const struct silo *places_first(const struct registry *registry, const struct registry_silo *at);
+const struct silo *places_next(const struct silo *first, const struct silo *silo);
+
 /* There is room in registry->places. Both do nothing if the silo is not open. */
 void places_join(struct registry *registry, struct silo *silo);
 void places_leave(struct registry *registry, struct silo *silo);
 
 /* The silo's new record takes the place of the old one: `old` leaves, and `silo` joins. */
 void places_renew(struct registry *registry, struct silo *old, struct silo *silo);
+
+/* ---- contents.c ---- */
+
+struct version_contents {
+    const struct semver *semver;
+    uint64_t fingerprint;
+    bool has_fingerprint;
+};
+
+/* Whether the version is the same, and the contract fingerprint is not. */
+bool contents_differ(const struct version_contents *one, const struct version_contents *other);
+
+typedef bool (*silo_filter)(const void *data, const struct registry_silo *silo);
+
+/* A living silo of the type whose contents differ from `own`, and that the filter accepts. NULL: the first `most_sets` sets of the
+ * type have none. */
+const struct registry_silo *contents_find_other(const struct actor_type *type, const struct version_contents *own,
+                                                uint32_t most_sets, silo_filter counts, const void *data);
 
 /* ---- silo_index.c ---- */
 
@@ -191,6 +226,19 @@ QVT_MUST_CHECK qvt_status policy_new(struct policy **out, struct image *image);
 
 /* NO_MEMORY; DATA_LOSS: one of the record's versions is invalid. */
 QVT_MUST_CHECK qvt_status type_state_new(struct type_state **out, struct image *image);
+
+/* One version of a silo, for a type that has a state. */
+struct registry_offer {
+    struct silo_view_version shown;
+    struct semver version;
+    const struct registry_type_state *state;
+};
+
+/* As silo_view_next_version, but skips the types that have no state. */
+bool registry_next_offer(const struct registry *registry, qvt_slice *versions, struct registry_offer *out);
+
+/* FAILED_PRECONDITION, reason NOT_READY. `why` ends the sentence that names the type and the version. */
+QVT_MUST_CHECK qvt_status offer_refuse(qvt_error *error, const struct registry_offer *offer, const char *why);
 
 /* The number in the record of a setting. */
 uint64_t setting_number(const struct image *image);

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/utf8.h"
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "server/mirror/state.h"
 
@@ -76,4 +77,38 @@ const struct registry_type_state *registry_type_state(const struct registry *reg
 bool registry_type_was_rolled_back(const struct registry_type_state *state, const struct semver *version)
 {
     return state != NULL && placement_was_rolled_back(&state->placement, version);
+}
+
+bool registry_next_offer(const struct registry *registry, qvt_slice *versions, struct registry_offer *out)
+{
+    const char *why;
+    while (registry->type_states > 0 && silo_view_next_version(versions, &out->shown)) {
+        out->state = registry_type_state(registry, out->shown.actor_type);
+        if (out->state != NULL && semver_parse(&out->version, out->shown.text, &why) == QVT_OK) {
+            return true;
+        }
+    }
+    return false;
+}
+
+qvt_status offer_refuse(qvt_error *error, const struct registry_offer *offer, const char *why)
+{
+    return qvt_error_set(error, QVT_FAILED_PRECONDITION, "NOT_READY", "actor type \"%s\" at version %s %s",
+                         UTF8_SHORT(offer->shown.actor_type), UTF8_SHORT(offer->shown.text), why);
+}
+
+qvt_status registry_check_rolled_back(const struct registry *registry, const struct registry_silo *silo,
+                                      qvt_error *error)
+{
+    qvt_slice versions = silo->versions;
+    struct registry_offer offer;
+    while (registry_next_offer(registry, &versions, &offer)) {
+        if (registry_type_was_rolled_back(offer.state, &offer.version) &&
+            !placement_is(offer.state->placement.current, &offer.version)) {
+            qvt_status status = offer_refuse(error, &offer, "was rolled back");
+            qvt_error_fact(error, "rolled_back", "%s", UTF8_SHORT(offer.shown.text));
+            return status;
+        }
+    }
+    return QVT_OK;
 }

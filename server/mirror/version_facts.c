@@ -74,11 +74,11 @@ bool registry_has_type_states(const struct registry *registry)
 
 bool registry_target_is_to_blame(const struct registry *registry, const struct registry_silo *silo)
 {
-    struct silo_versions versions = silo_versions_of(silo);
-    struct silo_view_version offered;
-    while (silo_versions_next(&versions, &offered)) {
-        const struct registry_type_state *state = registry_type_state(registry, offered.actor_type);
-        const struct semver *version = registry_silo_semver(registry, silo, offered.actor_type);
+    qvt_slice versions = silo->versions;
+    qvt_slice actor_type;
+    while (silo_view_next_type(&versions, &actor_type)) {
+        const struct registry_type_state *state = registry_type_state(registry, actor_type);
+        const struct semver *version = registry_silo_semver(registry, silo, actor_type);
         if (state == NULL || version == NULL || !placement_has_rollout(&state->placement) ||
             !placement_is(state->placement.target, version)) {
             continue;

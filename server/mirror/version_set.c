@@ -124,10 +124,10 @@ static void free_type_if_unused(struct version_index *index, struct actor_type *
  * do not matter to the index. */
 static uint64_t hash_versions(const struct registry_silo *silo)
 {
-    struct silo_versions versions = silo_versions_of(silo);
+    qvt_slice versions = silo->versions;
     struct silo_view_version version;
     uint64_t hash = 0;
-    while (silo_versions_next(&versions, &version)) {
+    while (silo_view_next_version(&versions, &version)) {
         hash = table_hash(version.text, table_hash(version.actor_type, hash ^ version.fingerprint));
     }
     return hash;
@@ -137,14 +137,14 @@ static bool same_set(const void *item, const void *key)
 {
     const struct version_set *set = item;
     const struct registry_silo *silo = key;
-    struct silo_versions versions = silo_versions_of(silo);
+    qvt_slice versions = silo->versions;
     struct silo_view_version version;
     if (set->type_count != silo->type_count) {
         return false;
     }
     for (uint32_t i = 0; i < set->type_count; i++) {
         const struct set_type *own = &set->types[i];
-        if (!silo_versions_next(&versions, &version) || !has_name(own->type, &version.actor_type) ||
+        if (!silo_view_next_version(&versions, &version) || !has_name(own->type, &version.actor_type) ||
             !is_version(own->version, &version)) {
             return false;
         }
@@ -218,9 +218,9 @@ static qvt_status new_set(struct version_index *index, const struct registry_sil
     if (set == NULL) {
         return QVT_NO_MEMORY;
     }
-    struct silo_versions versions = silo_versions_of(silo);
+    qvt_slice versions = silo->versions;
     struct silo_view_version version;
-    while (silo_versions_next(&versions, &version)) {
+    while (silo_view_next_version(&versions, &version)) {
         qvt_status status = add_type(index, set, &version);
         if (status != QVT_OK) {
             free_set(index, set);

@@ -5,8 +5,9 @@
 #define QVT_SERVER_MIRROR_VERSION_SET_H
 
 #include "rules/semver.h"
+#include "server/mirror/registry.h"
 #include "server/mirror/silo_groups.h"
-#include "server/record/silo_versions.h"
+#include "server/record/silo_view.h"
 #include "server/record/table.h"
 
 struct silo;

@@ -12,9 +12,8 @@ qvt_status draft_displace(struct draft *draft, const struct registry_silo *arriv
         .suspect = true,
         .displaced_by = arrival->id,
     };
-    struct neighbours neighbours = neighbours_of(draft->batch->registry, draft->batch, arrival);
-    const struct registry_silo *silo = neighbours_next(&neighbours);
-    size_t open = silo == NULL ? 0 : neighbours_next(&neighbours) == NULL ? 1 : 2;
+    const struct registry_silo *silo;
+    size_t open = batch_neighbours(draft->batch, arrival, &silo);
     return address_displaces(open) ? draft_patch_silo(draft, silo, &patch) : QVT_OK;
 }
 

@@ -32,8 +32,7 @@ static uint64_t next_number(const struct draft *draft)
 /* Of a silo, an entry keeps what operators decide: the rest changes all the time, and is large. */
 static qvt_status put_silo(struct buf *out, struct image *image)
 {
-    struct registry_silo room;
-    const struct registry_silo *silo = silo_view_of(image, &room);
+    const struct registry_silo *silo = image_silo(image);
     if (silo == NULL) {
         return QVT_DATA_LOSS;
     }

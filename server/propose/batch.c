@@ -45,9 +45,7 @@ void overlays_free(struct overlay *overlays)
     while (overlays != NULL) {
         struct overlay *overlay = overlays;
         overlays = overlay->next;
-        if (overlay->image != NULL) {
-            image_take_back_silo(overlay->image, &overlay->silo);
-        }
+
         free(overlay);
     }
 }
@@ -79,15 +77,10 @@ struct image *batch_image(const struct batch *batch, uint32_t kind, qvt_slice ke
     return record == NULL ? NULL : record->image;
 }
 
-static const struct registry_silo *silo_of(const struct overlay *overlay)
-{
-    return overlay->image == NULL ? NULL : &overlay->silo;
-}
-
 const struct registry_silo *batch_silo(const struct batch *batch, qvt_slice silo_id)
 {
     const struct overlay *overlay = find(batch, RECORD_SILO, silo_id);
-    return overlay == NULL ? registry_silo(batch->registry, silo_id) : silo_of(overlay);
+    return overlay == NULL ? registry_silo(batch->registry, silo_id) : overlay_silo(overlay);
 }
 
 bool batch_has_overlay(const struct batch *batch, uint32_t kind, qvt_slice key)
@@ -100,33 +93,51 @@ bool batch_another_has(const struct batch *batch, uint64_t incarnation, qvt_slic
     size_t cursor = 0;
     const struct overlay *overlay;
     while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
-        if (overlay->name.kind == RECORD_SILO && overlay->image != NULL && overlay->silo.incarnation == incarnation &&
-            !qvt_slice_equal(overlay->name.key, silo_id)) {
+        const struct registry_silo *silo = overlay_silo(overlay);
+        if (silo != NULL && silo->incarnation == incarnation && !qvt_slice_equal(silo->id, silo_id)) {
             return true;
         }
     }
     return silo_another_has(batch->registry, incarnation, silo_id);
 }
 
-static bool lives(const struct registry_silo *silo)
+static bool may_have_place(const struct batch *batch, uint64_t place)
 {
-    return silo != NULL && silo->status != PLACEMENT_DEAD;
+    return place != 0 && (batch->places[place >> 6 & 63] >> (place & 63) & 1) != 0;
+}
+
+size_t batch_neighbours(const struct batch *batch, const struct registry_silo *at, const struct registry_silo **first)
+{
+    const struct silo *begin = places_first(batch->registry, at);
+    const struct overlay *overlay;
+    size_t count = 0, cursor = 0;
+    *first = NULL;
+    for (const struct silo *silo = begin; silo != NULL && count < 2; silo = places_next(begin, silo)) {
+        if (!qvt_slice_equal(silo->view.id, at->id) && !batch_has_overlay(batch, RECORD_SILO, silo->view.id)) {
+            *first = count++ == 0 ? &silo->view : *first;
+        }
+    }
+    while (count < 2 && may_have_place(batch, at->place) && (overlay = table_next(&batch->overlays, &cursor)) != NULL) {
+        const struct registry_silo *silo = overlay_silo(overlay);
+        if (silo != NULL && silo_is_open(silo) && silos_share_address(silo, at) && !qvt_slice_equal(silo->id, at->id)) {
+            *first = count++ == 0 ? silo : *first;
+        }
+    }
+    return count;
 }
 
 /* before: the silo's overlay until now; NULL: it has none. */
 static void note_silo(struct batch *batch, const struct overlay *overlay, const struct overlay *before)
 {
-    bool exists = overlay->image != NULL;
+    const struct registry_silo *now = overlay_silo(overlay);
     const struct registry_silo *old =
-        before == NULL ? registry_silo(batch->registry, overlay->name.key) : silo_of(before);
-    batch->living_silos -= lives(old) ? 1u : 0u;
-    batch->living_silos += exists && lives(&overlay->silo) ? 1u : 0u;
-    if (exists) {
-        uint64_t place = overlay->silo.place;
-        batch->places[place >> 6 & 63] |= UINT64_C(1) << (place & 63);
-    }
-    if (exists && overlay->silo.incarnation > batch->last_incarnation) {
-        batch->last_incarnation = overlay->silo.incarnation;
+        before == NULL ? registry_silo(batch->registry, overlay->name.key) : overlay_silo(before);
+    batch->living_silos -= silo_lives(old) ? 1u : 0u;
+    batch->living_silos += silo_lives(now) ? 1u : 0u;
+    if (now != NULL) {
+        batch->places[now->place >> 6 & 63] |= UINT64_C(1) << (now->place & 63);
+        batch->last_incarnation =
+            now->incarnation > batch->last_incarnation ? now->incarnation : batch->last_incarnation;
     }
 }
 

@@ -2,23 +2,29 @@
 #ifndef QVT_SERVER_PROPOSE_BATCH_STATE_H
 #define QVT_SERVER_PROPOSE_BATCH_STATE_H
 
+#include "base/arena.h"
 #include "server/mirror/drain_view.h"
 #include "server/propose/propose.h"
 #include "server/record/silo_image.h"
-#include "server/record/silo_versions.h"
+#include "server/record/silo_view.h"
 #include "server/mirror/state.h"
 #include "server/record/table.h"
 #include "server/propose/validate.h"
 
 /* A record as the batch leaves it; lies over the registry's. Name and image belong to a change of the batch, or before that to
- * the draft. It lends the image what the silo's record says. */
+ * the draft. */
 struct overlay {
     struct overlay *next;
     uint64_t hash;
     struct change_key name;
     struct image *image; /* NULL: deleted */
-    struct registry_silo silo;
 };
+
+/* NULL: the record is deleted, or has another kind. */
+static inline const struct registry_silo *overlay_silo(const struct overlay *overlay)
+{
+    return overlay->image == NULL ? NULL : image_silo(overlay->image);
+}
 
 struct batch {
     const struct registry *registry;
@@ -38,7 +44,7 @@ struct batch {
     bool sets_policy;
     bool lacks_upgrades;         /* as batch_leave_out_upgrades */
     struct buf scratch;          /* a record's value while it is put together */
-    struct arena memory;         /* for the versions that its silos were given */
+    struct arena memory;         /* for messages and texts that drafts put together */
     struct buf home_key;         /* as batch_home_key */
     struct home_edit *home_edit; /* in memory; NULL until it is needed */
 };
@@ -53,31 +59,15 @@ bool batch_has_overlay(const struct batch *batch, uint32_t kind, qvt_slice key);
  * the whole batch. */
 bool batch_another_has(const struct batch *batch, uint64_t incarnation, qvt_slice silo_id);
 
-/* Whether a silo of the batch may have the place. */
-static inline bool batch_may_have_place(const struct batch *batch, uint64_t place)
-{
-    return (batch->places[place >> 6 & 63] >> (place & 63) & 1) != 0;
-}
-
-/* The silos that are open at a silo's place (rules/address.h) without itself, as the batch leaves them. */
-struct neighbours {
-    const struct batch *batch;
-    const struct registry_silo *of;
-    const struct silo *first;
-    const struct silo *next;
-    size_t cursor; /* among the overlays; SIZE_MAX: none of them can be there */
-};
-
-/* `of` needs its id, address, port and place. */
-struct neighbours neighbours_of(const struct registry *registry, const struct batch *batch,
-                                const struct registry_silo *of);
-const struct registry_silo *neighbours_next(struct neighbours *neighbours); /* NULL: no more */
+/* How many other silos are open at the address and port of `at` (rules/address.h), but at most 2. *first is one of them. `at` needs
+ * its id, address, port and place. */
+size_t batch_neighbours(const struct batch *batch, const struct registry_silo *at, const struct registry_silo **first);
 
 /* Appends the change, which takes the batch's head further, with its own reference. Takes the overlays, one for each put and
  * each deletion, those of the last ones first. NO_MEMORY: as before. */
 QVT_MUST_CHECK qvt_status batch_add(struct batch *batch, struct change *change, struct overlay **overlays);
 
-/* Frees the list. The images are still there. */
+/* Frees the list, but not its images. */
 void overlays_free(struct overlay *overlays);
 
 /* The change with this request id among the batch and the kept history, or NULL. */
@@ -134,11 +124,10 @@ static inline bool draft_may_put_upgrades(const struct draft *draft)
 /* The buffer for the value of the next put, empty. */
 struct buf *draft_value(struct draft *draft);
 
-/* Puts a record with the value in that buffer; `source` as for image_new_encoded. For a silo, `view` is what the encoder knows
- * of it (silo_view_settle), and image_silo has it from now on. */
+/* Puts a record with the value in that buffer; `source` as for image_new_encoded. */
 QVT_MUST_CHECK qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
                                     const void *source);
-QVT_MUST_CHECK qvt_status draft_put_silo(struct draft *draft, qvt_slice silo_id, const struct registry_silo *view);
+QVT_MUST_CHECK qvt_status draft_put_silo(struct draft *draft, qvt_slice silo_id);
 
 /* A copy of the text with a NUL, for a field of a message. It lives as long as the batch. NULL: out of memory. */
 char *draft_text(struct draft *draft, qvt_slice text);

@@ -8,73 +8,6 @@
 
 #define ACTION(name) QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_##name
 
-/* How many sets of versions a look for the log passes: a silo with versions of its own for each of many silos would make every
- * registration slow. */
-enum { SETS_MAX = 256 };
-
-struct version_contents {
-    const struct semver *semver;
-    uint64_t fingerprint;
-    bool has_fingerprint;
-};
-
-static bool differ(const struct version_contents *one, const struct version_contents *other)
-{
-    return one->has_fingerprint && other->has_fingerprint && one->fingerprint != other->fingerprint &&
-           semver_compare(one->semver, other->semver) == 0;
-}
-
-/* A member that is not DEAD and that no change of the batch touches; batch: NULL for none. */
-static const struct registry_silo *find_living(const struct version_set *set, const struct batch *batch,
-                                               qvt_slice without)
-{
-    for (uint32_t i = 0; i < set->member_count; i++) {
-        const struct registry_silo *member = &set->members[i]->view;
-        if (member->status != PLACEMENT_DEAD && !qvt_slice_equal(member->id, without) &&
-            (batch == NULL || !batch_has_overlay(batch, RECORD_SILO, member->id))) {
-            return member;
-        }
-    }
-    return NULL;
-}
-
-/* A silo other than `silo_id` with another contract at the same version; NULL: none among the first `most` sets. */
-static const struct registry_silo *find_other(const struct actor_type *type, const struct version_contents *own,
-                                              const struct batch *batch, qvt_slice silo_id, uint32_t most)
-{
-    const struct registry_silo *other = NULL;
-    for (uint32_t i = 0; other == NULL && i < type->set_count && i < most; i++) {
-        const struct version_entry *entry = type->sets[i].version;
-        const struct version_contents its = {&entry->semver, entry->fingerprint, entry->has_fingerprint};
-        other = differ(own, &its) ? find_living(type->sets[i].set, batch, silo_id) : NULL;
-    }
-    return other;
-}
-
-/* ---- for the log ---- */
-
-bool registry_other_contents(const struct registry_silo *silo, struct registry_other_contents *out)
-{
-    const struct version_set *set = silo->set;
-    if (set == NULL || set->member_count > 1 || silo->status == PLACEMENT_DEAD) {
-        return false;
-    }
-    for (uint32_t i = 0; i < set->type_count; i++) {
-        const struct actor_type *type = set->types[i].type;
-        const struct version_entry *entry = set->types[i].version;
-        const struct version_contents own = {&entry->semver, entry->fingerprint, entry->has_fingerprint};
-        const struct registry_silo *other = find_other(type, &own, NULL, silo->id, SETS_MAX);
-        if (other != NULL) {
-            *out = (struct registry_other_contents){qvt_slice_make(type->name, type->name_len),
-                                                    qvt_slice_make(entry->text, entry->text_len), other->id};
-            return true;
-        }
-    }
-    return false;
-}
-
-/* ---- policies that cordon or refuse ---- */
-
 static int read_action(const struct batch *batch, qvt_slice actor_type)
 {
     struct image *image = batch_image(batch, RECORD_POLICY, actor_type);
@@ -89,40 +22,55 @@ static int action_for(const struct batch *batch, qvt_slice actor_type)
 
 static bool silo_differs(const struct registry_silo *silo, qvt_slice actor_type, const struct version_contents *own)
 {
-    struct silo_versions versions = silo_versions_of(silo);
+    qvt_slice versions = silo->versions;
     struct silo_view_version version;
-    while (silo_versions_next(&versions, &version)) {
+    while (silo_view_next_version(&versions, &version)) {
         struct semver semver;
         const char *why;
         if (qvt_slice_equal(version.actor_type, actor_type)) {
             const struct version_contents its = {&semver, version.fingerprint, version.has_fingerprint};
-            return semver_parse(&semver, version.text, &why) == QVT_OK && differ(own, &its);
+            return semver_parse(&semver, version.text, &why) == QVT_OK && contents_differ(own, &its);
         }
     }
     return false;
 }
 
-/* The same among the silos that the batch puts. */
-static const struct registry_silo *find_in_batch(const struct batch *batch, qvt_slice actor_type,
-                                                 const struct version_contents *own, qvt_slice silo_id)
+struct contents_search {
+    const struct batch *batch;
+    qvt_slice silo_id; /* of the silo that registers */
+};
+
+static bool is_other_and_unchanged(const void *data, const struct registry_silo *silo)
 {
+    const struct contents_search *search = data;
+    return !qvt_slice_equal(silo->id, search->silo_id) && !batch_has_overlay(search->batch, RECORD_SILO, silo->id);
+}
+
+/* Another living silo whose contents differ, in the registry or in the batch; NULL: none. */
+static const struct registry_silo *find_other_contents(const struct batch *batch, qvt_slice actor_type,
+                                                       const struct version_contents *own, qvt_slice silo_id)
+{
+    const struct contents_search search = {batch, silo_id};
+    const struct actor_type *type = version_index_type(&batch->registry->index, actor_type);
+    const struct registry_silo *other =
+        type == NULL ? NULL : contents_find_other(type, own, type->set_count, is_other_and_unchanged, &search);
     size_t cursor = 0;
     const struct overlay *overlay;
-    while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
-        if (overlay->name.kind == RECORD_SILO && overlay->image != NULL && overlay->silo.status != PLACEMENT_DEAD &&
-            !qvt_slice_equal(overlay->name.key, silo_id) && silo_differs(&overlay->silo, actor_type, own)) {
-            return &overlay->silo;
+    while (other == NULL && (overlay = table_next(&batch->overlays, &cursor)) != NULL) {
+        const struct registry_silo *silo = overlay_silo(overlay);
+        if (silo_lives(silo) && !qvt_slice_equal(silo->id, silo_id) && silo_differs(silo, actor_type, own)) {
+            other = silo;
         }
     }
-    return NULL;
+    return other;
 }
 
 int contents_judge(const struct batch *batch, const struct registry_silo *silo, struct registry_other_contents *out)
 {
-    struct silo_versions versions = silo_versions_of(silo);
+    qvt_slice versions = silo->versions;
     struct silo_view_version version;
     int worst = ACTION(UNSPECIFIED);
-    while (worst != ACTION(REFUSE) && silo_versions_next(&versions, &version)) {
+    while (worst != ACTION(REFUSE) && silo_view_next_version(&versions, &version)) {
         struct semver semver;
         const char *why;
         int action = version.has_fingerprint ? action_for(batch, version.actor_type) : ACTION(UNSPECIFIED);
@@ -130,10 +78,7 @@ int contents_judge(const struct batch *batch, const struct registry_silo *silo, 
             continue;
         }
         const struct version_contents own = {&semver, version.fingerprint, true};
-        const struct actor_type *type = version_index_type(&batch->registry->index, version.actor_type);
-        const struct registry_silo *other =
-            type == NULL ? NULL : find_other(type, &own, batch, silo->id, type->set_count);
-        other = other != NULL ? other : find_in_batch(batch, version.actor_type, &own, silo->id);
+        const struct registry_silo *other = find_other_contents(batch, version.actor_type, &own, silo->id);
         if (other != NULL) {
             worst = action;
             *out = (struct registry_other_contents){version.actor_type, version.text, other->id};

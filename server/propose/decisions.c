@@ -23,11 +23,6 @@ struct silo_edit {
     bool drains;                        /* after this change */
 };
 
-static bool lives(const struct registry_silo *silo)
-{
-    return silo != NULL && silo->status != PLACEMENT_DEAD;
-}
-
 static qvt_status cancel_drain(struct silo_edit *edit, const struct registry_drain *known, struct registry_drain stored)
 {
     if (stored.image == NULL || stored.started_at_us > known->started_at_us ||
@@ -50,7 +45,7 @@ static qvt_slice instance_of(const struct silo_edit *edit, const struct registry
  * incarnation the store has. */
 static bool has_registered(const struct silo_edit *edit, const struct registry_drain *drain)
 {
-    return lives(edit->stored) &&
+    return silo_lives(edit->stored) &&
            (edit->stored->incarnation >= drain->incarnation || instance_of(edit, drain).len == 0);
 }
 
@@ -62,7 +57,7 @@ static bool is_drain_settled(const struct silo_edit *edit, const struct registry
         return edit->drains || stored->started_at_us > known->started_at_us;
     }
     if (drain_is_open(stored->phase)) {
-        bool has_silo = lives(edit->stored) && edit->stored->incarnation == stored->incarnation;
+        bool has_silo = silo_lives(edit->stored) && edit->stored->incarnation == stored->incarnation;
         bool is_behind =
             stored->phase == DRAIN_QUEUED && (known->phase != DRAIN_QUEUED || known->forced > stored->forced);
         return (stored->awaited_until_us != 0 ? !has_registered(edit, stored) : has_silo) && !is_behind;
@@ -80,7 +75,7 @@ static qvt_status renew_drain(struct silo_edit *edit, struct registry_drain drai
     const struct registry_silo *stored = edit->stored;
     bool is_of_known = known != NULL && known->incarnation == drain.incarnation;
     bool is_there = has_registered(edit, &drain);
-    if (!is_there && is_of_known && !lives(known)) {
+    if (!is_there && is_of_known && !silo_lives(known)) {
         return QVT_OK;
     }
     drain.instance_id = instance_of(edit, &drain);
@@ -109,7 +104,7 @@ static qvt_status put_drain(struct silo_edit *edit)
     }
     /* A drain that ended with its silo matters only while the store takes that process for alive. */
     bool has_ended = !drain_is_open(known.phase) && !registry_silo_drains(edit->known);
-    if (has_ended && !(lives(edit->stored) && edit->stored->incarnation == known.incarnation)) {
+    if (has_ended && !(silo_lives(edit->stored) && edit->stored->incarnation == known.incarnation)) {
         return QVT_OK;
     }
     return is_drain_settled(edit, &known, &stored) ? QVT_OK : renew_drain(edit, known);
@@ -119,9 +114,7 @@ static qvt_status put_drain(struct silo_edit *edit)
 static qvt_status put_dead_silo(struct draft *draft, const struct registry_silo *known)
 {
     const struct silo_patch patch = {.fields = SILO_PATCH_STATUS, .status = PLACEMENT_DEAD};
-    struct registry_silo dead = *known;
-    dead.set = NULL; /* in the index of the lost history, which may be freed before the change is applied */
-    return known->mark == PLACEMENT_SCHEDULING_UNSPECIFIED ? QVT_OK : draft_patch_silo(draft, &dead, &patch);
+    return known->mark == PLACEMENT_SCHEDULING_UNSPECIFIED ? QVT_OK : draft_patch_silo(draft, known, &patch);
 }
 
 static qvt_status patch_silo(const struct silo_edit *edit)
@@ -147,11 +140,10 @@ static qvt_status patch_silo(const struct silo_edit *edit)
 
 static qvt_status put_silo(struct draft *draft, const struct lost_silo *lost)
 {
-    struct registry_silo room;
     struct silo_edit edit = {
         .draft = draft,
         .lost = lost,
-        .known = lost->silo == NULL ? NULL : silo_view_of(lost->silo, &room),
+        .known = lost->silo == NULL ? NULL : image_silo(lost->silo),
         .stored = batch_silo(draft->batch, image_key(lost->silo != NULL ? lost->silo : lost->drain)),
     };
     if (edit.known == NULL && (lost->has_mark || lost->has_ready)) {

@@ -160,14 +160,9 @@ qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_sli
     return add_overlay(draft, *image);
 }
 
-qvt_status draft_put_silo(struct draft *draft, qvt_slice silo_id, const struct registry_silo *view)
+qvt_status draft_put_silo(struct draft *draft, qvt_slice silo_id)
 {
-    QVT_TRY(draft_put(draft, RECORD_SILO, RECORD_FIELD_SILO, silo_id, NULL));
-    struct overlay *overlay = draft->overlays;
-    overlay->silo = *view;
-    silo_view_settle(&overlay->silo, overlay->image, draft->batch->scratch.data);
-    image_lend_silo(overlay->image, &overlay->silo);
-    return QVT_OK;
+    return draft_put(draft, RECORD_SILO, RECORD_FIELD_SILO, silo_id, NULL);
 }
 
 void draft_take_back(struct draft *draft, size_t index)
@@ -183,8 +178,7 @@ void draft_take_back(struct draft *draft, size_t index)
     }
     struct overlay *overlay = *link;
     *link = overlay->next;
-    overlay->next = NULL;
-    overlays_free(overlay);
+    free(overlay);
     image_unref(image);
 }
 
@@ -241,7 +235,7 @@ qvt_status draft_put_again(struct draft *draft, const struct image *image)
                    ? QVT_NO_MEMORY
                    : draft_put_message(draft, image_kind(image), image_field(image), image_key(image), message);
     }
-    QVT_TRY(silo_image_patch(image, &nothing, draft->change.position.revision, draft->etag, draft_value(draft), NULL));
+    QVT_TRY(silo_image_patch(image, &nothing, draft->change.position.revision, draft->etag, draft_value(draft)));
     return draft_put(draft, image_kind(image), image_field(image), image_key(image), NULL);
 }
 
@@ -260,15 +254,8 @@ qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *sil
             full.scheduling = silo->mark;
         }
     }
-    struct registry_silo view = {.image = NULL};
-    uint64_t revision = draft->change.position.revision;
-    QVT_TRY(silo_image_patch(silo->image, &full, revision, draft->etag, draft_value(draft), &view));
-    if ((patch->fields & SILO_PATCH_VERSIONS) == 0) {
-        silo_versions_keep(&view, silo);
-    } else {
-        QVT_TRY(silo_versions_copy(&view, &patch->versions, &draft->batch->memory));
-    }
-    return draft_put_silo(draft, silo->id, &view);
+    QVT_TRY(silo_image_patch(silo->image, &full, draft->change.position.revision, draft->etag, draft_value(draft)));
+    return draft_put_silo(draft, silo->id);
 }
 
 static bool next_said(qvt_slice *rest, struct wire_field *field)
@@ -313,16 +300,16 @@ qvt_status draft_delete(struct draft *draft, uint32_t kind, qvt_slice key)
 qvt_status draft_note_types(struct draft *draft, const struct registry_silo *silo)
 {
     struct change *change = &draft->change;
-    struct silo_versions versions = silo_versions_of(silo);
-    struct silo_view_version version;
-    while (silo_versions_next(&versions, &version)) {
+    qvt_slice versions = silo->versions;
+    qvt_slice actor_type;
+    while (silo_view_next_type(&versions, &actor_type)) {
         qvt_slice *types = array_grow(change->previous_types, change->previous_type_count, sizeof *types);
         if (types == NULL) {
             return QVT_NO_MEMORY;
         }
         change->previous_types = types;
-        types[change->previous_type_count++] = version.actor_type;
-        draft->bytes += version.actor_type.len;
+        types[change->previous_type_count++] = actor_type;
+        draft->bytes += actor_type.len;
     }
     return QVT_OK;
 }

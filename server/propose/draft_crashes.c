@@ -28,7 +28,7 @@ static bool has_crashed(const struct draft *draft, const struct registry_silo *b
         return false;
     }
     bool is_taken = now->incarnation != before->incarnation && !qvt_slice_equal(now->instance_id, before->instance_id);
-    return (now->status == PLACEMENT_DEAD || (is_taken && silo_versions_are_same(before, now))) &&
+    return (now->status == PLACEMENT_DEAD || (is_taken && silo_view_same_versions(before, now))) &&
            !has_emptied_itself(draft, before);
 }
 
@@ -125,12 +125,12 @@ qvt_status draft_follow_crashes(struct draft *draft, uint32_t event)
         if (now == NULL || !has_crashed(draft, before, now)) {
             continue;
         }
-        struct silo_versions versions = silo_versions_of(before);
+        qvt_slice versions = before->versions;
         struct silo_view_version version;
         /* While expiry is paused, the silos of a machine that died stay suspect until their successors come. */
         bool has_expired =
             event == CHANGE_SILO_EXPIRED || (before->suspect && registry_counts(draft->batch->registry)->expiry_paused);
-        while (silo_versions_next(&versions, &version)) {
+        while (silo_view_next_version(&versions, &version)) {
             QVT_TRY(count_for_type(draft, &list, before, &version, has_expired));
         }
     }

@@ -14,9 +14,9 @@ typedef Quark__Version__V1__RegisterSiloRequest request_message;
 /* False: the silo does not have the type. */
 static bool read_homed(const struct registry_silo *silo, qvt_slice actor_type, bool *is_homed)
 {
-    struct silo_versions versions = silo_versions_of(silo);
+    qvt_slice versions = silo->versions;
     struct silo_view_version version;
-    while (silo_versions_next(&versions, &version)) {
+    while (silo_view_next_version(&versions, &version)) {
         if (qvt_slice_equal(version.actor_type, actor_type)) {
             *is_homed = version.homed != HOMED_NOT;
             return true;
@@ -138,10 +138,10 @@ static qvt_status check_no_slots(struct draft *draft, const struct registry_silo
 static qvt_status check_dropped(struct draft *draft, const struct registry_silo *before,
                                 const struct registry_silo *now)
 {
-    struct silo_versions versions = silo_versions_of(before);
+    qvt_slice versions = before->versions;
     struct silo_view_version version;
     bool is_homed;
-    while (silo_versions_next(&versions, &version)) {
+    while (silo_view_next_version(&versions, &version)) {
         if (version.homed != HOMED_NOT && !read_homed(now, version.actor_type, &is_homed)) {
             QVT_TRY(check_no_slots(draft, before, version.actor_type));
         }
@@ -161,9 +161,9 @@ qvt_status draft_follow_homes(struct draft *draft, const struct registry_silo *b
         QVT_TRY(check_dropped(draft, before, now));
     }
     bool has_claims = registration != NULL && registration->n_homes > 0 && batch_homes_are_on_hold(draft->batch);
-    struct silo_versions versions = silo_versions_of(now);
+    qvt_slice versions = now->versions;
     struct silo_view_version version;
-    while (silo_versions_next(&versions, &version)) {
+    while (silo_view_next_version(&versions, &version)) {
         QVT_TRY(follow_type(draft, &version, has_claims ? registration : NULL));
     }
     return draft_keep_terms(draft);

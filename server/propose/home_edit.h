@@ -13,9 +13,6 @@ struct home_edit {
     uint64_t last_term; /* no slot of the type ever had a higher one */
 };
 
-/* setting: the record SETTING_HOMES, or NULL. */
-bool homes_are_on_hold(const struct image *setting, const struct position *head);
-
 /* As registry_homes_are_on_hold, after the changes of the batch. */
 bool batch_homes_are_on_hold(const struct batch *batch);
 

@@ -9,55 +9,19 @@
 
 typedef Quark__Version__V1__CheckSiloReadyRequest ready_request;
 
-/* One version of the silo, for a type that has a state. */
-struct offer {
-    struct silo_view_version shown;
-    struct semver version;
-    const struct registry_type_state *state;
-};
-
-static bool next_offer(const struct registry *registry, struct silo_versions *versions, struct offer *out)
-{
-    const char *why;
-    while (registry->type_states > 0 && silo_versions_next(versions, &out->shown)) {
-        out->state = registry_type_state(registry, out->shown.actor_type);
-        if (out->state != NULL && semver_parse(&out->version, out->shown.text, &why) == QVT_OK) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static qvt_status refuse(qvt_error *error, const struct offer *offer, const char *why)
-{
-    return qvt_error_set(error, QVT_FAILED_PRECONDITION, "NOT_READY", "actor type \"%s\" at version %s %s",
-                         UTF8_SHORT(offer->shown.actor_type), UTF8_SHORT(offer->shown.text), why);
-}
-
-qvt_status registry_check_rolled_back(const struct registry *registry, const struct registry_silo *silo,
-                                      qvt_error *error)
-{
-    struct silo_versions versions = silo_versions_of(silo);
-    struct offer offer;
-    while (next_offer(registry, &versions, &offer)) {
-        if (registry_type_was_rolled_back(offer.state, &offer.version) &&
-            !placement_is(offer.state->placement.current, &offer.version)) {
-            qvt_status status = refuse(error, &offer, "was rolled back");
-            qvt_error_fact(error, "rolled_back", "%s", UTF8_SHORT(offer.shown.text));
-            return status;
-        }
-    }
-    return QVT_OK;
-}
-
 /* Whether a type of the silo has fewer living silos of the target than it needs, or has no other silos that could be kept. */
 static bool is_needed(const struct registry *registry, const struct registry_silo *silo, const rollout_message *rollout,
                       const struct rollout_view *view, const struct semver *target)
 {
+    /* The view counts the silos of the mirror. If this one got its versions in the same batch, it has to ask again. */
+    const struct registry_silo *counted = registry_silo(registry, silo->id);
+    if (counted == NULL || !qvt_slice_equal(counted->versions, silo->versions)) {
+        return false;
+    }
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const struct rollout_plan_type *type = &view->types[i];
         qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
-        if (placement_is(registry_silo_semver(registry, silo, actor_type), target) &&
+        if (placement_is(registry_silo_semver(registry, counted, actor_type), target) &&
             (type->target.living < rollout_silos_needed(type, rollout_share_ahead(&view->question)) ||
              registry_version_facts(registry, actor_type, target).others.living == 0)) {
             return true;
@@ -96,8 +60,8 @@ static const char *find_wait(const struct rollout_view *view)
                                                       : NULL;
 }
 
-static qvt_status check_target(struct draft *draft, const struct registry_silo *silo, const struct offer *offer,
-                               const rollout_message *rollout)
+static qvt_status check_target(struct draft *draft, const struct registry_silo *silo,
+                               const struct registry_offer *offer, const rollout_message *rollout)
 {
     const struct registry *registry = draft->batch->registry;
     const struct rollout_witness *witness = draft->witness;
@@ -115,16 +79,16 @@ static qvt_status check_target(struct draft *draft, const struct registry_silo *
         return status;
     }
     snprintf(why, sizeof why, "is the target of rollout %" PRIu64 ", which %s", rollout->number, hold);
-    return refuse(draft->error, offer, why);
+    return offer_refuse(draft->error, offer, why);
 }
 
 static qvt_status check_rollouts(struct draft *draft, const struct registry_silo *silo)
 {
-    struct silo_versions versions = silo_versions_of(silo);
-    struct offer offer;
+    qvt_slice versions = silo->versions;
+    struct registry_offer offer;
     uint64_t checked = 0;
     char key[ROLLOUT_KEY_MAX], why[160];
-    while (next_offer(draft->batch->registry, &versions, &offer)) {
+    while (registry_next_offer(draft->batch->registry, &versions, &offer)) {
         const struct placement_state *state = &offer.state->placement;
         if (!placement_has_rollout(state) || placement_is(state->current, &offer.version)) {
             continue;
@@ -133,7 +97,7 @@ static qvt_status check_rollouts(struct draft *draft, const struct registry_silo
             snprintf(why, sizeof why,
                      "is neither the current version nor the target of rollout %" PRIu64 ", which is open",
                      state->rollout);
-            return refuse(draft->error, &offer, why);
+            return offer_refuse(draft->error, &offer, why);
         }
         const struct image *image = batch_image(draft->batch, RECORD_ROLLOUT, rollout_key(key, state->rollout));
         if (image != NULL && state->rollout != checked) {

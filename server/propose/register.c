@@ -126,7 +126,7 @@ static qvt_status check_room(const struct draft *draft, const struct registry_si
     const struct registry_limits *limits = &draft->batch->registry->limits;
     size_t bytes = image_value(draft->change.puts[0]).len;
     QVT_TRY(validate_registration_size(bytes, limits->registration_bytes, draft->error));
-    bool lives = silo != NULL && silo->status != PLACEMENT_DEAD;
+    bool lives = silo_lives(silo);
     if (!lives && draft->batch->living_silos >= limits->silos) {
         return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_SILOS",
                              "the cluster has %" PRIu32 " silos that are not DEAD, which is the limit", limits->silos);
@@ -144,15 +144,8 @@ static qvt_status commit(struct draft *draft, const struct registration *registr
                          struct proposal *out)
 {
     const struct silo_image *image = &registration->image;
-    struct registry_silo view;
-    QVT_TRY(silo_image_encode(image, draft_value(draft), &view));
-    bool has_versions = silo != NULL && qvt_slice_equal(view.versions, silo->versions);
-    if (has_versions) {
-        silo_versions_keep(&view, silo);
-    } else {
-        QVT_TRY(silo_versions_copy(&view, &image->versions, &draft->batch->memory));
-    }
-    QVT_TRY(draft_put_silo(draft, registration->silo_id, &view));
+    QVT_TRY(silo_image_encode(image, draft_value(draft)));
+    QVT_TRY(draft_put_silo(draft, registration->silo_id));
     char why[CONTENTS_WHY_MAX];
     bool goes_on = silo != NULL && silo->incarnation == image->incarnation.number;
     /* A silo with homed types relies on the lease that it gets here, and only a change grants one for certain. */
@@ -164,7 +157,7 @@ static qvt_status commit(struct draft *draft, const struct registration *registr
     QVT_TRY(contents_check(draft, silo, why, sizeof why));
     const struct registry_silo *now = image_silo(draft->change.puts[0]); /* contents_check may have replaced it */
     QVT_TRY(draft_follow_homes(draft, silo, registration->request));
-    if (silo != NULL && !has_versions) {
+    if (silo != NULL && !qvt_slice_equal(now->versions, silo->versions)) {
         QVT_TRY(draft_note_types(draft, silo));
     }
     if (arrives(silo, now)) {
@@ -187,10 +180,10 @@ static uint32_t homed_lease_ms(const struct draft *draft, const struct silo_imag
 /* A silo id that was ready stays ready while its versions stay, also if its process is another one. */
 static bool stays_ready(const struct registry_silo *silo, const struct silo_image *image)
 {
-    struct silo_versions versions = silo_versions_of(silo);
+    qvt_slice versions = silo->versions;
     struct silo_view_version had;
     bool stays = silo->was_ready && silo->type_count == image->versions.count;
-    for (size_t i = 0; stays && silo_versions_next(&versions, &had); i++) {
+    for (size_t i = 0; stays && silo_view_next_version(&versions, &had); i++) {
         const struct map_entry *asked = &image->versions.entries[i];
         struct semver_texts texts;
         semver_texts(&texts, qvt_slice_text(asked->version->version), qvt_slice_text(""));

@@ -153,24 +153,14 @@ static qvt_status put_absent(struct restore *restore, qvt_slice silo_id, enum pl
 {
     struct draft *draft = restore->draft;
     struct buf *out = draft_value(draft);
-    qvt_slice etag = qvt_slice_text(draft->etag);
-    struct registry_silo view = {
-        .incarnation = take_incarnation(restore, silo_id),
-        .mod_revision = draft->change.position.revision,
-        .dead_since_us = draft->now_us,
-        .status = PLACEMENT_DEAD,
-        .scheduling = mark,
-    };
     QVT_TRY(wire_put_text(out, SILO_SILO_ID, silo_id));
-    QVT_TRY(wire_put_uint(out, SILO_INCARNATION, view.incarnation));
-    QVT_TRY(wire_put_uint(out, SILO_STATUS, (uint64_t)view.status));
-    QVT_TRY(wire_put_uint(out, SILO_SCHEDULING, (uint64_t)view.scheduling));
-    QVT_TRY(wire_put_uint(out, SILO_MOD_REVISION, view.mod_revision));
-    QVT_TRY(wire_put_text(out, SILO_ETAG, etag));
-    size_t etag_end = out->len;
-    QVT_TRY(wire_put_time_us(out, SILO_DEAD_SINCE, view.dead_since_us));
-    view.etag = qvt_slice_make(out->data + etag_end - etag.len, etag.len);
-    return draft_put_silo(draft, silo_id, &view);
+    QVT_TRY(wire_put_uint(out, SILO_INCARNATION, take_incarnation(restore, silo_id)));
+    QVT_TRY(wire_put_uint(out, SILO_STATUS, PLACEMENT_DEAD));
+    QVT_TRY(wire_put_uint(out, SILO_SCHEDULING, (uint64_t)mark));
+    QVT_TRY(wire_put_uint(out, SILO_MOD_REVISION, draft->change.position.revision));
+    QVT_TRY(wire_put_text(out, SILO_ETAG, qvt_slice_text(draft->etag)));
+    QVT_TRY(wire_put_time_us(out, SILO_DEAD_SINCE, draft->now_us));
+    return draft_put_silo(draft, silo_id);
 }
 
 /* A registration says nothing of what operators set. So in another history, only another mark is newer. */
@@ -201,7 +191,7 @@ static qvt_status restore_silo(struct restore *restore, const record_message *re
                                                       (enum placement_scheduling)asked->scheduling_after_drain);
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     bool drained = asked->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
-    bool drains = drained && silo != NULL && silo->status != PLACEMENT_DEAD && silo->incarnation == asked->incarnation;
+    bool drains = drained && silo_lives(silo) && silo->incarnation == asked->incarnation;
     *out = UNCHANGED;
     if (silo == NULL && mark != PLACEMENT_SCHEDULING_UNSPECIFIED) {
         *out = CREATED;

@@ -159,10 +159,10 @@ static bool has_number(uint64_t kept, uint64_t asked)
 
 static bool has_versions(const struct registry_silo *silo, const struct map *asked)
 {
-    struct silo_versions versions = silo_versions_of(silo);
+    qvt_slice versions = silo->versions;
     struct silo_view_version version;
     size_t i = 0;
-    while (silo_versions_next(&versions, &version)) {
+    while (silo_view_next_version(&versions, &version)) {
         const struct map_entry *entry = i < asked->count ? &asked->entries[i++] : NULL;
         qvt_slice text = qvt_slice_text(entry == NULL || entry->version == NULL ? "" : entry->version->version);
         if (entry == NULL || !qvt_slice_equal(entry->key, version.actor_type) ||

@@ -9,7 +9,6 @@ qvt_library(qvt_record
         images.c
         maps.c
         silo_image.c
-        silo_versions.c
         silo_view.c
         table.c
-    LINK qvt_rules qvt_base qvt_messages dep::xxhash qvt_mirror)
+    LINK qvt_rules qvt_base qvt_messages dep::xxhash)

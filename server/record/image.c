@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/message.h"
 #include "quark/version/v1/change.pb-c.h"
+#include "server/record/silo_view.h"
 
 /* Lives in the blob, whose references are its own. */
 struct image {
@@ -15,7 +16,7 @@ struct image {
     uint32_t key_len;
     uint32_t value_len;
     struct image_origin origin;
-    const void *parsed; /* a silo is borrowed; a message or struct home_groups lies behind the value */
+    const void *parsed; /* behind the value: a struct registry_silo, a message, or a struct home_groups */
     uint8_t bytes[];    /* key, NUL, value */
 };
 
@@ -43,7 +44,9 @@ qvt_status image_new_encoded(struct image **out, uint32_t kind, uint32_t field, 
     qvt_blob *blob = NULL;
     uint8_t *memory = NULL;
     const size_t parsed_at = (sizeof(struct image) + key.len + 1 + value.len + 7) & ~(size_t)7;
-    const size_t parsed_size = groups != NULL ? home_groups_size(groups) : message_copy_size(message);
+    const size_t parsed_size = kind == RECORD_SILO ? sizeof(struct registry_silo)
+                               : groups != NULL    ? home_groups_size(groups)
+                                                   : message_copy_size(message);
     QVT_TRY(qvt_blob_new(&blob, parsed_at + parsed_size, &memory));
     struct image *image = (struct image *)(void *)memory;
     image->blob = blob;
@@ -61,6 +64,10 @@ qvt_status image_new_encoded(struct image **out, uint32_t kind, uint32_t field, 
     image->bytes[key.len] = 0;
     if (value.len > 0) {
         memcpy(image->bytes + key.len + 1, value.data, value.len);
+    }
+    if (kind == RECORD_SILO) {
+        struct registry_silo *silo = (struct registry_silo *)(void *)(memory + parsed_at);
+        image->parsed = silo_view_parse(silo, image) == QVT_OK ? silo : NULL;
     }
     *out = image;
     return QVT_OK;
@@ -148,16 +155,6 @@ const struct registry_silo *image_silo(const struct image *image)
     return image->kind == RECORD_SILO ? image->parsed : NULL;
 }
 
-void image_lend_silo(struct image *image, const struct registry_silo *silo)
-{
-    image->parsed = silo;
-}
-
-void image_take_back_silo(struct image *image, const struct registry_silo *silo)
-{
-    image->parsed = image->parsed == silo ? NULL : image->parsed;
-}
-
 size_t image_size_bytes(const struct image *image)
 {
     return sizeof *image + image->key_len + 1 + image->value_len;
@@ -176,5 +173,6 @@ void image_homes(const struct image *image, struct home_slot slots[HOME_BLOCK_SL
 
 bool image_is_damaged(const struct image *image)
 {
-    return image->parsed == NULL && (image->kind == RECORD_HOMES || message_type(image->kind) != NULL);
+    return image->parsed == NULL &&
+           (image->kind == RECORD_SILO || image->kind == RECORD_HOMES || message_type(image->kind) != NULL);
 }

@@ -40,12 +40,12 @@ struct image_origin {
 };
 
 /* A copy of key and encoded value with one reference. `field` is the number of the value in the contract's Record, such as
- * RECORD_FIELD_SILO. Parses the value, if the kind has image_message or image_homes. NO_MEMORY. */
+ * RECORD_FIELD_SILO. Parses the value, if the kind has image_message, image_silo or image_homes. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status image_new(struct image **out, uint32_t kind, uint32_t field, qvt_slice key, qvt_slice value,
                                     struct image_origin origin);
 
-/* The same for a value that the caller has just encoded, so nothing is parsed. The image keeps a copy of `source`: the message,
- * or the HOME_BLOCK_SLOTS slots of a record of homes. For other kinds, source is NULL. NO_MEMORY. */
+/* The same for a value that the caller has just encoded from `source`. That is the message, or the HOME_BLOCK_SLOTS slots of a
+ * record of homes. The image keeps a copy of it and parses nothing. For silos and other kinds, source is NULL. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status image_new_encoded(struct image **out, uint32_t kind, uint32_t field, qvt_slice key,
                                             qvt_slice value, const void *source, struct image_origin origin);
 
@@ -64,6 +64,9 @@ qvt_slice image_value(const struct image *image);
  * record has another kind, or is damaged. A registry refuses damaged records, so its own always have a message. */
 const void *image_message(const struct image *image);
 
+/* The same for the record of a silo (silo_view.h). */
+const struct registry_silo *image_silo(const struct image *image);
+
 /* Fills in the slots of a record of homes. If image is NULL, no slot ever had a holder. */
 void image_homes(const struct image *image, struct home_slot slots[HOME_BLOCK_SLOTS]);
 
@@ -72,12 +75,6 @@ bool image_is_damaged(const struct image *image);
 
 /* Borrowed: what key and value are part of, and what keeps them as long as a reference of its own is held. */
 qvt_blob *image_blob(const struct image *image);
-
-/* What the record of a silo says, as long as somebody lends that: a record is read once, and one that was just encoded never.
- * NULL: read it (silo_view_of). Who lends it takes it back before it goes; nothing happens if another one lends it now. */
-const struct registry_silo *image_silo(const struct image *image);
-void image_lend_silo(struct image *image, const struct registry_silo *silo);
-void image_take_back_silo(struct image *image, const struct registry_silo *silo);
 
 /* Its size in bytes as limits count it: without the parsed value. */
 size_t image_size_bytes(const struct image *image);

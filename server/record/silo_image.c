@@ -63,26 +63,14 @@ static qvt_status put_map(struct buf *out, uint32_t number, const struct map *ma
     return QVT_OK;
 }
 
-/* Where the texts that a view shows end in the encoding. The text of the versions also needs its begin. */
-struct silo_ends {
-    size_t instance_id;
-    size_t address;
-    size_t zone_id;
-    size_t before_versions;
-    size_t versions;
-    size_t etag;
-};
-
 /* Fields 1 to 10. */
-static qvt_status put_identity(struct buf *out, const struct silo_image *silo, struct silo_ends *ends)
+static qvt_status put_identity(struct buf *out, const struct silo_image *silo)
 {
     const struct incarnation *incarnation = &silo->incarnation;
     QVT_TRY(wire_put_text(out, SILO_SILO_ID, qvt_slice_text(silo->asked->silo_id)));
     QVT_TRY(wire_put_text(out, SILO_INSTANCE_ID, incarnation->instance_id));
-    ends->instance_id = out->len;
     QVT_TRY(wire_put_uint(out, SILO_INCARNATION, incarnation->number));
     QVT_TRY(wire_put_text(out, SILO_ADDRESS, qvt_slice_text(silo->asked->address)));
-    ends->address = out->len;
     QVT_TRY(wire_put_uint(out, SILO_PORT, silo->asked->port));
     QVT_TRY(wire_put_uint(out, SILO_STATUS, (uint64_t)incarnation->status));
     QVT_TRY(wire_put_uint(out, SILO_SCHEDULING, (uint64_t)incarnation->scheduling));
@@ -92,19 +80,16 @@ static qvt_status put_identity(struct buf *out, const struct silo_image *silo, s
 }
 
 /* Fields 11 to 17. */
-static qvt_status put_deployment(struct buf *out, const struct silo_image *silo, struct silo_ends *ends)
+static qvt_status put_deployment(struct buf *out, const struct silo_image *silo)
 {
     const Quark__Version__V1__SiloInfo *asked = silo->asked;
     QVT_TRY(wire_put_text(out, SILO_REGION_ID, qvt_slice_text(asked->region_id)));
     QVT_TRY(wire_put_text(out, SILO_ZONE_ID, qvt_slice_text(asked->zone_id)));
-    ends->zone_id = out->len;
     if (asked->_shard_group_id_case == QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID_SHARD_GROUP_ID) {
         QVT_TRY(wire_put_bytes(out, SILO_SHARD_GROUP_ID, qvt_slice_text(asked->shard_group_id)));
     }
     QVT_TRY(put_map(out, SILO_LABELS, &silo->labels));
-    ends->before_versions = out->len;
     QVT_TRY(put_map(out, SILO_VERSIONS, &silo->versions));
-    ends->versions = out->len;
     QVT_TRY(wire_put_text(out, SILO_BUILD_ID, qvt_slice_text(asked->build_id)));
     return wire_put_uint(out, SILO_DEPLOY_EPOCH, asked->deploy_epoch);
 }
@@ -116,53 +101,18 @@ static qvt_status put_mark(struct buf *out, enum placement_scheduling scheduling
     return scheduling == PLACEMENT_DRAINING ? wire_put_uint(out, SILO_AFTER_DRAIN, (uint64_t)mark) : QVT_OK;
 }
 
-static qvt_slice text_before(const uint8_t *end, size_t len)
+qvt_status silo_image_encode(const struct silo_image *silo, struct buf *out)
 {
-    return len == 0 ? qvt_slice_make(NULL, 0) : qvt_slice_make(end - len, len);
-}
-
-static void fill_view(const struct silo_image *silo, const struct silo_ends *ends, const uint8_t *bytes,
-                      struct registry_silo *out)
-{
-    const Quark__Version__V1__SiloInfo *asked = silo->asked;
-    const struct incarnation *incarnation = &silo->incarnation;
-    *out = (struct registry_silo){
-        .instance_id = text_before(bytes + ends->instance_id, incarnation->instance_id.len),
-        .address = text_before(bytes + ends->address, strlen(asked->address)),
-        .zone_id = text_before(bytes + ends->zone_id, strlen(asked->zone_id)),
-        .etag = text_before(bytes + ends->etag, strlen(silo->etag)),
-        .versions = text_before(bytes + ends->versions, ends->versions - ends->before_versions),
-        .incarnation = incarnation->number,
-        .mod_revision = silo->mod_revision,
-        .registered_at_us = incarnation->registered_at_us,
-        .port = asked->port,
-        .peer_port = asked->peer_port,
-        .lease_ttl_ms = silo->lease_ttl_ms,
-        .status = incarnation->status,
-        .scheduling = incarnation->scheduling,
-        .mark = incarnation->mark,
-        .suspect = incarnation->suspect,
-        .unhealthy = incarnation->unhealthy,
-        .was_ready = silo->was_ready,
-        .type_count = (uint32_t)silo->versions.count,
-    };
-}
-
-qvt_status silo_image_encode(const struct silo_image *silo, struct buf *out, struct registry_silo *view)
-{
-    struct silo_ends ends;
     QVT_ASSERT(out->len == 0);
-    QVT_TRY(put_identity(out, silo, &ends));
-    QVT_TRY(put_deployment(out, silo, &ends));
+    QVT_TRY(put_identity(out, silo));
+    QVT_TRY(put_deployment(out, silo));
     QVT_TRY(wire_put_time_us(out, SILO_REGISTERED_AT, silo->incarnation.registered_at_us));
     QVT_TRY(wire_put_uint(out, SILO_MOD_REVISION, silo->mod_revision));
     QVT_TRY(wire_put_text(out, SILO_ETAG, qvt_slice_text(silo->etag)));
-    ends.etag = out->len;
     QVT_TRY(put_mark(out, silo->incarnation.scheduling, silo->incarnation.mark));
     QVT_TRY(wire_put_uint(out, SILO_WAS_READY, silo->was_ready));
     QVT_TRY(wire_put_uint(out, SILO_PEER_PORT, silo->asked->peer_port));
     QVT_TRY(wire_put_text(out, SILO_PEER_CERTIFICATE, qvt_slice_text(silo->asked->peer_certificate)));
-    fill_view(silo, &ends, out->data, view);
     return QVT_OK;
 }
 
@@ -203,21 +153,15 @@ static bool next_of(qvt_slice *rest, uint32_t numbers, struct wire_field *field)
 }
 
 /* The caller has reserved room for the field. */
-static void append_field(struct buf *out, struct wire_field field, struct registry_silo *view)
+static void append_field(struct buf *out, const struct wire_field *field)
 {
-    uint8_t *copy = out->data + out->len;
-    memcpy(copy, field.raw.data, field.raw.len);
-    out->len += field.raw.len;
-    if (view != NULL) {
-        field.bytes.data = field.bytes.data == NULL ? NULL : copy + (field.bytes.data - field.raw.data);
-        field.raw.data = copy;
-        silo_view_note(view, &field);
-    }
+    memcpy(out->data + out->len, field->raw.data, field->raw.len);
+    out->len += field->raw.len;
 }
 
 /* Appends the old fields whose numbers have no bit, and the new ones whose numbers have one. Both come in ascending
  * order, and so does the result. */
-static qvt_status merge(struct buf *out, qvt_slice old, qvt_slice new, uint32_t numbers, struct registry_silo *view)
+static qvt_status merge(struct buf *out, qvt_slice old, qvt_slice new, uint32_t numbers)
 {
     struct wire_field kept;
     struct wire_field put;
@@ -226,17 +170,17 @@ static qvt_status merge(struct buf *out, qvt_slice old, qvt_slice new, uint32_t 
     for (bool has_old = true; has_old;) {
         has_old = wire_next(&old, &kept);
         for (; has_new && (!has_old || put.number <= kept.number); has_new = next_of(&new, numbers, &put)) {
-            append_field(out, put, view);
+            append_field(out, &put);
         }
         if (has_old && !has_bit(numbers, kept.number)) {
-            append_field(out, kept, view);
+            append_field(out, &kept);
         }
     }
     return QVT_OK;
 }
 
 qvt_status silo_image_patch(const struct image *old, const struct silo_patch *patch, uint64_t mod_revision,
-                            const char *etag, struct buf *out, struct registry_silo *view)
+                            const char *etag, struct buf *out)
 {
     struct buf fields = BUF_INIT;
     uint32_t numbers = patch->fields | 1u << SILO_MOD_REVISION | 1u << SILO_ETAG;
@@ -244,7 +188,7 @@ qvt_status silo_image_patch(const struct image *old, const struct silo_patch *pa
     numbers |= has_bit(numbers, SILO_SCHEDULING) ? 1u << SILO_AFTER_DRAIN : 0;
     qvt_status status = put_patch(&fields, patch, mod_revision, etag);
     if (status == QVT_OK) {
-        status = merge(out, image_value(old), buf_slice(&fields), numbers, view);
+        status = merge(out, image_value(old), buf_slice(&fields), numbers);
     }
     buf_deinit(&fields);
     return status;

@@ -18,9 +18,8 @@ struct silo_image {
     const char *etag;
 };
 
-/* Writes the encoding into an empty buffer; equal silos give equal bytes. Fills the view as far as silo_view_settle needs it.
- * NO_MEMORY. */
-QVT_MUST_CHECK qvt_status silo_image_encode(const struct silo_image *silo, struct buf *out, struct registry_silo *view);
+/* Writes the encoding into an empty buffer; equal silos give equal bytes. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status silo_image_encode(const struct silo_image *silo, struct buf *out);
 
 /* What a patch may replace in a silo's record: one bit a field, at its number. */
 enum {
@@ -55,10 +54,8 @@ struct silo_patch {
 };
 
 /* Appends the record's value with these fields, mod_revision and etag replaced, and keeps the rest byte for byte. A patch
- * without fields fits every record, because all have mod_revision and etag at the same numbers. The buffer is empty. The view
- * is as that of silo_image_encode; NULL: the record is no silo. NO_MEMORY. */
+ * without fields fits every record, because all have mod_revision and etag at the same numbers. The buffer is empty. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_image_patch(const struct image *old, const struct silo_patch *patch,
-                                           uint64_t mod_revision, const char *etag, struct buf *out,
-                                           struct registry_silo *view);
+                                           uint64_t mod_revision, const char *etag, struct buf *out);
 
 #endif

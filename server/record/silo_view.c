@@ -53,78 +53,6 @@ uint64_t silo_view_place(qvt_slice address, uint32_t port)
     return len == 0 ? 0 : table_hash(qvt_slice_make(text, len), port);
 }
 
-/* Sets the members that follow from the record's fields. */
-static void complete(struct registry_silo *silo)
-{
-    silo->place = silo_view_place(silo->address, silo->port);
-    silo->mark = incarnation_mark(silo->scheduling, silo->mark);
-    if (silo->status == PLACEMENT_DEAD && silo->dead_since_us == 0) {
-        silo->dead_since_us = image_origin(silo->image).time_us;
-    }
-}
-
-static void move_text(qvt_slice *text, const uint8_t *from, const uint8_t *to)
-{
-    if (text->data != NULL) {
-        text->data = to + (text->data - from);
-    }
-}
-
-void silo_view_settle(struct registry_silo *silo, struct image *image, const uint8_t *bytes)
-{
-    const uint8_t *value = image_value(image).data;
-    silo->image = image;
-    silo->id = image_key(image);
-    move_text(&silo->instance_id, bytes, value);
-    move_text(&silo->address, bytes, value);
-    move_text(&silo->zone_id, bytes, value);
-    move_text(&silo->etag, bytes, value);
-    move_text(&silo->displaced_by, bytes, value);
-    move_text(&silo->versions, bytes, value);
-    complete(silo);
-}
-
-void silo_view_note(struct registry_silo *out, const struct wire_field *field)
-{
-    if (field->type == WIRE_VARINT) {
-        read_varint(out, field);
-    } else if (field->type == WIRE_BYTES) {
-        read_bytes(out, field);
-    }
-}
-
-const struct registry_silo *silo_view_of(struct image *image, struct registry_silo *room)
-{
-    const struct registry_silo *silo = image_silo(image);
-    return silo != NULL ? silo : silo_view_parse(room, image) == QVT_OK ? room : NULL;
-}
-
-qvt_status silo_view_parse(struct registry_silo *out, struct image *image)
-{
-    *out = (struct registry_silo){.image = image, .id = image_key(image)};
-    qvt_slice rest = image_value(image);
-    struct wire_field field;
-    while (wire_next(&rest, &field)) {
-        silo_view_note(out, &field);
-    }
-    complete(out);
-    bool known = out->status >= PLACEMENT_JOINING && out->status <= PLACEMENT_DEAD;
-    return rest.len == 0 && known ? QVT_OK : QVT_DATA_LOSS;
-}
-
-void silo_view_entry(qvt_slice entry, qvt_slice *key, qvt_slice *value)
-{
-    struct wire_field field;
-    *key = *value = qvt_slice_make(NULL, 0);
-    while (wire_next(&entry, &field)) {
-        if (field.number == ENTRY_KEY) {
-            *key = field.bytes;
-        } else if (field.number == ENTRY_VALUE) {
-            *value = field.bytes;
-        }
-    }
-}
-
 static struct state_schema read_schema(qvt_slice message)
 {
     struct state_schema told = {0, 0, 0};
@@ -140,10 +68,23 @@ static struct state_schema read_schema(qvt_slice message)
     return state_schema_make(told.reads_min, told.reads_max, told.writes);
 }
 
+/* If *rest begins with this field, and the field is short, cuts it off. The mirror reads each version of a new silo twice, and
+ * nearly all entries consist of such fields in the usual order. number: below 16. */
+static inline bool take_short(qvt_slice *rest, unsigned number, qvt_slice *bytes)
+{
+    const uint8_t *at = rest->data;
+    if (rest->len < 2 || at[0] != (number << 3 | WIRE_BYTES) || at[1] >= 0x80u || at[1] > rest->len - 2) {
+        return false;
+    }
+    *bytes = qvt_slice_make(at + 2, at[1]);
+    *rest = qvt_slice_make(at + 2 + bytes->len, rest->len - 2 - bytes->len);
+    return true;
+}
+
 static void read_version(struct silo_view_version *out, qvt_slice info)
 {
     struct wire_field field;
-    while (wire_next(&info, &field)) {
+    while (info.len > 0 && wire_next(&info, &field)) {
         switch (field.number) {
         case VERSION_TEXT: out->text = out->plain = field.bytes; break;
         case VERSION_FINGERPRINT:
@@ -161,18 +102,108 @@ static void read_version(struct silo_view_version *out, qvt_slice info)
     }
 }
 
-bool silo_view_next_version(qvt_slice *rest, struct silo_view_version *out)
+void silo_view_entry(qvt_slice entry, qvt_slice *key, qvt_slice *value)
+{
+    struct wire_field field;
+    *key = *value = qvt_slice_make(NULL, 0);
+    while (wire_next(&entry, &field)) {
+        if (field.number == ENTRY_KEY) {
+            *key = field.bytes;
+        } else if (field.number == ENTRY_VALUE) {
+            *value = field.bytes;
+        }
+    }
+}
+
+static bool find_entry(qvt_slice *rest, qvt_slice *actor_type, qvt_slice *info)
 {
     struct wire_field field;
     while (wire_next(rest, &field)) {
-        if (field.number != SILO_VERSIONS || field.type != WIRE_BYTES) {
-            continue;
+        if (field.number == SILO_VERSIONS && field.type == WIRE_BYTES) {
+            silo_view_entry(field.bytes, actor_type, info);
+            return true;
         }
-        qvt_slice info;
-        *out = (struct silo_view_version){.has_fingerprint = false};
-        silo_view_entry(field.bytes, &out->actor_type, &info);
-        read_version(out, info);
-        return true;
     }
     return false;
+}
+
+static inline bool next_entry(qvt_slice *rest, qvt_slice *actor_type, qvt_slice *info)
+{
+    qvt_slice after = *rest, entry;
+    if (take_short(&after, SILO_VERSIONS, &entry) && take_short(&entry, ENTRY_KEY, actor_type) &&
+        take_short(&entry, ENTRY_VALUE, info) && entry.len == 0) {
+        *rest = after;
+        return true;
+    }
+    return find_entry(rest, actor_type, info);
+}
+
+bool silo_view_next_type(qvt_slice *rest, qvt_slice *actor_type)
+{
+    qvt_slice info;
+    return next_entry(rest, actor_type, &info);
+}
+
+bool silo_view_next_version(qvt_slice *rest, struct silo_view_version *out)
+{
+    qvt_slice info;
+    *out = (struct silo_view_version){.has_fingerprint = false};
+    if (!next_entry(rest, &out->actor_type, &info)) {
+        return false;
+    }
+    if (take_short(&info, VERSION_TEXT, &out->text)) {
+        out->plain = out->text;
+    }
+    read_version(out, info);
+    return true;
+}
+
+bool silo_view_same_versions(const struct registry_silo *a, const struct registry_silo *b)
+{
+    qvt_slice left = a->versions, right = b->versions;
+    struct silo_view_version one, other;
+    bool are_same = a->type_count == b->type_count;
+    while (are_same && silo_view_next_version(&left, &one)) {
+        are_same = silo_view_next_version(&right, &other) && qvt_slice_equal(one.actor_type, other.actor_type) &&
+                   qvt_slice_equal(one.plain, other.plain);
+    }
+    return are_same;
+}
+
+static enum homed find_homed(qvt_slice versions)
+{
+    enum homed homed = HOMED_NOT;
+    struct silo_view_version version;
+    while (homed != HOMED_STOP && silo_view_next_version(&versions, &version)) {
+        homed = version.homed == HOMED_NOT ? homed : (enum homed)version.homed;
+    }
+    return homed;
+}
+
+/* Sets the members that follow from the record's fields. */
+static void complete(struct registry_silo *silo)
+{
+    silo->place = silo_view_place(silo->address, silo->port);
+    silo->mark = incarnation_mark(silo->scheduling, silo->mark);
+    silo->homed = silo->peer_port == 0 ? HOMED_NOT : find_homed(silo->versions);
+    if (silo->status == PLACEMENT_DEAD && silo->dead_since_us == 0) {
+        silo->dead_since_us = image_origin(silo->image).time_us;
+    }
+}
+
+qvt_status silo_view_parse(struct registry_silo *out, struct image *image)
+{
+    *out = (struct registry_silo){.image = image, .id = image_key(image)};
+    qvt_slice rest = image_value(image);
+    struct wire_field field;
+    while (wire_next(&rest, &field)) {
+        if (field.type == WIRE_VARINT) {
+            read_varint(out, &field);
+        } else if (field.type == WIRE_BYTES) {
+            read_bytes(out, &field);
+        }
+    }
+    complete(out);
+    bool known = out->status >= PLACEMENT_JOINING && out->status <= PLACEMENT_DEAD;
+    return rest.len == 0 && known ? QVT_OK : QVT_DATA_LOSS;
 }

@@ -1,9 +1,11 @@
-/* Reads an encoded SiloInfo into the compact form that rules and indexes use. */
+/* The parsed form of a silo's record, which rules and indexes use. Each image of a silo owns one: see image_silo. */
 #ifndef QVT_SERVER_RECORD_SILO_VIEW_H
 #define QVT_SERVER_RECORD_SILO_VIEW_H
 
-#include "server/mirror/registry.h"
 #include "base/wire.h"
+#include "rules/incarnation.h"
+#include "rules/placement.h"
+#include "server/record/image.h"
 
 /* Field numbers of SiloInfo, AssemblyVersionInfo, StateSchema and map entries (proto/quark/version/v1/silo.proto). */
 enum {
@@ -48,6 +50,44 @@ enum {
     SCHEMA_WRITES = 3
 };
 
+/* The values of the contract's Homed. */
+enum homed { HOMED_NOT, HOMED_STOP, HOMED_CONTINUE };
+
+/* What a silo's record says. Slices borrow from `image`. */
+struct registry_silo {
+    struct image *image; /* value: SiloInfo, ready to be copied into an answer */
+    qvt_slice id;
+    qvt_slice instance_id;
+    qvt_slice address;
+    qvt_slice zone_id;
+    qvt_slice etag;
+    qvt_slice displaced_by; /* another silo, by the rules of rules/address.h; empty: none */
+    qvt_slice versions; /* encoded, from the first to the last entry; empty: none. Equal bytes mean equal versions */
+    uint64_t incarnation;
+    uint64_t mod_revision;
+    uint64_t place; /* a hash of address and port, however they were written; 0: none */
+    int64_t registered_at_us;
+    int64_t dead_since_us; /* wall clock, while DEAD */
+    uint32_t port;
+    uint32_t peer_port; /* 0: none, so the silo has no homed types */
+    uint32_t lease_ttl_ms;
+    enum placement_status status;
+    enum placement_scheduling scheduling;
+    enum placement_scheduling mark; /* what operators set for the id, also while it drains: STAGED, CORDONED, or 0 */
+    enum homed homed; /* HOMED_STOP if any of its types stops without a lease; HOMED_NOT if none has homes */
+    bool suspect;
+    bool unhealthy;
+    bool was_ready;      /* a readiness check succeeded for this id with these versions */
+    bool is_lease_over;  /* it is DEAD, and other silos may get its slots at once */
+    uint32_t type_count; /* actor types */
+};
+
+/* NULL is fine. */
+static inline bool silo_lives(const struct registry_silo *silo)
+{
+    return silo != NULL && silo->status != PLACEMENT_DEAD;
+}
+
 /* One entry of actor_type_versions. */
 struct silo_view_version {
     qvt_slice actor_type;
@@ -57,27 +97,30 @@ struct silo_view_version {
     struct state_schema schema;
     bool has_fingerprint;
     bool has_schema;
-    uint8_t homed; /* enum homed (homes.h) */
+    uint8_t homed; /* enum homed */
 };
 
-/* What the silo's record says: as image_silo has it, or else read into *room. NULL: it is no SiloInfo. */
-const struct registry_silo *silo_view_of(struct image *image, struct registry_silo *room);
-
-/* Reads the image (borrowed) into the view, also if image_silo has one. DATA_LOSS: it is no SiloInfo. */
+/* Reads the image, which the view then borrows from. DATA_LOSS: its value is no SiloInfo. */
 QVT_MUST_CHECK qvt_status silo_view_parse(struct registry_silo *out, struct image *image);
 
-/* Notes a field of the record; its bytes are borrowed. */
-void silo_view_note(struct registry_silo *out, const struct wire_field *field);
-
-/* Completes a view that was made while these bytes were written, which the image has a copy of: its texts move there. */
-void silo_view_settle(struct registry_silo *silo, struct image *image, const uint8_t *bytes);
+static inline const struct registry_silo *silo_view_of(struct image *image, struct registry_silo *room)
+{
+    (void)room;
+    return image_silo(image);
+}
 
 /* registry_silo.place of a silo at this address and port. */
 uint64_t silo_view_place(qvt_slice address, uint32_t port);
 
-/* Reads the next version entry of an encoded SiloInfo or of registry_silo.versions; false: no more. silo_versions.h reads
- * only if it must. */
+/* Cuts the next version off *rest, which begins as registry_silo.versions or as a whole SiloInfo. False: no more. The versions are
+ * not kept parsed, because that would take more memory than the record itself. */
 bool silo_view_next_version(qvt_slice *rest, struct silo_view_version *out);
+
+/* The same, but faster, because it reads only the name of the actor type. */
+bool silo_view_next_type(qvt_slice *rest, qvt_slice *actor_type);
+
+/* Whether both silos have the same actor types at the same versions. */
+bool silo_view_same_versions(const struct registry_silo *a, const struct registry_silo *b);
 
 /* Key and value of an encoded map entry. */
 void silo_view_entry(qvt_slice entry, qvt_slice *key, qvt_slice *value);

@@ -1,5 +1,5 @@
 # Requests, questions and rules for whatever keeps a registry; the scene keeps one alone.
-qvt_library(registry_rules SOURCES questions.c requests.c seed_rules.c views.c LINK qvt_propose test_support dep::cunit)
+qvt_library(registry_rules SOURCES questions.c requests.c seed_rules.c LINK qvt_propose test_support dep::cunit)
 qvt_library(registry_scene SOURCES rollout_scene.c scene.c LINK registry_rules)
 
 set(modules

@@ -5,7 +5,6 @@
 #include <CUnit/CUnit.h>
 
 #include "tests/unit/server/registry/questions.h"
-#include "tests/unit/server/registry/views.h"
 
 #define SCENE_BEGIN_US INT64_C(1769731200000000)
 
@@ -22,17 +21,6 @@ void scene_deinit(struct scene *scene)
     registry_free(scene->registry);
 }
 
-/* Nobody has to read the records that the change puts: they come with their views. */
-static void check_views(const struct change *change)
-{
-    for (size_t i = 0; i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) == RECORD_SILO) {
-            CU_ASSERT_PTR_NOT_NULL_FATAL(image_silo(change->puts[i]));
-            expect_as_parsed(image_silo(change->puts[i]));
-        }
-    }
-}
-
 qvt_status scene_run(struct scene *scene, const struct command *command)
 {
     struct batch *batch;
@@ -41,13 +29,9 @@ qvt_status scene_run(struct scene *scene, const struct command *command)
     qvt_status status = batch_propose(batch, command, scene->now_us, &scene->entropy, &scene->last, &scene->error);
     CU_ASSERT_EQUAL(status, scene->error.status);
     if (scene->last.change != NULL) {
-        check_views(scene->last.change);
         CU_ASSERT_EQUAL_FATAL(registry_apply(scene->registry, scene->last.change, scene->now_us), QVT_OK);
     }
     batch_free(batch);
-    if (scene->last.change != NULL) {
-        check_views(scene->last.change); /* those of the registry */
-    }
     return status;
 }
 

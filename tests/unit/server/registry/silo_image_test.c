@@ -42,7 +42,6 @@ static void encode(const silo_info *asked, struct buf *out)
 {
     static const uint8_t instance[16] = {1, 2, 3};
     struct silo_image silo = {.asked = asked, .lease_ttl_ms = TTL_MS, .was_ready = true, .mod_revision = 300};
-    struct registry_silo view;
     silo.etag = "300.0123456789abcdef";
     silo.incarnation = (struct incarnation){.instance_id = qvt_slice_make(instance, sizeof instance),
                                             .number = UINT64_MAX,
@@ -54,7 +53,7 @@ static void encode(const silo_info *asked, struct buf *out)
                                             .unhealthy = true};
     CU_ASSERT_EQUAL_FATAL(map_collect_labels(&silo.labels, asked), QVT_OK);
     CU_ASSERT_EQUAL_FATAL(map_collect_versions(&silo.versions, asked), QVT_OK);
-    CU_ASSERT_EQUAL(silo_image_encode(&silo, out, &view), QVT_OK);
+    CU_ASSERT_EQUAL(silo_image_encode(&silo, out), QVT_OK);
     map_deinit(&silo.labels);
     map_deinit(&silo.versions);
 }
@@ -184,7 +183,7 @@ static void a_patch_replaces_adds_and_removes_in_order_and_keeps_the_rest(void)
                                      .address = qvt_slice_text("10.0.0.1"),
                                      .port = 2};
     CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_SILO, 3, qvt_slice_text("s"), buf_slice(&old), origin), QVT_OK);
-    CU_ASSERT_EQUAL(silo_image_patch(image, &patch, 7, "7.x", &out, NULL), QVT_OK);
+    CU_ASSERT_EQUAL(silo_image_patch(image, &patch, 7, "7.x", &out), QVT_OK);
     CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&out), buf_slice(&expected)));
     image_unref(image);
     buf_deinit(&old);
@@ -200,13 +199,12 @@ static void a_patch_has_room_for_fields_that_the_record_did_not_have(void)
     struct image *image;
     for (char region[200] = "r"; strlen(region) + 1 < sizeof region; region[strlen(region)] = 'r') {
         struct buf out = BUF_INIT;
-        struct registry_silo view = {.image = NULL};
         buf_clear(&old);
         put(&old, SILO_REGION_ID, region);
         CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_SILO, 3, qvt_slice_text("s"), buf_slice(&old), origin), QVT_OK);
-        CU_ASSERT_EQUAL(silo_image_patch(image, &nothing, UINT64_MAX, "7.x", &out, &view), QVT_OK);
+        CU_ASSERT_EQUAL(silo_image_patch(image, &nothing, UINT64_MAX, "7.x", &out), QVT_OK);
         CU_ASSERT_EQUAL(out.len, old.len + 12 + 6);
-        CU_ASSERT_EQUAL(view.mod_revision, UINT64_MAX);
+
         image_unref(image);
         buf_deinit(&out);
     }

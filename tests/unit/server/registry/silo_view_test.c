@@ -1,5 +1,4 @@
-/* A record that was just encoded comes with a view, which must be what reading the record gives; so nobody reads it. Random silos;
- * the seed is printed. */
+/* The record of a silo owns its view, which says what was encoded. The silos are random, and the seed is printed. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +8,6 @@
 #include "server/record/silo_image.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/scene.h"
-#include "tests/unit/server/registry/views.h"
 
 enum { SILOS = 5000, TEXT_MAX = 300 };
 
@@ -70,6 +68,7 @@ static void roll_asked(struct given_silo *given, struct texts *texts)
     given->silo.region_id = roll_text(texts->region_id);
     given->silo.zone_id = roll_text(texts->zone_id);
     given->silo.build_id = roll_text(texts->build_id);
+    given->silo.peer_port = (uint32_t)roll_number();
     given->silo.deploy_epoch = roll_number();
 }
 
@@ -95,14 +94,55 @@ static struct silo_image roll_image(const struct given_silo *given, struct texts
     };
 }
 
-static void the_view_of_an_encoding_is_what_reading_it_gives(void)
+static void expect_versions(const struct registry_silo *view, const struct map *versions)
+{
+    qvt_slice rest = view->versions, names = view->versions, name;
+    struct silo_view_version version;
+    CU_ASSERT_EQUAL(view->type_count, versions->count);
+    for (size_t i = 0; i < versions->count; i++) {
+        const char *asked = versions->entries[i].version->version;
+        CU_ASSERT_TRUE_FATAL(silo_view_next_version(&rest, &version));
+        CU_ASSERT_TRUE_FATAL(silo_view_next_type(&names, &name));
+        CU_ASSERT_TRUE(qvt_slice_equal(version.actor_type, versions->entries[i].key));
+        CU_ASSERT_TRUE(qvt_slice_equal(name, versions->entries[i].key));
+        EXPECT_SLICE(version.text, asked);
+        EXPECT_SLICE(version.plain, asked + strlen("v"));
+    }
+    CU_ASSERT_FALSE(silo_view_next_version(&rest, &version));
+    CU_ASSERT_FALSE(silo_view_next_type(&names, &name));
+}
+
+static void expect_view(const struct registry_silo *view, const struct silo_image *silo)
+{
+    const struct incarnation *incarnation = &silo->incarnation;
+    EXPECT_SLICE(view->id, silo->asked->silo_id);
+    EXPECT_SLICE(view->address, silo->asked->address);
+    EXPECT_SLICE(view->zone_id, silo->asked->zone_id);
+    EXPECT_SLICE(view->etag, silo->etag);
+    CU_ASSERT_TRUE(qvt_slice_equal(view->instance_id, incarnation->instance_id));
+    CU_ASSERT_EQUAL(view->incarnation, incarnation->number);
+    CU_ASSERT_EQUAL(view->mod_revision, silo->mod_revision);
+    CU_ASSERT_EQUAL(view->registered_at_us, incarnation->registered_at_us);
+    CU_ASSERT_EQUAL(view->dead_since_us, silo_lives(view) ? 0 : image_origin(view->image).time_us);
+    CU_ASSERT_EQUAL(view->port, silo->asked->port);
+    CU_ASSERT_EQUAL(view->peer_port, silo->asked->peer_port);
+    CU_ASSERT_EQUAL(view->lease_ttl_ms, silo->lease_ttl_ms);
+    CU_ASSERT_EQUAL(view->status, incarnation->status);
+    CU_ASSERT_EQUAL(view->scheduling, incarnation->scheduling);
+    CU_ASSERT_EQUAL(view->mark, incarnation_mark(incarnation->scheduling, incarnation->mark));
+    CU_ASSERT_EQUAL(view->suspect, incarnation->suspect);
+    CU_ASSERT_EQUAL(view->unhealthy, incarnation->unhealthy);
+    CU_ASSERT_EQUAL(view->was_ready, silo->was_ready);
+    expect_versions(view, &silo->versions);
+}
+
+static void the_view_of_a_record_says_what_was_encoded(void)
 {
     static struct given_silo given;
     static struct texts texts;
     struct buf bytes = BUF_INIT;
     dice_state = suite_seed();
     for (int i = 0; i < SILOS; i++) {
-        struct registry_silo view;
         struct image *image;
         roll_asked(&given, &texts);
         struct silo_image silo = roll_image(&given, &texts);
@@ -110,13 +150,12 @@ static void the_view_of_an_encoding_is_what_reading_it_gives(void)
         CU_ASSERT_EQUAL_FATAL(map_collect_labels(&silo.labels, &given.silo), QVT_OK);
         CU_ASSERT_EQUAL_FATAL(map_collect_versions(&silo.versions, &given.silo), QVT_OK);
         buf_clear(&bytes);
-        CU_ASSERT_EQUAL_FATAL(silo_image_encode(&silo, &bytes, &view), QVT_OK);
+        CU_ASSERT_EQUAL_FATAL(silo_image_encode(&silo, &bytes), QVT_OK);
         CU_ASSERT_EQUAL_FATAL(
             image_new(&image, RECORD_SILO, 3, qvt_slice_text(given.silo.silo_id), buf_slice(&bytes), origin), QVT_OK);
-        silo_view_settle(&view, image, bytes.data);
-        expect_as_parsed(&view);
-        CU_ASSERT_EQUAL(view.type_count, given.versions.count);
-        EXPECT_SLICE(view.address, given.silo.address);
+        memset(bytes.data, 0xff, bytes.len);
+        CU_ASSERT_PTR_NOT_NULL_FATAL(image_silo(image));
+        expect_view(image_silo(image), &silo);
         image_unref(image);
         map_deinit(&silo.labels);
         map_deinit(&silo.versions);
@@ -126,18 +165,9 @@ static void the_view_of_an_encoding_is_what_reading_it_gives(void)
 
 /* ---- what the registry does with the record ---- */
 
-static void make_unreadable(const struct image *record)
-{
-    const union {
-        const uint8_t *read;
-        uint8_t *write;
-    } value = {image_value(record).data};
-    memset(value.write, 0xff, image_value(record).len);
-}
-
-/* Registers the silo with Order=VERSION and this fingerprint. Between the proposal and the apply, nobody can read the record. */
-static qvt_status register_unreadable(struct scene *scene, struct batch *batch, const char *silo_id, const char *types,
-                                      uint64_t fingerprint)
+/* Proposes a silo whose first type has this fingerprint. */
+static qvt_status propose_silo(struct scene *scene, struct batch *batch, const char *silo_id, const char *types,
+                               uint64_t fingerprint)
 {
     struct given_silo given;
     given_silo(&given, silo_id);
@@ -148,9 +178,7 @@ static qvt_status register_unreadable(struct scene *scene, struct batch *batch, 
     const struct command command = command_register(&given);
     proposal_deinit(&scene->last);
     qvt_status status = batch_propose(batch, &command, scene->now_us, &scene->entropy, &scene->last, &scene->error);
-    if (status == QVT_OK) {
-        make_unreadable(scene->last.image);
-    }
+
     memset(&given, 0xff, sizeof given); /* the batch does not borrow from the request */
     return status;
 }
@@ -165,7 +193,7 @@ static void apply_all(struct scene *scene, struct batch *batch)
     batch_free(batch);
 }
 
-static void a_record_that_was_just_encoded_is_never_read(void)
+static void a_batch_sees_the_versions_of_its_own_silos(void)
 {
     struct scene scene;
     struct batch *batch;
@@ -180,15 +208,15 @@ static void a_record_that_was_just_encoded_is_never_read(void)
     CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
 
     CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
-    CU_ASSERT_EQUAL(register_unreadable(&scene, batch, "a", "Order=v1.0 Cart=1", 7), QVT_OK);
-    CU_ASSERT_EQUAL(register_unreadable(&scene, batch, "b", "Order=v1.0 Cart=1", 7), QVT_OK);
-    CU_ASSERT_EQUAL(register_unreadable(&scene, batch, "c", "Order=1.0", 8), QVT_FAILED_PRECONDITION);
+    CU_ASSERT_EQUAL(propose_silo(&scene, batch, "a", "Order=v1.0 Cart=1", 7), QVT_OK);
+    CU_ASSERT_EQUAL(propose_silo(&scene, batch, "b", "Order=v1.0 Cart=1", 7), QVT_OK);
+    CU_ASSERT_EQUAL(propose_silo(&scene, batch, "c", "Order=1.0", 8), QVT_FAILED_PRECONDITION);
     apply_all(&scene, batch);
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0"), "a b");
     EXPECT_TEXT(scene_find(&scene, "Cart", "1"), "a b");
 
     CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
-    CU_ASSERT_EQUAL(register_unreadable(&scene, batch, "a", "Order=2.0", 8), QVT_OK);
+    CU_ASSERT_EQUAL(propose_silo(&scene, batch, "a", "Order=2.0", 8), QVT_OK);
     CU_ASSERT_EQUAL_FATAL(scene.last.change->previous_type_count, 2);
     EXPECT_SLICE(scene.last.change->previous_types[0], "Cart");
     apply_all(&scene, batch);
@@ -197,5 +225,31 @@ static void a_record_that_was_just_encoded_is_never_read(void)
     scene_deinit(&scene);
 }
 
-SUITE_MAIN("server/registry/silo_view", SUITE_CASE(the_view_of_an_encoding_is_what_reading_it_gives),
-           SUITE_CASE(a_record_that_was_just_encoded_is_never_read))
+static void a_view_outlives_its_batch_and_its_registry(void)
+{
+    struct scene scene;
+    scene_init(&scene);
+    CU_ASSERT_EQUAL_FATAL(scene_register(&scene, "a", 1, "Order=1.0"), QVT_OK);
+    struct image *first = image_ref(scene.last.image);
+    CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
+    scene_deinit(&scene);
+    CU_ASSERT_TRUE_FATAL(silo_lives(image_silo(first)));
+    EXPECT_SLICE(image_silo(first)->id, "a");
+    image_unref(first);
+}
+
+static void a_record_that_is_no_silo_info_has_no_view(void)
+{
+    struct image *image;
+    const struct image_origin origin = {.revision = 1};
+    CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_SILO, 3, qvt_slice_text("a"), qvt_slice_text("\xff"), origin),
+                          QVT_OK);
+    CU_ASSERT_PTR_NULL(image_silo(image));
+    CU_ASSERT_TRUE(image_is_damaged(image));
+    image_unref(image);
+}
+
+SUITE_MAIN("server/registry/silo_view", SUITE_CASE(the_view_of_a_record_says_what_was_encoded),
+           SUITE_CASE(a_view_outlives_its_batch_and_its_registry),
+           SUITE_CASE(a_record_that_is_no_silo_info_has_no_view),
+           SUITE_CASE(a_batch_sees_the_versions_of_its_own_silos))
