@@ -5,7 +5,7 @@
 #include "base/arena.h"
 #include "server/mirror/drain_view.h"
 #include "server/propose/propose.h"
-#include "server/record/silo_image.h"
+#include "server/record/silo_encode.h"
 #include "server/record/silo_view.h"
 #include "server/mirror/state.h"
 #include "server/record/table.h"

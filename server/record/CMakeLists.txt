@@ -8,7 +8,7 @@ qvt_library(qvt_record
         image.c
         images.c
         maps.c
-        silo_image.c
+        silo_encode.c
         silo_view.c
         table.c
     LINK qvt_rules qvt_base qvt_messages dep::xxhash)

@@ -16,7 +16,7 @@ set(modules
     register
     rollout
     seed
-    silo_image
+    silo_encode
     silo_view
     type_state
     upgrade_records

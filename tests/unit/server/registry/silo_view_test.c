@@ -5,7 +5,7 @@
 #include <CUnit/CUnit.h>
 
 #include "base/entropy.h"
-#include "server/record/silo_image.h"
+#include "server/record/silo_encode.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/scene.h"
 

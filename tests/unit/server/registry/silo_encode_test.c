@@ -5,7 +5,7 @@
 #include <CUnit/CUnit.h>
 
 #include "base/wire.h"
-#include "server/record/silo_image.h"
+#include "server/record/silo_encode.h"
 #include "server/record/silo_view.h"
 #include "tests/support/suite.h"
 
@@ -219,7 +219,7 @@ static void the_contract_has_no_field_that_the_encoder_does_not_know(void)
     CU_ASSERT_EQUAL(quark__version__v1__state_schema__descriptor.n_fields, 3);
 }
 
-SUITE_MAIN("server/registry/silo_image", SUITE_CASE(a_patch_has_room_for_fields_that_the_record_did_not_have),
+SUITE_MAIN("server/registry/silo_encode", SUITE_CASE(a_patch_has_room_for_fields_that_the_record_did_not_have),
            SUITE_CASE(every_field_is_written_as_protobuf_c_does), SUITE_CASE(defaults_are_not_written),
            SUITE_CASE(a_patch_replaces_adds_and_removes_in_order_and_keeps_the_rest),
            SUITE_CASE(the_contract_has_no_field_that_the_encoder_does_not_know))

@@ -1,4 +1,4 @@
-#include "server/record/silo_image.h"
+#include "server/record/silo_encode.h"
 
 #include <string.h>
 

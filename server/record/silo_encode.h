@@ -1,6 +1,6 @@
 /* Makes the encoded SiloInfo of a record: from a registration, or from the record before. */
-#ifndef QVT_SERVER_RECORD_SILO_IMAGE_H
-#define QVT_SERVER_RECORD_SILO_IMAGE_H
+#ifndef QVT_SERVER_RECORD_SILO_ENCODE_H
+#define QVT_SERVER_RECORD_SILO_ENCODE_H
 
 #include "base/buf.h"
 #include "server/record/maps.h"
