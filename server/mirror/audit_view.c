@@ -4,9 +4,7 @@
 #include "rules/drain.h"
 #include "rules/rollout_plan.h"
 #include "server/record/silo_view.h"
-
-/* Field numbers of Rollout, RolloutType and Drain (proto/quark/version/v1/upgrade.proto). */
-enum { FIELD_TARGET = 2, FIELD_TYPES = 3, FIELD_STATE = 6, FIELD_STARTED_AT = 7, FIELD_TYPE_NAME = 1, FIELD_PHASE = 3 };
+#include "quark/version/v1/upgrade.fields.h"
 
 /* The first field with this number; all zero: there is none. */
 static struct wire_field field_of(qvt_slice message, uint32_t number)
@@ -29,18 +27,18 @@ static qvt_slice value_of(qvt_slice record)
 
 struct audit_view audit_view(const struct image *entry)
 {
-    struct wire_field fields[AUDIT_REVISION + 1];
+    struct wire_field fields[AUDIT_ENTRY_FIELD_REVISION + 1];
     (void)wire_read_fields(image_value(entry), fields, sizeof fields / sizeof fields[0]);
     struct audit_view view = {
-        .number = fields[AUDIT_NUMBER].value,
-        .time_us = wire_read_time_us(fields[AUDIT_TIME].bytes),
-        .event = (uint32_t)fields[AUDIT_EVENT].value,
-        .kind = (uint32_t)fields[AUDIT_KIND].value,
-        .key = fields[AUDIT_KEY].bytes,
-        .before = value_of(fields[AUDIT_BEFORE].bytes),
-        .after = value_of(fields[AUDIT_AFTER].bytes),
+        .number = fields[AUDIT_ENTRY_FIELD_NUMBER].value,
+        .time_us = wire_read_time_us(fields[AUDIT_ENTRY_FIELD_TIME].bytes),
+        .event = (uint32_t)fields[AUDIT_ENTRY_FIELD_EVENT].value,
+        .kind = (uint32_t)fields[AUDIT_ENTRY_FIELD_KIND].value,
+        .key = fields[AUDIT_ENTRY_FIELD_KEY].bytes,
+        .before = value_of(fields[AUDIT_ENTRY_FIELD_BEFORE].bytes),
+        .after = value_of(fields[AUDIT_ENTRY_FIELD_AFTER].bytes),
     };
-    uint64_t change = table_hash(fields[AUDIT_TIME].bytes, fields[AUDIT_REVISION].value);
+    uint64_t change = table_hash(fields[AUDIT_ENTRY_FIELD_TIME].bytes, fields[AUDIT_ENTRY_FIELD_REVISION].value);
     view.identity = table_hash(view.key, change + view.kind);
     return view;
 }
@@ -76,18 +74,18 @@ enum audit_effect audit_effect_on_rollout(const struct audit_view *entry)
     if (entry->kind != RECORD_ROLLOUT) {
         return AUDIT_LEAVES;
     }
-    uint64_t after = field_of(entry->after, FIELD_STATE).value;
+    uint64_t after = field_of(entry->after, ROLLOUT_FIELD_STATE).value;
     if (entry->event == CHANGE_ROLLOUT_STARTED || stands_still(after) || after == ROLLOUT_ROLLED_BACK) {
         return AUDIT_DECIDES;
     }
-    return stands_still(field_of(entry->before, FIELD_STATE).value) ? AUDIT_LIFTS : AUDIT_LEAVES;
+    return stands_still(field_of(entry->before, ROLLOUT_FIELD_STATE).value) ? AUDIT_LIFTS : AUDIT_LEAVES;
 }
 
 /* The scheduling that an operator gave a silo; 0: the entry is about something else. */
 static uint64_t scheduling_set(const struct audit_view *entry)
 {
     bool sets_it = entry->kind == RECORD_SILO && entry->event != CHANGE_SILO_LEFT;
-    return sets_it ? field_of(entry->after, SILO_SCHEDULING).value : 0;
+    return sets_it ? field_of(entry->after, SILO_INFO_FIELD_SCHEDULING).value : 0;
 }
 
 enum audit_effect audit_effect_on_mark(const struct audit_view *entry)
@@ -103,29 +101,30 @@ enum audit_effect audit_effect_on_mark(const struct audit_view *entry)
 enum audit_effect audit_effect_on_drain(const struct audit_view *entry)
 {
     if (entry->kind == RECORD_DRAIN) {
-        return field_of(entry->after, FIELD_PHASE).value == DRAIN_CANCELLED ? AUDIT_LIFTS : AUDIT_DECIDES;
+        return field_of(entry->after, DRAIN_FIELD_PHASE).value == DRAIN_CANCELLED ? AUDIT_LIFTS : AUDIT_DECIDES;
     }
     uint64_t scheduling = scheduling_set(entry);
     if (scheduling == PLACEMENT_DRAINING) {
         return AUDIT_DECIDES;
     }
-    bool drained = scheduling != 0 && field_of(entry->before, SILO_SCHEDULING).value == PLACEMENT_DRAINING;
+    bool drained = scheduling != 0 && field_of(entry->before, SILO_INFO_FIELD_SCHEDULING).value == PLACEMENT_DRAINING;
     return drained || scheduling == PLACEMENT_SCHEDULABLE ? AUDIT_LIFTS : AUDIT_LEAVES;
 }
 
 uint64_t audit_rollout_identity(qvt_slice rollout)
 {
-    uint64_t hash = table_hash(field_of(rollout, FIELD_STARTED_AT).bytes, 0);
-    hash = table_hash(field_of(rollout, FIELD_TARGET).bytes, hash);
-    return table_hash(field_of(field_of(rollout, FIELD_TYPES).bytes, FIELD_TYPE_NAME).bytes, hash);
+    uint64_t hash = table_hash(field_of(rollout, ROLLOUT_FIELD_STARTED_AT).bytes, 0);
+    hash = table_hash(field_of(rollout, ROLLOUT_FIELD_TARGET_VERSION).bytes, hash);
+    return table_hash(field_of(field_of(rollout, ROLLOUT_FIELD_ACTOR_TYPES).bytes, ROLLOUT_TYPE_FIELD_ACTOR_TYPE).bytes,
+                      hash);
 }
 
 bool audit_next_rollout_type(qvt_slice *rest, qvt_slice *actor_type)
 {
     struct wire_field field;
     while (wire_next(rest, &field)) {
-        if (field.number == FIELD_TYPES) {
-            *actor_type = field_of(field.bytes, FIELD_TYPE_NAME).bytes;
+        if (field.number == ROLLOUT_FIELD_ACTOR_TYPES) {
+            *actor_type = field_of(field.bytes, ROLLOUT_TYPE_FIELD_ACTOR_TYPE).bytes;
             return true;
         }
     }

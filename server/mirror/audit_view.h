@@ -5,21 +5,6 @@
 #include "server/mirror/registry.h"
 #include "server/record/table.h"
 
-/* Field numbers of AuditEntry (proto/quark/version/v1/change.proto). */
-enum {
-    AUDIT_NUMBER = 1,
-    AUDIT_TIME = 2,
-    AUDIT_WHO = 3,
-    AUDIT_WHY = 4,
-    AUDIT_EVENT = 5,
-    AUDIT_KIND = 6,
-    AUDIT_KEY = 7,
-    AUDIT_BEFORE = 8,
-    AUDIT_AFTER = 9,
-    AUDIT_FORCED = 10,
-    AUDIT_REVISION = 11
-};
-
 /* Slices borrow from the entry. */
 struct audit_view {
     uint64_t number;

@@ -3,49 +3,38 @@
 #include "base/check.h"
 #include "server/mirror/state.h"
 #include "base/wire.h"
-
-/* Field numbers of ClusterInfo (proto/quark/version/v1/version_tracker.proto). */
-enum {
-    INFO_CLUSTER = 1,
-    INFO_POSITION = 2,
-    INFO_CHANGED_AT = 3,
-    INFO_SILOS = 4,
-    INFO_DEAD_SILOS = 5,
-    INFO_POLICIES = 6,
-    INFO_AGE = 7,
-    INFO_CHANGED_AGO = 8
-};
+#include "quark/version/v1/version_tracker.fields.h"
 
 static qvt_status put_state(const struct registry *registry, struct buf *out)
 {
     const struct registry_counts *counts = &registry->counts;
     uint32_t dead = counts->silos_by_status[PLACEMENT_DEAD];
-    QVT_TRY(wire_put_uint(out, INFO_SILOS, counts->silos - dead));
-    QVT_TRY(wire_put_uint(out, INFO_DEAD_SILOS, dead));
-    return wire_put_uint(out, INFO_POLICIES, counts->policies);
+    QVT_TRY(wire_put_uint(out, CLUSTER_INFO_FIELD_SILOS, counts->silos - dead));
+    QVT_TRY(wire_put_uint(out, CLUSTER_INFO_FIELD_DEAD_SILOS, dead));
+    return wire_put_uint(out, CLUSTER_INFO_FIELD_POLICIES, counts->policies);
 }
 
 qvt_status cluster_info_encode(const struct registry *registry, const struct cluster_info *info, struct buf *out)
 {
     const struct change *last = registry == NULL ? NULL : registry_change(registry, registry->head.revision);
-    QVT_TRY(wire_put_text(out, INFO_CLUSTER, qvt_slice_text(info->name)));
+    QVT_TRY(wire_put_text(out, CLUSTER_INFO_FIELD_CLUSTER, qvt_slice_text(info->name)));
     if (registry != NULL) {
         char text[POSITION_TEXT_MAX] = "";
         unsigned len = position_format(text, registry->head.revision, registry->head.token);
-        QVT_TRY(change_encode_position(&registry->head, qvt_slice_make(text, len), INFO_POSITION, out));
+        QVT_TRY(change_encode_position(&registry->head, qvt_slice_make(text, len), CLUSTER_INFO_FIELD_POSITION, out));
     }
     if (last != NULL) {
-        QVT_TRY(wire_put_time_us(out, INFO_CHANGED_AT, last->time_us));
+        QVT_TRY(wire_put_time_us(out, CLUSTER_INFO_FIELD_CHANGED_AT, last->time_us));
     }
     if (registry != NULL) {
         QVT_TRY(put_state(registry, out));
     }
     if (info->age_ms > 0) {
-        QVT_TRY(wire_put_time_us(out, INFO_AGE, (int64_t)info->age_ms * 1000));
+        QVT_TRY(wire_put_time_us(out, CLUSTER_INFO_FIELD_AGE, (int64_t)info->age_ms * 1000));
     }
     if (last != NULL) {
         int64_t ago_us = info->now_us - last->time_us;
-        QVT_TRY(wire_put_time_us(out, INFO_CHANGED_AGO, ago_us < 0 ? 0 : ago_us));
+        QVT_TRY(wire_put_time_us(out, CLUSTER_INFO_FIELD_CHANGED_AGO, ago_us < 0 ? 0 : ago_us));
     }
     return QVT_OK;
 }

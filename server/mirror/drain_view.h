@@ -25,9 +25,6 @@ struct registry_drain {
     qvt_slice etag; /* empty: no record */
 };
 
-/* Field numbers of Drain that answers add. */
-enum { DRAIN_QUEUE_POSITION = 8, DRAIN_ACTORS = 9, DRAIN_WAITS_FOR = 12 };
-
 /* The view borrows from the image. If that is NULL, the view is empty. */
 struct registry_drain drain_view(struct image *image);
 

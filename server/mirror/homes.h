@@ -7,7 +7,7 @@
 #include "server/mirror/registry.h"
 
 /* NULL is fine. */
-static inline enum homed registry_silo_homed(const struct registry_silo *silo)
+static inline enum proto_homed registry_silo_homed(const struct registry_silo *silo)
 {
     return silo == NULL ? HOMED_NOT : silo->homed;
 }

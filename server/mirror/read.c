@@ -83,7 +83,7 @@ bool registry_silo_has_label(const struct registry_silo *silo, qvt_slice label)
     qvt_slice rest = image_value(silo->image);
     struct wire_field field;
     while (wire_next(&rest, &field)) {
-        if (field.number == SILO_LABELS) {
+        if (field.number == SILO_INFO_FIELD_LABELS) {
             qvt_slice found;
             qvt_slice value;
             silo_view_entry(field.bytes, &found, &value);
@@ -102,7 +102,7 @@ bool registry_silo_version(const struct registry_silo *silo, qvt_slice actor_typ
     while (wire_next(&rest, &field)) {
         qvt_slice name;
         silo_view_entry(field.bytes, &name, info);
-        if (field.number == SILO_VERSIONS && qvt_slice_equal(name, actor_type)) {
+        if (field.number == SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS && qvt_slice_equal(name, actor_type)) {
             return true;
         }
     }
@@ -138,7 +138,7 @@ qvt_status registry_silo_append_versions(const struct registry_silo *silo, uint3
     qvt_slice rest = image_value(silo->image);
     struct wire_field entry;
     while (wire_next(&rest, &entry)) {
-        if (entry.number == SILO_VERSIONS) {
+        if (entry.number == SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS) {
             QVT_TRY(wire_put_bytes(out, field, entry.bytes));
         }
     }

@@ -122,8 +122,7 @@ bool registry_silo_version(const struct registry_silo *silo, qvt_slice actor_typ
 const struct semver *registry_silo_semver(const struct registry *registry, const struct registry_silo *silo,
                                           qvt_slice actor_type);
 
-/* Appends the silo's encoded actor_type_versions as field `field` of another message (SiloCapabilities: 3).
- * NO_MEMORY. */
+/* Appends the silo's encoded actor_type_versions as field `field` of another message. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_silo_append_versions(const struct registry_silo *silo, uint32_t field,
                                                         struct buf *out);
 

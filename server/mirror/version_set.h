@@ -20,7 +20,7 @@ struct version_entry {
     struct state_schema schema;
     bool has_fingerprint;
     bool has_schema;
-    uint8_t homed; /* enum homed (homes.h) */
+    uint8_t homed; /* enum proto_homed (homes.h) */
     uint32_t refs;
     struct semver semver; /* borrows from text */
     struct registry_version shown;

@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/wire.h"
 #include "server/mirror/audit_view.h"
-#include "server/record/change_fields.h"
 
 #define KEY_DIGITS 20
 #define FORGET_MAX 4u /* old entries that go with each new one */
@@ -36,8 +35,8 @@ static qvt_status put_silo(struct buf *out, struct image *image)
     if (silo == NULL) {
         return QVT_DATA_LOSS;
     }
-    QVT_TRY(wire_put_uint(out, SILO_STATUS, (uint64_t)silo->status));
-    return wire_put_uint(out, SILO_SCHEDULING, (uint64_t)silo->scheduling);
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_STATUS, (uint64_t)silo->status));
+    return wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING, (uint64_t)silo->scheduling);
 }
 
 /* An AuditedRecord: its fields have the numbers of those of Record. */
@@ -68,17 +67,17 @@ static qvt_status put_entry(struct draft *draft, uint32_t event, struct change_k
     const struct change *change = &draft->change;
     uint64_t number = next_number(draft);
     struct buf *out = draft_value(draft);
-    QVT_TRY(wire_put_uint(out, AUDIT_NUMBER, number));
-    QVT_TRY(wire_put_time_us(out, AUDIT_TIME, change->time_us));
-    QVT_TRY(wire_put_text(out, AUDIT_WHO, change->who));
-    QVT_TRY(wire_put_text(out, AUDIT_WHY, change->why));
-    QVT_TRY(wire_put_uint(out, AUDIT_EVENT, event));
-    QVT_TRY(wire_put_uint(out, AUDIT_KIND, name.kind));
-    QVT_TRY(wire_put_text(out, AUDIT_KEY, name.key));
-    QVT_TRY(put_record(out, AUDIT_BEFORE, batch_image(draft->batch, name.kind, name.key)));
-    QVT_TRY(put_record(out, AUDIT_AFTER, after));
-    QVT_TRY(wire_put_uint(out, AUDIT_FORCED, draft->forced ? 1 : 0));
-    QVT_TRY(wire_put_uint(out, AUDIT_REVISION, change->position.revision));
+    QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_NUMBER, number));
+    QVT_TRY(wire_put_time_us(out, AUDIT_ENTRY_FIELD_TIME, change->time_us));
+    QVT_TRY(wire_put_text(out, AUDIT_ENTRY_FIELD_WHO, change->who));
+    QVT_TRY(wire_put_text(out, AUDIT_ENTRY_FIELD_WHY, change->why));
+    QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_EVENT, event));
+    QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_KIND, name.kind));
+    QVT_TRY(wire_put_text(out, AUDIT_ENTRY_FIELD_KEY, name.key));
+    QVT_TRY(put_record(out, AUDIT_ENTRY_FIELD_BEFORE, batch_image(draft->batch, name.kind, name.key)));
+    QVT_TRY(put_record(out, AUDIT_ENTRY_FIELD_AFTER, after));
+    QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_FORCED, draft->forced ? 1 : 0));
+    QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_REVISION, change->position.revision));
     return put_value(draft, number);
 }
 
@@ -88,9 +87,9 @@ qvt_status audit_put_again(struct draft *draft, const struct image *entry)
     struct buf *out = draft_value(draft);
     qvt_slice rest = image_value(entry);
     struct wire_field field;
-    QVT_TRY(wire_put_uint(out, AUDIT_NUMBER, number));
+    QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_NUMBER, number));
     while (wire_next(&rest, &field)) {
-        QVT_TRY(field.number == AUDIT_NUMBER ? QVT_OK : buf_append_slice(out, field.raw));
+        QVT_TRY(field.number == AUDIT_ENTRY_FIELD_NUMBER ? QVT_OK : buf_append_slice(out, field.raw));
     }
     return put_value(draft, number);
 }

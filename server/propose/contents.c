@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/record/change_fields.h"
 
 #define ACTION(name) QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_##name
 

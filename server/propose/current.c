@@ -2,7 +2,6 @@
  * more. */
 #include "base/check.h"
 #include "server/propose/audit.h"
-#include "server/record/change_fields.h"
 #include "server/propose/rollout_edit.h"
 #include "server/mirror/type_shares.h"
 #include "server/mirror/version_facts.h"

@@ -5,7 +5,6 @@
 #include "rules/address.h"
 #include "server/propose/audit.h"
 #include "server/mirror/audit_view.h"
-#include "server/record/change_fields.h"
 #include "server/mirror/rollout_record.h"
 
 typedef Quark__Version__V1__Rollout rollout_message;

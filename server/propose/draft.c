@@ -10,7 +10,6 @@
 #include "rules/etag.h"
 #include "rules/watch_names.h"
 #include "server/propose/audit.h"
-#include "server/record/change_fields.h"
 #include "server/propose/request_hash.h"
 
 #define WHO_MAX 1024u
@@ -235,7 +234,7 @@ qvt_status draft_put_again(struct draft *draft, const struct image *image)
                    ? QVT_NO_MEMORY
                    : draft_put_message(draft, image_kind(image), image_field(image), image_key(image), message);
     }
-    QVT_TRY(silo_image_patch(image, &nothing, draft->change.position.revision, draft->etag, draft_value(draft)));
+    QVT_TRY(silo_patch_encode(image, &nothing, draft->change.position.revision, draft->etag, draft_value(draft)));
     return draft_put(draft, image_kind(image), image_field(image), image_key(image), NULL);
 }
 
@@ -254,7 +253,7 @@ qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *sil
             full.scheduling = silo->mark;
         }
     }
-    QVT_TRY(silo_image_patch(silo->image, &full, draft->change.position.revision, draft->etag, draft_value(draft)));
+    QVT_TRY(silo_patch_encode(silo->image, &full, draft->change.position.revision, draft->etag, draft_value(draft)));
     return draft_put_silo(draft, silo->id);
 }
 

@@ -2,7 +2,6 @@
  * restart of the trackers forgets none. */
 #include "base/check.h"
 #include "base/message.h"
-#include "server/record/change_fields.h"
 #include "server/propose/rollout_edit.h"
 #include "server/mirror/version_facts.h"
 

@@ -2,7 +2,6 @@
  * The record follows the silo within the same change. */
 #include "base/check.h"
 #include "server/propose/batch_state.h"
-#include "server/record/change_fields.h"
 #include "server/record/message_time.h"
 
 void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum drain_phase phase)

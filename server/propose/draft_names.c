@@ -31,9 +31,9 @@ static qvt_status check_name(const struct draft *draft, const struct registry_si
 qvt_status draft_check_names(const struct draft *draft, const Quark__Version__V1__SiloInfo *asked,
                              const struct registry_silo *silo)
 {
-    QVT_TRY(check_name(draft, silo, SILO_SILO_ID, asked->silo_id, "silo.silo_id"));
-    QVT_TRY(check_name(draft, silo, SILO_REGION_ID, asked->region_id, "silo.region_id"));
-    return check_name(draft, silo, SILO_ZONE_ID, asked->zone_id, "silo.zone_id");
+    QVT_TRY(check_name(draft, silo, SILO_INFO_FIELD_SILO_ID, asked->silo_id, "silo.silo_id"));
+    QVT_TRY(check_name(draft, silo, SILO_INFO_FIELD_REGION_ID, asked->region_id, "silo.region_id"));
+    return check_name(draft, silo, SILO_INFO_FIELD_ZONE_ID, asked->zone_id, "silo.zone_id");
 }
 
 qvt_status draft_check_type(const struct draft *draft, qvt_slice actor_type, const char *field)

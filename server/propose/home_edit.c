@@ -1,7 +1,6 @@
 #include "server/propose/home_edit.h"
 
 #include "base/check.h"
-#include "server/record/change_fields.h"
 
 static uint64_t higher(uint64_t a, uint64_t b)
 {

@@ -4,7 +4,6 @@
 #include "rules/address.h"
 #include "server/propose/batch_state.h"
 #include "server/propose/contents.h"
-#include "server/record/change_fields.h"
 #include "server/propose/home_edit.h"
 
 #define INSTANCE_ID_LEN 16u
@@ -15,7 +14,7 @@ struct registration {
     const request_message *request;
     qvt_slice silo_id;
     qvt_slice instance_id;
-    struct silo_image image;
+    struct new_silo silo;
     bool is_homed; /* it asks for homes for a type */
     bool has_news; /* as home_claims_check */
 };
@@ -39,10 +38,10 @@ static bool was_registered(const struct registration *registration)
 
 static qvt_status validate_homes(struct registration *registration, struct draft *draft)
 {
-    const struct map *versions = &registration->image.versions;
+    const struct map *versions = &registration->silo.versions;
     QVT_TRY(validate_homed(versions, &draft->batch->registry->limits, "silo.actor_type_versions",
                            &registration->is_homed, draft->error));
-    QVT_TRY(validate_peer(registration->image.asked, registration->is_homed, draft->error));
+    QVT_TRY(validate_peer(registration->silo.asked, registration->is_homed, draft->error));
     if (registration->is_homed && registration->instance_id.len == 0) {
         return qvt_error_field(
             draft->error, "instance_id",
@@ -53,7 +52,7 @@ static qvt_status validate_homes(struct registration *registration, struct draft
 
 static qvt_status validate_asked(struct registration *registration, struct draft *draft)
 {
-    const Quark__Version__V1__SiloInfo *asked = registration->image.asked;
+    const Quark__Version__V1__SiloInfo *asked = registration->silo.asked;
     const struct registry_limits *limits = &draft->batch->registry->limits;
     qvt_error *error = draft->error;
     QVT_TRY(validate_silo_id(registration->silo_id, "silo.silo_id", error));
@@ -65,26 +64,26 @@ static qvt_status validate_asked(struct registration *registration, struct draft
         return qvt_error_field(error, "silo.status", "DEAD: a silo that is DEAD does not register, it unregisters");
     }
     QVT_TRY(validate_scheduling((int)asked->scheduling, true, "silo.scheduling", error));
-    QVT_TRY(validate_lease(asked->lease_ttl, limits, "silo.lease_ttl", &registration->image.lease_ttl_ms, error));
-    QVT_TRY(validate_labels(&registration->image.labels, limits, "silo.labels", error));
-    QVT_TRY(validate_versions(&registration->image.versions, limits, "silo.actor_type_versions", error));
+    QVT_TRY(validate_lease(asked->lease_ttl, limits, "silo.lease_ttl", &registration->silo.lease_ttl_ms, error));
+    QVT_TRY(validate_labels(&registration->silo.labels, limits, "silo.labels", error));
+    QVT_TRY(validate_versions(&registration->silo.versions, limits, "silo.actor_type_versions", error));
     QVT_TRY(validate_homes(registration, draft));
     return was_registered(registration)
                ? QVT_OK
-               : draft_check_types(draft, &registration->image.versions, "silo.actor_type_versions");
+               : draft_check_types(draft, &registration->silo.versions, "silo.actor_type_versions");
 }
 
 static qvt_status read_request(struct registration *registration, const request_message *request, qvt_error *error)
 {
-    *registration = (struct registration){.request = request, .image = {.asked = request->silo}};
+    *registration = (struct registration){.request = request, .silo = {.asked = request->silo}};
     if (request->silo == NULL) {
         return qvt_error_field(error, "silo", "missing");
     }
     ProtobufCBinaryData instance = request->instance_id.len > 0 ? request->instance_id : request->silo->instance_id;
     registration->silo_id = qvt_slice_text(request->silo->silo_id);
     registration->instance_id = qvt_slice_make(instance.data, instance.len);
-    QVT_TRY(map_collect_labels(&registration->image.labels, request->silo));
-    return map_collect_versions(&registration->image.versions, request->silo);
+    QVT_TRY(map_collect_labels(&registration->silo.labels, request->silo));
+    return map_collect_versions(&registration->silo.versions, request->silo);
 }
 
 /* What the registration makes of the silo, by the rules of rules/incarnation.h. */
@@ -102,8 +101,8 @@ static qvt_status decide(const struct registration *registration, const struct d
     const struct incarnation_claim claim = {
         .silo_id = registration->silo_id,
         .instance_id = registration->instance_id,
-        .status = (enum placement_status)registration->image.asked->status,
-        .scheduling = (enum placement_scheduling)registration->image.asked->scheduling,
+        .status = (enum placement_status)registration->silo.asked->status,
+        .scheduling = (enum placement_scheduling)registration->silo.asked->scheduling,
         .held = held == NULL ? 0 : held->incarnation,
         .held_store_id = held == NULL ? "" : held->store_id,
         .held_by_another = is_foreign && batch_another_has(batch, held->incarnation, registration->silo_id),
@@ -143,11 +142,11 @@ static bool arrives(const struct registry_silo *before, const struct registry_si
 static qvt_status commit(struct draft *draft, const struct registration *registration, const struct registry_silo *silo,
                          struct proposal *out)
 {
-    const struct silo_image *image = &registration->image;
-    QVT_TRY(silo_image_encode(image, draft_value(draft)));
+    const struct new_silo *next = &registration->silo;
+    QVT_TRY(new_silo_encode(next, draft_value(draft)));
     QVT_TRY(draft_put_silo(draft, registration->silo_id));
     char why[CONTENTS_WHY_MAX];
-    bool goes_on = silo != NULL && silo->incarnation == image->incarnation.number;
+    bool goes_on = silo != NULL && silo->incarnation == next->incarnation.number;
     /* A silo with homed types relies on the lease that it gets here, and only a change grants one for certain. */
     if (goes_on && !registration->is_homed && draft_says_nothing(draft, silo->image)) {
         draft_keep(draft, silo->image, out);
@@ -167,24 +166,24 @@ static qvt_status commit(struct draft *draft, const struct registration *registr
 }
 
 /* The lease of a holder never gets shorter, because the silo may miss the answer that says so. */
-static uint32_t homed_lease_ms(const struct draft *draft, const struct silo_image *image,
+static uint32_t homed_lease_ms(const struct draft *draft, const struct new_silo *next,
                                const struct registry_silo *before)
 {
     uint32_t longest_ms = draft->batch->registry->limits.home_lease_ms;
-    uint32_t lease_ms = image->lease_ttl_ms < longest_ms ? image->lease_ttl_ms : longest_ms;
+    uint32_t lease_ms = next->lease_ttl_ms < longest_ms ? next->lease_ttl_ms : longest_ms;
     bool may_hold =
-        before != NULL && before->incarnation == image->incarnation.number && registry_silo_homed(before) != HOMED_NOT;
+        before != NULL && before->incarnation == next->incarnation.number && registry_silo_homed(before) != HOMED_NOT;
     return may_hold && before->lease_ttl_ms > lease_ms ? before->lease_ttl_ms : lease_ms;
 }
 
 /* A silo id that was ready stays ready while its versions stay, also if its process is another one. */
-static bool stays_ready(const struct registry_silo *silo, const struct silo_image *image)
+static bool stays_ready(const struct registry_silo *silo, const struct new_silo *next)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version had;
-    bool stays = silo->was_ready && silo->type_count == image->versions.count;
+    bool stays = silo->was_ready && silo->type_count == next->versions.count;
     for (size_t i = 0; stays && silo_view_next_version(&versions, &had); i++) {
-        const struct map_entry *asked = &image->versions.entries[i];
+        const struct map_entry *asked = &next->versions.entries[i];
         struct semver_texts texts;
         semver_texts(&texts, qvt_slice_text(asked->version->version), qvt_slice_text(""));
         stays = qvt_slice_equal(asked->key, had.actor_type) && qvt_slice_equal(texts.plain, had.plain);
@@ -203,13 +202,13 @@ static qvt_status propose(struct draft *draft, struct registration *registration
     }
     const struct registry_silo *silo = batch_silo(draft->batch, registration->silo_id);
     QVT_TRY(was_registered(registration) ? QVT_OK : draft_check_names(draft, request->silo, silo));
-    QVT_TRY(decide(registration, draft, silo, &registration->image.incarnation));
+    QVT_TRY(decide(registration, draft, silo, &registration->silo.incarnation));
     if (registration->is_homed) {
-        registration->image.lease_ttl_ms = homed_lease_ms(draft, &registration->image, silo);
+        registration->silo.lease_ttl_ms = homed_lease_ms(draft, &registration->silo, silo);
     }
-    registration->image.was_ready = silo != NULL && stays_ready(silo, &registration->image);
-    registration->image.mod_revision = draft->change.position.revision;
-    registration->image.etag = draft->etag;
+    registration->silo.was_ready = silo != NULL && stays_ready(silo, &registration->silo);
+    registration->silo.mod_revision = draft->change.position.revision;
+    registration->silo.etag = draft->etag;
     QVT_TRY(draft_match(draft, silo == NULL ? qvt_slice_make(NULL, 0) : silo->etag));
     return commit(draft, registration, silo, out);
 }
@@ -222,7 +221,7 @@ qvt_status propose_register(struct draft *draft, const struct command *command, 
     if (status == QVT_OK) {
         status = propose(draft, &registration, out);
     }
-    map_deinit(&registration.image.labels);
-    map_deinit(&registration.image.versions);
+    map_deinit(&registration.silo.labels);
+    map_deinit(&registration.silo.versions);
     return status;
 }

@@ -3,13 +3,13 @@
 #include "base/check.h"
 #include "base/wire.h"
 #include "server/record/table.h"
+#include "quark/version/v1/version_tracker.fields.h"
 
-/* The same numbers in all write requests (proto/quark/version/v1/version_tracker.proto). */
-enum { REQUEST_CLUSTER = 1, REQUEST_IF_MATCH = 11, REQUEST_WHY = 14 };
-
+/* All write requests have these fields at the same numbers, and request_id and who lie between if_match and why. */
 static bool is_asked(uint32_t number)
 {
-    return number != REQUEST_CLUSTER && (number < REQUEST_IF_MATCH || number > REQUEST_WHY);
+    return number != REGISTER_SILO_REQUEST_FIELD_CLUSTER &&
+           (number < REGISTER_SILO_REQUEST_FIELD_IF_MATCH || number > REGISTER_SILO_REQUEST_FIELD_WHY);
 }
 
 /* A sum, because the entries of a map come in any order. */

@@ -1,7 +1,6 @@
 /* What a snapshot says of an actor type: its current version, its state floor, and the versions that were rolled back. */
 #include "base/check.h"
 #include "server/propose/batch_state.h"
-#include "server/record/change_fields.h"
 
 #define FIELD "snapshot.records.record.actor_type."
 

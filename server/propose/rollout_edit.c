@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/message.h"
 #include "server/propose/audit.h"
-#include "server/record/change_fields.h"
 #include "server/mirror/version_facts.h"
 
 void rollout_edit_init(struct rollout_edit *edit, struct draft *draft)

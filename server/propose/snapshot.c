@@ -10,16 +10,11 @@
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "server/propose/audit.h"
-#include "server/record/change_fields.h"
 #include "server/record/silo_view.h"
+#include "quark/version/v1/version_tracker.fields.h"
 
 #define SECONDS_MAX INT64_C(253402300799) /* the end of the year 9999 */
 #define FLOOR_AHEAD_MAX_US UINT64_C(3600000000)
-
-/* Field numbers of RestoreReport and RestoredRecord (proto/quark/version/v1/version_tracker.proto). */
-enum { REPORT_CLUSTER = 1, REPORT_RECORDS = 2, RESTORED_OUTCOME = 3 };
-
-enum outcome { UNCHANGED = 1, CREATED, REPLACED, NEWER, NOT_REGISTERED };
 
 typedef Quark__Version__V1__RestoreSnapshotRequest restore_request;
 typedef Quark__Version__V1__Record record_message;
@@ -77,25 +72,25 @@ static bool is_newer(const struct restore *restore, const struct image *image)
 /* ---- one record ---- */
 
 /* What becomes of the draft's last put, where the cluster has `current` (NULL: nothing). */
-static enum outcome settle_put(struct restore *restore, const struct image *current, bool newer)
+static enum proto_restore_outcome settle_put(struct restore *restore, const struct image *current, bool newer)
 {
     struct draft *draft = restore->draft;
     if (current == NULL) {
-        return CREATED;
+        return RESTORE_OUTCOME_CREATED;
     }
     if (draft_says_nothing(draft, current)) {
         draft_take_back(draft, draft->change.put_count - 1);
-        return UNCHANGED;
+        return RESTORE_OUTCOME_UNCHANGED;
     }
     if (newer && !restore->request->force) {
         draft_take_back(draft, draft->change.put_count - 1);
-        return NEWER;
+        return RESTORE_OUTCOME_NEWER;
     }
     draft->forced |= newer;
-    return REPLACED;
+    return RESTORE_OUTCOME_REPLACED;
 }
 
-static qvt_status restore_policy(struct restore *restore, const record_message *record, enum outcome *out)
+static qvt_status restore_policy(struct restore *restore, const record_message *record, enum proto_restore_outcome *out)
 {
     struct draft *draft = restore->draft;
     qvt_slice key = qvt_slice_text(record->key);
@@ -109,7 +104,7 @@ static qvt_status restore_policy(struct restore *restore, const record_message *
     return QVT_OK;
 }
 
-static qvt_status restore_type(struct restore *restore, const record_message *record, enum outcome *out)
+static qvt_status restore_type(struct restore *restore, const record_message *record, enum proto_restore_outcome *out)
 {
     struct draft *draft = restore->draft;
     qvt_slice key = qvt_slice_text(record->key);
@@ -121,7 +116,8 @@ static qvt_status restore_type(struct restore *restore, const record_message *re
 }
 
 /* The floor only rises, because no incarnation may be given twice. */
-static qvt_status restore_setting(struct restore *restore, const record_message *record, enum outcome *out)
+static qvt_status restore_setting(struct restore *restore, const record_message *record,
+                                  enum proto_restore_outcome *out)
 {
     struct draft *draft = restore->draft;
     uint64_t number = record->setting->number;
@@ -133,9 +129,11 @@ static qvt_status restore_setting(struct restore *restore, const record_message 
         return qvt_error_field(draft->error, "snapshot.records.record.setting.number",
                                "%" PRIu64 ": more than an hour ahead of the tracker's clock", number);
     }
-    *out = UNCHANGED;
+    *out = RESTORE_OUTCOME_UNCHANGED;
     if (number > draft->batch->last_incarnation) {
-        *out = batch_image(draft->batch, RECORD_SETTING, qvt_slice_text(record->key)) == NULL ? CREATED : REPLACED;
+        *out = batch_image(draft->batch, RECORD_SETTING, qvt_slice_text(record->key)) == NULL
+                   ? RESTORE_OUTCOME_CREATED
+                   : RESTORE_OUTCOME_REPLACED;
         return draft_put_setting(draft, record->key, number, "");
     }
     return QVT_OK;
@@ -153,19 +151,19 @@ static qvt_status put_absent(struct restore *restore, qvt_slice silo_id, enum pl
 {
     struct draft *draft = restore->draft;
     struct buf *out = draft_value(draft);
-    QVT_TRY(wire_put_text(out, SILO_SILO_ID, silo_id));
-    QVT_TRY(wire_put_uint(out, SILO_INCARNATION, take_incarnation(restore, silo_id)));
-    QVT_TRY(wire_put_uint(out, SILO_STATUS, PLACEMENT_DEAD));
-    QVT_TRY(wire_put_uint(out, SILO_SCHEDULING, (uint64_t)mark));
-    QVT_TRY(wire_put_uint(out, SILO_MOD_REVISION, draft->change.position.revision));
-    QVT_TRY(wire_put_text(out, SILO_ETAG, qvt_slice_text(draft->etag)));
-    QVT_TRY(wire_put_time_us(out, SILO_DEAD_SINCE, draft->now_us));
+    QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_SILO_ID, silo_id));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_INCARNATION, take_incarnation(restore, silo_id)));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_STATUS, PLACEMENT_DEAD));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING, (uint64_t)mark));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_MOD_REVISION, draft->change.position.revision));
+    QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_ETAG, qvt_slice_text(draft->etag)));
+    QVT_TRY(wire_put_time_us(out, SILO_INFO_FIELD_DEAD_SINCE, draft->now_us));
     return draft_put_silo(draft, silo_id);
 }
 
 /* A registration says nothing of what operators set. So in another history, only another mark is newer. */
 static qvt_status put_known(struct restore *restore, const struct registry_silo *silo, enum placement_scheduling mark,
-                            bool drains, enum outcome *out)
+                            bool drains, enum proto_restore_outcome *out)
 {
     struct registry_silo marked = *silo;
     marked.mark = mark == PLACEMENT_SCHEDULING_UNSPECIFIED ? silo->mark : mark;
@@ -179,7 +177,7 @@ static qvt_status put_known(struct restore *restore, const struct registry_silo 
     return QVT_OK;
 }
 
-static qvt_status restore_silo(struct restore *restore, const record_message *record, enum outcome *out)
+static qvt_status restore_silo(struct restore *restore, const record_message *record, enum proto_restore_outcome *out)
 {
     struct draft *draft = restore->draft;
     const Quark__Version__V1__SiloInfo *asked = record->silo;
@@ -192,18 +190,18 @@ static qvt_status restore_silo(struct restore *restore, const record_message *re
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     bool drained = asked->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
     bool drains = drained && silo_lives(silo) && silo->incarnation == asked->incarnation;
-    *out = UNCHANGED;
+    *out = RESTORE_OUTCOME_UNCHANGED;
     if (silo == NULL && mark != PLACEMENT_SCHEDULING_UNSPECIFIED) {
-        *out = CREATED;
+        *out = RESTORE_OUTCOME_CREATED;
         QVT_TRY(put_absent(restore, silo_id, mark));
     } else if (silo != NULL && (drains || mark != PLACEMENT_SCHEDULING_UNSPECIFIED)) {
         QVT_TRY(put_known(restore, silo, mark, drains, out));
     }
-    *out = drained && !drains && *out != NEWER ? NOT_REGISTERED : *out;
+    *out = drained && !drains && *out != RESTORE_OUTCOME_NEWER ? RESTORE_OUTCOME_NOT_REGISTERED : *out;
     return QVT_OK;
 }
 
-static qvt_status restore_value(struct restore *restore, const record_message *record, enum outcome *out)
+static qvt_status restore_value(struct restore *restore, const record_message *record, enum proto_restore_outcome *out)
 {
     switch (record->value_case) {
     case QUARK__VERSION__V1__RECORD__VALUE_SILO: return restore_silo(restore, record, out);
@@ -218,14 +216,14 @@ static qvt_status restore_value(struct restore *restore, const record_message *r
 
 /* ---- all of them ---- */
 
-static qvt_status report(struct restore *restore, const record_message *record, enum outcome outcome)
+static qvt_status report(struct restore *restore, const record_message *record, enum proto_restore_outcome outcome)
 {
     struct buf *out = &restore->report;
     size_t mark = 0;
-    QVT_TRY(wire_open(out, REPORT_RECORDS, &mark));
-    QVT_TRY(wire_put_uint(out, KEY_KIND, kind_of(record)));
-    QVT_TRY(wire_put_text(out, KEY_KEY, qvt_slice_text(record->key)));
-    QVT_TRY(wire_put_uint(out, RESTORED_OUTCOME, (uint64_t)outcome));
+    QVT_TRY(wire_open(out, RESTORE_REPORT_FIELD_RECORDS, &mark));
+    QVT_TRY(wire_put_uint(out, RESTORED_RECORD_FIELD_KIND, kind_of(record)));
+    QVT_TRY(wire_put_text(out, RESTORED_RECORD_FIELD_KEY, qvt_slice_text(record->key)));
+    QVT_TRY(wire_put_uint(out, RESTORED_RECORD_FIELD_OUTCOME, (uint64_t)outcome));
     return wire_close(out, mark);
 }
 
@@ -247,7 +245,7 @@ static qvt_status restore_one(struct restore *restore, const Quark__Version__V1_
 {
     const struct change *change = &restore->draft->change;
     size_t puts = change->put_count;
-    enum outcome outcome = UNCHANGED;
+    enum proto_restore_outcome outcome = RESTORE_OUTCOME_UNCHANGED;
     if (item->record == NULL) {
         return qvt_error_field(restore->draft->error, "snapshot.records.record", "missing");
     }
@@ -256,7 +254,7 @@ static qvt_status restore_one(struct restore *restore, const Quark__Version__V1_
     if (change->put_count > puts) {
         QVT_TRY(images_put(&restore->set, change->puts[puts]));
     }
-    if (outcome == NEWER) {
+    if (outcome == RESTORE_OUTCOME_NEWER) {
         restore->first_newer = restore->newer++ == 0 ? item->record : restore->first_newer;
     }
     return report(restore, item->record, outcome);
@@ -317,7 +315,7 @@ static qvt_status propose(struct restore *restore, struct proposal *out)
     QVT_TRY(read_snapshot(restore, restore->draft->error));
     QVT_TRY(draft_begin(restore->draft, &meta, 0, qvt_slice_make(NULL, 0), out));
     const char *cluster = request->cluster[0] == '\0' ? "default" : request->cluster;
-    QVT_TRY(wire_put_text(&restore->report, REPORT_CLUSTER, qvt_slice_text(cluster)));
+    QVT_TRY(wire_put_text(&restore->report, RESTORE_REPORT_FIELD_CLUSTER, qvt_slice_text(cluster)));
     for (size_t i = 0; i < request->snapshot->n_records; i++) {
         QVT_TRY(restore_one(restore, request->snapshot->records[i]));
     }

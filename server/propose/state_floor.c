@@ -2,7 +2,6 @@
  * the operators' way to lower it. */
 #include "base/check.h"
 #include "server/propose/audit.h"
-#include "server/record/change_fields.h"
 
 typedef Quark__Version__V1__SetStateFloorRequest floor_request;
 typedef Quark__Version__V1__ActorTypeState state_message;

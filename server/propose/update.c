@@ -6,6 +6,7 @@
 #include "server/propose/audit.h"
 #include "server/propose/contents.h"
 #include "server/propose/home_edit.h"
+#include "quark/version/v1/silo.encode.h"
 
 typedef Quark__Version__V1__UpdateSiloRequest update_request;
 typedef Quark__Version__V1__UnregisterSiloRequest unregister_request;
@@ -146,15 +147,40 @@ static bool needs_life(const struct silo_patch *patch)
 
 /* ---- fields that only a registration sets ---- */
 
-static bool has_text(qvt_slice kept, const char *asked)
+static bool has_field(qvt_slice record, qvt_slice encoded_field)
 {
-    qvt_slice text = qvt_slice_text(asked);
-    return text.len == 0 || qvt_slice_equal(kept, text);
+    struct wire_field field;
+    while (wire_next(&record, &field)) {
+        if (qvt_slice_equal(field.raw, encoded_field)) {
+            return true;
+        }
+    }
+    return false;
 }
 
-static bool has_number(uint64_t kept, uint64_t asked)
+/* Finds the first field that the request sets, and whose encoding the record does not have. *number is 0 if there is none. */
+static qvt_status find_changed(qvt_slice record, const Quark__Version__V1__SiloInfo *asked, uint32_t *number)
 {
-    return asked == 0 || asked == kept;
+    Quark__Version__V1__SiloInfo fixed;
+    silo_info_copy_input(&fixed, asked);
+    /* An update may change these, ignores them, or checks them in another way. */
+    fixed.silo_id = fixed.address = NULL;
+    fixed.instance_id.len = fixed.n_labels = fixed.n_actor_type_versions = 0;
+    fixed.port = 0;
+    fixed.status = QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED;
+    fixed.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED;
+    fixed.lease_ttl = NULL;
+
+    struct buf bytes = BUF_INIT;
+    struct wire_field field;
+    qvt_status status = silo_info_encode(&bytes, &fixed, &(struct silo_info_maps){0});
+    *number = 0;
+    for (qvt_slice rest = buf_slice(&bytes); *number == 0 && wire_next(&rest, &field);) {
+        bool is_set = field.type == WIRE_BYTES ? field.bytes.len > 0 : field.value != 0;
+        *number = is_set && !has_field(record, field.raw) ? field.number : 0;
+    }
+    buf_deinit(&bytes);
+    return status;
 }
 
 static bool has_versions(const struct registry_silo *silo, const struct map *asked)
@@ -173,53 +199,42 @@ static bool has_versions(const struct registry_silo *silo, const struct map *ask
     return i == asked->count;
 }
 
-/* The first of these fields that has another value in the request than in the record; NULL: none. People send a whole record
- * back, with some fields changed. */
-static const char *find_fixed(const struct registry_silo *silo, const Quark__Version__V1__SiloInfo *asked,
-                              const struct map *versions)
+/* Finds a field that only a registration sets, and that has another value in the request than in the record. *number is 0 if there
+ * is none. Equal values are fine, because people send a whole record back with some fields changed. */
+static qvt_status find_fixed(const struct registry_silo *silo, const Quark__Version__V1__SiloInfo *asked,
+                             uint32_t *number)
 {
-    struct wire_field kept[SILO_PEER_CERTIFICATE + 1];
-    (void)wire_read_fields(image_value(silo->image), kept, sizeof kept / sizeof kept[0]);
     const Google__Protobuf__Duration *lease = asked->lease_ttl;
-    bool has_lease = lease == NULL || lease->seconds * 1000 + lease->nanos / 1000000 == silo->lease_ttl_ms;
-    const struct {
-        const char *name;
-        bool is_same;
-    } fields[] = {
-        {"region_id", has_text(kept[SILO_REGION_ID].bytes, asked->region_id)},
-        {"zone_id", has_text(silo->zone_id, asked->zone_id)},
-        {"shard_group_id", has_text(kept[SILO_SHARD_GROUP_ID].bytes, asked->shard_group_id)},
-        {"build_id", has_text(kept[SILO_BUILD_ID].bytes, asked->build_id)},
-        {"deploy_epoch", has_number(kept[SILO_DEPLOY_EPOCH].value, asked->deploy_epoch)},
-        {"lease_ttl", has_lease},
-        {"actor_type_versions", versions->count == 0 || has_versions(silo, versions)},
-        {"peer_port", has_number(kept[SILO_PEER_PORT].value, asked->peer_port)},
-        {"peer_certificate", has_text(kept[SILO_PEER_CERTIFICATE].bytes, asked->peer_certificate)},
-    };
-    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
-        if (!fields[i].is_same) {
-            return fields[i].name;
-        }
+    struct map versions = {NULL, 0};
+    QVT_TRY(find_changed(image_value(silo->image), asked, number));
+    if (*number != 0 && *number < SILO_INFO_FIELD_PEER_PORT) {
+        return QVT_OK; /* the error names these fields first */
     }
-    return NULL;
+    QVT_TRY(map_collect_versions(&versions, asked));
+    if (lease != NULL && lease->seconds * 1000 + lease->nanos / 1000000 != silo->lease_ttl_ms) {
+        *number = SILO_INFO_FIELD_LEASE_TTL;
+    } else if (versions.count > 0 && !has_versions(silo, &versions)) {
+        *number = SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS;
+    }
+    map_deinit(&versions);
+    return QVT_OK;
 }
 
 /* With a mask, the other fields do not count (google.aip.dev/134). */
 static qvt_status check_fixed(const struct draft *draft, const update_request *request,
                               const struct registry_silo *silo)
 {
-    struct map versions = {NULL, 0};
+    uint32_t number;
     if (request->update_mask != NULL && request->update_mask->n_paths > 0) {
         return QVT_OK;
     }
-    QVT_TRY(map_collect_versions(&versions, request->silo));
-    const char *name = find_fixed(silo, request->silo, &versions);
-    map_deinit(&versions);
-    if (name == NULL) {
+    QVT_TRY(find_fixed(silo, request->silo, &number));
+    if (number == 0) {
         return QVT_OK;
     }
     char path[QVT_ERROR_FIELD_MAX];
-    snprintf(path, sizeof path, "silo.%s", name);
+    snprintf(path, sizeof path, "silo.%s",
+             protobuf_c_message_descriptor_get_field(&quark__version__v1__silo_info__descriptor, number)->name);
     return qvt_error_field(
         draft->error, path,
         "%s: an update cannot change it, only status, scheduling, labels, address and port; register "

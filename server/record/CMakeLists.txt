@@ -11,4 +11,4 @@ qvt_library(qvt_record
         silo_encode.c
         silo_view.c
         table.c
-    LINK qvt_rules qvt_base qvt_messages dep::xxhash)
+    LINK qvt_rules qvt_base qvt_messages qvt_silo_encoder dep::xxhash)

@@ -3,17 +3,17 @@
 #include "base/check.h"
 #include "base/wire.h"
 #include "server/record/change.h"
-#include "server/record/change_fields.h"
 
 static qvt_status put_key(struct buf *out, uint32_t kind, qvt_slice key)
 {
-    QVT_TRY(wire_put_uint(out, KEY_KIND, kind));
-    return wire_put_text(out, KEY_KEY, key);
+    QVT_TRY(wire_put_uint(out, RECORD_KEY_FIELD_KIND, kind));
+    return wire_put_text(out, RECORD_KEY_FIELD_KEY, key);
 }
 
 qvt_status change_encode_record(const struct image *image, struct buf *out)
 {
-    QVT_TRY(put_key(out, image_kind(image), image_key(image)));
+    QVT_TRY(wire_put_uint(out, RECORD_FIELD_KIND, image_kind(image)));
+    QVT_TRY(wire_put_text(out, RECORD_FIELD_KEY, image_key(image)));
     return wire_put_bytes(out, image_field(image), image_value(image));
 }
 
@@ -21,12 +21,12 @@ qvt_status change_encode_position(const struct position *position, qvt_slice tex
 {
     size_t mark = 0;
     QVT_TRY(wire_open(out, field, &mark));
-    QVT_TRY(wire_put_text(out, POSITION_STORE_ID, qvt_slice_text(position->store_id)));
-    QVT_TRY(wire_put_uint(out, POSITION_REVISION, position->revision));
+    QVT_TRY(wire_put_text(out, POSITION_FIELD_STORE_ID, qvt_slice_text(position->store_id)));
+    QVT_TRY(wire_put_uint(out, POSITION_FIELD_REVISION, position->revision));
     if (position->token != 0) {
-        QVT_TRY(wire_put_fixed64(out, POSITION_TOKEN, position->token));
+        QVT_TRY(wire_put_fixed64(out, POSITION_FIELD_TOKEN, position->token));
     }
-    QVT_TRY(wire_put_text(out, POSITION_TEXT, text));
+    QVT_TRY(wire_put_text(out, POSITION_FIELD_TEXT, text));
     return wire_close(out, mark);
 }
 
@@ -34,17 +34,17 @@ static qvt_status put_records(struct buf *out, const struct change *change)
 {
     size_t mark = 0;
     for (size_t i = 0; i < change->put_count; i++) {
-        QVT_TRY(wire_open(out, CHANGE_PUTS, &mark));
+        QVT_TRY(wire_open(out, CHANGE_FIELD_PUTS, &mark));
         QVT_TRY(change_encode_record(change->puts[i], out));
         QVT_TRY(wire_close(out, mark));
     }
     for (size_t i = 0; i < change->delete_count; i++) {
-        QVT_TRY(wire_open(out, CHANGE_DELETES, &mark));
+        QVT_TRY(wire_open(out, CHANGE_FIELD_DELETES, &mark));
         QVT_TRY(put_key(out, change->deletes[i].kind, change->deletes[i].key));
         QVT_TRY(wire_close(out, mark));
     }
     for (size_t i = 0; i < change->previous_type_count; i++) {
-        QVT_TRY(wire_put_bytes(out, CHANGE_PREVIOUS_TYPES, change->previous_types[i]));
+        QVT_TRY(wire_put_bytes(out, CHANGE_FIELD_PREVIOUS_ACTOR_TYPES, change->previous_types[i]));
     }
     return QVT_OK;
 }
@@ -56,33 +56,33 @@ qvt_status change_encode(const struct change *change, enum change_reader reader,
         (void)position_format(text, change->position.revision, change->position.token);
     }
     QVT_TRY(buf_reserve(out, change_size_bytes(change)));
-    QVT_TRY(change_encode_position(&change->position, qvt_slice_text(text), CHANGE_POSITION, out));
+    QVT_TRY(change_encode_position(&change->position, qvt_slice_text(text), CHANGE_FIELD_POSITION, out));
     if (change->previous_token != 0) {
-        QVT_TRY(wire_put_fixed64(out, CHANGE_PREVIOUS_TOKEN, change->previous_token));
+        QVT_TRY(wire_put_fixed64(out, CHANGE_FIELD_PREVIOUS_TOKEN, change->previous_token));
     }
-    QVT_TRY(wire_put_uint(out, CHANGE_EVENT, change->event));
-    QVT_TRY(wire_put_time_us(out, CHANGE_TIME, change->time_us));
-    QVT_TRY(wire_put_text(out, CHANGE_WHO, change->who));
-    QVT_TRY(wire_put_text(out, CHANGE_WHY, change->why));
-    QVT_TRY(wire_put_text(out, CHANGE_REQUEST_ID, change->request_id));
+    QVT_TRY(wire_put_uint(out, CHANGE_FIELD_EVENT, change->event));
+    QVT_TRY(wire_put_time_us(out, CHANGE_FIELD_TIME, change->time_us));
+    QVT_TRY(wire_put_text(out, CHANGE_FIELD_WHO, change->who));
+    QVT_TRY(wire_put_text(out, CHANGE_FIELD_WHY, change->why));
+    QVT_TRY(wire_put_text(out, CHANGE_FIELD_REQUEST_ID, change->request_id));
     QVT_TRY(put_records(out, change));
-    QVT_TRY(wire_put_uint(out, CHANGE_ACK_WANTED, change->ack_wanted ? 1 : 0));
+    QVT_TRY(wire_put_uint(out, CHANGE_FIELD_ACK_WANTED, change->ack_wanted ? 1 : 0));
     if (change->request_hash != 0) {
-        QVT_TRY(wire_put_fixed64(out, CHANGE_REQUEST_HASH, change->request_hash));
+        QVT_TRY(wire_put_fixed64(out, CHANGE_FIELD_REQUEST_HASH, change->request_hash));
     }
-    return wire_put_text(out, CHANGE_TRACEPARENT, change->traceparent);
+    return wire_put_text(out, CHANGE_FIELD_TRACEPARENT, change->traceparent);
 }
 
 static void read_position(struct position *position, qvt_slice bytes)
 {
     struct wire_field field;
     while (wire_next(&bytes, &field)) {
-        if (field.number == POSITION_STORE_ID && field.bytes.len <= STORE_ID_LEN && field.bytes.len > 0) {
+        if (field.number == POSITION_FIELD_STORE_ID && field.bytes.len <= STORE_ID_LEN && field.bytes.len > 0) {
             memcpy(position->store_id, field.bytes.data, field.bytes.len);
             position->store_id[field.bytes.len] = 0;
-        } else if (field.number == POSITION_REVISION) {
+        } else if (field.number == POSITION_FIELD_REVISION) {
             position->revision = field.value;
-        } else if (field.number == POSITION_TOKEN) {
+        } else if (field.number == POSITION_FIELD_TOKEN) {
             position->token = field.value;
         }
     }
@@ -91,19 +91,19 @@ static void read_position(struct position *position, qvt_slice bytes)
 static void read_scalar(struct change *draft, const struct wire_field *field)
 {
     switch (field->number) {
-    case CHANGE_POSITION: read_position(&draft->position, field->bytes); break;
-    case CHANGE_PREVIOUS_TOKEN: draft->previous_token = field->value; break;
-    case CHANGE_EVENT: draft->event = (uint32_t)field->value; break;
-    case CHANGE_TIME: draft->time_us = wire_read_time_us(field->bytes); break;
-    case CHANGE_WHO: draft->who = field->bytes; break;
-    case CHANGE_WHY: draft->why = field->bytes; break;
-    case CHANGE_REQUEST_ID: draft->request_id = field->bytes; break;
-    case CHANGE_TRACEPARENT: draft->traceparent = field->bytes; break;
-    case CHANGE_ACK_WANTED: draft->ack_wanted = field->value != 0; break;
-    case CHANGE_REQUEST_HASH: draft->request_hash = field->value; break;
-    case CHANGE_PUTS: draft->put_count++; break;
-    case CHANGE_DELETES: draft->delete_count++; break;
-    case CHANGE_PREVIOUS_TYPES: draft->previous_type_count++; break;
+    case CHANGE_FIELD_POSITION: read_position(&draft->position, field->bytes); break;
+    case CHANGE_FIELD_PREVIOUS_TOKEN: draft->previous_token = field->value; break;
+    case CHANGE_FIELD_EVENT: draft->event = (uint32_t)field->value; break;
+    case CHANGE_FIELD_TIME: draft->time_us = wire_read_time_us(field->bytes); break;
+    case CHANGE_FIELD_WHO: draft->who = field->bytes; break;
+    case CHANGE_FIELD_WHY: draft->why = field->bytes; break;
+    case CHANGE_FIELD_REQUEST_ID: draft->request_id = field->bytes; break;
+    case CHANGE_FIELD_TRACEPARENT: draft->traceparent = field->bytes; break;
+    case CHANGE_FIELD_ACK_WANTED: draft->ack_wanted = field->value != 0; break;
+    case CHANGE_FIELD_REQUEST_HASH: draft->request_hash = field->value; break;
+    case CHANGE_FIELD_PUTS: draft->put_count++; break;
+    case CHANGE_FIELD_DELETES: draft->delete_count++; break;
+    case CHANGE_FIELD_PREVIOUS_ACTOR_TYPES: draft->previous_type_count++; break;
     default: break;
     }
 }
@@ -116,9 +116,9 @@ qvt_status change_decode_record(struct image **out, qvt_slice bytes, struct imag
     qvt_slice key = {NULL, 0};
     qvt_slice value = {NULL, 0};
     while (wire_next(&bytes, &field)) {
-        if (field.number == KEY_KIND) {
+        if (field.number == RECORD_FIELD_KIND) {
             kind = (uint32_t)field.value;
-        } else if (field.number == KEY_KEY) {
+        } else if (field.number == RECORD_FIELD_KEY) {
             key = field.bytes;
         } else if (field.type == WIRE_BYTES) {
             number = field.number;
@@ -135,9 +135,9 @@ static void read_key(struct change_key *out, qvt_slice bytes)
 {
     struct wire_field field;
     while (wire_next(&bytes, &field)) {
-        if (field.number == KEY_KIND) {
+        if (field.number == RECORD_KEY_FIELD_KIND) {
             out->kind = (uint32_t)field.value;
-        } else if (field.number == KEY_KEY) {
+        } else if (field.number == RECORD_KEY_FIELD_KEY) {
             out->key = field.bytes;
         }
     }
@@ -150,12 +150,12 @@ static qvt_status read_lists(struct change *draft, qvt_slice bytes)
     struct wire_field field;
     draft->put_count = draft->delete_count = draft->previous_type_count = 0;
     while (wire_next(&bytes, &field)) {
-        if (field.number == CHANGE_PUTS) {
+        if (field.number == CHANGE_FIELD_PUTS) {
             QVT_TRY(change_decode_record(&draft->puts[draft->put_count], field.bytes, origin));
             draft->put_count++;
-        } else if (field.number == CHANGE_DELETES) {
+        } else if (field.number == CHANGE_FIELD_DELETES) {
             read_key(&draft->deletes[draft->delete_count++], field.bytes);
-        } else if (field.number == CHANGE_PREVIOUS_TYPES) {
+        } else if (field.number == CHANGE_FIELD_PREVIOUS_ACTOR_TYPES) {
             draft->previous_types[draft->previous_type_count++] = field.bytes;
         }
     }

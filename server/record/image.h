@@ -10,18 +10,22 @@
 #include "qvt/slice.h"
 #include "qvt/status.h"
 #include "rules/home.h"
+#include "quark/version/v1/change.fields.h"
 
 /* The values of the contract's RecordKind; kinds above are kept as they come. */
 enum record_kind {
-    RECORD_SILO = 1,       /* key: silo id; value: SiloInfo without its volatile fields */
-    RECORD_POLICY = 2,     /* key: actor type, "" for the cluster's default; value: Policy */
-    RECORD_SETTING = 3,    /* key: name; value: Setting */
-    RECORD_ROLLOUT = 4,    /* key: the rollout's number, 20 digits; value: Rollout */
-    RECORD_DRAIN = 5,      /* key: silo id; value: Drain */
-    RECORD_ACTOR_TYPE = 9, /* key: actor type; value: ActorTypeState */
-    RECORD_AUDIT = 10,     /* key: the entry's number, 20 digits; value: AuditEntry */
-    RECORD_HOMES = 11      /* key: block and actor type (rules/home.h); value: HomeBlock */
+    RECORD_SILO = RECORD_KIND_SILO,             /* key: silo id; value: SiloInfo without its volatile fields */
+    RECORD_POLICY = RECORD_KIND_POLICY,         /* key: actor type, "" for the cluster's default; value: Policy */
+    RECORD_SETTING = RECORD_KIND_SETTING,       /* key: name; value: Setting */
+    RECORD_ROLLOUT = RECORD_KIND_ROLLOUT,       /* key: the rollout's number, 20 digits; value: Rollout */
+    RECORD_DRAIN = RECORD_KIND_DRAIN,           /* key: silo id; value: Drain */
+    RECORD_ACTOR_TYPE = RECORD_KIND_ACTOR_TYPE, /* key: actor type; value: ActorTypeState */
+    RECORD_AUDIT = RECORD_KIND_AUDIT,           /* key: the entry's number, 20 digits; value: AuditEntry */
+    RECORD_HOMES = RECORD_KIND_HOMES            /* key: block and actor type (rules/home.h); value: HomeBlock */
 };
+
+/* These two fields have the same numbers in the values of all records. */
+enum { RECORD_MOD_REVISION = SETTING_FIELD_MOD_REVISION, RECORD_ETAG = SETTING_FIELD_ETAG };
 
 /* Whether trackers and libraries of commit d63d2b7 do not know the kind. */
 static inline bool record_is_for_upgrades(uint32_t kind)

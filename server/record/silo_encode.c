@@ -3,138 +3,124 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/wire_write.h"
+#include "quark/version/v1/silo.encode.h"
 #include "rules/semver.h"
+#include "server/record/message_time.h"
 
-/* Straight-line code instead of protobuf-c: it is the larger part of a registration. */
+/* ---- maps ---- */
 
-static uint8_t *write_schema(uint8_t *out, const Quark__Version__V1__StateSchema *schema)
+static qvt_status put_labels(struct buf *out, const void *map)
 {
-    uint8_t *begin = wire_begin_message(out, VERSION_STATE_SCHEMA);
-    out = wire_write_uint(begin, SCHEMA_READS_MIN, schema->reads_min);
-    out = wire_write_uint(out, SCHEMA_READS_MAX, schema->reads_max);
-    out = wire_write_uint(out, SCHEMA_WRITES, schema->writes);
-    return wire_end_message(begin, out);
+    const struct map *labels = map;
+    for (size_t i = 0; i < labels->count; i++) {
+        QVT_TRY(silo_info_put_labels(out, labels->entries[i].key, labels->entries[i].text));
+    }
+    return QVT_OK;
 }
 
-enum { VERSION_FIELDS_MAX = 16 }; /* of an entry and the messages in it */
-
-static qvt_status put_version(struct buf *out, uint32_t number, const struct map_entry *entry)
+static char *terminated(char room[SEMVER_TEXT_MAX + 1], qvt_slice text)
 {
-    const Quark__Version__V1__AssemblyVersionInfo *version = entry->version;
-    qvt_slice assembly_name = qvt_slice_text(version->assembly_name);
-    qvt_slice build_id = qvt_slice_text(version->build_id);
+    QVT_ASSERT(text.len <= SEMVER_TEXT_MAX);
+    if (text.len > 0) {
+        memcpy(room, text.data, text.len);
+    }
+    room[text.len] = '\0';
+    return room;
+}
+
+/* A record has each version in its plain form, and beside it the text as it was written. The version must be valid. */
+static qvt_status put_version(struct buf *out, qvt_slice actor_type,
+                              const Quark__Version__V1__AssemblyVersionInfo *asked)
+{
+    qvt_slice text = qvt_slice_text(asked->version);
     struct semver_texts texts;
-    semver_texts(&texts, qvt_slice_text(version->version), qvt_slice_text(version->typed_version));
-    size_t bytes = entry->key.len + texts.plain.len + assembly_name.len + build_id.len + texts.typed.len;
-    QVT_TRY(buf_reserve(out, VERSION_FIELDS_MAX * WIRE_HEAD_MAX + bytes));
-
-    uint8_t *begin = wire_begin_message(out->data + out->len, number);
-    uint8_t *value = wire_begin_message(wire_write_text(begin, ENTRY_KEY, entry->key), ENTRY_VALUE);
-    uint8_t *at = wire_write_text(value, VERSION_TEXT, texts.plain);
-    at = wire_write_text(at, VERSION_ASSEMBLY_NAME, assembly_name);
-    at = wire_write_text(at, VERSION_BUILD_ID, build_id);
-    if (version->_contract_fingerprint_case ==
-        QUARK__VERSION__V1__ASSEMBLY_VERSION_INFO___CONTRACT_FINGERPRINT_CONTRACT_FINGERPRINT) {
-        at = wire_write_fixed64(at, VERSION_FINGERPRINT, version->contract_fingerprint);
+    semver_texts(&texts, text, qvt_slice_text(asked->typed_version));
+    if (texts.plain.data == text.data && texts.plain.len == text.len && asked->typed_version[0] == '\0') {
+        return silo_info_put_actor_type_versions(out, actor_type, asked);
     }
-    at = version->state_schema == NULL ? at : write_schema(at, version->state_schema);
-    at = wire_write_text(at, VERSION_TYPED, texts.typed);
-    at = wire_write_uint(at, VERSION_HOMED, (uint64_t)version->homed);
-    out->len = (size_t)(wire_end_message(begin, wire_end_message(value, at)) - out->data);
-    return QVT_OK;
+    char plain[SEMVER_TEXT_MAX + 1], typed[SEMVER_TEXT_MAX + 1];
+    Quark__Version__V1__AssemblyVersionInfo version = *asked;
+    version.version = terminated(plain, texts.plain);
+    version.typed_version = terminated(typed, texts.typed);
+    return silo_info_put_actor_type_versions(out, actor_type, &version);
 }
 
-static qvt_status put_text(struct buf *out, uint32_t number, const struct map_entry *entry)
+static qvt_status put_versions(struct buf *out, const void *map)
 {
-    size_t mark = 0;
-    QVT_TRY(wire_open(out, number, &mark));
-    QVT_TRY(wire_put_text(out, ENTRY_KEY, entry->key));
-    QVT_TRY(wire_put_text(out, ENTRY_VALUE, entry->text));
-    return wire_close(out, mark);
-}
-
-static qvt_status put_map(struct buf *out, uint32_t number, const struct map *map)
-{
-    for (size_t i = 0; i < map->count; i++) {
-        const struct map_entry *entry = &map->entries[i];
-        QVT_TRY(entry->version != NULL ? put_version(out, number, entry) : put_text(out, number, entry));
+    const struct map *versions = map;
+    for (size_t i = 0; i < versions->count; i++) {
+        QVT_TRY(put_version(out, versions->entries[i].key, versions->entries[i].version));
     }
     return QVT_OK;
 }
 
-/* Fields 1 to 10. */
-static qvt_status put_identity(struct buf *out, const struct silo_image *silo)
+/* ---- a registration ---- */
+
+/* Only a DRAINING silo needs the field. Any other scheduling is itself what operators set, or means that they set nothing. */
+static enum placement_scheduling after_drain(enum placement_scheduling scheduling,
+                                             enum placement_scheduling by_operator)
+{
+    return scheduling == PLACEMENT_DRAINING ? by_operator : PLACEMENT_SCHEDULING_UNSPECIFIED;
+}
+
+/* protobuf-c has no const in its structs. The encoder only reads them. */
+static void *writable(const void *pointer)
+{
+    union {
+        const void *given;
+        void *writable;
+    } cast = {pointer};
+    return cast.writable;
+}
+
+qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
 {
     const struct incarnation *incarnation = &silo->incarnation;
-    QVT_TRY(wire_put_text(out, SILO_SILO_ID, qvt_slice_text(silo->asked->silo_id)));
-    QVT_TRY(wire_put_text(out, SILO_INSTANCE_ID, incarnation->instance_id));
-    QVT_TRY(wire_put_uint(out, SILO_INCARNATION, incarnation->number));
-    QVT_TRY(wire_put_text(out, SILO_ADDRESS, qvt_slice_text(silo->asked->address)));
-    QVT_TRY(wire_put_uint(out, SILO_PORT, silo->asked->port));
-    QVT_TRY(wire_put_uint(out, SILO_STATUS, (uint64_t)incarnation->status));
-    QVT_TRY(wire_put_uint(out, SILO_SCHEDULING, (uint64_t)incarnation->scheduling));
-    QVT_TRY(wire_put_uint(out, SILO_SUSPECT, incarnation->suspect));
-    QVT_TRY(wire_put_uint(out, SILO_UNHEALTHY, incarnation->unhealthy));
-    return wire_put_time_us(out, SILO_LEASE_TTL, (int64_t)silo->lease_ttl_ms * 1000);
+    const struct silo_info_maps maps = {.labels = {put_labels, &silo->labels},
+                                        .actor_type_versions = {put_versions, &silo->versions}};
+    Google__Protobuf__Duration lease_ttl = duration_of((int64_t)silo->lease_ttl_ms * 1000);
+    Google__Protobuf__Timestamp registered_at = timestamp_of(incarnation->registered_at_us);
+    Quark__Version__V1__SiloInfo record;
+    silo_info_copy_input(&record, silo->asked);
+    record.instance_id = (ProtobufCBinaryData){incarnation->instance_id.len, writable(incarnation->instance_id.data)};
+    record.incarnation = incarnation->number;
+    record.status = (Quark__Version__V1__SiloStatus)incarnation->status;
+    record.scheduling = (Quark__Version__V1__Scheduling)incarnation->scheduling;
+    record.scheduling_after_drain =
+        (Quark__Version__V1__Scheduling)after_drain(incarnation->scheduling, incarnation->mark);
+    record.suspect = incarnation->suspect;
+    record.unhealthy = incarnation->unhealthy;
+    record.lease_ttl = &lease_ttl;
+    record.registered_at = &registered_at;
+    record.mod_revision = silo->mod_revision;
+    record.etag = writable(silo->etag);
+    record.was_ready = silo->was_ready;
+    return silo_info_encode(out, &record, &maps);
 }
 
-/* Fields 11 to 17. */
-static qvt_status put_deployment(struct buf *out, const struct silo_image *silo)
-{
-    const Quark__Version__V1__SiloInfo *asked = silo->asked;
-    QVT_TRY(wire_put_text(out, SILO_REGION_ID, qvt_slice_text(asked->region_id)));
-    QVT_TRY(wire_put_text(out, SILO_ZONE_ID, qvt_slice_text(asked->zone_id)));
-    if (asked->_shard_group_id_case == QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID_SHARD_GROUP_ID) {
-        QVT_TRY(wire_put_bytes(out, SILO_SHARD_GROUP_ID, qvt_slice_text(asked->shard_group_id)));
-    }
-    QVT_TRY(put_map(out, SILO_LABELS, &silo->labels));
-    QVT_TRY(put_map(out, SILO_VERSIONS, &silo->versions));
-    QVT_TRY(wire_put_text(out, SILO_BUILD_ID, qvt_slice_text(asked->build_id)));
-    return wire_put_uint(out, SILO_DEPLOY_EPOCH, asked->deploy_epoch);
-}
+/* ---- a patch ---- */
 
-/* Only beside DRAINING does the record need the mark: any other scheduling is the mark itself, or means that there is
- * none. */
-static qvt_status put_mark(struct buf *out, enum placement_scheduling scheduling, enum placement_scheduling mark)
-{
-    return scheduling == PLACEMENT_DRAINING ? wire_put_uint(out, SILO_AFTER_DRAIN, (uint64_t)mark) : QVT_OK;
-}
-
-qvt_status silo_image_encode(const struct silo_image *silo, struct buf *out)
-{
-    QVT_ASSERT(out->len == 0);
-    QVT_TRY(put_identity(out, silo));
-    QVT_TRY(put_deployment(out, silo));
-    QVT_TRY(wire_put_time_us(out, SILO_REGISTERED_AT, silo->incarnation.registered_at_us));
-    QVT_TRY(wire_put_uint(out, SILO_MOD_REVISION, silo->mod_revision));
-    QVT_TRY(wire_put_text(out, SILO_ETAG, qvt_slice_text(silo->etag)));
-    QVT_TRY(put_mark(out, silo->incarnation.scheduling, silo->incarnation.mark));
-    QVT_TRY(wire_put_uint(out, SILO_WAS_READY, silo->was_ready));
-    QVT_TRY(wire_put_uint(out, SILO_PEER_PORT, silo->asked->peer_port));
-    QVT_TRY(wire_put_text(out, SILO_PEER_CERTIFICATE, qvt_slice_text(silo->asked->peer_certificate)));
-    return QVT_OK;
-}
-
+/* Writes all fields that a patch can have. The caller picks those that it wants. */
 static qvt_status put_patch(struct buf *out, const struct silo_patch *patch, uint64_t mod_revision, const char *etag)
 {
-    QVT_TRY(wire_put_text(out, SILO_ADDRESS, patch->address));
-    QVT_TRY(wire_put_uint(out, SILO_PORT, patch->port));
-    QVT_TRY(wire_put_uint(out, SILO_STATUS, (uint64_t)patch->status));
-    QVT_TRY(wire_put_uint(out, SILO_SCHEDULING, (uint64_t)patch->scheduling));
-    QVT_TRY(wire_put_uint(out, SILO_SUSPECT, patch->suspect));
-    QVT_TRY(wire_put_uint(out, SILO_UNHEALTHY, patch->unhealthy));
-    QVT_TRY(put_map(out, SILO_LABELS, &patch->labels));
-    QVT_TRY(put_map(out, SILO_VERSIONS, &patch->versions));
-    QVT_TRY(wire_put_uint(out, SILO_MOD_REVISION, mod_revision));
-    QVT_TRY(wire_put_text(out, SILO_ETAG, qvt_slice_text(etag)));
+    QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_ADDRESS, patch->address));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_PORT, patch->port));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_STATUS, (uint64_t)patch->status));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING, (uint64_t)patch->scheduling));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SUSPECT, patch->suspect));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_UNHEALTHY, patch->unhealthy));
+    QVT_TRY(put_labels(out, &patch->labels));
+    QVT_TRY(put_versions(out, &patch->versions));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_MOD_REVISION, mod_revision));
+    QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_ETAG, qvt_slice_text(etag)));
     if (patch->dead_since_us != 0) {
-        QVT_TRY(wire_put_time_us(out, SILO_DEAD_SINCE, patch->dead_since_us));
+        QVT_TRY(wire_put_time_us(out, SILO_INFO_FIELD_DEAD_SINCE, patch->dead_since_us));
     }
-    QVT_TRY(put_mark(out, patch->scheduling, patch->mark));
-    QVT_TRY(wire_put_text(out, SILO_DISPLACED_BY, patch->displaced_by));
-    QVT_TRY(wire_put_uint(out, SILO_WAS_READY, patch->was_ready));
-    return wire_put_uint(out, SILO_LEASE_OVER, true);
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN,
+                          (uint64_t)after_drain(patch->scheduling, patch->mark)));
+    QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_DISPLACED_BY, patch->displaced_by));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_WAS_READY, patch->was_ready));
+    return wire_put_uint(out, SILO_INFO_FIELD_LEASE_OVER, true);
 }
 
 static bool has_bit(uint32_t numbers, uint32_t number)
@@ -179,13 +165,13 @@ static qvt_status merge(struct buf *out, qvt_slice old, qvt_slice new, uint32_t 
     return QVT_OK;
 }
 
-qvt_status silo_image_patch(const struct image *old, const struct silo_patch *patch, uint64_t mod_revision,
-                            const char *etag, struct buf *out)
+qvt_status silo_patch_encode(const struct image *old, const struct silo_patch *patch, uint64_t mod_revision,
+                             const char *etag, struct buf *out)
 {
     struct buf fields = BUF_INIT;
-    uint32_t numbers = patch->fields | 1u << SILO_MOD_REVISION | 1u << SILO_ETAG;
-    numbers |= has_bit(numbers, SILO_STATUS) ? 1u << SILO_DEAD_SINCE : 0;
-    numbers |= has_bit(numbers, SILO_SCHEDULING) ? 1u << SILO_AFTER_DRAIN : 0;
+    uint32_t numbers = patch->fields | 1u << SILO_INFO_FIELD_MOD_REVISION | 1u << SILO_INFO_FIELD_ETAG;
+    numbers |= has_bit(numbers, SILO_INFO_FIELD_STATUS) ? 1u << SILO_INFO_FIELD_DEAD_SINCE : 0;
+    numbers |= has_bit(numbers, SILO_INFO_FIELD_SCHEDULING) ? 1u << SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN : 0;
     qvt_status status = put_patch(&fields, patch, mod_revision, etag);
     if (status == QVT_OK) {
         status = merge(out, image_value(old), buf_slice(&fields), numbers);

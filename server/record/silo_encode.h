@@ -6,8 +6,9 @@
 #include "server/record/maps.h"
 #include "server/record/silo_view.h"
 
-/* What becomes of a registration; the rest (address, zone, build …) comes from `asked`. Everything borrowed. */
-struct silo_image {
+/* A silo as a registration leaves it. The members after `asked` are what the tracker checks or decides. All other fields that are
+ * not "Output only" go from `asked` into the record as they are. Everything is borrowed. */
+struct new_silo {
     const Quark__Version__V1__SiloInfo *asked;
     struct map labels;
     struct map versions;
@@ -18,22 +19,22 @@ struct silo_image {
     const char *etag;
 };
 
-/* Writes the encoding into an empty buffer; equal silos give equal bytes. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status silo_image_encode(const struct silo_image *silo, struct buf *out);
+/* Appends the encoded SiloInfo. Equal silos give equal bytes. The versions must be valid. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out);
 
 /* What a patch may replace in a silo's record: one bit a field, at its number. */
 enum {
-    SILO_PATCH_ADDRESS = 1 << SILO_ADDRESS,
-    SILO_PATCH_PORT = 1 << SILO_PORT,
-    SILO_PATCH_STATUS = 1 << SILO_STATUS,
-    SILO_PATCH_SCHEDULING = 1 << SILO_SCHEDULING,
-    SILO_PATCH_SUSPECT = 1 << SILO_SUSPECT,
-    SILO_PATCH_UNHEALTHY = 1 << SILO_UNHEALTHY,
-    SILO_PATCH_LABELS = 1 << SILO_LABELS,
-    SILO_PATCH_VERSIONS = 1 << SILO_VERSIONS,
-    SILO_PATCH_DISPLACED_BY = 1 << SILO_DISPLACED_BY,
-    SILO_PATCH_WAS_READY = 1 << SILO_WAS_READY,
-    SILO_PATCH_LEASE_OVER = 1 << SILO_LEASE_OVER /* sets it */
+    SILO_PATCH_ADDRESS = 1 << SILO_INFO_FIELD_ADDRESS,
+    SILO_PATCH_PORT = 1 << SILO_INFO_FIELD_PORT,
+    SILO_PATCH_STATUS = 1 << SILO_INFO_FIELD_STATUS,
+    SILO_PATCH_SCHEDULING = 1 << SILO_INFO_FIELD_SCHEDULING,
+    SILO_PATCH_SUSPECT = 1 << SILO_INFO_FIELD_SUSPECT,
+    SILO_PATCH_UNHEALTHY = 1 << SILO_INFO_FIELD_UNHEALTHY,
+    SILO_PATCH_LABELS = 1 << SILO_INFO_FIELD_LABELS,
+    SILO_PATCH_VERSIONS = 1 << SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS,
+    SILO_PATCH_DISPLACED_BY = 1 << SILO_INFO_FIELD_DISPLACED_BY,
+    SILO_PATCH_WAS_READY = 1 << SILO_INFO_FIELD_WAS_READY,
+    SILO_PATCH_LEASE_OVER = 1 << SILO_INFO_FIELD_LEASE_OVER /* sets it */
 };
 
 /* Members that `fields` does not name are ignored. */
@@ -55,7 +56,7 @@ struct silo_patch {
 
 /* Appends the record's value with these fields, mod_revision and etag replaced, and keeps the rest byte for byte. A patch
  * without fields fits every record, because all have mod_revision and etag at the same numbers. The buffer is empty. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status silo_image_patch(const struct image *old, const struct silo_patch *patch,
-                                           uint64_t mod_revision, const char *etag, struct buf *out);
+QVT_MUST_CHECK qvt_status silo_patch_encode(const struct image *old, const struct silo_patch *patch,
+                                            uint64_t mod_revision, const char *etag, struct buf *out);
 
 #endif

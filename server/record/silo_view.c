@@ -6,17 +6,17 @@
 static void read_varint(struct registry_silo *out, const struct wire_field *field)
 {
     switch (field->number) {
-    case SILO_INCARNATION: out->incarnation = field->value; break;
-    case SILO_PORT: out->port = (uint32_t)field->value; break;
-    case SILO_STATUS: out->status = (enum placement_status)field->value; break;
-    case SILO_SCHEDULING: out->scheduling = (enum placement_scheduling)field->value; break;
-    case SILO_SUSPECT: out->suspect = field->value != 0; break;
-    case SILO_UNHEALTHY: out->unhealthy = field->value != 0; break;
-    case SILO_MOD_REVISION: out->mod_revision = field->value; break;
-    case SILO_WAS_READY: out->was_ready = field->value != 0; break;
-    case SILO_PEER_PORT: out->peer_port = (uint32_t)field->value; break;
-    case SILO_LEASE_OVER: out->is_lease_over = field->value != 0; break;
-    case SILO_AFTER_DRAIN: out->mark = (enum placement_scheduling)field->value; break;
+    case SILO_INFO_FIELD_INCARNATION: out->incarnation = field->value; break;
+    case SILO_INFO_FIELD_PORT: out->port = (uint32_t)field->value; break;
+    case SILO_INFO_FIELD_STATUS: out->status = (enum placement_status)field->value; break;
+    case SILO_INFO_FIELD_SCHEDULING: out->scheduling = (enum placement_scheduling)field->value; break;
+    case SILO_INFO_FIELD_SUSPECT: out->suspect = field->value != 0; break;
+    case SILO_INFO_FIELD_UNHEALTHY: out->unhealthy = field->value != 0; break;
+    case SILO_INFO_FIELD_MOD_REVISION: out->mod_revision = field->value; break;
+    case SILO_INFO_FIELD_WAS_READY: out->was_ready = field->value != 0; break;
+    case SILO_INFO_FIELD_PEER_PORT: out->peer_port = (uint32_t)field->value; break;
+    case SILO_INFO_FIELD_LEASE_OVER: out->is_lease_over = field->value != 0; break;
+    case SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN: out->mark = (enum placement_scheduling)field->value; break;
     default: break;
     }
 }
@@ -30,18 +30,18 @@ static qvt_slice extend(qvt_slice entries, qvt_slice entry)
 static void read_bytes(struct registry_silo *out, const struct wire_field *field)
 {
     switch (field->number) {
-    case SILO_INSTANCE_ID: out->instance_id = field->bytes; break;
-    case SILO_ADDRESS: out->address = field->bytes; break;
-    case SILO_LEASE_TTL: out->lease_ttl_ms = (uint32_t)(wire_read_time_us(field->bytes) / 1000); break;
-    case SILO_ZONE_ID: out->zone_id = field->bytes; break;
-    case SILO_VERSIONS:
+    case SILO_INFO_FIELD_INSTANCE_ID: out->instance_id = field->bytes; break;
+    case SILO_INFO_FIELD_ADDRESS: out->address = field->bytes; break;
+    case SILO_INFO_FIELD_LEASE_TTL: out->lease_ttl_ms = (uint32_t)(wire_read_time_us(field->bytes) / 1000); break;
+    case SILO_INFO_FIELD_ZONE_ID: out->zone_id = field->bytes; break;
+    case SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS:
         out->type_count++;
         out->versions = extend(out->versions, field->raw);
         break;
-    case SILO_REGISTERED_AT: out->registered_at_us = wire_read_time_us(field->bytes); break;
-    case SILO_ETAG: out->etag = field->bytes; break;
-    case SILO_DISPLACED_BY: out->displaced_by = field->bytes; break;
-    case SILO_DEAD_SINCE: out->dead_since_us = wire_read_time_us(field->bytes); break;
+    case SILO_INFO_FIELD_REGISTERED_AT: out->registered_at_us = wire_read_time_us(field->bytes); break;
+    case SILO_INFO_FIELD_ETAG: out->etag = field->bytes; break;
+    case SILO_INFO_FIELD_DISPLACED_BY: out->displaced_by = field->bytes; break;
+    case SILO_INFO_FIELD_DEAD_SINCE: out->dead_since_us = wire_read_time_us(field->bytes); break;
     default: break;
     }
 }
@@ -59,9 +59,9 @@ static struct state_schema read_schema(qvt_slice message)
     struct wire_field field;
     while (wire_next(&message, &field)) {
         switch (field.number) {
-        case SCHEMA_READS_MIN: told.reads_min = (uint32_t)field.value; break;
-        case SCHEMA_READS_MAX: told.reads_max = (uint32_t)field.value; break;
-        case SCHEMA_WRITES: told.writes = (uint32_t)field.value; break;
+        case STATE_SCHEMA_FIELD_READS_MIN: told.reads_min = (uint32_t)field.value; break;
+        case STATE_SCHEMA_FIELD_READS_MAX: told.reads_max = (uint32_t)field.value; break;
+        case STATE_SCHEMA_FIELD_WRITES: told.writes = (uint32_t)field.value; break;
         default: break;
         }
     }
@@ -86,17 +86,17 @@ static void read_version(struct silo_view_version *out, qvt_slice info)
     struct wire_field field;
     while (info.len > 0 && wire_next(&info, &field)) {
         switch (field.number) {
-        case VERSION_TEXT: out->text = out->plain = field.bytes; break;
-        case VERSION_FINGERPRINT:
+        case ASSEMBLY_VERSION_INFO_FIELD_VERSION: out->text = out->plain = field.bytes; break;
+        case ASSEMBLY_VERSION_INFO_FIELD_CONTRACT_FINGERPRINT:
             out->fingerprint = field.value;
             out->has_fingerprint = true;
             break;
-        case VERSION_STATE_SCHEMA:
+        case ASSEMBLY_VERSION_INFO_FIELD_STATE_SCHEMA:
             out->schema = read_schema(field.bytes);
             out->has_schema = true;
             break;
-        case VERSION_HOMED: out->homed = (uint8_t)field.value; break;
-        case VERSION_TYPED: out->text = field.bytes; break;
+        case ASSEMBLY_VERSION_INFO_FIELD_HOMED: out->homed = (uint8_t)field.value; break;
+        case ASSEMBLY_VERSION_INFO_FIELD_TYPED_VERSION: out->text = field.bytes; break;
         default: break;
         }
     }
@@ -107,9 +107,9 @@ void silo_view_entry(qvt_slice entry, qvt_slice *key, qvt_slice *value)
     struct wire_field field;
     *key = *value = qvt_slice_make(NULL, 0);
     while (wire_next(&entry, &field)) {
-        if (field.number == ENTRY_KEY) {
+        if (field.number == MAP_ENTRY_FIELD_KEY) {
             *key = field.bytes;
-        } else if (field.number == ENTRY_VALUE) {
+        } else if (field.number == MAP_ENTRY_FIELD_VALUE) {
             *value = field.bytes;
         }
     }
@@ -119,7 +119,7 @@ static bool find_entry(qvt_slice *rest, qvt_slice *actor_type, qvt_slice *info)
 {
     struct wire_field field;
     while (wire_next(rest, &field)) {
-        if (field.number == SILO_VERSIONS && field.type == WIRE_BYTES) {
+        if (field.number == SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS && field.type == WIRE_BYTES) {
             silo_view_entry(field.bytes, actor_type, info);
             return true;
         }
@@ -130,8 +130,9 @@ static bool find_entry(qvt_slice *rest, qvt_slice *actor_type, qvt_slice *info)
 static inline bool next_entry(qvt_slice *rest, qvt_slice *actor_type, qvt_slice *info)
 {
     qvt_slice after = *rest, entry;
-    if (take_short(&after, SILO_VERSIONS, &entry) && take_short(&entry, ENTRY_KEY, actor_type) &&
-        take_short(&entry, ENTRY_VALUE, info) && entry.len == 0) {
+    if (take_short(&after, SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS, &entry) &&
+        take_short(&entry, MAP_ENTRY_FIELD_KEY, actor_type) && take_short(&entry, MAP_ENTRY_FIELD_VALUE, info) &&
+        entry.len == 0) {
         *rest = after;
         return true;
     }
@@ -151,7 +152,7 @@ bool silo_view_next_version(qvt_slice *rest, struct silo_view_version *out)
     if (!next_entry(rest, &out->actor_type, &info)) {
         return false;
     }
-    if (take_short(&info, VERSION_TEXT, &out->text)) {
+    if (take_short(&info, ASSEMBLY_VERSION_INFO_FIELD_VERSION, &out->text)) {
         out->plain = out->text;
     }
     read_version(out, info);
@@ -170,12 +171,12 @@ bool silo_view_same_versions(const struct registry_silo *a, const struct registr
     return are_same;
 }
 
-static enum homed find_homed(qvt_slice versions)
+static enum proto_homed find_homed(qvt_slice versions)
 {
-    enum homed homed = HOMED_NOT;
+    enum proto_homed homed = HOMED_NOT;
     struct silo_view_version version;
     while (homed != HOMED_STOP && silo_view_next_version(&versions, &version)) {
-        homed = version.homed == HOMED_NOT ? homed : (enum homed)version.homed;
+        homed = version.homed == HOMED_NOT ? homed : (enum proto_homed)version.homed;
     }
     return homed;
 }

@@ -6,52 +6,20 @@
 #include "rules/incarnation.h"
 #include "rules/placement.h"
 #include "server/record/image.h"
+#include "quark/version/v1/silo.fields.h"
 
-/* Field numbers of SiloInfo, AssemblyVersionInfo, StateSchema and map entries (proto/quark/version/v1/silo.proto). */
+/* Field numbers for the tests of stores. */
 enum {
-    SILO_SILO_ID = 1,
-    SILO_INSTANCE_ID = 2,
-    SILO_INCARNATION = 3,
-    SILO_ADDRESS = 4,
-    SILO_PORT = 5,
-    SILO_STATUS = 6,
-    SILO_SCHEDULING = 7,
-    SILO_SUSPECT = 8,
-    SILO_UNHEALTHY = 9,
-    SILO_LEASE_TTL = 10,
-    SILO_REGION_ID = 11,
-    SILO_ZONE_ID = 12,
-    SILO_SHARD_GROUP_ID = 13,
-    SILO_LABELS = 14,
-    SILO_VERSIONS = 15,
-    SILO_BUILD_ID = 16,
-    SILO_DEPLOY_EPOCH = 17,
-    SILO_REGISTERED_AT = 18,
-    SILO_MOD_REVISION = 19,
-    SILO_ETAG = 20,
-    SILO_DEAD_SINCE = 21,
-    SILO_AFTER_DRAIN = 22,
-    SILO_DISPLACED_BY = 23,
-    SILO_WAS_READY = 24,
-    SILO_PEER_PORT = 25,
-    SILO_PEER_CERTIFICATE = 26,
-    SILO_LEASE_OVER = 27,
-    ENTRY_KEY = 1,
-    ENTRY_VALUE = 2,
-    VERSION_TEXT = 1,
-    VERSION_ASSEMBLY_NAME = 2,
-    VERSION_BUILD_ID = 3,
-    VERSION_FINGERPRINT = 4,
-    VERSION_STATE_SCHEMA = 5,
-    VERSION_TYPED = 6,
-    VERSION_HOMED = 7,
-    SCHEMA_READS_MIN = 1,
-    SCHEMA_READS_MAX = 2,
-    SCHEMA_WRITES = 3
+    SILO_SILO_ID = SILO_INFO_FIELD_SILO_ID,
+    SILO_INCARNATION = SILO_INFO_FIELD_INCARNATION,
+    SILO_STATUS = SILO_INFO_FIELD_STATUS,
+    SILO_LEASE_TTL = SILO_INFO_FIELD_LEASE_TTL
 };
 
-/* The values of the contract's Homed. */
-enum homed { HOMED_NOT, HOMED_STOP, HOMED_CONTINUE };
+enum proto_homed { HOMED_UNSPECIFIED, HOMED_STOP, HOMED_CONTINUE };
+
+/* The actors of the type have no homes. */
+#define HOMED_NOT HOMED_UNSPECIFIED
 
 /* What a silo's record says. Slices borrow from `image`. */
 struct registry_silo {
@@ -74,7 +42,7 @@ struct registry_silo {
     enum placement_status status;
     enum placement_scheduling scheduling;
     enum placement_scheduling mark; /* what operators set for the id, also while it drains: STAGED, CORDONED, or 0 */
-    enum homed homed; /* HOMED_STOP if any of its types stops without a lease; HOMED_NOT if none has homes */
+    enum proto_homed homed; /* HOMED_STOP if any of its types stops without a lease; HOMED_NOT if none has homes */
     bool suspect;
     bool unhealthy;
     bool was_ready;      /* a readiness check succeeded for this id with these versions */
@@ -97,7 +65,7 @@ struct silo_view_version {
     struct state_schema schema;
     bool has_fingerprint;
     bool has_schema;
-    uint8_t homed; /* enum homed */
+    uint8_t homed; /* enum proto_homed */
 };
 
 /* Reads the image, which the view then borrows from. DATA_LOSS: its value is no SiloInfo. */

@@ -1,4 +1,4 @@
-/* A silo's record is encoded by hand: it must be what protobuf-c would write. */
+/* A silo's record must be what protobuf-c would write. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,7 +41,7 @@ static void repack(struct buf *bytes, silo_info **out)
 static void encode(const silo_info *asked, struct buf *out)
 {
     static const uint8_t instance[16] = {1, 2, 3};
-    struct silo_image silo = {.asked = asked, .lease_ttl_ms = TTL_MS, .was_ready = true, .mod_revision = 300};
+    struct new_silo silo = {.asked = asked, .lease_ttl_ms = TTL_MS, .was_ready = true, .mod_revision = 300};
     silo.etag = "300.0123456789abcdef";
     silo.incarnation = (struct incarnation){.instance_id = qvt_slice_make(instance, sizeof instance),
                                             .number = UINT64_MAX,
@@ -53,7 +53,7 @@ static void encode(const silo_info *asked, struct buf *out)
                                             .unhealthy = true};
     CU_ASSERT_EQUAL_FATAL(map_collect_labels(&silo.labels, asked), QVT_OK);
     CU_ASSERT_EQUAL_FATAL(map_collect_versions(&silo.versions, asked), QVT_OK);
-    CU_ASSERT_EQUAL(silo_image_encode(&silo, out), QVT_OK);
+    CU_ASSERT_EQUAL(new_silo_encode(&silo, out), QVT_OK);
     map_deinit(&silo.labels);
     map_deinit(&silo.versions);
 }
@@ -162,28 +162,29 @@ static void a_patch_replaces_adds_and_removes_in_order_and_keeps_the_rest(void)
     struct image *image;
     const struct image_origin origin = {.revision = 1};
     /* Fields of later versions, 30 and 99, stay; so does the region, which no patch replaces. */
-    put(&old, SILO_SILO_ID, "s");
-    CU_ASSERT_EQUAL(wire_put_varint(&old, SILO_PORT, 1), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_varint(&old, SILO_SUSPECT, 1), QVT_OK);
-    put(&old, SILO_REGION_ID, "region");
-    put(&old, SILO_LABELS, "");
-    put(&old, SILO_LABELS, "");
-    put(&old, SILO_ETAG, "old");
+    put(&old, SILO_INFO_FIELD_SILO_ID, "s");
+    CU_ASSERT_EQUAL(wire_put_varint(&old, SILO_INFO_FIELD_PORT, 1), QVT_OK);
+    CU_ASSERT_EQUAL(wire_put_varint(&old, SILO_INFO_FIELD_SUSPECT, 1), QVT_OK);
+    put(&old, SILO_INFO_FIELD_REGION_ID, "region");
+    put(&old, SILO_INFO_FIELD_LABELS, "");
+    put(&old, SILO_INFO_FIELD_LABELS, "");
+    put(&old, SILO_INFO_FIELD_ETAG, "old");
     put(&old, 30, "new version's");
     put(&old, 99, "new version's");
-    put(&expected, SILO_SILO_ID, "s");
-    put(&expected, SILO_ADDRESS, "10.0.0.1");
-    CU_ASSERT_EQUAL(wire_put_varint(&expected, SILO_PORT, 1), QVT_OK);
-    put(&expected, SILO_REGION_ID, "region");
-    CU_ASSERT_EQUAL(wire_put_varint(&expected, SILO_MOD_REVISION, 7), QVT_OK);
-    put(&expected, SILO_ETAG, "7.x");
+    put(&expected, SILO_INFO_FIELD_SILO_ID, "s");
+    put(&expected, SILO_INFO_FIELD_ADDRESS, "10.0.0.1");
+    CU_ASSERT_EQUAL(wire_put_varint(&expected, SILO_INFO_FIELD_PORT, 1), QVT_OK);
+    put(&expected, SILO_INFO_FIELD_REGION_ID, "region");
+    CU_ASSERT_EQUAL(wire_put_varint(&expected, SILO_INFO_FIELD_MOD_REVISION, 7), QVT_OK);
+    put(&expected, SILO_INFO_FIELD_ETAG, "7.x");
     put(&expected, 30, "new version's");
     put(&expected, 99, "new version's");
     const struct silo_patch patch = {.fields = SILO_PATCH_ADDRESS | SILO_PATCH_SUSPECT | SILO_PATCH_LABELS,
                                      .address = qvt_slice_text("10.0.0.1"),
                                      .port = 2};
-    CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_SILO, 3, qvt_slice_text("s"), buf_slice(&old), origin), QVT_OK);
-    CU_ASSERT_EQUAL(silo_image_patch(image, &patch, 7, "7.x", &out), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(
+        image_new(&image, RECORD_SILO, RECORD_FIELD_SILO, qvt_slice_text("s"), buf_slice(&old), origin), QVT_OK);
+    CU_ASSERT_EQUAL(silo_patch_encode(image, &patch, 7, "7.x", &out), QVT_OK);
     CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&out), buf_slice(&expected)));
     image_unref(image);
     buf_deinit(&old);
@@ -200,9 +201,10 @@ static void a_patch_has_room_for_fields_that_the_record_did_not_have(void)
     for (char region[200] = "r"; strlen(region) + 1 < sizeof region; region[strlen(region)] = 'r') {
         struct buf out = BUF_INIT;
         buf_clear(&old);
-        put(&old, SILO_REGION_ID, region);
-        CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_SILO, 3, qvt_slice_text("s"), buf_slice(&old), origin), QVT_OK);
-        CU_ASSERT_EQUAL(silo_image_patch(image, &nothing, UINT64_MAX, "7.x", &out), QVT_OK);
+        put(&old, SILO_INFO_FIELD_REGION_ID, region);
+        CU_ASSERT_EQUAL_FATAL(
+            image_new(&image, RECORD_SILO, RECORD_FIELD_SILO, qvt_slice_text("s"), buf_slice(&old), origin), QVT_OK);
+        CU_ASSERT_EQUAL(silo_patch_encode(image, &nothing, UINT64_MAX, "7.x", &out), QVT_OK);
         CU_ASSERT_EQUAL(out.len, old.len + 12 + 6);
 
         image_unref(image);
@@ -211,15 +213,26 @@ static void a_patch_has_room_for_fields_that_the_record_did_not_have(void)
     buf_deinit(&old);
 }
 
-/* Who adds a field to the contract adds it to the encoder, or here, where it is volatile. */
-static void the_contract_has_no_field_that_the_encoder_does_not_know(void)
+static void a_registration_cannot_set_what_is_output_only(void)
 {
-    CU_ASSERT_EQUAL(quark__version__v1__silo_info__descriptor.n_fields, 32);
-    CU_ASSERT_EQUAL(quark__version__v1__assembly_version_info__descriptor.n_fields, 7);
-    CU_ASSERT_EQUAL(quark__version__v1__state_schema__descriptor.n_fields, 3);
+    silo_info asked;
+    Quark__Version__V1__Health health;
+    struct buf plain = BUF_INIT, bytes = BUF_INIT;
+    quark__version__v1__silo_info__init(&asked);
+    quark__version__v1__health__init(&health);
+    asked.silo_id = text("s");
+    encode(&asked, &plain);
+    asked.incarnation = asked.mod_revision = 5;
+    asked.displaced_by = asked.shares_address_with = asked.etag = text("other");
+    asked.lease_over = true;
+    asked.health = &health;
+    encode(&asked, &bytes);
+    CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&bytes), buf_slice(&plain)));
+    buf_deinit(&plain);
+    buf_deinit(&bytes);
 }
 
 SUITE_MAIN("server/registry/silo_encode", SUITE_CASE(a_patch_has_room_for_fields_that_the_record_did_not_have),
            SUITE_CASE(every_field_is_written_as_protobuf_c_does), SUITE_CASE(defaults_are_not_written),
            SUITE_CASE(a_patch_replaces_adds_and_removes_in_order_and_keeps_the_rest),
-           SUITE_CASE(the_contract_has_no_field_that_the_encoder_does_not_know))
+           SUITE_CASE(a_registration_cannot_set_what_is_output_only))

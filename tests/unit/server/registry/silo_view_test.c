@@ -72,7 +72,7 @@ static void roll_asked(struct given_silo *given, struct texts *texts)
     given->silo.deploy_epoch = roll_number();
 }
 
-static struct silo_image roll_image(const struct given_silo *given, struct texts *texts)
+static struct new_silo roll_image(const struct given_silo *given, struct texts *texts)
 {
     const struct incarnation incarnation = {
         .instance_id = qvt_slice_make(given->instance, roll(2) * sizeof given->instance),
@@ -84,7 +84,7 @@ static struct silo_image roll_image(const struct given_silo *given, struct texts
         .suspect = roll(2) == 0,
         .unhealthy = roll(2) == 0,
     };
-    return (struct silo_image){
+    return (struct new_silo){
         .asked = &given->silo,
         .incarnation = incarnation,
         .lease_ttl_ms = (uint32_t)roll_number(),
@@ -112,7 +112,7 @@ static void expect_versions(const struct registry_silo *view, const struct map *
     CU_ASSERT_FALSE(silo_view_next_type(&names, &name));
 }
 
-static void expect_view(const struct registry_silo *view, const struct silo_image *silo)
+static void expect_view(const struct registry_silo *view, const struct new_silo *silo)
 {
     const struct incarnation *incarnation = &silo->incarnation;
     EXPECT_SLICE(view->id, silo->asked->silo_id);
@@ -145,14 +145,15 @@ static void the_view_of_a_record_says_what_was_encoded(void)
     for (int i = 0; i < SILOS; i++) {
         struct image *image;
         roll_asked(&given, &texts);
-        struct silo_image silo = roll_image(&given, &texts);
+        struct new_silo silo = roll_image(&given, &texts);
         const struct image_origin origin = {.revision = silo.mod_revision, .time_us = (int64_t)roll(1000000)};
         CU_ASSERT_EQUAL_FATAL(map_collect_labels(&silo.labels, &given.silo), QVT_OK);
         CU_ASSERT_EQUAL_FATAL(map_collect_versions(&silo.versions, &given.silo), QVT_OK);
         buf_clear(&bytes);
-        CU_ASSERT_EQUAL_FATAL(silo_image_encode(&silo, &bytes), QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(
-            image_new(&image, RECORD_SILO, 3, qvt_slice_text(given.silo.silo_id), buf_slice(&bytes), origin), QVT_OK);
+        CU_ASSERT_EQUAL_FATAL(new_silo_encode(&silo, &bytes), QVT_OK);
+        CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_SILO, RECORD_FIELD_SILO, qvt_slice_text(given.silo.silo_id),
+                                        buf_slice(&bytes), origin),
+                              QVT_OK);
         memset(bytes.data, 0xff, bytes.len);
         CU_ASSERT_PTR_NOT_NULL_FATAL(image_silo(image));
         expect_view(image_silo(image), &silo);
@@ -242,8 +243,8 @@ static void a_record_that_is_no_silo_info_has_no_view(void)
 {
     struct image *image;
     const struct image_origin origin = {.revision = 1};
-    CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_SILO, 3, qvt_slice_text("a"), qvt_slice_text("\xff"), origin),
-                          QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(
+        image_new(&image, RECORD_SILO, RECORD_FIELD_SILO, qvt_slice_text("a"), qvt_slice_text("\xff"), origin), QVT_OK);
     CU_ASSERT_PTR_NULL(image_silo(image));
     CU_ASSERT_TRUE(image_is_damaged(image));
     image_unref(image);

@@ -5,7 +5,6 @@
 
 #include "base/buf.h"
 #include "quark/version/v1/upgrade.pb-c.h"
-#include "server/record/change_fields.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/scene.h"
 

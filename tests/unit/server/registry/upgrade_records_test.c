@@ -4,7 +4,6 @@
 #include <CUnit/CUnit.h>
 
 #include "server/propose/batch_state.h"
-#include "server/record/change_fields.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/scene.h"
 

@@ -357,10 +357,10 @@ static void put_type(struct buf *value, const char *actor_type)
 {
     size_t entry = 0;
     size_t version = 0;
-    CU_ASSERT_EQUAL(wire_open(value, SILO_VERSIONS, &entry), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_text(value, ENTRY_KEY, qvt_slice_text(actor_type)), QVT_OK);
-    CU_ASSERT_EQUAL(wire_open(value, ENTRY_VALUE, &version), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_text(value, VERSION_TEXT, qvt_slice_text("1.0.0")), QVT_OK);
+    CU_ASSERT_EQUAL(wire_open(value, SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS, &entry), QVT_OK);
+    CU_ASSERT_EQUAL(wire_put_text(value, MAP_ENTRY_FIELD_KEY, qvt_slice_text(actor_type)), QVT_OK);
+    CU_ASSERT_EQUAL(wire_open(value, MAP_ENTRY_FIELD_VALUE, &version), QVT_OK);
+    CU_ASSERT_EQUAL(wire_put_text(value, ASSEMBLY_VERSION_INFO_FIELD_VERSION, qvt_slice_text("1.0.0")), QVT_OK);
     CU_ASSERT_EQUAL(wire_close(value, version), QVT_OK);
     CU_ASSERT_EQUAL(wire_close(value, entry), QVT_OK);
 }
@@ -369,15 +369,16 @@ static void load_dead_as(struct registry *registry, const char *id, int number, 
 {
     struct buf value = BUF_INIT;
     struct image *image = NULL;
-    CU_ASSERT_EQUAL(wire_put_text(&value, SILO_SILO_ID, qvt_slice_text(id)), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_uint(&value, SILO_INCARNATION, (uint64_t)number + 1), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_uint(&value, SILO_STATUS, PLACEMENT_DEAD), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_text(&value, SILO_REGION_ID, qvt_slice_text("\"eu\"")), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_text(&value, SILO_ZONE_ID, qvt_slice_text("eu-1 ")), QVT_OK);
+    CU_ASSERT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_SILO_ID, qvt_slice_text(id)), QVT_OK);
+    CU_ASSERT_EQUAL(wire_put_uint(&value, SILO_INFO_FIELD_INCARNATION, (uint64_t)number + 1), QVT_OK);
+    CU_ASSERT_EQUAL(wire_put_uint(&value, SILO_INFO_FIELD_STATUS, PLACEMENT_DEAD), QVT_OK);
+    CU_ASSERT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_REGION_ID, qvt_slice_text("\"eu\"")), QVT_OK);
+    CU_ASSERT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_ZONE_ID, qvt_slice_text("eu-1 ")), QVT_OK);
     put_type(&value, "\"A\"");
-    CU_ASSERT_EQUAL(wire_put_time_us(&value, SILO_DEAD_SINCE, dead_since_us), QVT_OK);
+    CU_ASSERT_EQUAL(wire_put_time_us(&value, SILO_INFO_FIELD_DEAD_SINCE, dead_since_us), QVT_OK);
     struct image_origin origin = {(uint64_t)number + 1, dead_since_us};
-    CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_SILO, 3, qvt_slice_text(id), buf_slice(&value), origin), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(
+        image_new(&image, RECORD_SILO, RECORD_FIELD_SILO, qvt_slice_text(id), buf_slice(&value), origin), QVT_OK);
     CU_ASSERT_EQUAL(registry_load_record(registry, image), QVT_OK);
     image_unref(image);
     buf_deinit(&value);
