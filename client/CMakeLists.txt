@@ -6,7 +6,7 @@ qvt_library(qvt_client
     INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/include"
     LINK qvt_base qvt_rules qvt_messages_nanopb qvt_tables dep::gnutls dep::nanopb dep::uv dep::zlib)
 
-# Small, but for what every call of an application runs through.
+# The library is optimised for size. The files that each find or each call of an actor runs through are optimised for speed.
 target_compile_options(qvt_client PRIVATE "$<$<CONFIG:RelWithDebInfo>:-Os>")
 set_source_files_properties(host/activity.c cache/lookup.c core/call_counts.c cache/find.c host/mailbox.c cache/prepared.c
     cache/question.c cache/readers.c cache/result.c
