@@ -6,7 +6,7 @@
 #include "base/utf8.h"
 #include "base/percent.h"
 
-enum { SEGMENT_MAX = 32 }; /* as tools/generator/model_template.c knows */
+enum { SEGMENT_MAX = 32 }; /* as tools/generator/http_rule.c knows */
 
 static const char *const verb_names[JSON_VERB_COUNT] = {"GET", "PUT", "POST", "DELETE", "PATCH"};
 

@@ -36,7 +36,7 @@ struct json_routes {
     size_t count;
 };
 
-enum { JSON_CAPTURE_MAX = 16 }; /* as tools/generator/model_template.c knows */
+enum { JSON_CAPTURE_MAX = 16 }; /* as tools/generator/http_rule.c knows */
 
 /* One capture: the text is NUL-terminated, percent-decoded UTF-8 without NUL. */
 struct json_capture {
