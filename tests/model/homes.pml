@@ -108,7 +108,7 @@ byte look; hidden byte i; hidden Record fresh; /* scratch values within a step *
 #define HAS_LEASE(s) (silos[s].lease_from != 0)
 #define IS_ME(number) (number != NOBODY && number == ME.incarnation && !ME.has_given_up)
 
-/* next_turn in turn.c. A silo runs the actor only while its lease holds. The holder stops it when the move begins.
+/* next_turn in actor.c. A silo runs the actor only while its lease holds. The holder stops it when the move begins.
  * The target starts it only when it has become the holder. */
 #define RUNS(s) ((HAS_LEASE(s) || !RULE(STOP_WITHOUT_LEASE)) && (silos[s].phase == HELD || \
     (silos[s].phase == RELEASING && !RULE(HOLDER_STOPS)) || (silos[s].phase == COMING && !RULE(TARGET_WAITS))))
@@ -223,7 +223,7 @@ end: do
                    fresh.holder, fresh.term, fresh.target, fresh.target_term);
             follow(fresh) } }
 
-    /* move.c. If the actor is not there, the holder has nothing to send. */
+    /* move_step in slot.c. If the actor is not there, the holder has nothing to send. */
     :: d_step { ME.phase == STOPPING && (HAS_LEASE(s) || ME.state == ABSENT) ->
         printf("silo %d saves and sends what it has for term %d\n", s, ME.record.target_term);
         MOVE.state = ME.state; MOVE.has_message = (ME.mailbox != EMPTY);

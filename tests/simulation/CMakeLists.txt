@@ -1,6 +1,6 @@
 # Only the host of libqvt, because other parts of the library have the same names as parts of the tracker.
-file(GLOB host CONFIGURE_DEPENDS "${CMAKE_SOURCE_DIR}/client/host/homes/*.c")
-list(FILTER host INCLUDE REGEX "/(actor|host|move|packet|slot|timer|turn)[.]c$")
+set(host actor.c host.c packet.c slot.c)
+list(TRANSFORM host PREPEND "${CMAKE_SOURCE_DIR}/client/host/homes/")
 qvt_library(simulation_host SOURCES ${host} "${CMAKE_SOURCE_DIR}/client/core/text_map.c"
     INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base)
 
@@ -38,10 +38,10 @@ endfunction()
 qvt_mutant(lost_compare tests/simulation/server.c 200
     "if (!position_equal(append->expected, &server->primary.head)) {"
     "if (append->expected == NULL) {")
-qvt_mutant(expiry_without_condition server/replica/terms.c 400
-    "replica->conditions[replica->append.lapsed_count++] = silo->incarnation"
-    "replica->conditions[0] = silo->incarnation")
-qvt_mutant(resume_off_by_one server/service/watch_step.c 200
+qvt_mutant(expiry_without_condition server/replica/commit.c 400
+    "replica->lapsed[replica->append.lapsed_count++] = silo->incarnation"
+    "replica->lapsed[0] = silo->incarnation")
+qvt_mutant(resume_off_by_one server/service/watch/watch.c 200
     "watcher->seen.revision + 1"
     "watcher->seen.revision + (watcher->given == 0 ? 2 : 1)")
 qvt_mutant(stale_refusal server/replica/commit.c 400
@@ -53,7 +53,7 @@ qvt_mutant(retry_applied_twice server/propose/batch.c 400
 qvt_mutant(actor_goes_back common/rules/rollout.c 400
     "return rollout_rank(number, slot)"
     "return rollout_rank(number + basis_points, slot)")
-qvt_mutant(drain_without_check server/service/handle_drains.c 400
+qvt_mutant(drain_without_check server/service/methods/drain.c 400
     "check.result == STOP_BLOCKED && may_refuse"
     "check.result == STOP_BLOCKED && may_refuse && request->force" --from 13)
 qvt_mutant(asked_for_and_retirable server/upgrade/versions.c 400
@@ -61,16 +61,16 @@ qvt_mutant(asked_for_and_retirable server/upgrade/versions.c 400
     "")
 
 # Stories with homes take longer, so each search begins at a seed that has found the fault before.
-qvt_mutant(lease_not_awaited server/replica/last_leases.c 1000
+qvt_mutant(lease_not_awaited server/replica/homes.c 1000
     "is_over ? now_us :"
     "is_over || ends ? now_us :" --homes --from 6)
-qvt_mutant(stay_under_old_term common/rules/home_scene.c 1000
+qvt_mutant(stay_under_old_term common/rules/home_plan.c 1000
     ".term = HOME_TERM_NEW"
     ".term = slot->term" --homes)
 qvt_mutant(release_of_any_move server/propose/homes.c 1000
     " || slot->target_term != end->target_term"
     "" --homes --from 135)
-qvt_mutant(no_hold server/replica/last_leases.c 1000
+qvt_mutant(no_hold server/replica/homes.c 1000
     "(int64_t)longest_ms * 1000"
     "(int64_t)longest_ms" --homes --from 57)
 qvt_mutant(claims_ignored server/propose/draft_homes.c 1000
@@ -79,7 +79,7 @@ qvt_mutant(claims_ignored server/propose/draft_homes.c 1000
 qvt_mutant(lapsed_silo_keeps_actors client/host/homes/host.c 1000
     "each_slot(host, follow_again)"
     "(void)follow_again" --homes)
-qvt_mutant(packet_of_any_move client/host/homes/move.c 1000
+qvt_mutant(packet_of_any_move client/host/homes/slot.c 1000
     " && slot->record.target_term == move->term"
     "" --homes --from 197)
 qvt_mutant(memory_after_release client/host/homes/slot.c 1000
@@ -87,7 +87,7 @@ qvt_mutant(memory_after_release client/host/homes/slot.c 1000
     "is_held" --homes --from 22)
 
 # The same for stories of releases.
-qvt_mutant(time_of_step_before server/upgrade/measure.c 1000
+qvt_mutant(time_of_step_before server/upgrade/rollout.c 1000
     "if (is_new_step || has_crashed ||"
     "if (has_crashed ||" --releases)
 qvt_mutant(silence_passes common/rules/rollout_plan.c 1000

@@ -81,7 +81,8 @@ function(qvt_archive name)
     add_custom_command(OUTPUT "${archive}"
         COMMAND "${CMAKE_COMMAND}" -E make_directory
             "${PROJECT_BINARY_DIR}/products${QVT_CONFIG_DIR}" "${PROJECT_BINARY_DIR}/lib${QVT_CONFIG_DIR}"
-        COMMAND "${CMAKE_LINKER}" -r -o "${object}" --whole-archive ${parts} --no-whole-archive ${absorbed}
+        # --unique keeps equally named static functions in separate sections, so that --gc-sections can drop each.
+        COMMAND "${CMAKE_LINKER}" -r --unique -o "${object}" --whole-archive ${parts} --no-whole-archive ${absorbed}
         COMMAND "${CMAKE_OBJCOPY}" --localize-hidden --wildcard ${keep} "${object}"
         COMMAND "${CMAKE_OBJCOPY}" --wildcard ${weaken} "${object}"
         COMMAND "${CMAKE_COMMAND}" -E rm -f "${archive}"

@@ -14,6 +14,9 @@ CORE = ["common/base", "common/rules"]
 RPC = ["common/rpc/include", "common/rpc/wire", "common/rpc/http2", "common/rpc/net", "common/rpc/call", "common/rpc/codec"]
 REGISTRY = ["server/record", "server/mirror", "server/propose"]
 MESSAGES = CORE + ["common/rpc/include", "generated"]
+BELOW_SERVICE = CORE + RPC + REGISTRY + ["common/credentials", "generated", "server/identity", "server/store", "server/replica"]
+BELOW_CLIENT = CORE + RPC + ["generated", "client/include"]
+THIN_CLIENT = BELOW_CLIENT + ["client/codec", "client/cache", "client/core"]
 MAY_INCLUDE = {
     "common/base": [],
     "common/rules": ["common/base"],
@@ -28,22 +31,25 @@ MAY_INCLUDE = {
     "common/credentials": CORE,
     "generated": ["common/base", "common/rpc/include", "common/rpc/codec", "common/json"],
     "tools/generator": ["common/base", "generated"],
-    "server/record": CORE + ["generated"] + REGISTRY,
-    "server/mirror": CORE + ["generated"] + REGISTRY,
-    "server/propose": CORE + ["generated"] + REGISTRY,
+    "server/record": CORE + ["generated"],
+    "server/mirror": CORE + ["generated", "server/record"],
+    "server/propose": CORE + ["generated", "server/record", "server/mirror"],
     # The store speaks TLS to Redis, with the sessions and credentials of the gRPC runtime.
-    "server/store": CORE + ["generated", *REGISTRY, "common/rpc/include", "common/rpc/net"],
-    "server/identity": CORE + RPC + ["common/credentials", "generated", *REGISTRY],
-    "server/replica": MESSAGES + [*REGISTRY, "server/store"],
-    "server/upgrade": MESSAGES + [*REGISTRY, "server/store", "server/replica"],
-    "server/service": CORE
-    + RPC
-    + ["generated", *REGISTRY, "common/credentials", "server/identity", "server/store", "server/replica", "server/upgrade"],
-    "server/gateway": CORE
-    + RPC
-    + ["common/json", "generated", *REGISTRY, "common/credentials", "server/identity", "server/store", "server/replica", "server/service"],
-    "server/app": CORE + RPC + ["common/json", "common/credentials", "generated", "server"],
-    "client": CORE + RPC + ["generated"],
+    "server/store": CORE + REGISTRY + ["generated", "common/rpc/include", "common/rpc/net"],
+    "server/identity": CORE + RPC + REGISTRY + ["common/credentials", "generated"],
+    "server/replica": MESSAGES + REGISTRY + ["server/store"],
+    "server/upgrade": MESSAGES + REGISTRY + ["server/store", "server/replica"],
+    "server/service": BELOW_SERVICE + ["server/upgrade"],
+    "server/gateway": BELOW_SERVICE + ["common/json", "server/service"],
+    "server/app": BELOW_SERVICE + ["common/json", "server"],
+    "client/include": ["common/base/include"],
+    "client/codec": BELOW_CLIENT,
+    # These two include each other: the core owns the cache, which watches through the core.
+    "client/cache": BELOW_CLIENT + ["client/codec", "client/core"],
+    "client/core": BELOW_CLIENT + ["client/codec", "client/cache"],
+    "client/local": THIN_CLIENT,
+    "client/host": THIN_CLIENT + ["client/local"],
+    "client/client_new.c": THIN_CLIENT + ["client/local"],
     "client/cli": CORE + RPC + ["common/json", "common/credentials", "generated"],
     "examples": ["common/base/include", "common/rpc/include", "client/include"],
 }
@@ -115,7 +121,10 @@ def check_quoted(root, path, layer, name):
         return f'"{name}" is no path from the source root' if layer not in ("generated", "examples") else None
     if layer in WITHOUT_EFFECTS and target in EFFECT_HEADERS:
         return f"layer {layer} must not include {target}"
-    if layer in REGISTRY and inside(target, "generated") and not target.endswith(".pb-c.h"):
+    # Field numbers and enums of the contract depend on nothing.
+    if inside(target, "generated") and target.endswith(".fields.h"):
+        return None
+    if layer in REGISTRY and inside(target, "generated") and not target.endswith((".pb-c.h", ".encode.h")):
         return f"layer {layer} must not include {target}: only messages"
     if inside(target, layer):
         return None

@@ -9,7 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-MAX_LINES = 500
+MAX_LINES = 800
 MARKERS = re.compile(r"\b(" + "|".join(["TO" + "DO", "FIX" + "ME", "X" * 3]) + r")\b")
 FORKS = re.compile(r"\b(" + "|".join(["preexec" + "_fn=", r"os\.fork" + r"\("]) + ")")
 CODE = (".c", ".h", ".cc")

@@ -24,10 +24,13 @@ HEADERS = [
     "common/rpc/net/conn.h",
     "common/rpc/call/call.h",
     "server/mirror/state.h",
+    "server/propose/command.h",
     "server/store/store.h",
     "server/service/find.h",
     "server/app/app.h",
     "client/include/qvt/client.h",
+    "client/host/activity.h",
+    "client/local/cluster.h",
     "generated/silo.pb-c.h",
     "generated/silo_server.h",
 ]
@@ -108,6 +111,18 @@ class Layers(Scratch):
     def test_client_does_not_include_the_server(self):
         self.expect_fault("client/core/a.c", '"server/mirror/state.h"', "must not include server/mirror")
 
+    def test_mirror_does_not_include_propose(self):
+        self.expect_fault("server/mirror/a.c", '"server/propose/command.h"', "must not include server/propose")
+
+    def test_record_does_not_include_the_mirror(self):
+        self.expect_fault("server/record/a.c", '"server/mirror/state.h"', "must not include server/mirror")
+
+    def test_core_of_the_client_does_not_include_the_host(self):
+        self.expect_fault("client/core/a.c", '"client/host/activity.h"', "must not include client/host")
+
+    def test_core_of_the_client_does_not_include_the_local_tracker(self):
+        self.expect_fault("client/core/a.c", '"client/local/cluster.h"', "must not include client/local")
+
     def test_cli_does_not_include_the_server(self):
         self.expect_fault("client/cli/a.c", '"server/store/store.h"', "must not include server/store")
 
@@ -129,11 +144,11 @@ class Layers(Scratch):
 
 class Sources(Scratch):
     def test_long_file_is_found(self):
-        self.write("common/base/a.c", "int x;\n" * 501)
-        self.assertEqual(sources.check(self.root), ["common/base/a.c:501: longer than 500 lines"])
+        self.write("common/base/a.c", "int x;\n" * 801)
+        self.assertEqual(sources.check(self.root), ["common/base/a.c:801: longer than 800 lines"])
 
     def test_long_test_is_allowed(self):
-        self.write("tests/unit/a.c", "int x;\n" * 501)
+        self.write("tests/unit/a.c", "int x;\n" * 801)
         self.assertEqual(sources.check(self.root), [])
 
     def test_marker_is_found(self):

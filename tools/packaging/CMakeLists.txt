@@ -29,7 +29,8 @@ if(TARGET qvt_shared)
     include(QvtSilo.cmake)
 endif()
 
-install(DIRECTORY "${PROJECT_SOURCE_DIR}/proto" DESTINATION "${CMAKE_INSTALL_DATADIR}/qvt" FILES_MATCHING PATTERN "*.proto")
+install(DIRECTORY "${PROJECT_SOURCE_DIR}/proto" DESTINATION "${CMAKE_INSTALL_DATADIR}/qvt" FILES_MATCHING PATTERN "*.proto"
+    PATTERN tracker EXCLUDE)
 
 if(NOT QVT_PROGRAMS)
     return()

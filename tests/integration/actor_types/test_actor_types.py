@@ -14,7 +14,7 @@ BUILD = Path(os.environ["QVT_BIN_DIR"]).parent
 SANITIZE = os.environ.get("QVT_SANITIZE", "")
 HERE = ROOT / "tests/integration/actor_types"
 # What the library does with declarations, built by each compiler in each way, without the rest.
-LIBRARY = ["client/host/life/modules.c", "client/codec/silo_copy.c"]
+LIBRARY = ["client/host/modules.c", "client/codec/silo_copy.c"]
 LIBRARY += [f"common/base/{name}.c" for name in ("arena", "buf", "check", "error", "hex", "secrets", "status", "utf8")]
 INCLUDES = [f"-I{ROOT / folder}" for folder in ("", "common", "common/base/include", "client/include")]
 COMPILERS = {"gcc": "g++", "clang": "clang++"}

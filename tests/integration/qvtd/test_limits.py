@@ -329,7 +329,7 @@ AUTH_LIMITS = {
     "max-auth-addresses": Limit("8", 8, 20, auth_addresses, refuses=False),
 }
 # Loopback has no such limit.
-ELSEWHERE = {"max-connections-per-address": "tests/unit/rpc/net/addresses_test.c"}
+ELSEWHERE = {"max-connections-per-address": "tests/unit/rpc/net/address_counts_test.c"}
 
 
 class Limits(harness.TestCase):
