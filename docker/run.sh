@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the images, or runs the tests of images, compose files and manifests. usage: run.sh build|test
+# Builds the images, or runs the tests of images, compose files, manifests and the chart. usage: run.sh build|test
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -35,15 +35,15 @@ build_all() {
     echo "built qvt-redis:$QVT_TAG"
 }
 
-# Debian has no API server of Kubernetes, so it comes from conda-forge.
+# Debian has neither the API server of Kubernetes nor Helm, so they come from conda-forge.
 install_kubernetes() {
-    [ ! -x build/kubernetes/bin/kube-apiserver ] || return 0
+    [[ ! -x build/kubernetes/bin/kube-apiserver || ! -x build/kubernetes/bin/helm ]] || return 0
     if ! command -v micromamba >/dev/null; then
         echo "the tests of Compose passed, but those of kubernetes/ need micromamba" >&2
         exit 77
     fi
     micromamba create -q -y -p "$root/build/kubernetes" --override-channels -c conda-forge \
-        kubernetes-server=1.34 kubernetes-client=1.34 etcd
+        kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
 }
 
 case ${1-} in
@@ -66,6 +66,8 @@ test)
     echo "# kubernetes_rollout_test.py"
     ./dev build qvtd qvtctl >/dev/null
     /usr/bin/python3 -B tests/docker/kubernetes_rollout_test.py
+    echo "# kubernetes_chart_test.py"
+    /usr/bin/python3 -B tests/docker/kubernetes_chart_test.py
     ;;
 *)
     echo "usage: $0 build|test" >&2

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Prints the secrets that the manifests need. It keeps the authority, the tokens and the password in FOLDER, and makes those that
-# are missing there. The certificate of the trackers is new each time, and valid for a year. Needs openssl and qvtctl.
+# Prints the secrets that the manifests and the chart need. It keeps the authority, the tokens and the password in FOLDER, and makes
+# those that are missing there. The certificate of the trackers is new each time, and valid for a year. Needs openssl and qvtctl.
 set -euo pipefail
 
 if [[ $# != 1 || $1 = -* || -t 1 ]]; then
@@ -42,10 +42,12 @@ make_certificate tls -days 365 -subj /CN=qvtd -CA ca.crt -CAkey ca.key -addext b
 make_token ops --role admin --cluster '*'
 make_token orders --role silo --cluster default --silos 'orders-*' --types OrderActor,CartActor
 make_token deletion-cost --role reader --cluster default
+make_token prometheus --role reader --cluster '*'
 cat ./*.lines >credentials
 
 print_secret qvt qvtd-tls tls.crt=tls.crt tls.key=tls.key
 print_secret qvt qvtd-credentials credentials=credentials
 print_secret qvt redis password=redis.password
+print_secret qvt qvt-prometheus ca.crt=ca.crt token=prometheus.token
 print_secret shop qvt-orders ca.crt=ca.crt token=orders.token
 print_secret shop qvt-deletion-cost ca.crt=ca.crt token=deletion-cost.token

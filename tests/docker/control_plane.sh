@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs etcd, the API server of Kubernetes, and its controllers. It makes the file "ready" in the folder when the API server answers.
-# usage: control_plane.sh FOLDER ADDRESS API-PORT ETCD-PORT ETCD-PEER-PORT    It writes the file that KUBECONFIG names.
+# usage: control_plane.sh FOLDER ADDRESS API-PORT ETCD-PORT ETCD-PEER-PORT [MORE-CONTROLLERS]    It writes the file that KUBECONFIG names.
 set -euo pipefail
 cd "$1"
 address=$2 port=$3 etcd=http://127.0.0.1:$4 etcd_peer=http://127.0.0.1:$5
@@ -18,4 +18,4 @@ kube-apiserver --etcd-servers="$etcd" --bind-address="$address" --secure-port="$
 until kubectl get --raw /readyz; do sleep 0.5; done
 touch ready
 exec kube-controller-manager --kubeconfig="$KUBECONFIG" --leader-elect=false --secure-port=0 --kube-api-qps=200 \
-    --controllers=deployment,replicaset,statefulset,disruption,serviceaccount,endpointslice
+    --controllers="deployment,replicaset,statefulset,disruption,serviceaccount,endpointslice${6:+,$6}"

@@ -27,7 +27,7 @@ TYPE = "OrderActor"
 
 
 class ControlPlane:
-    def __init__(self, folder):
+    def __init__(self, folder, *more_controllers):
         self.folder, self.port = Path(folder), harness.free_port()
         self.environment = {"PATH": f"{PROGRAMS}/bin:{harness.BIN_DIR}:{os.environ['PATH']}", "HOME": folder,
                             "TMPDIR": folder, "KUBECONFIG": f"{folder}/config"}
@@ -36,7 +36,8 @@ class ControlPlane:
         self.tls.load_cert_chain(self.folder / "api.crt", self.folder / "api.key")
         ports = map(str, (self.port, harness.free_port(), harness.free_port()))
         with open(self.folder / "log", "w") as log:
-            self.process = subprocess.Popen(["bash", Path(__file__).with_name("control_plane.sh"), folder, "127.0.0.1", *ports],
+            script = Path(__file__).with_name("control_plane.sh")
+            self.process = subprocess.Popen(["bash", script, folder, "127.0.0.1", *ports, ",".join(more_controllers)],
                                             env=self.environment, stdout=log, stderr=log, start_new_session=True)
 
     def wait(self):

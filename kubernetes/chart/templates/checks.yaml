@@ -1,0 +1,42 @@
+{{- /* Refuses the values for which values.schema.json could not give a clear message. It makes no object. */}}
+{{- $name := include "qvt.name" . }}
+{{- if not (regexMatch "^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$" $name) }}
+  {{- fail (printf "name: %q cannot name the service. Set name to at most 52 of a-z, 0-9 and -, with a letter first and no - last" $name) }}
+{{- end }}
+
+{{- $redis := .Values.redis }}
+{{- if eq .Values.store "sqlite" }}
+  {{- if gt (int .Values.replicas) 1 }}
+    {{- fail (printf "replicas is %d, but only one tracker can use a SQLite file. For several, set store=redis" (int .Values.replicas)) }}
+  {{- else if or $redis.url $redis.urlKey $redis.secret }}
+    {{- fail "redis has values, but store is sqlite. Set store=redis, or remove them" }}
+  {{- end }}
+{{- else if not (or $redis.url $redis.urlKey) }}
+  {{- fail "store is redis, but Redis has no address. Set redis.url, or redis.secret and redis.urlKey" }}
+{{- else if and $redis.url $redis.urlKey }}
+  {{- fail "redis.url and redis.urlKey are both set. Remove one of them" }}
+{{- else if $redis.urlKey }}
+  {{- if not $redis.secret }}{{ fail "redis.urlKey needs redis.secret" }}{{ end }}
+{{- else if not (regexMatch `^rediss?(\+sentinel|\+cluster)?://\S+$` $redis.url) }}
+  {{- fail "redis.url must look like redis://HOST:PORT, redis+sentinel://HOSTS/MASTER or redis+cluster://HOSTS, with rediss for TLS" }}
+{{- else if and (contains "@" $redis.url) (not (regexMatch `^[^:]+://[^:@]*:@[^@]+$` $redis.url)) }}
+  {{- fail "redis.url must have no password, because every reader of the pods would see it. Write USER:@HOST, and put the password into redis.secret" }}
+{{- end }}
+
+{{- if and .Values.tls.secret .Values.auth.secret }}
+  {{- if .Values.insecure }}{{ fail "insecure is true, but TLS and tokens are still on. Make tls.secret or auth.secret empty, or both" }}{{ end }}
+{{- else if not .Values.insecure }}
+  {{- fail (printf "%s.secret is empty. Name a secret, or set insecure=true if something else keeps strangers out" (empty .Values.tls.secret | ternary "tls" "auth")) }}
+{{- end }}
+
+{{- $ours := list "store" "tls-cert" "tls-key" "auth-file" "redis-password-file" "insecure" "grpc-listen" "http-listen" }}
+{{- range $flag, $value := .Values.settings }}
+  {{- if has $flag $ours }}
+    {{- fail (printf "settings.%s: the chart sets this flag itself. See its other values" $flag) }}
+  {{- /* files/flags links to the page whose table is generated from the flags of qvtd. */}}
+  {{- else if not (contains (printf "\n| `%s` " $flag) ($.Files.Get "files/flags")) }}
+    {{- fail (printf "settings.%s: qvtd has no such flag. Write a name from qvtd --help, without the first two dashes" $flag) }}
+  {{- else if and (eq $flag "tls-client-auth") (eq (toString $value) "require") }}
+    {{- fail "settings.tls-client-auth: with require, the probes would fail, because they show no certificate. Use request" }}
+  {{- end }}
+{{- end }}
