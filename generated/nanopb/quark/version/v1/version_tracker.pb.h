@@ -926,10 +926,13 @@ typedef struct _quark_version_v1_Caller {
     pb_callback_t name;
     /* In the last 10 minutes. */
     uint64_t finds;
+    /* Only in ListVersions: why these finds would get no silo now. Left out: they would get one. */
+    quark_version_v1_EmptyReason unserved;
 } quark_version_v1_Caller;
 
 typedef struct _quark_version_v1_ActorTypeVersion {
     pb_callback_t actor_type;
+    /* Empty: the entry is about callers that named no version. It then has no state and no silos. */
     pb_callback_t version;
     quark_version_v1_VersionState state;
     /* Silos that are not DEAD. */
@@ -937,14 +940,26 @@ typedef struct _quark_version_v1_ActorTypeVersion {
     uint32_t eligible_silos;
     /* How many finds asked for exactly this version in the last 10 minutes. */
     uint64_t finds;
-    /* At most 100, those who ask most first. */
+    /* At most 100. Those that get no silo come first, and then those who ask most. */
     pb_callback_t callers;
+    /* Only without `version`: the range that the callers named. Empty: they take any version. */
+    pb_callback_t range;
+    /* Why some of the callers would get no silo now. Left out: all would get one. */
+    quark_version_v1_EmptyReason unserved;
+    /* With `unserved`: how long ago the last of these callers asked. */
+    bool has_unserved_ago;
+    google_protobuf_Duration unserved_ago;
+    /* The entry stands for all finds of the type that the tracker had no room to keep apart. If `actor_type` is empty, they
+ asked for types that no silo has. */
+    bool rest;
 } quark_version_v1_ActorTypeVersion;
 
 typedef struct _quark_version_v1_ListVersionsRequest {
     pb_callback_t cluster;
     /* Only this type. Empty: all. */
     pb_callback_t actor_type;
+    /* Only the entries with callers that get no silo. */
+    bool unserved_only;
     /* How many entries the page may have. 0, or more than the tracker allows: as many as it allows (1000 by default). */
     uint32_t page_size;
     /* `next_page_token` of the answer before. Empty: the first page. */
@@ -961,7 +976,8 @@ typedef struct _quark_version_v1_ListVersionsResponse {
     google_protobuf_Duration cache_ttl;
     bool has_age;
     google_protobuf_Duration age;
-    /* In the order of the actor types, the newest version first. */
+    /* In the order of the actor types, the newest version first, and the entries without a version last. A type that no
+ silo has is listed if somebody asked for it. */
     pb_callback_t versions;
     /* Empty: this was the last page. */
     pb_callback_t next_page_token;
@@ -1005,8 +1021,8 @@ typedef struct _quark_version_v1_StopCheckRow {
     uint32_t silos_before;
     /* Silos that missed heartbeats are counted here, but not as ready. */
     uint32_t silos_left;
-    /* Nobody was seen to ask this. The tracker assumes it, because it has not counted finds for 10 minutes yet, or because
- nobody called the type. */
+    /* Nobody was seen to ask this. The tracker assumes it, because it has not counted finds for 10 minutes yet, because
+ nobody called the type, or because it had no room for all questions about the type. Only the last reason can block. */
     bool assumed;
     /* For people: what the stop would mean for the actors of `version`. */
     pb_callback_t why;
@@ -1499,8 +1515,10 @@ extern "C" {
 
 
 
+#define quark_version_v1_Caller_unserved_ENUMTYPE quark_version_v1_EmptyReason
 
 #define quark_version_v1_ActorTypeVersion_state_ENUMTYPE quark_version_v1_VersionState
+#define quark_version_v1_ActorTypeVersion_unserved_ENUMTYPE quark_version_v1_EmptyReason
 
 
 
@@ -1611,9 +1629,9 @@ extern "C" {
 #define quark_version_v1_ControlRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
-#define quark_version_v1_Caller_init_default     {{{NULL}, NULL}, 0}
-#define quark_version_v1_ActorTypeVersion_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_VersionState_MIN, 0, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_ListVersionsRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
+#define quark_version_v1_Caller_init_default     {{{NULL}, NULL}, 0, _quark_version_v1_EmptyReason_MIN}
+#define quark_version_v1_ActorTypeVersion_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_VersionState_MIN, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, false, google_protobuf_Duration_init_default, 0}
+#define quark_version_v1_ListVersionsRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListVersionsResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
 #define quark_version_v1_AssumedShare_init_default {{{NULL}, NULL}, 0}
 #define quark_version_v1_CheckStopRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
@@ -1714,9 +1732,9 @@ extern "C" {
 #define quark_version_v1_ControlRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
-#define quark_version_v1_Caller_init_zero        {{{NULL}, NULL}, 0}
-#define quark_version_v1_ActorTypeVersion_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_VersionState_MIN, 0, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_ListVersionsRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
+#define quark_version_v1_Caller_init_zero        {{{NULL}, NULL}, 0, _quark_version_v1_EmptyReason_MIN}
+#define quark_version_v1_ActorTypeVersion_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_VersionState_MIN, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, false, google_protobuf_Duration_init_zero, 0}
+#define quark_version_v1_ListVersionsRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListVersionsResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
 #define quark_version_v1_AssumedShare_init_zero  {{{NULL}, NULL}, 0}
 #define quark_version_v1_CheckStopRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
@@ -2088,6 +2106,7 @@ extern "C" {
 #define quark_version_v1_CheckSiloReadyResponse_age_tag 3
 #define quark_version_v1_Caller_name_tag         1
 #define quark_version_v1_Caller_finds_tag        2
+#define quark_version_v1_Caller_unserved_tag     3
 #define quark_version_v1_ActorTypeVersion_actor_type_tag 1
 #define quark_version_v1_ActorTypeVersion_version_tag 2
 #define quark_version_v1_ActorTypeVersion_state_tag 3
@@ -2095,8 +2114,13 @@ extern "C" {
 #define quark_version_v1_ActorTypeVersion_eligible_silos_tag 5
 #define quark_version_v1_ActorTypeVersion_finds_tag 6
 #define quark_version_v1_ActorTypeVersion_callers_tag 7
+#define quark_version_v1_ActorTypeVersion_range_tag 8
+#define quark_version_v1_ActorTypeVersion_unserved_tag 9
+#define quark_version_v1_ActorTypeVersion_unserved_ago_tag 10
+#define quark_version_v1_ActorTypeVersion_rest_tag 11
 #define quark_version_v1_ListVersionsRequest_cluster_tag 1
 #define quark_version_v1_ListVersionsRequest_actor_type_tag 2
+#define quark_version_v1_ListVersionsRequest_unserved_only_tag 3
 #define quark_version_v1_ListVersionsRequest_page_size_tag 7
 #define quark_version_v1_ListVersionsRequest_page_token_tag 8
 #define quark_version_v1_ListVersionsRequest_min_position_tag 15
@@ -3035,7 +3059,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3)
 
 #define quark_version_v1_Caller_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   name,              1) \
-X(a, STATIC,   SINGULAR, UINT64,   finds,             2)
+X(a, STATIC,   SINGULAR, UINT64,   finds,             2) \
+X(a, STATIC,   SINGULAR, UENUM,    unserved,          3)
 #define quark_version_v1_Caller_CALLBACK pb_default_field_callback
 #define quark_version_v1_Caller_DEFAULT NULL
 
@@ -3046,14 +3071,20 @@ X(a, STATIC,   SINGULAR, UENUM,    state,             3) \
 X(a, STATIC,   SINGULAR, UINT32,   silos,             4) \
 X(a, STATIC,   SINGULAR, UINT32,   eligible_silos,    5) \
 X(a, STATIC,   SINGULAR, UINT64,   finds,             6) \
-X(a, CALLBACK, REPEATED, MESSAGE,  callers,           7)
+X(a, CALLBACK, REPEATED, MESSAGE,  callers,           7) \
+X(a, CALLBACK, SINGULAR, STRING,   range,             8) \
+X(a, STATIC,   SINGULAR, UENUM,    unserved,          9) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  unserved_ago,     10) \
+X(a, STATIC,   SINGULAR, BOOL,     rest,             11)
 #define quark_version_v1_ActorTypeVersion_CALLBACK pb_default_field_callback
 #define quark_version_v1_ActorTypeVersion_DEFAULT NULL
 #define quark_version_v1_ActorTypeVersion_callers_MSGTYPE quark_version_v1_Caller
+#define quark_version_v1_ActorTypeVersion_unserved_ago_MSGTYPE google_protobuf_Duration
 
 #define quark_version_v1_ListVersionsRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, CALLBACK, SINGULAR, STRING,   actor_type,        2) \
+X(a, STATIC,   SINGULAR, BOOL,     unserved_only,     3) \
 X(a, STATIC,   SINGULAR, UINT32,   page_size,         7) \
 X(a, CALLBACK, SINGULAR, STRING,   page_token,        8) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  min_position,     15) \

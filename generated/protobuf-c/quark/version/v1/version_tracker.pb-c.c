@@ -10610,7 +10610,7 @@ const ProtobufCMessageDescriptor quark__version__v1__check_silo_ready_response__
   (ProtobufCMessageInit) quark__version__v1__check_silo_ready_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__caller__field_descriptors[2] =
+static const ProtobufCFieldDescriptor quark__version__v1__caller__field_descriptors[3] =
 {
   {
     "name",
@@ -10636,15 +10636,28 @@ static const ProtobufCFieldDescriptor quark__version__v1__caller__field_descript
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "unserved",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Caller, unserved),
+    &quark__version__v1__empty_reason__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__caller__field_indices_by_name[] = {
   1,   /* field[1] = finds */
   0,   /* field[0] = name */
+  2,   /* field[2] = unserved */
 };
 static const ProtobufCIntRange quark__version__v1__caller__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 2 }
+  { 0, 3 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__caller__descriptor =
 {
@@ -10654,14 +10667,14 @@ const ProtobufCMessageDescriptor quark__version__v1__caller__descriptor =
   "Quark__Version__V1__Caller",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Caller),
-  2,
+  3,
   quark__version__v1__caller__field_descriptors,
   quark__version__v1__caller__field_indices_by_name,
   1,  quark__version__v1__caller__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__caller__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__actor_type_version__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__actor_type_version__field_descriptors[11] =
 {
   {
     "actor_type",
@@ -10747,20 +10760,72 @@ static const ProtobufCFieldDescriptor quark__version__v1__actor_type_version__fi
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "range",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ActorTypeVersion, range),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unserved",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ActorTypeVersion, unserved),
+    &quark__version__v1__empty_reason__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unserved_ago",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ActorTypeVersion, unserved_ago),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "rest",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ActorTypeVersion, rest),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__actor_type_version__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
   6,   /* field[6] = callers */
   4,   /* field[4] = eligible_silos */
   5,   /* field[5] = finds */
+  7,   /* field[7] = range */
+  10,   /* field[10] = rest */
   3,   /* field[3] = silos */
   2,   /* field[2] = state */
+  8,   /* field[8] = unserved */
+  9,   /* field[9] = unserved_ago */
   1,   /* field[1] = version */
 };
 static const ProtobufCIntRange quark__version__v1__actor_type_version__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__actor_type_version__descriptor =
 {
@@ -10770,14 +10835,14 @@ const ProtobufCMessageDescriptor quark__version__v1__actor_type_version__descrip
   "Quark__Version__V1__ActorTypeVersion",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ActorTypeVersion),
-  7,
+  11,
   quark__version__v1__actor_type_version__field_descriptors,
   quark__version__v1__actor_type_version__field_indices_by_name,
   1,  quark__version__v1__actor_type_version__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__actor_type_version__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__list_versions_request__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__list_versions_request__field_descriptors[7] =
 {
   {
     "cluster",
@@ -10800,6 +10865,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__list_versions_request_
     offsetof(Quark__Version__V1__ListVersionsRequest, actor_type),
     NULL,
     &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unserved_only",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ListVersionsRequest, unserved_only),
+    NULL,
+    NULL,
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
@@ -10855,17 +10932,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__list_versions_request_
 static const unsigned quark__version__v1__list_versions_request__field_indices_by_name[] = {
   1,   /* field[1] = actor_type */
   0,   /* field[0] = cluster */
-  5,   /* field[5] = linearizable */
-  4,   /* field[4] = min_position */
-  2,   /* field[2] = page_size */
-  3,   /* field[3] = page_token */
+  6,   /* field[6] = linearizable */
+  5,   /* field[5] = min_position */
+  3,   /* field[3] = page_size */
+  4,   /* field[4] = page_token */
+  2,   /* field[2] = unserved_only */
 };
 static const ProtobufCIntRange quark__version__v1__list_versions_request__number_ranges[3 + 1] =
 {
   { 1, 0 },
-  { 7, 2 },
-  { 15, 4 },
-  { 0, 6 }
+  { 7, 3 },
+  { 15, 5 },
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__list_versions_request__descriptor =
 {
@@ -10875,7 +10953,7 @@ const ProtobufCMessageDescriptor quark__version__v1__list_versions_request__desc
   "Quark__Version__V1__ListVersionsRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ListVersionsRequest),
-  6,
+  7,
   quark__version__v1__list_versions_request__field_descriptors,
   quark__version__v1__list_versions_request__field_indices_by_name,
   3,  quark__version__v1__list_versions_request__number_ranges,

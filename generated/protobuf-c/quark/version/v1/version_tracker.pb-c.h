@@ -1671,16 +1671,23 @@ struct  Quark__Version__V1__Caller
    * In the last 10 minutes.
    */
   uint64_t finds;
+  /*
+   * Only in ListVersions: why these finds would get no silo now. Left out: they would get one.
+   */
+  Quark__Version__V1__EmptyReason unserved;
 };
 #define QUARK__VERSION__V1__CALLER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__caller__descriptor) \
-    , (char *)protobuf_c_empty_string, 0 }
+    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED }
 
 
 struct  Quark__Version__V1__ActorTypeVersion
 {
   ProtobufCMessage base;
   char *actor_type;
+  /*
+   * Empty: the entry is about callers that named no version. It then has no state and no silos.
+   */
   char *version;
   Quark__Version__V1__VersionState state;
   /*
@@ -1693,14 +1700,31 @@ struct  Quark__Version__V1__ActorTypeVersion
    */
   uint64_t finds;
   /*
-   * At most 100, those who ask most first.
+   * At most 100. Those that get no silo come first, and then those who ask most.
    */
   size_t n_callers;
   Quark__Version__V1__Caller **callers;
+  /*
+   * Only without `version`: the range that the callers named. Empty: they take any version.
+   */
+  char *range;
+  /*
+   * Why some of the callers would get no silo now. Left out: all would get one.
+   */
+  Quark__Version__V1__EmptyReason unserved;
+  /*
+   * With `unserved`: how long ago the last of these callers asked.
+   */
+  Google__Protobuf__Duration *unserved_ago;
+  /*
+   * The entry stands for all finds of the type that the tracker had no room to keep apart. If `actor_type` is empty, they
+   * asked for types that no silo has.
+   */
+  protobuf_c_boolean rest;
 };
 #define QUARK__VERSION__V1__ACTOR_TYPE_VERSION__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__actor_type_version__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_UNSPECIFIED, 0, 0, 0, 0,NULL }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_UNSPECIFIED, 0, 0, 0, 0,NULL, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED, NULL, 0 }
 
 
 struct  Quark__Version__V1__ListVersionsRequest
@@ -1711,6 +1735,10 @@ struct  Quark__Version__V1__ListVersionsRequest
    * Only this type. Empty: all.
    */
   char *actor_type;
+  /*
+   * Only the entries with callers that get no silo.
+   */
+  protobuf_c_boolean unserved_only;
   /*
    * How many entries the page may have. 0, or more than the tracker allows: as many as it allows (1000 by default).
    */
@@ -1724,7 +1752,7 @@ struct  Quark__Version__V1__ListVersionsRequest
 };
 #define QUARK__VERSION__V1__LIST_VERSIONS_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__list_versions_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, NULL, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, NULL, 0 }
 
 
 struct  Quark__Version__V1__ListVersionsResponse
@@ -1734,7 +1762,8 @@ struct  Quark__Version__V1__ListVersionsResponse
   Google__Protobuf__Duration *cache_ttl;
   Google__Protobuf__Duration *age;
   /*
-   * In the order of the actor types, the newest version first.
+   * In the order of the actor types, the newest version first, and the entries without a version last. A type that no
+   * silo has is listed if somebody asked for it.
    */
   size_t n_versions;
   Quark__Version__V1__ActorTypeVersion **versions;
@@ -1824,8 +1853,8 @@ struct  Quark__Version__V1__StopCheckRow
    */
   uint32_t silos_left;
   /*
-   * Nobody was seen to ask this. The tracker assumes it, because it has not counted finds for 10 minutes yet, or because
-   * nobody called the type.
+   * Nobody was seen to ask this. The tracker assumes it, because it has not counted finds for 10 minutes yet, because
+   * nobody called the type, or because it had no room for all questions about the type. Only the last reason can block.
    */
   protobuf_c_boolean assumed;
   /*

@@ -94,6 +94,7 @@ enum {
     DEMAND_FIELD_SINCE_US = 1,
     DEMAND_FIELD_LOST_US = 2,
     DEMAND_FIELD_QUESTIONS = 3,
+    DEMAND_FIELD_GAP_US = 4,
 };
 
 /* quark.tracker.v1.Question */
@@ -105,6 +106,7 @@ enum {
     QUESTION_FIELD_FINGERPRINT = 5,
     QUESTION_FIELD_NO_OLDER = 6,
     QUESTION_FIELD_CALLERS = 7,
+    QUESTION_FIELD_IS_REST = 8,
 };
 
 /* quark.tracker.v1.QuestionCaller */
@@ -112,6 +114,7 @@ enum {
     QUESTION_CALLER_FIELD_NAME = 1,
     QUESTION_CALLER_FIELD_WINDOW = 2,
     QUESTION_CALLER_FIELD_FINDS = 3,
+    QUESTION_CALLER_FIELD_WINDOW_MS = 4,
 };
 
 #ifdef __cplusplus

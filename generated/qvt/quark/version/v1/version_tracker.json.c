@@ -666,6 +666,7 @@ const struct json_message_type quark_version_v1_check_silo_ready_response_json_t
 static const struct json_field quark_version_v1_caller_fields[] = {
     {"name", ",\"name\":", NULL, NULL},
     {"finds", ",\"finds\":", NULL, NULL},
+    {"unserved", ",\"unserved\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_caller_json_type = {
     &quark__version__v1__caller__descriptor, quark_version_v1_caller_fields, false, NULL, NULL};
@@ -678,6 +679,10 @@ static const struct json_field quark_version_v1_actor_type_version_fields[] = {
     {"eligibleSilos", ",\"eligibleSilos\":", NULL, NULL},
     {"finds", ",\"finds\":", NULL, NULL},
     {"callers", ",\"callers\":", &quark_version_v1_caller_json_type, NULL},
+    {"range", ",\"range\":", NULL, NULL},
+    {"unserved", ",\"unserved\":", NULL, NULL},
+    {"unservedAgo", ",\"unservedAgo\":", &google_protobuf_duration_json_type, NULL},
+    {"rest", ",\"rest\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_actor_type_version_json_type = {
     &quark__version__v1__actor_type_version__descriptor, quark_version_v1_actor_type_version_fields, false, NULL, NULL};
@@ -685,6 +690,7 @@ const struct json_message_type quark_version_v1_actor_type_version_json_type = {
 static const struct json_field quark_version_v1_list_versions_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"actorType", ",\"actorType\":", NULL, NULL},
+    {"unservedOnly", ",\"unservedOnly\":", NULL, NULL},
     {"pageSize", ",\"pageSize\":", NULL, NULL},
     {"pageToken", ",\"pageToken\":", NULL, NULL},
     {"minPosition", ",\"minPosition\":", &quark_version_v1_position_json_type, NULL},
