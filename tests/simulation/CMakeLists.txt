@@ -65,8 +65,8 @@ qvt_mutant(lease_not_awaited server/replica/homes.c 1000
     "is_over ? now_us :"
     "is_over || ends ? now_us :" --homes --from 6)
 qvt_mutant(stay_under_old_term common/rules/home_plan.c 1000
-    ".term = HOME_TERM_NEW"
-    ".term = slot->term" --homes)
+    ".holder = slot->holder, .term = HOME_TERM_NEW"
+    ".holder = slot->holder, .term = slot->term" --homes)
 qvt_mutant(release_of_any_move server/propose/homes.c 1000
     " || slot->target_term != end->target_term"
     "" --homes --from 135)
