@@ -208,7 +208,7 @@ static const struct registry *registry_of(const struct calls *calls)
 
 /* ---- what trackers tell each other ---- */
 
-enum { TYPE_FIELDS = STEP_CALLS_FIELD_FRESH_CURRENT + 1 };
+enum { TYPE_FIELDS = COUNTED_STEP_FIELD_FRESH_CURRENT + 1 };
 
 static uint32_t share_of(const struct calls *calls, const struct calls_of_type *type)
 {
@@ -227,16 +227,16 @@ static qvt_status tell_type(const struct calls *calls, const struct calls_of_typ
 {
     size_t offset = 0;
     QVT_TRY(wire_open(out, CALLS_FIELD_TYPES, &offset));
-    QVT_TRY(wire_put_text(out, STEP_CALLS_FIELD_ACTOR_TYPE, type->actor_type));
-    QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_ROLLOUT, type->step->rollout));
-    QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_SHARE, share_of(calls, type)));
-    QVT_TRY(tell_sides(out, STEP_CALLS_FIELD_TARGET, &type->own.step));
-    QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_STARTED_AT_US, (uint64_t)type->step->started_at_us));
-    QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_STEP, type->step->step));
-    QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_INTERVAL_US, (uint64_t)type->own.interval_us));
-    QVT_TRY(wire_put_uint(out, STEP_CALLS_FIELD_SUSPICION, type->suspicion));
-    QVT_TRY(tell_sides(out, STEP_CALLS_FIELD_DOUBTED_TARGET, &type->own.doubted));
-    QVT_TRY(tell_sides(out, STEP_CALLS_FIELD_FRESH_TARGET, &type->own.fresh));
+    QVT_TRY(wire_put_text(out, COUNTED_STEP_FIELD_ACTOR_TYPE, type->actor_type));
+    QVT_TRY(wire_put_uint(out, COUNTED_STEP_FIELD_ROLLOUT, type->step->rollout));
+    QVT_TRY(wire_put_uint(out, COUNTED_STEP_FIELD_SHARE, share_of(calls, type)));
+    QVT_TRY(tell_sides(out, COUNTED_STEP_FIELD_TARGET, &type->own.step));
+    QVT_TRY(wire_put_uint(out, COUNTED_STEP_FIELD_STARTED_AT_US, (uint64_t)type->step->started_at_us));
+    QVT_TRY(wire_put_uint(out, COUNTED_STEP_FIELD_STEP, type->step->step));
+    QVT_TRY(wire_put_uint(out, COUNTED_STEP_FIELD_INTERVAL_US, (uint64_t)type->own.interval_us));
+    QVT_TRY(wire_put_uint(out, COUNTED_STEP_FIELD_SUSPICION, type->suspicion));
+    QVT_TRY(tell_sides(out, COUNTED_STEP_FIELD_DOUBTED_TARGET, &type->own.doubted));
+    QVT_TRY(tell_sides(out, COUNTED_STEP_FIELD_FRESH_TARGET, &type->own.fresh));
     return wire_close(out, offset);
 }
 
@@ -261,30 +261,30 @@ static void hear_sides(struct comparison_sides *sum, const struct wire_field *ta
 static bool is_same_step(const struct calls *calls, const struct calls_of_type *type, const struct wire_field *fields)
 {
     const struct calls_step *step = type->step;
-    if (fields[STEP_CALLS_FIELD_STARTED_AT_US].value == 0) {
-        return fields[STEP_CALLS_FIELD_ROLLOUT].value == step->rollout &&
-               fields[STEP_CALLS_FIELD_SHARE].value == share_of(calls, type);
+    if (fields[COUNTED_STEP_FIELD_STARTED_AT_US].value == 0) {
+        return fields[COUNTED_STEP_FIELD_ROLLOUT].value == step->rollout &&
+               fields[COUNTED_STEP_FIELD_SHARE].value == share_of(calls, type);
     }
-    return (int64_t)fields[STEP_CALLS_FIELD_STARTED_AT_US].value == step->started_at_us &&
-           fields[STEP_CALLS_FIELD_STEP].value == step->step;
+    return (int64_t)fields[COUNTED_STEP_FIELD_STARTED_AT_US].value == step->started_at_us &&
+           fields[COUNTED_STEP_FIELD_STEP].value == step->step;
 }
 
 static void hear_type(struct calls *calls, qvt_slice message)
 {
     struct wire_field fields[TYPE_FIELDS];
     struct calls_of_type *type = wire_read_fields(message, fields, TYPE_FIELDS)
-                                     ? find_type(calls, fields[STEP_CALLS_FIELD_ACTOR_TYPE].bytes)
+                                     ? find_type(calls, fields[COUNTED_STEP_FIELD_ACTOR_TYPE].bytes)
                                      : NULL;
     if (type == NULL || !is_same_step(calls, type, fields)) {
         return;
     }
-    hear_sides(&type->others.step, &fields[STEP_CALLS_FIELD_TARGET]);
-    if ((int64_t)fields[STEP_CALLS_FIELD_INTERVAL_US].value > type->others.interval_us) {
-        type->others.interval_us = (int64_t)fields[STEP_CALLS_FIELD_INTERVAL_US].value;
+    hear_sides(&type->others.step, &fields[COUNTED_STEP_FIELD_TARGET]);
+    if ((int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value > type->others.interval_us) {
+        type->others.interval_us = (int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value;
     }
-    if (fields[STEP_CALLS_FIELD_SUSPICION].value == type->suspicion) {
-        hear_sides(&type->others.doubted, &fields[STEP_CALLS_FIELD_DOUBTED_TARGET]);
-        hear_sides(&type->others.fresh, &fields[STEP_CALLS_FIELD_FRESH_TARGET]);
+    if (fields[COUNTED_STEP_FIELD_SUSPICION].value == type->suspicion) {
+        hear_sides(&type->others.doubted, &fields[COUNTED_STEP_FIELD_DOUBTED_TARGET]);
+        hear_sides(&type->others.fresh, &fields[COUNTED_STEP_FIELD_FRESH_TARGET]);
     }
 }
 

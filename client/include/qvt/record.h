@@ -151,7 +151,9 @@ typedef enum qvt_change_event {
     QVT_CHANGE_MOVE_GIVEN_UP,
     QVT_CHANGE_ROLLOUT_NOTED,
     QVT_CHANGE_SHARES_CHANGED,
-    QVT_CHANGE_DECISIONS_PUT_BACK
+    QVT_CHANGE_DECISIONS_PUT_BACK,
+    QVT_CHANGE_ROLLOUT_APPROVED,
+    QVT_CHANGE_POLICIES_APPLIED
 } qvt_change_event;
 
 /* One committed step of a cluster. */

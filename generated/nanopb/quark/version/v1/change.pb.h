@@ -79,7 +79,11 @@ typedef enum _quark_version_v1_ChangeEvent {
     /* The size of actor types changed, or an overflow began, changed or ended. */
     quark_version_v1_ChangeEvent_CHANGE_EVENT_SHARES_CHANGED = 33,
     /* The store had lost decisions, such as a rollback or a drain. A tracker put them back, with their audit entries. */
-    quark_version_v1_ChangeEvent_CHANGE_EVENT_DECISIONS_PUT_BACK = 34
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_DECISIONS_PUT_BACK = 34,
+    /* Somebody approved the step of a rollout. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_ROLLOUT_APPROVED = 35,
+    /* Several policies were set or deleted together. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_POLICIES_APPLIED = 36
 } quark_version_v1_ChangeEvent;
 
 /* Struct definitions */
@@ -208,8 +212,8 @@ extern "C" {
 #define _quark_version_v1_RecordKind_ARRAYSIZE ((quark_version_v1_RecordKind)(quark_version_v1_RecordKind_RECORD_KIND_HOMES+1))
 
 #define _quark_version_v1_ChangeEvent_MIN quark_version_v1_ChangeEvent_CHANGE_EVENT_UNSPECIFIED
-#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_DECISIONS_PUT_BACK
-#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_DECISIONS_PUT_BACK+1))
+#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_POLICIES_APPLIED
+#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_POLICIES_APPLIED+1))
 
 
 

@@ -9,6 +9,9 @@
 PB_BIND(quark_version_v1_Ramp, quark_version_v1_Ramp, AUTO)
 
 
+PB_BIND(quark_version_v1_RolloutPolicy, quark_version_v1_RolloutPolicy, AUTO)
+
+
 PB_BIND(quark_version_v1_Policy, quark_version_v1_Policy, AUTO)
 
 

@@ -4,6 +4,7 @@
 #ifndef PB_QUARK_VERSION_V1_QUARK_VERSION_V1_POLICY_PB_H_INCLUDED
 #define PB_QUARK_VERSION_V1_QUARK_VERSION_V1_POLICY_PB_H_INCLUDED
 #include <pb.h>
+#include "quark/version/v1/upgrade.pb.h"
 
 #if PB_PROTO_HEADER_VERSION != 40
 #error Regenerate this file with the current version of nanopb generator.
@@ -66,6 +67,15 @@ typedef struct _quark_version_v1_Ramp {
     pb_callback_t typed_target_version;
 } quark_version_v1_Ramp;
 
+/* How new versions go out. With it, the tracker starts a rollout by itself when a silo registers a new version. */
+typedef struct _quark_version_v1_RolloutPolicy {
+    /* At least one. */
+    pb_callback_t steps;
+    quark_version_v1_BadVersionAction on_bad_version;
+    /* Each step waits until both versions have enough calls for a comparison. */
+    bool require_comparison;
+} quark_version_v1_RolloutPolicy;
+
 /* The rules for one actor type, or the cluster's default. */
 typedef struct _quark_version_v1_Policy {
     /* Empty: the cluster's default. */
@@ -108,6 +118,8 @@ extern "C" {
 #define _quark_version_v1_OtherContents_ARRAYSIZE ((quark_version_v1_OtherContents)(quark_version_v1_OtherContents_OTHER_CONTENTS_REFUSE+1))
 
 
+#define quark_version_v1_RolloutPolicy_on_bad_version_ENUMTYPE quark_version_v1_BadVersionAction
+
 #define quark_version_v1_Policy_mode_ENUMTYPE quark_version_v1_CompatibilityMode
 #define quark_version_v1_Policy_selector_ENUMTYPE quark_version_v1_Selector
 #define quark_version_v1_Policy_other_contents_ENUMTYPE quark_version_v1_OtherContents
@@ -115,14 +127,19 @@ extern "C" {
 
 /* Initializer values for message structs */
 #define quark_version_v1_Ramp_init_default       {{{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_RolloutPolicy_init_default {{{NULL}, NULL}, _quark_version_v1_BadVersionAction_MIN, 0}
 #define quark_version_v1_Policy_init_default     {{{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, false, quark_version_v1_Ramp_init_default, false, 0, _quark_version_v1_OtherContents_MIN, false, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Ramp_init_zero          {{{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_RolloutPolicy_init_zero {{{NULL}, NULL}, _quark_version_v1_BadVersionAction_MIN, 0}
 #define quark_version_v1_Policy_init_zero        {{{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, false, quark_version_v1_Ramp_init_zero, false, 0, _quark_version_v1_OtherContents_MIN, false, 0, 0, {{NULL}, NULL}}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_Ramp_target_version_tag 1
 #define quark_version_v1_Ramp_basis_points_tag   2
 #define quark_version_v1_Ramp_typed_target_version_tag 3
+#define quark_version_v1_RolloutPolicy_steps_tag 1
+#define quark_version_v1_RolloutPolicy_on_bad_version_tag 2
+#define quark_version_v1_RolloutPolicy_require_comparison_tag 3
 #define quark_version_v1_Policy_actor_type_tag   1
 #define quark_version_v1_Policy_mode_tag         2
 #define quark_version_v1_Policy_selector_tag     3
@@ -142,6 +159,14 @@ X(a, CALLBACK, SINGULAR, STRING,   typed_target_version,   3)
 #define quark_version_v1_Ramp_CALLBACK pb_default_field_callback
 #define quark_version_v1_Ramp_DEFAULT NULL
 
+#define quark_version_v1_RolloutPolicy_FIELDLIST(X, a) \
+X(a, CALLBACK, REPEATED, MESSAGE,  steps,             1) \
+X(a, STATIC,   SINGULAR, UENUM,    on_bad_version,    2) \
+X(a, STATIC,   SINGULAR, BOOL,     require_comparison,   3)
+#define quark_version_v1_RolloutPolicy_CALLBACK pb_default_field_callback
+#define quark_version_v1_RolloutPolicy_DEFAULT NULL
+#define quark_version_v1_RolloutPolicy_steps_MSGTYPE quark_version_v1_RolloutStep
+
 #define quark_version_v1_Policy_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   actor_type,        1) \
 X(a, STATIC,   SINGULAR, UENUM,    mode,              2) \
@@ -158,14 +183,17 @@ X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_Policy_ramp_MSGTYPE quark_version_v1_Ramp
 
 extern const pb_msgdesc_t quark_version_v1_Ramp_msg;
+extern const pb_msgdesc_t quark_version_v1_RolloutPolicy_msg;
 extern const pb_msgdesc_t quark_version_v1_Policy_msg;
 
 /* Defines for backwards compatibility with code written before nanopb-0.4.0 */
 #define quark_version_v1_Ramp_fields &quark_version_v1_Ramp_msg
+#define quark_version_v1_RolloutPolicy_fields &quark_version_v1_RolloutPolicy_msg
 #define quark_version_v1_Policy_fields &quark_version_v1_Policy_msg
 
 /* Maximum encoded size of messages (where known) */
 /* quark_version_v1_Ramp_size depends on runtime parameters */
+/* quark_version_v1_RolloutPolicy_size depends on runtime parameters */
 /* quark_version_v1_Policy_size depends on runtime parameters */
 
 #ifdef __cplusplus

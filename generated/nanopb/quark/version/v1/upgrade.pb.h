@@ -20,7 +20,9 @@ typedef enum _quark_version_v1_RolloutState {
     /* The tracker stopped it, because of a finding against the target version. */
     quark_version_v1_RolloutState_ROLLOUT_STATE_FROZEN = 3,
     quark_version_v1_RolloutState_ROLLOUT_STATE_COMPLETED = 4,
-    quark_version_v1_RolloutState_ROLLOUT_STATE_ROLLED_BACK = 5
+    quark_version_v1_RolloutState_ROLLOUT_STATE_ROLLED_BACK = 5,
+    /* The rollout of a later release took its place. */
+    quark_version_v1_RolloutState_ROLLOUT_STATE_REPLACED = 6
 } quark_version_v1_RolloutState;
 
 /* What the tracker does when the target version is worse than the current one. */
@@ -39,7 +41,9 @@ typedef enum _quark_version_v1_Verdict {
     quark_version_v1_Verdict_VERDICT_FAILS_MORE = 2,
     quark_version_v1_Verdict_VERDICT_SLOWER = 3,
     /* Silos of the target crashed three times. The rollout's `crashes` has the numbers. */
-    quark_version_v1_Verdict_VERDICT_CRASHES = 4
+    quark_version_v1_Verdict_VERDICT_CRASHES = 4,
+    /* Somebody froze the rollout, or it could not begin. The rollout's `reason` says why. */
+    quark_version_v1_Verdict_VERDICT_STOPPED = 5
 } quark_version_v1_Verdict;
 
 /* Where a drain is. */
@@ -97,6 +101,8 @@ typedef struct _quark_version_v1_RolloutStep {
     /* Left out: 2 minutes. */
     bool has_time;
     google_protobuf_Duration time;
+    /* The step ends only after somebody has approved it. It still needs its evidence. */
+    bool approval;
 } quark_version_v1_RolloutStep;
 
 /* A sum of the calls that silos reported for one version. */
@@ -165,6 +171,8 @@ typedef struct _quark_version_v1_RolloutType {
     /* Output only: calls that speak against the target. The step waits until fresh calls confirm this or clear it. */
     bool has_suspicion;
     quark_version_v1_Comparison suspicion;
+    /* The target of this type. Empty: the rollout's `target_version`. */
+    pb_callback_t target_version;
 } quark_version_v1_RolloutType;
 
 /* The silos of one version that ended without leaving in order, while a rollout was open. */
@@ -197,6 +205,8 @@ typedef struct _quark_version_v1_StepState {
     uint32_t basis_points;
     /* Findings of this step that an operator accepted, beside the rollout's `decision`. */
     pb_callback_t accepted;
+    /* Somebody has approved the step. */
+    bool approved;
 } quark_version_v1_StepState;
 
 /* Takes actor types from one version to another, step by step. */
@@ -246,6 +256,15 @@ typedef struct _quark_version_v1_Rollout {
     /* Output only: pass it as `if_match` to write only if nobody changed the record since. The etag stays when a tracker only
  notes the step's time, its calls, a suspicion, or a share that has grown. */
     pb_callback_t etag;
+    /* Takes along each type that the target's silos offer in a new version. Such a type joins when the first of these silos
+ registers. */
+    bool whole_build;
+    /* Output only: the tracker started the rollout, because the policy has steps. */
+    bool automatic;
+    /* Output only: the number of the rollout that replaced this one. */
+    uint64_t replaced_by;
+    /* Output only: why the rollout was frozen or rolled back, if `decision` has no numbers that say it. */
+    pb_callback_t reason;
 } quark_version_v1_Rollout;
 
 /* The last drain of a silo. */
@@ -299,16 +318,16 @@ extern "C" {
 
 /* Helper constants for enums */
 #define _quark_version_v1_RolloutState_MIN quark_version_v1_RolloutState_ROLLOUT_STATE_UNSPECIFIED
-#define _quark_version_v1_RolloutState_MAX quark_version_v1_RolloutState_ROLLOUT_STATE_ROLLED_BACK
-#define _quark_version_v1_RolloutState_ARRAYSIZE ((quark_version_v1_RolloutState)(quark_version_v1_RolloutState_ROLLOUT_STATE_ROLLED_BACK+1))
+#define _quark_version_v1_RolloutState_MAX quark_version_v1_RolloutState_ROLLOUT_STATE_REPLACED
+#define _quark_version_v1_RolloutState_ARRAYSIZE ((quark_version_v1_RolloutState)(quark_version_v1_RolloutState_ROLLOUT_STATE_REPLACED+1))
 
 #define _quark_version_v1_BadVersionAction_MIN quark_version_v1_BadVersionAction_BAD_VERSION_ACTION_UNSPECIFIED
 #define _quark_version_v1_BadVersionAction_MAX quark_version_v1_BadVersionAction_BAD_VERSION_ACTION_ROLL_BACK
 #define _quark_version_v1_BadVersionAction_ARRAYSIZE ((quark_version_v1_BadVersionAction)(quark_version_v1_BadVersionAction_BAD_VERSION_ACTION_ROLL_BACK+1))
 
 #define _quark_version_v1_Verdict_MIN quark_version_v1_Verdict_VERDICT_UNSPECIFIED
-#define _quark_version_v1_Verdict_MAX quark_version_v1_Verdict_VERDICT_CRASHES
-#define _quark_version_v1_Verdict_ARRAYSIZE ((quark_version_v1_Verdict)(quark_version_v1_Verdict_VERDICT_CRASHES+1))
+#define _quark_version_v1_Verdict_MAX quark_version_v1_Verdict_VERDICT_STOPPED
+#define _quark_version_v1_Verdict_ARRAYSIZE ((quark_version_v1_Verdict)(quark_version_v1_Verdict_VERDICT_STOPPED+1))
 
 #define _quark_version_v1_DrainPhase_MIN quark_version_v1_DrainPhase_DRAIN_PHASE_UNSPECIFIED
 #define _quark_version_v1_DrainPhase_MAX quark_version_v1_DrainPhase_DRAIN_PHASE_CANCELLED
@@ -333,28 +352,28 @@ extern "C" {
 
 /* Initializer values for message structs */
 #define quark_version_v1_ActorTypeState_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_RolloutStep_init_default {0, false, google_protobuf_Duration_init_default}
+#define quark_version_v1_RolloutStep_init_default {0, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_CallSum_init_default    {0, 0, {{NULL}, NULL}}
 #define quark_version_v1_StepCalls_init_default  {0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default}
 #define quark_version_v1_Baseline_init_default   {false, quark_version_v1_CallSum_init_default, false, google_protobuf_Duration_init_default, 0}
-#define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_default, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_default}
+#define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_default, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_default, {{NULL}, NULL}}
 #define quark_version_v1_ComparedCalls_init_default {0, 0, 0}
 #define quark_version_v1_Comparison_init_default {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_default, false, quark_version_v1_ComparedCalls_init_default, 0, 0}
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0}
-#define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_RolloutStep_init_zero   {0, false, google_protobuf_Duration_init_zero}
+#define quark_version_v1_RolloutStep_init_zero   {0, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}}
 #define quark_version_v1_StepCalls_init_zero     {0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero}
 #define quark_version_v1_Baseline_init_zero      {false, quark_version_v1_CallSum_init_zero, false, google_protobuf_Duration_init_zero, 0}
-#define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_zero, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_zero}
+#define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_zero, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_ComparedCalls_init_zero {0, 0, 0}
 #define quark_version_v1_Comparison_init_zero    {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_zero, false, quark_version_v1_ComparedCalls_init_zero, 0, 0}
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0}
-#define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}}
 
 /* Field tags (for use in manual encoding/decoding) */
@@ -370,6 +389,7 @@ extern "C" {
 #define quark_version_v1_ActorTypeState_etag_tag 20
 #define quark_version_v1_RolloutStep_basis_points_tag 1
 #define quark_version_v1_RolloutStep_time_tag    2
+#define quark_version_v1_RolloutStep_approval_tag 3
 #define quark_version_v1_CallSum_ok_tag          1
 #define quark_version_v1_CallSum_failed_tag      2
 #define quark_version_v1_CallSum_latency_buckets_tag 3
@@ -394,6 +414,7 @@ extern "C" {
 #define quark_version_v1_RolloutType_baseline_tag 4
 #define quark_version_v1_RolloutType_steps_tag   5
 #define quark_version_v1_RolloutType_suspicion_tag 6
+#define quark_version_v1_RolloutType_target_version_tag 7
 #define quark_version_v1_Crashes_count_tag       1
 #define quark_version_v1_Crashes_processes_tag   2
 #define quark_version_v1_Crashes_silos_tag       3
@@ -405,6 +426,7 @@ extern "C" {
 #define quark_version_v1_StepState_passed_tag    3
 #define quark_version_v1_StepState_basis_points_tag 4
 #define quark_version_v1_StepState_accepted_tag  5
+#define quark_version_v1_StepState_approved_tag  6
 #define quark_version_v1_Rollout_number_tag      1
 #define quark_version_v1_Rollout_target_version_tag 2
 #define quark_version_v1_Rollout_actor_types_tag 3
@@ -425,6 +447,10 @@ extern "C" {
 #define quark_version_v1_Rollout_nothing_compared_tag 18
 #define quark_version_v1_Rollout_mod_revision_tag 19
 #define quark_version_v1_Rollout_etag_tag        20
+#define quark_version_v1_Rollout_whole_build_tag 21
+#define quark_version_v1_Rollout_automatic_tag   22
+#define quark_version_v1_Rollout_replaced_by_tag 23
+#define quark_version_v1_Rollout_reason_tag      24
 #define quark_version_v1_Drain_silo_id_tag       1
 #define quark_version_v1_Drain_incarnation_tag   2
 #define quark_version_v1_Drain_phase_tag         3
@@ -461,7 +487,8 @@ X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 
 #define quark_version_v1_RolloutStep_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT32,   basis_points,      1) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  time,              2)
+X(a, STATIC,   OPTIONAL, MESSAGE,  time,              2) \
+X(a, STATIC,   SINGULAR, BOOL,     approval,          3)
 #define quark_version_v1_RolloutStep_CALLBACK NULL
 #define quark_version_v1_RolloutStep_DEFAULT NULL
 #define quark_version_v1_RolloutStep_time_MSGTYPE google_protobuf_Duration
@@ -497,7 +524,8 @@ X(a, CALLBACK, SINGULAR, STRING,   from_version,      2) \
 X(a, STATIC,   SINGULAR, UINT32,   silos,             3) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  baseline,          4) \
 X(a, CALLBACK, REPEATED, MESSAGE,  steps,             5) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  suspicion,         6)
+X(a, STATIC,   OPTIONAL, MESSAGE,  suspicion,         6) \
+X(a, CALLBACK, SINGULAR, STRING,   target_version,    7)
 #define quark_version_v1_RolloutType_CALLBACK pb_default_field_callback
 #define quark_version_v1_RolloutType_DEFAULT NULL
 #define quark_version_v1_RolloutType_baseline_MSGTYPE quark_version_v1_Baseline
@@ -539,7 +567,8 @@ X(a, STATIC,   SINGULAR, UINT32,   step,              1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  time,              2) \
 X(a, STATIC,   SINGULAR, BOOL,     passed,            3) \
 X(a, STATIC,   SINGULAR, UINT32,   basis_points,      4) \
-X(a, CALLBACK, REPEATED, MESSAGE,  accepted,          5)
+X(a, CALLBACK, REPEATED, MESSAGE,  accepted,          5) \
+X(a, STATIC,   SINGULAR, BOOL,     approved,          6)
 #define quark_version_v1_StepState_CALLBACK pb_default_field_callback
 #define quark_version_v1_StepState_DEFAULT NULL
 #define quark_version_v1_StepState_time_MSGTYPE google_protobuf_Duration
@@ -565,7 +594,11 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  crashes,          16) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  current_crashes,  17) \
 X(a, STATIC,   SINGULAR, BOOL,     nothing_compared,  18) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
-X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
+X(a, CALLBACK, SINGULAR, STRING,   etag,             20) \
+X(a, STATIC,   SINGULAR, BOOL,     whole_build,      21) \
+X(a, STATIC,   SINGULAR, BOOL,     automatic,        22) \
+X(a, STATIC,   SINGULAR, UINT64,   replaced_by,      23) \
+X(a, CALLBACK, SINGULAR, STRING,   reason,           24)
 #define quark_version_v1_Rollout_CALLBACK pb_default_field_callback
 #define quark_version_v1_Rollout_DEFAULT NULL
 #define quark_version_v1_Rollout_actor_types_MSGTYPE quark_version_v1_RolloutType
@@ -644,7 +677,7 @@ extern const pb_msgdesc_t quark_version_v1_Drain_msg;
 /* quark_version_v1_Rollout_size depends on runtime parameters */
 /* quark_version_v1_Drain_size depends on runtime parameters */
 #define quark_version_v1_ComparedCalls_size      33
-#define quark_version_v1_RolloutStep_size        30
+#define quark_version_v1_RolloutStep_size        32
 
 #ifdef __cplusplus
 } /* extern "C" */

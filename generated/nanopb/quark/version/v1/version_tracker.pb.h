@@ -95,7 +95,11 @@ typedef enum _quark_version_v1_RolloutAction {
     /* Begins the next step now. */
     quark_version_v1_RolloutAction_ROLLOUT_ACTION_ADVANCE = 3,
     /* Makes the version before the rollout current at once. */
-    quark_version_v1_RolloutAction_ROLLOUT_ACTION_ROLL_BACK = 4
+    quark_version_v1_RolloutAction_ROLLOUT_ACTION_ROLL_BACK = 4,
+    /* Lets a step with `approval` end once it has its evidence. It never overrides a finding. */
+    quark_version_v1_RolloutAction_ROLLOUT_ACTION_APPROVE = 5,
+    /* Freezes the rollout as a finding does, or rolls it back if its `on_bad_version` says so. `why` is required. */
+    quark_version_v1_RolloutAction_ROLLOUT_ACTION_FREEZE = 6
 } quark_version_v1_RolloutAction;
 
 /* Whether a version of an actor type is still needed. */
@@ -797,6 +801,8 @@ typedef struct _quark_version_v1_StartRolloutRequest {
  `from_version` may be left out if the type has a current version, or if silos offer it at another version. */
     bool has_rollout;
     quark_version_v1_Rollout rollout;
+    /* Take the place of the open rollout of these types, unless that one is one-way. */
+    bool replace;
     pb_callback_t request_id;
     pb_callback_t who;
     pb_callback_t why;
@@ -813,6 +819,9 @@ typedef struct _quark_version_v1_StartRolloutResponse {
     quark_version_v1_Rollout rollout;
     /* What may keep callers from the target version, or keep the tracker from judging it. */
     pb_callback_t warnings;
+    /* Nothing changed, because this rollout is open or has completed, or because no type needs one. In the last case,
+ `rollout` is absent. */
+    bool unchanged;
 } quark_version_v1_StartRolloutResponse;
 
 /* What the step of a rollout waits for. */
@@ -837,7 +846,14 @@ typedef struct _quark_version_v1_RolloutProgress {
 
 typedef struct _quark_version_v1_GetRolloutRequest {
     pb_callback_t cluster;
+    /* May be left out if `number` is given. */
     pb_callback_t actor_type;
+    /* This rollout, in place of the type's last one. */
+    uint64_t number;
+    /* The type's last rollout with this target. */
+    pb_callback_t version;
+    /* Also return `timeline`. */
+    bool timeline;
     bool has_min_position;
     quark_version_v1_Position min_position;
     bool linearizable;
@@ -856,6 +872,8 @@ typedef struct _quark_version_v1_GetRolloutResponse {
     quark_version_v1_RolloutProgress progress;
     /* For people: types whose current version has too few silos for its actors. */
     pb_callback_t warnings;
+    /* The entries of the audit log about this rollout, the oldest first, as far as the log still has them. */
+    pb_callback_t timeline;
 } quark_version_v1_GetRolloutResponse;
 
 typedef struct _quark_version_v1_ListRolloutsRequest {
@@ -887,6 +905,8 @@ typedef struct _quark_version_v1_ControlRolloutRequest {
     pb_callback_t cluster;
     pb_callback_t actor_type;
     quark_version_v1_RolloutAction action;
+    /* Act only if this is the type's target. */
+    pb_callback_t version;
     pb_callback_t if_match;
     pb_callback_t request_id;
     pb_callback_t who;
@@ -1301,6 +1321,16 @@ typedef struct _quark_version_v1_ListAuditEntriesRequest {
     pb_callback_t cluster;
     /* Only entries after this number. */
     uint64_t after;
+    /* Only entries about this actor type: its policy, state, homes and rollouts. */
+    pb_callback_t actor_type;
+    /* Only entries about this silo and its drains. */
+    pb_callback_t silo_id;
+    /* Only entries from this time on. */
+    bool has_since;
+    google_protobuf_Timestamp since;
+    /* Only entries before this time. */
+    bool has_until;
+    google_protobuf_Timestamp until;
     /* How many entries the page may have. 0, or more than the tracker allows: as many as it allows (1000 by default). */
     uint32_t page_size;
     /* `next_page_token` of the answer before. Empty: the first page. */
@@ -1426,8 +1456,8 @@ extern "C" {
 #define _quark_version_v1_RestoreOutcome_ARRAYSIZE ((quark_version_v1_RestoreOutcome)(quark_version_v1_RestoreOutcome_RESTORE_OUTCOME_NOT_REGISTERED+1))
 
 #define _quark_version_v1_RolloutAction_MIN quark_version_v1_RolloutAction_ROLLOUT_ACTION_UNSPECIFIED
-#define _quark_version_v1_RolloutAction_MAX quark_version_v1_RolloutAction_ROLLOUT_ACTION_ROLL_BACK
-#define _quark_version_v1_RolloutAction_ARRAYSIZE ((quark_version_v1_RolloutAction)(quark_version_v1_RolloutAction_ROLLOUT_ACTION_ROLL_BACK+1))
+#define _quark_version_v1_RolloutAction_MAX quark_version_v1_RolloutAction_ROLLOUT_ACTION_FREEZE
+#define _quark_version_v1_RolloutAction_ARRAYSIZE ((quark_version_v1_RolloutAction)(quark_version_v1_RolloutAction_ROLLOUT_ACTION_FREEZE+1))
 
 #define _quark_version_v1_VersionState_MIN quark_version_v1_VersionState_VERSION_STATE_UNSPECIFIED
 #define _quark_version_v1_VersionState_MAX quark_version_v1_VersionState_VERSION_STATE_UNKNOWN
@@ -1618,14 +1648,14 @@ extern "C" {
 #define quark_version_v1_RestoreSnapshotResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_RestoreReport_init_default}
 #define quark_version_v1_ResumeExpiryRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ResumeExpiryResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
-#define quark_version_v1_StartRolloutRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_StartRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}}
+#define quark_version_v1_StartRolloutRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_default, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_StartRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}, 0}
 #define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, false, 0}
-#define quark_version_v1_GetRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
-#define quark_version_v1_GetRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, false, quark_version_v1_RolloutProgress_init_default, {{NULL}, NULL}}
+#define quark_version_v1_GetRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Position_init_default, 0}
+#define quark_version_v1_GetRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, false, quark_version_v1_RolloutProgress_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ListRolloutsRequest_init_default {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListRolloutsResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_ControlRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_ControlRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ControlRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
@@ -1657,7 +1687,7 @@ extern "C" {
 #define quark_version_v1_GetHomesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
 #define quark_version_v1_MoveActorRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_MoveActorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Home_init_default, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_ListAuditEntriesRequest_init_default {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
+#define quark_version_v1_ListAuditEntriesRequest_init_default {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DemandCount_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0}
 #define quark_version_v1_WatchRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, false, quark_version_v1_Position_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
@@ -1721,14 +1751,14 @@ extern "C" {
 #define quark_version_v1_RestoreSnapshotResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_RestoreReport_init_zero}
 #define quark_version_v1_ResumeExpiryRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ResumeExpiryResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
-#define quark_version_v1_StartRolloutRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_StartRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}}
+#define quark_version_v1_StartRolloutRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_zero, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_StartRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}, 0}
 #define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, false, 0}
-#define quark_version_v1_GetRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
-#define quark_version_v1_GetRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, false, quark_version_v1_RolloutProgress_init_zero, {{NULL}, NULL}}
+#define quark_version_v1_GetRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Position_init_zero, 0}
+#define quark_version_v1_GetRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, false, quark_version_v1_RolloutProgress_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ListRolloutsRequest_init_zero {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListRolloutsResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_ControlRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_ControlRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ControlRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
@@ -1760,7 +1790,7 @@ extern "C" {
 #define quark_version_v1_GetHomesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_MoveActorRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_MoveActorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Home_init_zero, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_ListAuditEntriesRequest_init_zero {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
+#define quark_version_v1_ListAuditEntriesRequest_init_zero {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DemandCount_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0}
 #define quark_version_v1_WatchRequest_init_zero  {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, false, quark_version_v1_Position_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
@@ -2051,6 +2081,7 @@ extern "C" {
 #define quark_version_v1_ResumeExpiryResponse_age_tag 3
 #define quark_version_v1_StartRolloutRequest_cluster_tag 1
 #define quark_version_v1_StartRolloutRequest_rollout_tag 2
+#define quark_version_v1_StartRolloutRequest_replace_tag 3
 #define quark_version_v1_StartRolloutRequest_request_id_tag 12
 #define quark_version_v1_StartRolloutRequest_who_tag 13
 #define quark_version_v1_StartRolloutRequest_why_tag 14
@@ -2059,6 +2090,7 @@ extern "C" {
 #define quark_version_v1_StartRolloutResponse_age_tag 3
 #define quark_version_v1_StartRolloutResponse_rollout_tag 4
 #define quark_version_v1_StartRolloutResponse_warnings_tag 5
+#define quark_version_v1_StartRolloutResponse_unchanged_tag 6
 #define quark_version_v1_RolloutProgress_waits_for_tag 1
 #define quark_version_v1_RolloutProgress_step_left_tag 2
 #define quark_version_v1_RolloutProgress_target_silos_tag 3
@@ -2068,6 +2100,9 @@ extern "C" {
 #define quark_version_v1_RolloutProgress_called_basis_points_tag 7
 #define quark_version_v1_GetRolloutRequest_cluster_tag 1
 #define quark_version_v1_GetRolloutRequest_actor_type_tag 2
+#define quark_version_v1_GetRolloutRequest_number_tag 3
+#define quark_version_v1_GetRolloutRequest_version_tag 4
+#define quark_version_v1_GetRolloutRequest_timeline_tag 5
 #define quark_version_v1_GetRolloutRequest_min_position_tag 15
 #define quark_version_v1_GetRolloutRequest_linearizable_tag 16
 #define quark_version_v1_GetRolloutResponse_position_tag 1
@@ -2076,6 +2111,7 @@ extern "C" {
 #define quark_version_v1_GetRolloutResponse_rollout_tag 4
 #define quark_version_v1_GetRolloutResponse_progress_tag 5
 #define quark_version_v1_GetRolloutResponse_warnings_tag 6
+#define quark_version_v1_GetRolloutResponse_timeline_tag 7
 #define quark_version_v1_ListRolloutsRequest_cluster_tag 1
 #define quark_version_v1_ListRolloutsRequest_open_only_tag 2
 #define quark_version_v1_ListRolloutsRequest_page_size_tag 7
@@ -2090,6 +2126,7 @@ extern "C" {
 #define quark_version_v1_ControlRolloutRequest_cluster_tag 1
 #define quark_version_v1_ControlRolloutRequest_actor_type_tag 2
 #define quark_version_v1_ControlRolloutRequest_action_tag 3
+#define quark_version_v1_ControlRolloutRequest_version_tag 4
 #define quark_version_v1_ControlRolloutRequest_if_match_tag 11
 #define quark_version_v1_ControlRolloutRequest_request_id_tag 12
 #define quark_version_v1_ControlRolloutRequest_who_tag 13
@@ -2275,6 +2312,10 @@ extern "C" {
 #define quark_version_v1_MoveActorResponse_cancelled_tag 7
 #define quark_version_v1_ListAuditEntriesRequest_cluster_tag 1
 #define quark_version_v1_ListAuditEntriesRequest_after_tag 2
+#define quark_version_v1_ListAuditEntriesRequest_actor_type_tag 3
+#define quark_version_v1_ListAuditEntriesRequest_silo_id_tag 4
+#define quark_version_v1_ListAuditEntriesRequest_since_tag 5
+#define quark_version_v1_ListAuditEntriesRequest_until_tag 6
 #define quark_version_v1_ListAuditEntriesRequest_page_size_tag 7
 #define quark_version_v1_ListAuditEntriesRequest_page_token_tag 8
 #define quark_version_v1_ListAuditEntriesRequest_min_position_tag 15
@@ -2936,6 +2977,7 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3)
 #define quark_version_v1_StartRolloutRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  rollout,           2) \
+X(a, STATIC,   SINGULAR, BOOL,     replace,           3) \
 X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
 X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
 X(a, CALLBACK, SINGULAR, STRING,   why,              14)
@@ -2948,7 +2990,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  rollout,           4) \
-X(a, CALLBACK, REPEATED, STRING,   warnings,          5)
+X(a, CALLBACK, REPEATED, STRING,   warnings,          5) \
+X(a, STATIC,   SINGULAR, BOOL,     unchanged,         6)
 #define quark_version_v1_StartRolloutResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_StartRolloutResponse_DEFAULT NULL
 #define quark_version_v1_StartRolloutResponse_position_MSGTYPE quark_version_v1_Position
@@ -2972,6 +3015,9 @@ X(a, STATIC,   OPTIONAL, UINT32,   called_basis_points,   7)
 #define quark_version_v1_GetRolloutRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, CALLBACK, SINGULAR, STRING,   actor_type,        2) \
+X(a, STATIC,   SINGULAR, UINT64,   number,            3) \
+X(a, CALLBACK, SINGULAR, STRING,   version,           4) \
+X(a, STATIC,   SINGULAR, BOOL,     timeline,          5) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  min_position,     15) \
 X(a, STATIC,   SINGULAR, BOOL,     linearizable,     16)
 #define quark_version_v1_GetRolloutRequest_CALLBACK pb_default_field_callback
@@ -2984,7 +3030,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  rollout,           4) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  progress,          5) \
-X(a, CALLBACK, REPEATED, STRING,   warnings,          6)
+X(a, CALLBACK, REPEATED, STRING,   warnings,          6) \
+X(a, CALLBACK, REPEATED, MESSAGE,  timeline,          7)
 #define quark_version_v1_GetRolloutResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_GetRolloutResponse_DEFAULT NULL
 #define quark_version_v1_GetRolloutResponse_position_MSGTYPE quark_version_v1_Position
@@ -2992,6 +3039,7 @@ X(a, CALLBACK, REPEATED, STRING,   warnings,          6)
 #define quark_version_v1_GetRolloutResponse_age_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_GetRolloutResponse_rollout_MSGTYPE quark_version_v1_Rollout
 #define quark_version_v1_GetRolloutResponse_progress_MSGTYPE quark_version_v1_RolloutProgress
+#define quark_version_v1_GetRolloutResponse_timeline_MSGTYPE quark_version_v1_AuditEntry
 
 #define quark_version_v1_ListRolloutsRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
@@ -3021,6 +3069,7 @@ X(a, CALLBACK, SINGULAR, STRING,   next_page_token,   5)
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, CALLBACK, SINGULAR, STRING,   actor_type,        2) \
 X(a, STATIC,   SINGULAR, UENUM,    action,            3) \
+X(a, CALLBACK, SINGULAR, STRING,   version,           4) \
 X(a, CALLBACK, SINGULAR, STRING,   if_match,         11) \
 X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
 X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
@@ -3404,12 +3453,18 @@ X(a, STATIC,   SINGULAR, BOOL,     cancelled,         7)
 #define quark_version_v1_ListAuditEntriesRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, STATIC,   SINGULAR, UINT64,   after,             2) \
+X(a, CALLBACK, SINGULAR, STRING,   actor_type,        3) \
+X(a, CALLBACK, SINGULAR, STRING,   silo_id,           4) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  since,             5) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  until,             6) \
 X(a, STATIC,   SINGULAR, UINT32,   page_size,         7) \
 X(a, CALLBACK, SINGULAR, STRING,   page_token,        8) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  min_position,     15) \
 X(a, STATIC,   SINGULAR, BOOL,     linearizable,     16)
 #define quark_version_v1_ListAuditEntriesRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_ListAuditEntriesRequest_DEFAULT NULL
+#define quark_version_v1_ListAuditEntriesRequest_since_MSGTYPE google_protobuf_Timestamp
+#define quark_version_v1_ListAuditEntriesRequest_until_MSGTYPE google_protobuf_Timestamp
 #define quark_version_v1_ListAuditEntriesRequest_min_position_MSGTYPE quark_version_v1_Position
 
 #define quark_version_v1_ListAuditEntriesResponse_FIELDLIST(X, a) \

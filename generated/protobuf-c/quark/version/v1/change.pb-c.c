@@ -1223,7 +1223,7 @@ const ProtobufCEnumDescriptor quark__version__v1__record_kind__descriptor =
   quark__version__v1__record_kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[35] =
+static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[37] =
 {
   { "CHANGE_EVENT_UNSPECIFIED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_UNSPECIFIED", 0 },
   { "CHANGE_EVENT_CLUSTER_CREATED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CLUSTER_CREATED", 1 },
@@ -1260,11 +1260,13 @@ static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by
   { "CHANGE_EVENT_ROLLOUT_NOTED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_NOTED", 32 },
   { "CHANGE_EVENT_SHARES_CHANGED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SHARES_CHANGED", 33 },
   { "CHANGE_EVENT_DECISIONS_PUT_BACK", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_DECISIONS_PUT_BACK", 34 },
+  { "CHANGE_EVENT_ROLLOUT_APPROVED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_APPROVED", 35 },
+  { "CHANGE_EVENT_POLICIES_APPLIED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_POLICIES_APPLIED", 36 },
 };
 static const ProtobufCIntRange quark__version__v1__change_event__value_ranges[] = {
-{0, 0},{0, 35}
+{0, 0},{0, 37}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[35] =
+static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[37] =
 {
   { "CHANGE_EVENT_CLUSTER_CREATED", 1 },
   { "CHANGE_EVENT_CLUSTER_DELETED", 15 },
@@ -1278,8 +1280,10 @@ static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_valu
   { "CHANGE_EVENT_MOVE_GIVEN_UP", 31 },
   { "CHANGE_EVENT_MOVE_ORDERED", 28 },
   { "CHANGE_EVENT_MOVE_OVERDUE", 29 },
+  { "CHANGE_EVENT_POLICIES_APPLIED", 36 },
   { "CHANGE_EVENT_POLICY_DELETED", 13 },
   { "CHANGE_EVENT_POLICY_SET", 12 },
+  { "CHANGE_EVENT_ROLLOUT_APPROVED", 35 },
   { "CHANGE_EVENT_ROLLOUT_COMPLETED", 21 },
   { "CHANGE_EVENT_ROLLOUT_FROZEN", 20 },
   { "CHANGE_EVENT_ROLLOUT_NOTED", 32 },
@@ -1309,9 +1313,9 @@ const ProtobufCEnumDescriptor quark__version__v1__change_event__descriptor =
   "ChangeEvent",
   "Quark__Version__V1__ChangeEvent",
   "quark.version.v1",
-  35,
+  37,
   quark__version__v1__change_event__enum_values_by_number,
-  35,
+  37,
   quark__version__v1__change_event__enum_values_by_name,
   1,
   quark__version__v1__change_event__value_ranges,

@@ -123,7 +123,15 @@ typedef enum _Quark__Version__V1__ChangeEvent {
   /*
    * The store had lost decisions, such as a rollback or a drain. A tracker put them back, with their audit entries.
    */
-  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_DECISIONS_PUT_BACK = 34
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_DECISIONS_PUT_BACK = 34,
+  /*
+   * Somebody approved the step of a rollout.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_APPROVED = 35,
+  /*
+   * Several policies were set or deleted together.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_POLICIES_APPLIED = 36
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__CHANGE_EVENT)
 } Quark__Version__V1__ChangeEvent;
 

@@ -52,6 +52,51 @@ void   quark__version__v1__ramp__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__ramp__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__rollout_policy__init
+                     (Quark__Version__V1__RolloutPolicy         *message)
+{
+  static const Quark__Version__V1__RolloutPolicy init_value = QUARK__VERSION__V1__ROLLOUT_POLICY__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__rollout_policy__get_packed_size
+                     (const Quark__Version__V1__RolloutPolicy *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__rollout_policy__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__rollout_policy__pack
+                     (const Quark__Version__V1__RolloutPolicy *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__rollout_policy__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__rollout_policy__pack_to_buffer
+                     (const Quark__Version__V1__RolloutPolicy *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__rollout_policy__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__RolloutPolicy *
+       quark__version__v1__rollout_policy__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__RolloutPolicy *)
+     protobuf_c_message_unpack (&quark__version__v1__rollout_policy__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__rollout_policy__free_unpacked
+                     (Quark__Version__V1__RolloutPolicy *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__rollout_policy__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__policy__init
                      (Quark__Version__V1__Policy         *message)
 {
@@ -161,7 +206,71 @@ const ProtobufCMessageDescriptor quark__version__v1__ramp__descriptor =
   (ProtobufCMessageInit) quark__version__v1__ramp__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__policy__field_descriptors[10] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout_policy__field_descriptors[3] =
+{
+  {
+    "steps",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__RolloutPolicy, n_steps),
+    offsetof(Quark__Version__V1__RolloutPolicy, steps),
+    &quark__version__v1__rollout_step__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "on_bad_version",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutPolicy, on_bad_version),
+    &quark__version__v1__bad_version_action__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "require_comparison",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutPolicy, require_comparison),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__rollout_policy__field_indices_by_name[] = {
+  1,   /* field[1] = on_bad_version */
+  2,   /* field[2] = require_comparison */
+  0,   /* field[0] = steps */
+};
+static const ProtobufCIntRange quark__version__v1__rollout_policy__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__rollout_policy__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.RolloutPolicy",
+  "RolloutPolicy",
+  "Quark__Version__V1__RolloutPolicy",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__RolloutPolicy),
+  3,
+  quark__version__v1__rollout_policy__field_descriptors,
+  quark__version__v1__rollout_policy__field_indices_by_name,
+  1,  quark__version__v1__rollout_policy__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__rollout_policy__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__policy__field_descriptors[11] =
 {
   {
     "actor_type",
@@ -260,6 +369,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__policy__field_descript
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "rollout",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Policy, rollout),
+    &quark__version__v1__rollout_policy__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "mod_revision",
     19,
     PROTOBUF_C_LABEL_NONE,
@@ -286,21 +407,22 @@ static const ProtobufCFieldDescriptor quark__version__v1__policy__field_descript
 };
 static const unsigned quark__version__v1__policy__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
-  9,   /* field[9] = etag */
+  10,   /* field[10] = etag */
   5,   /* field[5] = min_ready */
-  8,   /* field[8] = mod_revision */
+  9,   /* field[9] = mod_revision */
   1,   /* field[1] = mode */
   7,   /* field[7] = no_older */
   6,   /* field[6] = other_contents */
   4,   /* field[4] = ramp */
   3,   /* field[3] = range */
+  8,   /* field[8] = rollout */
   2,   /* field[2] = selector */
 };
 static const ProtobufCIntRange quark__version__v1__policy__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 19, 8 },
-  { 0, 10 }
+  { 19, 9 },
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__policy__descriptor =
 {
@@ -310,7 +432,7 @@ const ProtobufCMessageDescriptor quark__version__v1__policy__descriptor =
   "Quark__Version__V1__Policy",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Policy),
-  10,
+  11,
   quark__version__v1__policy__field_descriptors,
   quark__version__v1__policy__field_indices_by_name,
   2,  quark__version__v1__policy__number_ranges,

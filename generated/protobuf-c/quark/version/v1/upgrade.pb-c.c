@@ -703,7 +703,7 @@ const ProtobufCMessageDescriptor quark__version__v1__actor_type_state__descripto
   (ProtobufCMessageInit) quark__version__v1__actor_type_state__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout_step__field_descriptors[2] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout_step__field_descriptors[3] =
 {
   {
     "basis_points",
@@ -729,15 +729,28 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_step__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "approval",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutStep, approval),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__rollout_step__field_indices_by_name[] = {
+  2,   /* field[2] = approval */
   0,   /* field[0] = basis_points */
   1,   /* field[1] = time */
 };
 static const ProtobufCIntRange quark__version__v1__rollout_step__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 2 }
+  { 0, 3 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout_step__descriptor =
 {
@@ -747,7 +760,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_step__descriptor =
   "Quark__Version__V1__RolloutStep",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RolloutStep),
-  2,
+  3,
   quark__version__v1__rollout_step__field_descriptors,
   quark__version__v1__rollout_step__field_indices_by_name,
   1,  quark__version__v1__rollout_step__number_ranges,
@@ -946,7 +959,7 @@ const ProtobufCMessageDescriptor quark__version__v1__baseline__descriptor =
   (ProtobufCMessageInit) quark__version__v1__baseline__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout_type__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout_type__field_descriptors[7] =
 {
   {
     "actor_type",
@@ -1020,6 +1033,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_type__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "target_version",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutType, target_version),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__rollout_type__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
@@ -1028,11 +1053,12 @@ static const unsigned quark__version__v1__rollout_type__field_indices_by_name[] 
   2,   /* field[2] = silos */
   4,   /* field[4] = steps */
   5,   /* field[5] = suspicion */
+  6,   /* field[6] = target_version */
 };
 static const ProtobufCIntRange quark__version__v1__rollout_type__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout_type__descriptor =
 {
@@ -1042,7 +1068,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_type__descriptor =
   "Quark__Version__V1__RolloutType",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RolloutType),
-  6,
+  7,
   quark__version__v1__rollout_type__field_descriptors,
   quark__version__v1__rollout_type__field_indices_by_name,
   1,  quark__version__v1__rollout_type__number_ranges,
@@ -1319,7 +1345,7 @@ const ProtobufCMessageDescriptor quark__version__v1__crashes__descriptor =
   (ProtobufCMessageInit) quark__version__v1__crashes__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__step_state__field_descriptors[5] =
+static const ProtobufCFieldDescriptor quark__version__v1__step_state__field_descriptors[6] =
 {
   {
     "step",
@@ -1381,9 +1407,22 @@ static const ProtobufCFieldDescriptor quark__version__v1__step_state__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "approved",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StepState, approved),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__step_state__field_indices_by_name[] = {
   4,   /* field[4] = accepted */
+  5,   /* field[5] = approved */
   3,   /* field[3] = basis_points */
   2,   /* field[2] = passed */
   0,   /* field[0] = step */
@@ -1392,7 +1431,7 @@ static const unsigned quark__version__v1__step_state__field_indices_by_name[] = 
 static const ProtobufCIntRange quark__version__v1__step_state__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__step_state__descriptor =
 {
@@ -1402,14 +1441,14 @@ const ProtobufCMessageDescriptor quark__version__v1__step_state__descriptor =
   "Quark__Version__V1__StepState",
   "quark.version.v1",
   sizeof(Quark__Version__V1__StepState),
-  5,
+  6,
   quark__version__v1__step_state__field_descriptors,
   quark__version__v1__step_state__field_indices_by_name,
   1,  quark__version__v1__step_state__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__step_state__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[20] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[24] =
 {
   {
     "number",
@@ -1651,9 +1690,58 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descrip
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "whole_build",
+    21,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, whole_build),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "automatic",
+    22,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, automatic),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "replaced_by",
+    23,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, replaced_by),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "reason",
+    24,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, reason),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   2,   /* field[2] = actor_types */
+  21,   /* field[21] = automatic */
   7,   /* field[7] = changed_at */
   15,   /* field[15] = crashes */
   16,   /* field[16] = current_crashes */
@@ -1664,6 +1752,8 @@ static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   0,   /* field[0] = number */
   11,   /* field[11] = on_bad_version */
   9,   /* field[9] = one_way */
+  23,   /* field[23] = reason */
+  22,   /* field[22] = replaced_by */
   10,   /* field[10] = require_comparison */
   13,   /* field[13] = rolled_back_as */
   6,   /* field[6] = started_at */
@@ -1673,11 +1763,12 @@ static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   14,   /* field[14] = step_state */
   3,   /* field[3] = steps */
   1,   /* field[1] = target_version */
+  20,   /* field[20] = whole_build */
 };
 static const ProtobufCIntRange quark__version__v1__rollout__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 20 }
+  { 0, 24 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
 {
@@ -1687,7 +1778,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   "Quark__Version__V1__Rollout",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Rollout),
-  20,
+  24,
   quark__version__v1__rollout__field_descriptors,
   quark__version__v1__rollout__field_indices_by_name,
   1,  quark__version__v1__rollout__number_ranges,
@@ -1954,7 +2045,7 @@ const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
   (ProtobufCMessageInit) quark__version__v1__drain__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCEnumValue quark__version__v1__rollout_state__enum_values_by_number[6] =
+static const ProtobufCEnumValue quark__version__v1__rollout_state__enum_values_by_number[7] =
 {
   { "ROLLOUT_STATE_UNSPECIFIED", "QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED", 0 },
   { "ROLLOUT_STATE_RUNNING", "QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_RUNNING", 1 },
@@ -1962,15 +2053,17 @@ static const ProtobufCEnumValue quark__version__v1__rollout_state__enum_values_b
   { "ROLLOUT_STATE_FROZEN", "QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_FROZEN", 3 },
   { "ROLLOUT_STATE_COMPLETED", "QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED", 4 },
   { "ROLLOUT_STATE_ROLLED_BACK", "QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_ROLLED_BACK", 5 },
+  { "ROLLOUT_STATE_REPLACED", "QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_REPLACED", 6 },
 };
 static const ProtobufCIntRange quark__version__v1__rollout_state__value_ranges[] = {
-{0, 0},{0, 6}
+{0, 0},{0, 7}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__rollout_state__enum_values_by_name[6] =
+static const ProtobufCEnumValueIndex quark__version__v1__rollout_state__enum_values_by_name[7] =
 {
   { "ROLLOUT_STATE_COMPLETED", 4 },
   { "ROLLOUT_STATE_FROZEN", 3 },
   { "ROLLOUT_STATE_PAUSED", 2 },
+  { "ROLLOUT_STATE_REPLACED", 6 },
   { "ROLLOUT_STATE_ROLLED_BACK", 5 },
   { "ROLLOUT_STATE_RUNNING", 1 },
   { "ROLLOUT_STATE_UNSPECIFIED", 0 },
@@ -1982,9 +2075,9 @@ const ProtobufCEnumDescriptor quark__version__v1__rollout_state__descriptor =
   "RolloutState",
   "Quark__Version__V1__RolloutState",
   "quark.version.v1",
-  6,
+  7,
   quark__version__v1__rollout_state__enum_values_by_number,
-  6,
+  7,
   quark__version__v1__rollout_state__enum_values_by_name,
   1,
   quark__version__v1__rollout_state__value_ranges,
@@ -2020,23 +2113,25 @@ const ProtobufCEnumDescriptor quark__version__v1__bad_version_action__descriptor
   quark__version__v1__bad_version_action__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_number[5] =
+static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_number[6] =
 {
   { "VERDICT_UNSPECIFIED", "QUARK__VERSION__V1__VERDICT__VERDICT_UNSPECIFIED", 0 },
   { "VERDICT_NOT_WORSE", "QUARK__VERSION__V1__VERDICT__VERDICT_NOT_WORSE", 1 },
   { "VERDICT_FAILS_MORE", "QUARK__VERSION__V1__VERDICT__VERDICT_FAILS_MORE", 2 },
   { "VERDICT_SLOWER", "QUARK__VERSION__V1__VERDICT__VERDICT_SLOWER", 3 },
   { "VERDICT_CRASHES", "QUARK__VERSION__V1__VERDICT__VERDICT_CRASHES", 4 },
+  { "VERDICT_STOPPED", "QUARK__VERSION__V1__VERDICT__VERDICT_STOPPED", 5 },
 };
 static const ProtobufCIntRange quark__version__v1__verdict__value_ranges[] = {
-{0, 0},{0, 5}
+{0, 0},{0, 6}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__verdict__enum_values_by_name[5] =
+static const ProtobufCEnumValueIndex quark__version__v1__verdict__enum_values_by_name[6] =
 {
   { "VERDICT_CRASHES", 4 },
   { "VERDICT_FAILS_MORE", 2 },
   { "VERDICT_NOT_WORSE", 1 },
   { "VERDICT_SLOWER", 3 },
+  { "VERDICT_STOPPED", 5 },
   { "VERDICT_UNSPECIFIED", 0 },
 };
 const ProtobufCEnumDescriptor quark__version__v1__verdict__descriptor =
@@ -2046,9 +2141,9 @@ const ProtobufCEnumDescriptor quark__version__v1__verdict__descriptor =
   "Verdict",
   "Quark__Version__V1__Verdict",
   "quark.version.v1",
-  5,
+  6,
   quark__version__v1__verdict__enum_values_by_number,
-  5,
+  6,
   quark__version__v1__verdict__enum_values_by_name,
   1,
   quark__version__v1__verdict__value_ranges,

@@ -45,7 +45,11 @@ typedef enum _Quark__Version__V1__RolloutState {
    */
   QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_FROZEN = 3,
   QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED = 4,
-  QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_ROLLED_BACK = 5
+  QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_ROLLED_BACK = 5,
+  /*
+   * The rollout of a later release took its place.
+   */
+  QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_REPLACED = 6
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_STATE)
 } Quark__Version__V1__RolloutState;
 /*
@@ -74,7 +78,11 @@ typedef enum _Quark__Version__V1__Verdict {
   /*
    * Silos of the target crashed three times. The rollout's `crashes` has the numbers.
    */
-  QUARK__VERSION__V1__VERDICT__VERDICT_CRASHES = 4
+  QUARK__VERSION__V1__VERDICT__VERDICT_CRASHES = 4,
+  /*
+   * Somebody froze the rollout, or it could not begin. The rollout's `reason` says why.
+   */
+  QUARK__VERSION__V1__VERDICT__VERDICT_STOPPED = 5
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__VERDICT)
 } Quark__Version__V1__Verdict;
 /*
@@ -186,10 +194,14 @@ struct  Quark__Version__V1__RolloutStep
    * Left out: 2 minutes.
    */
   Google__Protobuf__Duration *time;
+  /*
+   * The step ends only after somebody has approved it. It still needs its evidence.
+   */
+  protobuf_c_boolean approval;
 };
 #define QUARK__VERSION__V1__ROLLOUT_STEP__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout_step__descriptor) \
-    , 0, NULL }
+    , 0, NULL, 0 }
 
 
 /*
@@ -278,10 +290,14 @@ struct  Quark__Version__V1__RolloutType
    * Output only: calls that speak against the target. The step waits until fresh calls confirm this or clear it.
    */
   Quark__Version__V1__Comparison *suspicion;
+  /*
+   * The target of this type. Empty: the rollout's `target_version`.
+   */
+  char *target_version;
 };
 #define QUARK__VERSION__V1__ROLLOUT_TYPE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout_type__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, NULL, 0,NULL, NULL }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, NULL, 0,NULL, NULL, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -389,10 +405,14 @@ struct  Quark__Version__V1__StepState
    */
   size_t n_accepted;
   Quark__Version__V1__Comparison **accepted;
+  /*
+   * Somebody has approved the step.
+   */
+  protobuf_c_boolean approved;
 };
 #define QUARK__VERSION__V1__STEP_STATE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__step_state__descriptor) \
-    , 0, NULL, 0, 0, 0,NULL }
+    , 0, NULL, 0, 0, 0,NULL, 0 }
 
 
 /*
@@ -465,6 +485,23 @@ struct  Quark__Version__V1__Rollout
    */
   protobuf_c_boolean nothing_compared;
   /*
+   * Takes along each type that the target's silos offer in a new version. Such a type joins when the first of these silos
+   * registers.
+   */
+  protobuf_c_boolean whole_build;
+  /*
+   * Output only: the tracker started the rollout, because the policy has steps.
+   */
+  protobuf_c_boolean automatic;
+  /*
+   * Output only: the number of the rollout that replaced this one.
+   */
+  uint64_t replaced_by;
+  /*
+   * Output only: why the rollout was frozen or rolled back, if `decision` has no numbers that say it.
+   */
+  char *reason;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -476,7 +513,7 @@ struct  Quark__Version__V1__Rollout
 };
 #define QUARK__VERSION__V1__ROLLOUT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string }
 
 
 /*

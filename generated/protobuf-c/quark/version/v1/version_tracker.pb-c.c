@@ -9615,7 +9615,7 @@ const ProtobufCMessageDescriptor quark__version__v1__resume_expiry_response__des
   (ProtobufCMessageInit) quark__version__v1__resume_expiry_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__start_rollout_request__field_descriptors[5] =
+static const ProtobufCFieldDescriptor quark__version__v1__start_rollout_request__field_descriptors[6] =
 {
   {
     "cluster",
@@ -9637,6 +9637,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__start_rollout_request_
     0,   /* quantifier_offset */
     offsetof(Quark__Version__V1__StartRolloutRequest, rollout),
     &quark__version__v1__rollout__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "replace",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StartRolloutRequest, replace),
+    NULL,
     NULL,
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
@@ -9680,16 +9692,17 @@ static const ProtobufCFieldDescriptor quark__version__v1__start_rollout_request_
 };
 static const unsigned quark__version__v1__start_rollout_request__field_indices_by_name[] = {
   0,   /* field[0] = cluster */
-  2,   /* field[2] = request_id */
+  2,   /* field[2] = replace */
+  3,   /* field[3] = request_id */
   1,   /* field[1] = rollout */
-  3,   /* field[3] = who */
-  4,   /* field[4] = why */
+  4,   /* field[4] = who */
+  5,   /* field[5] = why */
 };
 static const ProtobufCIntRange quark__version__v1__start_rollout_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 12, 2 },
-  { 0, 5 }
+  { 12, 3 },
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__start_rollout_request__descriptor =
 {
@@ -9699,14 +9712,14 @@ const ProtobufCMessageDescriptor quark__version__v1__start_rollout_request__desc
   "Quark__Version__V1__StartRolloutRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__StartRolloutRequest),
-  5,
+  6,
   quark__version__v1__start_rollout_request__field_descriptors,
   quark__version__v1__start_rollout_request__field_indices_by_name,
   2,  quark__version__v1__start_rollout_request__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__start_rollout_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__start_rollout_response__field_descriptors[5] =
+static const ProtobufCFieldDescriptor quark__version__v1__start_rollout_response__field_descriptors[6] =
 {
   {
     "position",
@@ -9768,18 +9781,31 @@ static const ProtobufCFieldDescriptor quark__version__v1__start_rollout_response
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "unchanged",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StartRolloutResponse, unchanged),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__start_rollout_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
   1,   /* field[1] = cache_ttl */
   0,   /* field[0] = position */
   3,   /* field[3] = rollout */
+  5,   /* field[5] = unchanged */
   4,   /* field[4] = warnings */
 };
 static const ProtobufCIntRange quark__version__v1__start_rollout_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__start_rollout_response__descriptor =
 {
@@ -9789,7 +9815,7 @@ const ProtobufCMessageDescriptor quark__version__v1__start_rollout_response__des
   "Quark__Version__V1__StartRolloutResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__StartRolloutResponse),
-  5,
+  6,
   quark__version__v1__start_rollout_response__field_descriptors,
   quark__version__v1__start_rollout_response__field_indices_by_name,
   1,  quark__version__v1__start_rollout_response__number_ranges,
@@ -9912,7 +9938,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_progress__descripto
   (ProtobufCMessageInit) quark__version__v1__rollout_progress__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__get_rollout_request__field_descriptors[4] =
+static const ProtobufCFieldDescriptor quark__version__v1__get_rollout_request__field_descriptors[7] =
 {
   {
     "cluster",
@@ -9935,6 +9961,42 @@ static const ProtobufCFieldDescriptor quark__version__v1__get_rollout_request__f
     offsetof(Quark__Version__V1__GetRolloutRequest, actor_type),
     NULL,
     &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "number",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRolloutRequest, number),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "version",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRolloutRequest, version),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "timeline",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRolloutRequest, timeline),
+    NULL,
+    NULL,
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
@@ -9966,14 +10028,17 @@ static const ProtobufCFieldDescriptor quark__version__v1__get_rollout_request__f
 static const unsigned quark__version__v1__get_rollout_request__field_indices_by_name[] = {
   1,   /* field[1] = actor_type */
   0,   /* field[0] = cluster */
-  3,   /* field[3] = linearizable */
-  2,   /* field[2] = min_position */
+  6,   /* field[6] = linearizable */
+  5,   /* field[5] = min_position */
+  2,   /* field[2] = number */
+  4,   /* field[4] = timeline */
+  3,   /* field[3] = version */
 };
 static const ProtobufCIntRange quark__version__v1__get_rollout_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 15, 2 },
-  { 0, 4 }
+  { 15, 5 },
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__get_rollout_request__descriptor =
 {
@@ -9983,14 +10048,14 @@ const ProtobufCMessageDescriptor quark__version__v1__get_rollout_request__descri
   "Quark__Version__V1__GetRolloutRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__GetRolloutRequest),
-  4,
+  7,
   quark__version__v1__get_rollout_request__field_descriptors,
   quark__version__v1__get_rollout_request__field_indices_by_name,
   2,  quark__version__v1__get_rollout_request__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__get_rollout_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__get_rollout_response__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__get_rollout_response__field_descriptors[7] =
 {
   {
     "position",
@@ -10064,6 +10129,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__get_rollout_response__
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "timeline",
+    7,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__GetRolloutResponse, n_timeline),
+    offsetof(Quark__Version__V1__GetRolloutResponse, timeline),
+    &quark__version__v1__audit_entry__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__get_rollout_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
@@ -10071,12 +10148,13 @@ static const unsigned quark__version__v1__get_rollout_response__field_indices_by
   0,   /* field[0] = position */
   4,   /* field[4] = progress */
   3,   /* field[3] = rollout */
+  6,   /* field[6] = timeline */
   5,   /* field[5] = warnings */
 };
 static const ProtobufCIntRange quark__version__v1__get_rollout_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__get_rollout_response__descriptor =
 {
@@ -10086,7 +10164,7 @@ const ProtobufCMessageDescriptor quark__version__v1__get_rollout_response__descr
   "Quark__Version__V1__GetRolloutResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__GetRolloutResponse),
-  6,
+  7,
   quark__version__v1__get_rollout_response__field_descriptors,
   quark__version__v1__get_rollout_response__field_indices_by_name,
   1,  quark__version__v1__get_rollout_response__number_ranges,
@@ -10288,7 +10366,7 @@ const ProtobufCMessageDescriptor quark__version__v1__list_rollouts_response__des
   (ProtobufCMessageInit) quark__version__v1__list_rollouts_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__control_rollout_request__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__control_rollout_request__field_descriptors[8] =
 {
   {
     "cluster",
@@ -10323,6 +10401,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__control_rollout_reques
     offsetof(Quark__Version__V1__ControlRolloutRequest, action),
     &quark__version__v1__rollout_action__descriptor,
     NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "version",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlRolloutRequest, version),
+    NULL,
+    &protobuf_c_empty_string,
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
@@ -10379,16 +10469,17 @@ static const unsigned quark__version__v1__control_rollout_request__field_indices
   2,   /* field[2] = action */
   1,   /* field[1] = actor_type */
   0,   /* field[0] = cluster */
-  3,   /* field[3] = if_match */
-  4,   /* field[4] = request_id */
-  5,   /* field[5] = who */
-  6,   /* field[6] = why */
+  4,   /* field[4] = if_match */
+  5,   /* field[5] = request_id */
+  3,   /* field[3] = version */
+  6,   /* field[6] = who */
+  7,   /* field[7] = why */
 };
 static const ProtobufCIntRange quark__version__v1__control_rollout_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 11, 3 },
-  { 0, 7 }
+  { 11, 4 },
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__control_rollout_request__descriptor =
 {
@@ -10398,7 +10489,7 @@ const ProtobufCMessageDescriptor quark__version__v1__control_rollout_request__de
   "Quark__Version__V1__ControlRolloutRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ControlRolloutRequest),
-  7,
+  8,
   quark__version__v1__control_rollout_request__field_descriptors,
   quark__version__v1__control_rollout_request__field_indices_by_name,
   2,  quark__version__v1__control_rollout_request__number_ranges,
@@ -13520,7 +13611,7 @@ const ProtobufCMessageDescriptor quark__version__v1__move_actor_response__descri
   (ProtobufCMessageInit) quark__version__v1__move_actor_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__list_audit_entries_request__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__list_audit_entries_request__field_descriptors[10] =
 {
   {
     "cluster",
@@ -13542,6 +13633,54 @@ static const ProtobufCFieldDescriptor quark__version__v1__list_audit_entries_req
     0,   /* quantifier_offset */
     offsetof(Quark__Version__V1__ListAuditEntriesRequest, after),
     NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "actor_type",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ListAuditEntriesRequest, actor_type),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "silo_id",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ListAuditEntriesRequest, silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "since",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ListAuditEntriesRequest, since),
+    &google__protobuf__timestamp__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "until",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ListAuditEntriesRequest, until),
+    &google__protobuf__timestamp__descriptor,
     NULL,
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
@@ -13596,19 +13735,22 @@ static const ProtobufCFieldDescriptor quark__version__v1__list_audit_entries_req
   },
 };
 static const unsigned quark__version__v1__list_audit_entries_request__field_indices_by_name[] = {
+  2,   /* field[2] = actor_type */
   1,   /* field[1] = after */
   0,   /* field[0] = cluster */
-  5,   /* field[5] = linearizable */
-  4,   /* field[4] = min_position */
-  2,   /* field[2] = page_size */
-  3,   /* field[3] = page_token */
+  9,   /* field[9] = linearizable */
+  8,   /* field[8] = min_position */
+  6,   /* field[6] = page_size */
+  7,   /* field[7] = page_token */
+  3,   /* field[3] = silo_id */
+  4,   /* field[4] = since */
+  5,   /* field[5] = until */
 };
-static const ProtobufCIntRange quark__version__v1__list_audit_entries_request__number_ranges[3 + 1] =
+static const ProtobufCIntRange quark__version__v1__list_audit_entries_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 7, 2 },
-  { 15, 4 },
-  { 0, 6 }
+  { 15, 8 },
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__list_audit_entries_request__descriptor =
 {
@@ -13618,10 +13760,10 @@ const ProtobufCMessageDescriptor quark__version__v1__list_audit_entries_request_
   "Quark__Version__V1__ListAuditEntriesRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ListAuditEntriesRequest),
-  6,
+  10,
   quark__version__v1__list_audit_entries_request__field_descriptors,
   quark__version__v1__list_audit_entries_request__field_indices_by_name,
-  3,  quark__version__v1__list_audit_entries_request__number_ranges,
+  2,  quark__version__v1__list_audit_entries_request__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__list_audit_entries_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -14369,20 +14511,24 @@ const ProtobufCEnumDescriptor quark__version__v1__restore_outcome__descriptor =
   quark__version__v1__restore_outcome__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__rollout_action__enum_values_by_number[5] =
+static const ProtobufCEnumValue quark__version__v1__rollout_action__enum_values_by_number[7] =
 {
   { "ROLLOUT_ACTION_UNSPECIFIED", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_UNSPECIFIED", 0 },
   { "ROLLOUT_ACTION_PAUSE", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_PAUSE", 1 },
   { "ROLLOUT_ACTION_RESUME", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_RESUME", 2 },
   { "ROLLOUT_ACTION_ADVANCE", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ADVANCE", 3 },
   { "ROLLOUT_ACTION_ROLL_BACK", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ROLL_BACK", 4 },
+  { "ROLLOUT_ACTION_APPROVE", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_APPROVE", 5 },
+  { "ROLLOUT_ACTION_FREEZE", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_FREEZE", 6 },
 };
 static const ProtobufCIntRange quark__version__v1__rollout_action__value_ranges[] = {
-{0, 0},{0, 5}
+{0, 0},{0, 7}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__rollout_action__enum_values_by_name[5] =
+static const ProtobufCEnumValueIndex quark__version__v1__rollout_action__enum_values_by_name[7] =
 {
   { "ROLLOUT_ACTION_ADVANCE", 3 },
+  { "ROLLOUT_ACTION_APPROVE", 5 },
+  { "ROLLOUT_ACTION_FREEZE", 6 },
   { "ROLLOUT_ACTION_PAUSE", 1 },
   { "ROLLOUT_ACTION_RESUME", 2 },
   { "ROLLOUT_ACTION_ROLL_BACK", 4 },
@@ -14395,9 +14541,9 @@ const ProtobufCEnumDescriptor quark__version__v1__rollout_action__descriptor =
   "RolloutAction",
   "Quark__Version__V1__RolloutAction",
   "quark.version.v1",
-  5,
+  7,
   quark__version__v1__rollout_action__enum_values_by_number,
-  5,
+  7,
   quark__version__v1__rollout_action__enum_values_by_name,
   1,
   quark__version__v1__rollout_action__value_ranges,

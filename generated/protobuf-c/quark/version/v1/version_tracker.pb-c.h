@@ -261,7 +261,15 @@ typedef enum _Quark__Version__V1__RolloutAction {
   /*
    * Makes the version before the rollout current at once.
    */
-  QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ROLL_BACK = 4
+  QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ROLL_BACK = 4,
+  /*
+   * Lets a step with `approval` end once it has its evidence. It never overrides a finding.
+   */
+  QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_APPROVE = 5,
+  /*
+   * Freezes the rollout as a finding does, or rolls it back if its `on_bad_version` says so. `why` is required.
+   */
+  QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_FREEZE = 6
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_ACTION)
 } Quark__Version__V1__RolloutAction;
 /*
@@ -1449,13 +1457,17 @@ struct  Quark__Version__V1__StartRolloutRequest
    * `from_version` may be left out if the type has a current version, or if silos offer it at another version.
    */
   Quark__Version__V1__Rollout *rollout;
+  /*
+   * Take the place of the open rollout of these types, unless that one is one-way.
+   */
+  protobuf_c_boolean replace;
   char *request_id;
   char *who;
   char *why;
 };
 #define QUARK__VERSION__V1__START_ROLLOUT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__start_rollout_request__descriptor) \
-    , (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, NULL, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__StartRolloutResponse
@@ -1470,10 +1482,15 @@ struct  Quark__Version__V1__StartRolloutResponse
    */
   size_t n_warnings;
   char **warnings;
+  /*
+   * Nothing changed, because this rollout is open or has completed, or because no type needs one. In the last case,
+   * `rollout` is absent.
+   */
+  protobuf_c_boolean unchanged;
 };
 #define QUARK__VERSION__V1__START_ROLLOUT_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__start_rollout_response__descriptor) \
-    , NULL, NULL, NULL, NULL, 0,NULL }
+    , NULL, NULL, NULL, NULL, 0,NULL, 0 }
 
 
 typedef enum {
@@ -1530,13 +1547,28 @@ struct  Quark__Version__V1__GetRolloutRequest
 {
   ProtobufCMessage base;
   char *cluster;
+  /*
+   * May be left out if `number` is given.
+   */
   char *actor_type;
+  /*
+   * This rollout, in place of the type's last one.
+   */
+  uint64_t number;
+  /*
+   * The type's last rollout with this target.
+   */
+  char *version;
+  /*
+   * Also return `timeline`.
+   */
+  protobuf_c_boolean timeline;
   Quark__Version__V1__Position *min_position;
   protobuf_c_boolean linearizable;
 };
 #define QUARK__VERSION__V1__GET_ROLLOUT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_rollout_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0, NULL, 0 }
 
 
 struct  Quark__Version__V1__GetRolloutResponse
@@ -1552,10 +1584,15 @@ struct  Quark__Version__V1__GetRolloutResponse
    */
   size_t n_warnings;
   char **warnings;
+  /*
+   * The entries of the audit log about this rollout, the oldest first, as far as the log still has them.
+   */
+  size_t n_timeline;
+  Quark__Version__V1__AuditEntry **timeline;
 };
 #define QUARK__VERSION__V1__GET_ROLLOUT_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_rollout_response__descriptor) \
-    , NULL, NULL, NULL, NULL, NULL, 0,NULL }
+    , NULL, NULL, NULL, NULL, NULL, 0,NULL, 0,NULL }
 
 
 struct  Quark__Version__V1__ListRolloutsRequest
@@ -1606,6 +1643,10 @@ struct  Quark__Version__V1__ControlRolloutRequest
   char *cluster;
   char *actor_type;
   Quark__Version__V1__RolloutAction action;
+  /*
+   * Act only if this is the type's target.
+   */
+  char *version;
   char *if_match;
   char *request_id;
   char *who;
@@ -1613,7 +1654,7 @@ struct  Quark__Version__V1__ControlRolloutRequest
 };
 #define QUARK__VERSION__V1__CONTROL_ROLLOUT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__control_rollout_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__ControlRolloutResponse
@@ -2313,6 +2354,22 @@ struct  Quark__Version__V1__ListAuditEntriesRequest
    */
   uint64_t after;
   /*
+   * Only entries about this actor type: its policy, state, homes and rollouts.
+   */
+  char *actor_type;
+  /*
+   * Only entries about this silo and its drains.
+   */
+  char *silo_id;
+  /*
+   * Only entries from this time on.
+   */
+  Google__Protobuf__Timestamp *since;
+  /*
+   * Only entries before this time.
+   */
+  Google__Protobuf__Timestamp *until;
+  /*
    * How many entries the page may have. 0, or more than the tracker allows: as many as it allows (1000 by default).
    */
   uint32_t page_size;
@@ -2325,7 +2382,7 @@ struct  Quark__Version__V1__ListAuditEntriesRequest
 };
 #define QUARK__VERSION__V1__LIST_AUDIT_ENTRIES_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__list_audit_entries_request__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, NULL, 0 }
+    , (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, (char *)protobuf_c_empty_string, NULL, 0 }
 
 
 struct  Quark__Version__V1__ListAuditEntriesResponse

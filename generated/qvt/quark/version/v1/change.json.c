@@ -3,9 +3,9 @@
 
 #include "json/well_known.h"
 #include "quark/version/v1/homes.json.h"
+#include "quark/version/v1/upgrade.json.h"
 #include "quark/version/v1/policy.json.h"
 #include "quark/version/v1/silo.json.h"
-#include "quark/version/v1/upgrade.json.h"
 
 static const struct json_field quark_version_v1_position_fields[] = {
     {"storeId", ",\"storeId\":", NULL, NULL},

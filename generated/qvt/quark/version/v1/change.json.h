@@ -5,9 +5,9 @@
 #include "json/message.h"
 #include "google/protobuf/timestamp.pb-c.h"
 #include "quark/version/v1/homes.pb-c.h"
+#include "quark/version/v1/upgrade.pb-c.h"
 #include "quark/version/v1/policy.pb-c.h"
 #include "quark/version/v1/silo.pb-c.h"
-#include "quark/version/v1/upgrade.pb-c.h"
 #include "quark/version/v1/change.pb-c.h"
 
 #ifdef __cplusplus

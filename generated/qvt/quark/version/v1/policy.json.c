@@ -2,6 +2,7 @@
 #include "quark/version/v1/policy.json.h"
 
 #include "json/well_known.h"
+#include "quark/version/v1/upgrade.json.h"
 
 static const struct json_field quark_version_v1_ramp_fields[] = {
     {"targetVersion", ",\"targetVersion\":", NULL, NULL},
@@ -10,6 +11,14 @@ static const struct json_field quark_version_v1_ramp_fields[] = {
 };
 const struct json_message_type quark_version_v1_ramp_json_type = {
     &quark__version__v1__ramp__descriptor, quark_version_v1_ramp_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_rollout_policy_fields[] = {
+    {"steps", ",\"steps\":", &quark_version_v1_rollout_step_json_type, NULL},
+    {"onBadVersion", ",\"onBadVersion\":", NULL, NULL},
+    {"requireComparison", ",\"requireComparison\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_rollout_policy_json_type = {
+    &quark__version__v1__rollout_policy__descriptor, quark_version_v1_rollout_policy_fields, false, NULL, NULL};
 
 static const struct json_field quark_version_v1_policy_fields[] = {
     {"actorType", ",\"actorType\":", NULL, NULL},
@@ -20,6 +29,7 @@ static const struct json_field quark_version_v1_policy_fields[] = {
     {"minReady", ",\"minReady\":", NULL, NULL},
     {"otherContents", ",\"otherContents\":", NULL, NULL},
     {"noOlder", ",\"noOlder\":", NULL, NULL},
+    {"rollout", ",\"rollout\":", &quark_version_v1_rollout_policy_json_type, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
 };
@@ -28,6 +38,7 @@ const struct json_message_type quark_version_v1_policy_json_type = {
 
 const struct json_message_type *const quark_version_v1_policy_json_types[] = {
     &quark_version_v1_ramp_json_type,
+    &quark_version_v1_rollout_policy_json_type,
     &quark_version_v1_policy_json_type,
     NULL,
 };

@@ -3,6 +3,7 @@
 #define QUARK_VERSION_V1_POLICY_JSON_H
 
 #include "json/message.h"
+#include "quark/version/v1/upgrade.pb-c.h"
 #include "quark/version/v1/policy.pb-c.h"
 
 #ifdef __cplusplus
@@ -10,6 +11,7 @@ extern "C" {
 #endif
 
 extern const struct json_message_type quark_version_v1_ramp_json_type;
+extern const struct json_message_type quark_version_v1_rollout_policy_json_type;
 extern const struct json_message_type quark_version_v1_policy_json_type;
 
 /* Every message of the file, for json_type_find; ends with NULL. */

@@ -14,6 +14,7 @@ enum proto_rollout_state {
     ROLLOUT_STATE_FROZEN = 3,
     ROLLOUT_STATE_COMPLETED = 4,
     ROLLOUT_STATE_ROLLED_BACK = 5,
+    ROLLOUT_STATE_REPLACED = 6,
 };
 
 enum proto_bad_version_action {
@@ -28,6 +29,7 @@ enum proto_verdict {
     VERDICT_FAILS_MORE = 2,
     VERDICT_SLOWER = 3,
     VERDICT_CRASHES = 4,
+    VERDICT_STOPPED = 5,
 };
 
 enum proto_drain_phase {
@@ -60,6 +62,7 @@ enum {
 enum {
     ROLLOUT_STEP_FIELD_BASIS_POINTS = 1,
     ROLLOUT_STEP_FIELD_TIME = 2,
+    ROLLOUT_STEP_FIELD_APPROVAL = 3,
 };
 
 /* quark.version.v1.CallSum */
@@ -91,6 +94,7 @@ enum {
     ROLLOUT_TYPE_FIELD_BASELINE = 4,
     ROLLOUT_TYPE_FIELD_STEPS = 5,
     ROLLOUT_TYPE_FIELD_SUSPICION = 6,
+    ROLLOUT_TYPE_FIELD_TARGET_VERSION = 7,
 };
 
 /* quark.version.v1.ComparedCalls */
@@ -127,6 +131,7 @@ enum {
     STEP_STATE_FIELD_PASSED = 3,
     STEP_STATE_FIELD_BASIS_POINTS = 4,
     STEP_STATE_FIELD_ACCEPTED = 5,
+    STEP_STATE_FIELD_APPROVED = 6,
 };
 
 /* quark.version.v1.Rollout */
@@ -151,6 +156,10 @@ enum {
     ROLLOUT_FIELD_NOTHING_COMPARED = 18,
     ROLLOUT_FIELD_MOD_REVISION = 19,
     ROLLOUT_FIELD_ETAG = 20,
+    ROLLOUT_FIELD_WHOLE_BUILD = 21,
+    ROLLOUT_FIELD_AUTOMATIC = 22,
+    ROLLOUT_FIELD_REPLACED_BY = 23,
+    ROLLOUT_FIELD_REASON = 24,
 };
 
 /* quark.version.v1.Drain */

@@ -21,6 +21,7 @@ const struct json_message_type quark_version_v1_actor_type_state_json_type = {
 static const struct json_field quark_version_v1_rollout_step_fields[] = {
     {"basisPoints", ",\"basisPoints\":", NULL, NULL},
     {"time", ",\"time\":", &google_protobuf_duration_json_type, NULL},
+    {"approval", ",\"approval\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_rollout_step_json_type = {
     &quark__version__v1__rollout_step__descriptor, quark_version_v1_rollout_step_fields, false, NULL, NULL};
@@ -56,6 +57,7 @@ static const struct json_field quark_version_v1_rollout_type_fields[] = {
     {"baseline", ",\"baseline\":", &quark_version_v1_baseline_json_type, NULL},
     {"steps", ",\"steps\":", &quark_version_v1_step_calls_json_type, NULL},
     {"suspicion", ",\"suspicion\":", &quark_version_v1_comparison_json_type, NULL},
+    {"targetVersion", ",\"targetVersion\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_rollout_type_json_type = {
     &quark__version__v1__rollout_type__descriptor, quark_version_v1_rollout_type_fields, false, NULL, NULL};
@@ -96,6 +98,7 @@ static const struct json_field quark_version_v1_step_state_fields[] = {
     {"passed", ",\"passed\":", NULL, NULL},
     {"basisPoints", ",\"basisPoints\":", NULL, NULL},
     {"accepted", ",\"accepted\":", &quark_version_v1_comparison_json_type, NULL},
+    {"approved", ",\"approved\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_step_state_json_type = {
     &quark__version__v1__step_state__descriptor, quark_version_v1_step_state_fields, false, NULL, NULL};
@@ -121,6 +124,10 @@ static const struct json_field quark_version_v1_rollout_fields[] = {
     {"nothingCompared", ",\"nothingCompared\":", NULL, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
+    {"wholeBuild", ",\"wholeBuild\":", NULL, NULL},
+    {"automatic", ",\"automatic\":", NULL, NULL},
+    {"replacedBy", ",\"replacedBy\":", NULL, NULL},
+    {"reason", ",\"reason\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_rollout_json_type = {
     &quark__version__v1__rollout__descriptor, quark_version_v1_rollout_fields, false, NULL, NULL};

@@ -5,9 +5,9 @@
 #include "quark/version/v1/version_tracker.server.h"
 #include "json/well_known.h"
 #include "quark/version/v1/homes.json.h"
+#include "quark/version/v1/upgrade.json.h"
 #include "quark/version/v1/policy.json.h"
 #include "quark/version/v1/silo.json.h"
-#include "quark/version/v1/upgrade.json.h"
 #include "quark/version/v1/change.json.h"
 #include "quark/version/v1/version_tracker.json.h"
 

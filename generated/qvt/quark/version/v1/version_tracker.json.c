@@ -3,9 +3,9 @@
 
 #include "json/well_known.h"
 #include "quark/version/v1/homes.json.h"
+#include "quark/version/v1/upgrade.json.h"
 #include "quark/version/v1/policy.json.h"
 #include "quark/version/v1/silo.json.h"
-#include "quark/version/v1/upgrade.json.h"
 #include "quark/version/v1/change.json.h"
 
 static const struct json_field quark_version_v1_held_incarnation_fields[] = {
@@ -556,6 +556,7 @@ const struct json_message_type quark_version_v1_resume_expiry_response_json_type
 static const struct json_field quark_version_v1_start_rollout_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"rollout", ",\"rollout\":", &quark_version_v1_rollout_json_type, NULL},
+    {"replace", ",\"replace\":", NULL, NULL},
     {"requestId", ",\"requestId\":", NULL, NULL},
     {"who", ",\"who\":", NULL, NULL},
     {"why", ",\"why\":", NULL, NULL},
@@ -569,6 +570,7 @@ static const struct json_field quark_version_v1_start_rollout_response_fields[] 
     {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
     {"rollout", ",\"rollout\":", &quark_version_v1_rollout_json_type, NULL},
     {"warnings", ",\"warnings\":", NULL, NULL},
+    {"unchanged", ",\"unchanged\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_start_rollout_response_json_type = {
     &quark__version__v1__start_rollout_response__descriptor, quark_version_v1_start_rollout_response_fields, false, NULL, NULL};
@@ -588,6 +590,9 @@ const struct json_message_type quark_version_v1_rollout_progress_json_type = {
 static const struct json_field quark_version_v1_get_rollout_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"actorType", ",\"actorType\":", NULL, NULL},
+    {"number", ",\"number\":", NULL, NULL},
+    {"version", ",\"version\":", NULL, NULL},
+    {"timeline", ",\"timeline\":", NULL, NULL},
     {"minPosition", ",\"minPosition\":", &quark_version_v1_position_json_type, NULL},
     {"linearizable", ",\"linearizable\":", NULL, NULL},
 };
@@ -601,6 +606,7 @@ static const struct json_field quark_version_v1_get_rollout_response_fields[] = 
     {"rollout", ",\"rollout\":", &quark_version_v1_rollout_json_type, NULL},
     {"progress", ",\"progress\":", &quark_version_v1_rollout_progress_json_type, NULL},
     {"warnings", ",\"warnings\":", NULL, NULL},
+    {"timeline", ",\"timeline\":", &quark_version_v1_audit_entry_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_get_rollout_response_json_type = {
     &quark__version__v1__get_rollout_response__descriptor, quark_version_v1_get_rollout_response_fields, false, NULL, NULL};
@@ -630,6 +636,7 @@ static const struct json_field quark_version_v1_control_rollout_request_fields[]
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"actorType", ",\"actorType\":", NULL, NULL},
     {"action", ",\"action\":", NULL, NULL},
+    {"version", ",\"version\":", NULL, NULL},
     {"ifMatch", ",\"ifMatch\":", NULL, NULL},
     {"requestId", ",\"requestId\":", NULL, NULL},
     {"who", ",\"who\":", NULL, NULL},
@@ -975,6 +982,10 @@ const struct json_message_type quark_version_v1_move_actor_response_json_type = 
 static const struct json_field quark_version_v1_list_audit_entries_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"after", ",\"after\":", NULL, NULL},
+    {"actorType", ",\"actorType\":", NULL, NULL},
+    {"siloId", ",\"siloId\":", NULL, NULL},
+    {"since", ",\"since\":", &google_protobuf_timestamp_json_type, NULL},
+    {"until", ",\"until\":", &google_protobuf_timestamp_json_type, NULL},
     {"pageSize", ",\"pageSize\":", NULL, NULL},
     {"pageToken", ",\"pageToken\":", NULL, NULL},
     {"minPosition", ",\"minPosition\":", &quark_version_v1_position_json_type, NULL},

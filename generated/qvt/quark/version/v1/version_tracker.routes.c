@@ -123,9 +123,8 @@ static const struct json_segment quark_version_v1_version_tracker_segments_22[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_23[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
+    {"rollouts", NULL},
+    {NULL, "number"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_24[] = {
@@ -137,16 +136,16 @@ static const struct json_segment quark_version_v1_version_tracker_segments_24[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_25[] = {
     {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
     {"silos", NULL},
-    {NULL, "silo_id"},
-    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_26[] = {
     {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_27[] = {
@@ -158,43 +157,43 @@ static const struct json_segment quark_version_v1_version_tracker_segments_27[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_28[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
     {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_29[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"compatible-silos", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_30[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"policy", NULL},
+    {"compatible-silos", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_31[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"policy", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_32[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"policy", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_33[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_32[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
+    {"policy", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_33[] = {
+    {"v1", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
     {"policy", NULL},
 };
 
@@ -202,20 +201,20 @@ static const struct json_segment quark_version_v1_version_tracker_segments_34[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"policies", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_35[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"policy", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"policies", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_36[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
     {"policy", NULL},
 };
 
@@ -223,14 +222,14 @@ static const struct json_segment quark_version_v1_version_tracker_segments_37[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"status", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_38[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"snapshot", NULL},
+    {"status", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_39[] = {
@@ -244,56 +243,56 @@ static const struct json_segment quark_version_v1_version_tracker_segments_40[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"rollouts", NULL},
+    {"snapshot", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_41[] = {
-    {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"rollout", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_42[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"rollouts", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_43[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_42[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"rollout", NULL},
 };
 
+static const struct json_segment quark_version_v1_version_tracker_segments_43[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"rollouts", NULL},
+};
+
 static const struct json_segment quark_version_v1_version_tracker_segments_44[] = {
+    {"v1", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_45[] = {
     {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"ready", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_45[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_46[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"versions", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_46[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_47[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"stop-check", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_47[] = {
-    {"v1", NULL},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_48[] = {
@@ -305,81 +304,80 @@ static const struct json_segment quark_version_v1_version_tracker_segments_48[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_49[] = {
     {"v1", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_50[] = {
+    {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"drains", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_50[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_51[] = {
     {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"drain", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_51[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_52[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"state", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_52[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_53[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"state-floor", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_53[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_54[] = {
     {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"ended-moves", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_54[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_55[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"homes", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_55[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_56[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"moves", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_56[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_57[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"audit", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_57[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_58[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"watch", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_58[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_59[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"expiry", NULL},
     {"resume", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_59[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_60[] = {
@@ -400,28 +398,26 @@ static const struct json_segment quark_version_v1_version_tracker_segments_61[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_62[] = {
     {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_63[] = {
+    {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_63[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"heartbeat", NULL},
-};
-
 static const struct json_segment quark_version_v1_version_tracker_segments_64[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"rollouts", NULL},
+    {NULL, "number"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_65[] = {
@@ -430,25 +426,25 @@ static const struct json_segment quark_version_v1_version_tracker_segments_65[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_66[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"compatible-silos", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_67[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"policy", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_68[] = {
@@ -457,7 +453,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_68[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"policy", NULL},
+    {"compatible-silos", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_69[] = {
@@ -475,7 +471,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_70[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_71[] = {
@@ -484,25 +480,25 @@ static const struct json_segment quark_version_v1_version_tracker_segments_71[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_72[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"ready", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_73[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_74[] = {
@@ -511,7 +507,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_74[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"drain", NULL},
+    {"ready", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_75[] = {
@@ -527,27 +523,27 @@ static const struct json_segment quark_version_v1_version_tracker_segments_76[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_77[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state-floor", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_78[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"ended-moves", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"state", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_79[] = {
@@ -556,10 +552,28 @@ static const struct json_segment quark_version_v1_version_tracker_segments_79[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"homes", NULL},
+    {"state-floor", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_80[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"ended-moves", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_81[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"homes", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_82[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -568,7 +582,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_80[] 
     {"moves", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_81[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_83[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -625,125 +639,129 @@ static const struct json_route quark_version_v1_version_tracker_route_list[] = {
      quark_version_v1_version_tracker_segments_21, 3, 4, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}",
      quark_version_v1_version_tracker_segments_22, 3, 18, NULL},
+    {JSON_VERB_GET, "/v1/rollouts/{number}",
+     quark_version_v1_version_tracker_segments_23, 3, 23, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos",
-     quark_version_v1_version_tracker_segments_23, 4, 0, "*"},
+     quark_version_v1_version_tracker_segments_24, 4, 0, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos",
-     quark_version_v1_version_tracker_segments_24, 4, 2, NULL},
+     quark_version_v1_version_tracker_segments_25, 4, 2, NULL},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/heartbeat",
-     quark_version_v1_version_tracker_segments_25, 4, 5, "*"},
+     quark_version_v1_version_tracker_segments_26, 4, 5, "*"},
     {JSON_VERB_PUT, "/v1/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_26, 4, 7, "*"},
+     quark_version_v1_version_tracker_segments_27, 4, 7, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_27, 4, 8, NULL},
+     quark_version_v1_version_tracker_segments_28, 4, 8, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/capabilities",
-     quark_version_v1_version_tracker_segments_28, 4, 9, NULL},
+     quark_version_v1_version_tracker_segments_29, 4, 9, NULL},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/compatible-silos",
-     quark_version_v1_version_tracker_segments_29, 4, 11, NULL},
+     quark_version_v1_version_tracker_segments_30, 4, 11, NULL},
     {JSON_VERB_PUT, "/v1/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_30, 4, 12, "*"},
-    {JSON_VERB_PUT, "/v1/clusters/{cluster}/policy",
      quark_version_v1_version_tracker_segments_31, 4, 12, "*"},
+    {JSON_VERB_PUT, "/v1/clusters/{cluster}/policy",
+     quark_version_v1_version_tracker_segments_32, 4, 12, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_32, 4, 13, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/policy",
      quark_version_v1_version_tracker_segments_33, 4, 13, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/policy",
+     quark_version_v1_version_tracker_segments_34, 4, 13, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/policies",
-     quark_version_v1_version_tracker_segments_34, 4, 14, NULL},
+     quark_version_v1_version_tracker_segments_35, 4, 14, NULL},
     {JSON_VERB_DELETE, "/v1/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_35, 4, 15, NULL},
-    {JSON_VERB_DELETE, "/v1/clusters/{cluster}/policy",
      quark_version_v1_version_tracker_segments_36, 4, 15, NULL},
+    {JSON_VERB_DELETE, "/v1/clusters/{cluster}/policy",
+     quark_version_v1_version_tracker_segments_37, 4, 15, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/status",
-     quark_version_v1_version_tracker_segments_37, 4, 16, NULL},
+     quark_version_v1_version_tracker_segments_38, 4, 16, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/snapshot",
-     quark_version_v1_version_tracker_segments_38, 4, 19, NULL},
+     quark_version_v1_version_tracker_segments_39, 4, 19, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/snapshot",
-     quark_version_v1_version_tracker_segments_39, 4, 20, "*"},
+     quark_version_v1_version_tracker_segments_40, 4, 20, "*"},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/rollouts",
-     quark_version_v1_version_tracker_segments_40, 4, 22, "*"},
+     quark_version_v1_version_tracker_segments_41, 4, 22, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_41, 4, 23, NULL},
+     quark_version_v1_version_tracker_segments_42, 4, 23, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts",
-     quark_version_v1_version_tracker_segments_42, 4, 24, NULL},
+     quark_version_v1_version_tracker_segments_43, 4, 24, NULL},
     {JSON_VERB_POST, "/v1/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_43, 4, 25, "*"},
+     quark_version_v1_version_tracker_segments_44, 4, 25, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/ready",
-     quark_version_v1_version_tracker_segments_44, 4, 26, NULL},
+     quark_version_v1_version_tracker_segments_45, 4, 26, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/versions",
-     quark_version_v1_version_tracker_segments_45, 4, 27, NULL},
+     quark_version_v1_version_tracker_segments_46, 4, 27, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/stop-check",
-     quark_version_v1_version_tracker_segments_46, 4, 28, "*"},
+     quark_version_v1_version_tracker_segments_47, 4, 28, "*"},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_47, 4, 29, "*"},
+     quark_version_v1_version_tracker_segments_48, 4, 29, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_48, 4, 30, NULL},
+     quark_version_v1_version_tracker_segments_49, 4, 30, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/drains",
-     quark_version_v1_version_tracker_segments_49, 4, 31, NULL},
+     quark_version_v1_version_tracker_segments_50, 4, 31, NULL},
     {JSON_VERB_DELETE, "/v1/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_50, 4, 32, NULL},
+     quark_version_v1_version_tracker_segments_51, 4, 32, NULL},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/state",
-     quark_version_v1_version_tracker_segments_51, 4, 33, NULL},
+     quark_version_v1_version_tracker_segments_52, 4, 33, NULL},
     {JSON_VERB_PUT, "/v1/actor-types/{actor_type}/state-floor",
-     quark_version_v1_version_tracker_segments_52, 4, 34, "*"},
+     quark_version_v1_version_tracker_segments_53, 4, 34, "*"},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/ended-moves",
-     quark_version_v1_version_tracker_segments_53, 4, 35, "*"},
+     quark_version_v1_version_tracker_segments_54, 4, 35, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/homes",
-     quark_version_v1_version_tracker_segments_54, 4, 36, NULL},
+     quark_version_v1_version_tracker_segments_55, 4, 36, NULL},
     {JSON_VERB_POST, "/v1/actor-types/{actor_type}/moves",
-     quark_version_v1_version_tracker_segments_55, 4, 37, "*"},
+     quark_version_v1_version_tracker_segments_56, 4, 37, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/audit",
-     quark_version_v1_version_tracker_segments_56, 4, 38, NULL},
+     quark_version_v1_version_tracker_segments_57, 4, 38, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/watch",
-     quark_version_v1_version_tracker_segments_57, 4, 39, NULL},
+     quark_version_v1_version_tracker_segments_58, 4, 39, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/expiry/resume",
-     quark_version_v1_version_tracker_segments_58, 5, 21, "*"},
+     quark_version_v1_version_tracker_segments_59, 5, 21, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_59, 5, 1, NULL},
+     quark_version_v1_version_tracker_segments_60, 5, 1, NULL},
     {JSON_VERB_PATCH, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_60, 5, 3, "*"},
+     quark_version_v1_version_tracker_segments_61, 5, 3, "*"},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_61, 5, 4, NULL},
+     quark_version_v1_version_tracker_segments_62, 5, 4, NULL},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_62, 5, 10, NULL},
+     quark_version_v1_version_tracker_segments_63, 5, 10, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts/{number}",
+     quark_version_v1_version_tracker_segments_64, 5, 23, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/heartbeat",
-     quark_version_v1_version_tracker_segments_63, 6, 5, "*"},
+     quark_version_v1_version_tracker_segments_65, 6, 5, "*"},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_64, 6, 7, "*"},
+     quark_version_v1_version_tracker_segments_66, 6, 7, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_65, 6, 8, NULL},
+     quark_version_v1_version_tracker_segments_67, 6, 8, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/compatible-silos",
-     quark_version_v1_version_tracker_segments_66, 6, 11, NULL},
+     quark_version_v1_version_tracker_segments_68, 6, 11, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_67, 6, 12, "*"},
+     quark_version_v1_version_tracker_segments_69, 6, 12, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_68, 6, 13, NULL},
+     quark_version_v1_version_tracker_segments_70, 6, 13, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_69, 6, 15, NULL},
+     quark_version_v1_version_tracker_segments_71, 6, 15, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_70, 6, 23, NULL},
+     quark_version_v1_version_tracker_segments_72, 6, 23, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_71, 6, 25, "*"},
+     quark_version_v1_version_tracker_segments_73, 6, 25, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/ready",
-     quark_version_v1_version_tracker_segments_72, 6, 26, NULL},
+     quark_version_v1_version_tracker_segments_74, 6, 26, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_73, 6, 29, "*"},
+     quark_version_v1_version_tracker_segments_75, 6, 29, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_74, 6, 30, NULL},
+     quark_version_v1_version_tracker_segments_76, 6, 30, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_75, 6, 32, NULL},
+     quark_version_v1_version_tracker_segments_77, 6, 32, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/state",
-     quark_version_v1_version_tracker_segments_76, 6, 33, NULL},
+     quark_version_v1_version_tracker_segments_78, 6, 33, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/state-floor",
-     quark_version_v1_version_tracker_segments_77, 6, 34, "*"},
+     quark_version_v1_version_tracker_segments_79, 6, 34, "*"},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/ended-moves",
-     quark_version_v1_version_tracker_segments_78, 6, 35, "*"},
+     quark_version_v1_version_tracker_segments_80, 6, 35, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/homes",
-     quark_version_v1_version_tracker_segments_79, 6, 36, NULL},
+     quark_version_v1_version_tracker_segments_81, 6, 36, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/moves",
-     quark_version_v1_version_tracker_segments_80, 6, 37, "*"},
+     quark_version_v1_version_tracker_segments_82, 6, 37, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_81, 7, 10, NULL},
+     quark_version_v1_version_tracker_segments_83, 7, 10, NULL},
 };
 
-const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 82};
+const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 84};
 

@@ -5,10 +5,10 @@
 #include "qvt/rpc/server.h"
 #include "google/protobuf/timestamp.pb-c.h"
 #include "quark/version/v1/homes.pb-c.h"
-#include "quark/version/v1/policy.pb-c.h"
 #include "google/protobuf/duration.pb-c.h"
-#include "quark/version/v1/silo.pb-c.h"
 #include "quark/version/v1/upgrade.pb-c.h"
+#include "quark/version/v1/policy.pb-c.h"
+#include "quark/version/v1/silo.pb-c.h"
 #include "quark/version/v1/change.pb-c.h"
 #include "google/protobuf/field_mask.pb-c.h"
 #include "quark/version/v1/version_tracker.pb-c.h"
@@ -107,7 +107,8 @@ typedef struct quark_version_v1_version_tracker_handlers {
     void (*get_rollout)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__GetRolloutRequest *request);
     /* Lists the rollouts of the cluster in pages, the oldest first. */
     void (*list_rollouts)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ListRolloutsRequest *request);
-    /* Pauses, resumes, advances or rolls back the open rollout of an actor type. A completed rollout can be rolled back too. */
+    /* Pauses, resumes, advances, approves, freezes or rolls back the open rollout of an actor type.
+     * A completed rollout can be rolled back too. */
     void (*control_rollout)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ControlRolloutRequest *request);
     /* For readiness probes. OK: the deployment may go on and replace the next silo. Else FAILED_PRECONDITION with the reason
      * NOT_READY, and the message says what the silo waits for. */
