@@ -1,5 +1,5 @@
-/* Publishes the snapshots from which finds are answered, and keeps the questions that finds have asked. Everything here
- * runs on the loop thread.
+/* Publishes the snapshots from which finds are answered, and keeps the questions that finds have asked. Between
+ * cache_init and cache_deinit, only the loop thread calls these functions.
  *
  * When the mirror changes, cache_publish posts a job. The job makes new tables for the types that changed, and prepares
  * the answer to each question about them. Then it swaps in a new snapshot. What the old snapshot showed is freed when

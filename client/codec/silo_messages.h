@@ -4,6 +4,7 @@
 
 #include "qvt/answer.h"
 #include "qvt/error.h"
+#include "qvt/homes.h"
 #include "qvt/slice.h"
 #include "base/buf.h"
 #include "client/codec/silo_copy.h"

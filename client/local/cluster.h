@@ -11,6 +11,7 @@
 
 #include "qvt/answer.h"
 #include "qvt/error.h"
+#include "qvt/homes.h"
 #include "qvt/record.h"
 #include "base/arena.h"
 #include "base/list.h"
