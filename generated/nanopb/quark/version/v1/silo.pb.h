@@ -140,6 +140,9 @@ typedef struct _quark_version_v1_SiloInfo {
     pb_callback_t peer_certificate;
     /* Output only, for a DEAD silo with homed types: its lease expired, or it has ended its actors. Its slots need not wait. */
     bool lease_over;
+    /* Output only: the name of the credential that registered the silo, if it has the role silo. Silos with the same name here are
+ one team, and the tracker keeps teams from harming each other. */
+    pb_callback_t team;
     /* Output only: when the last heartbeat came. Only GetSilo and ListSilos have this field and the next four. */
     bool has_last_heartbeat;
     google_protobuf_Timestamp last_heartbeat;
@@ -198,14 +201,14 @@ extern "C" {
 #define quark_version_v1_AssemblyVersionInfo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_default, {{NULL}, NULL}, _quark_version_v1_Homed_MIN}
 #define quark_version_v1_Health_init_default     {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_default   {0, 0, 0, 0, 0}
-#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}}
+#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
 #define quark_version_v1_StateSchema_init_zero   {0, 0, 0}
 #define quark_version_v1_AssemblyVersionInfo_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_zero, {{NULL}, NULL}, _quark_version_v1_Homed_MIN}
 #define quark_version_v1_Health_init_zero        {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_zero      {0, 0, 0, 0, 0}
-#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}}
+#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
 
@@ -256,6 +259,7 @@ extern "C" {
 #define quark_version_v1_SiloInfo_peer_port_tag  25
 #define quark_version_v1_SiloInfo_peer_certificate_tag 26
 #define quark_version_v1_SiloInfo_lease_over_tag 27
+#define quark_version_v1_SiloInfo_team_tag       28
 #define quark_version_v1_SiloInfo_last_heartbeat_tag 30
 #define quark_version_v1_SiloInfo_health_tag     31
 #define quark_version_v1_SiloInfo_activity_tag   32
@@ -331,6 +335,7 @@ X(a, STATIC,   SINGULAR, BOOL,     was_ready,        24) \
 X(a, STATIC,   SINGULAR, UINT32,   peer_port,        25) \
 X(a, CALLBACK, SINGULAR, STRING,   peer_certificate,  26) \
 X(a, STATIC,   SINGULAR, BOOL,     lease_over,       27) \
+X(a, CALLBACK, SINGULAR, STRING,   team,             28) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  last_heartbeat,   30) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  health,           31) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  activity,         32) \

@@ -309,6 +309,9 @@ typedef struct _quark_version_v1_Drain {
     uint64_t mod_revision;
     /* Output only: pass it as `if_match` to write only if nobody changed the record since. */
     pb_callback_t etag;
+    /* Output only: a credential with the role silo or deployer asked for the drain. So it delays only the careful drains of silos
+ that share an actor type with its silo. */
+    bool limited;
 } quark_version_v1_Drain;
 
 
@@ -362,7 +365,7 @@ extern "C" {
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}}
+#define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_zero   {0, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}}
@@ -374,7 +377,7 @@ extern "C" {
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}}
+#define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_ActorTypeState_actor_type_tag 1
@@ -469,6 +472,7 @@ extern "C" {
 #define quark_version_v1_Drain_awaited_until_tag 18
 #define quark_version_v1_Drain_mod_revision_tag  19
 #define quark_version_v1_Drain_etag_tag          20
+#define quark_version_v1_Drain_limited_tag       21
 
 /* Struct field encoding specification for nanopb */
 #define quark_version_v1_ActorTypeState_FIELDLIST(X, a) \
@@ -629,7 +633,8 @@ X(a, STATIC,   SINGULAR, BOOL,     put_back,         16) \
 X(a, CALLBACK, SINGULAR, BYTES,    instance_id,      17) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  awaited_until,    18) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
-X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
+X(a, CALLBACK, SINGULAR, STRING,   etag,             20) \
+X(a, STATIC,   SINGULAR, BOOL,     limited,          21)
 #define quark_version_v1_Drain_CALLBACK pb_default_field_callback
 #define quark_version_v1_Drain_DEFAULT NULL
 #define quark_version_v1_Drain_started_at_MSGTYPE google_protobuf_Timestamp

@@ -630,8 +630,11 @@ typedef struct _quark_version_v1_GetClusterStatusResponse {
     /* How long this can still last. Absent if nobody knows, or if there is no pause. */
     bool has_expiry_pause_left;
     google_protobuf_Duration expiry_pause_left;
-    /* For people: at most 100 types whose current version has too few silos for its actors. */
+    /* For people: rollouts that are frozen or stalled, drains that are stuck, silo ids that two processes use, and types whose current
+ version has too few silos for its actors. At most 100 of each kind. */
     pb_callback_t warnings;
+    /* At most 100 silo ids for which this tracker has seen two living processes in the last 10 minutes. */
+    pb_callback_t contested_silo_ids;
 } quark_version_v1_GetClusterStatusResponse;
 
 typedef struct _quark_version_v1_ListClustersRequest {
@@ -1631,7 +1634,7 @@ extern "C" {
 #define quark_version_v1_DeletePolicyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_GetClusterStatusRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_StatusCount_init_default {_quark_version_v1_SiloStatus_MIN, 0}
-#define quark_version_v1_GetClusterStatusResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, 0, 0, 0, 0, _quark_version_v1_ExpiryPause_MIN, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
+#define quark_version_v1_GetClusterStatusResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, 0, 0, 0, 0, _quark_version_v1_ExpiryPause_MIN, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ListClustersRequest_init_default {0, {{NULL}, NULL}, 0}
 #define quark_version_v1_ClusterInfo_init_default {{{NULL}, NULL}, false, quark_version_v1_Position_init_default, false, google_protobuf_Timestamp_init_default, 0, 0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ListClustersResponse_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
@@ -1734,7 +1737,7 @@ extern "C" {
 #define quark_version_v1_DeletePolicyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_GetClusterStatusRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_StatusCount_init_zero   {_quark_version_v1_SiloStatus_MIN, 0}
-#define quark_version_v1_GetClusterStatusResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, 0, 0, 0, 0, _quark_version_v1_ExpiryPause_MIN, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
+#define quark_version_v1_GetClusterStatusResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, 0, 0, 0, 0, _quark_version_v1_ExpiryPause_MIN, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ListClustersRequest_init_zero {0, {{NULL}, NULL}, 0}
 #define quark_version_v1_ClusterInfo_init_zero   {{{NULL}, NULL}, false, quark_version_v1_Position_init_zero, false, google_protobuf_Timestamp_init_zero, 0, 0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ListClustersResponse_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
@@ -2020,6 +2023,7 @@ extern "C" {
 #define quark_version_v1_GetClusterStatusResponse_expiry_pause_tag 10
 #define quark_version_v1_GetClusterStatusResponse_expiry_pause_left_tag 11
 #define quark_version_v1_GetClusterStatusResponse_warnings_tag 12
+#define quark_version_v1_GetClusterStatusResponse_contested_silo_ids_tag 20
 #define quark_version_v1_ListClustersRequest_page_size_tag 7
 #define quark_version_v1_ListClustersRequest_page_token_tag 8
 #define quark_version_v1_ListClustersRequest_linearizable_tag 16
@@ -2813,7 +2817,8 @@ X(a, STATIC,   SINGULAR, UINT32,   policies,          8) \
 X(a, STATIC,   SINGULAR, BOOL,     expiry_paused,     9) \
 X(a, STATIC,   SINGULAR, UENUM,    expiry_pause,     10) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  expiry_pause_left,  11) \
-X(a, CALLBACK, REPEATED, STRING,   warnings,         12)
+X(a, CALLBACK, REPEATED, STRING,   warnings,         12) \
+X(a, CALLBACK, REPEATED, STRING,   contested_silo_ids,  20)
 #define quark_version_v1_GetClusterStatusResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_GetClusterStatusResponse_DEFAULT NULL
 #define quark_version_v1_GetClusterStatusResponse_position_MSGTYPE quark_version_v1_Position

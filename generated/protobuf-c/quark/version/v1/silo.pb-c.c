@@ -693,7 +693,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__actor_type_versi
   (ProtobufCMessageInit) quark__version__v1__silo_info__actor_type_versions_entry__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[32] =
+static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[33] =
 {
   {
     "silo_id",
@@ -1020,6 +1020,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descr
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "team",
+    28,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloInfo, team),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "last_heartbeat",
     30,
     PROTOBUF_C_LABEL_NONE,
@@ -1081,7 +1093,7 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descr
   },
 };
 static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
-  29,   /* field[29] = activity */
+  30,   /* field[30] = activity */
   14,   /* field[14] = actor_type_versions */
   3,   /* field[3] = address */
   15,   /* field[15] = build_id */
@@ -1089,13 +1101,13 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
   16,   /* field[16] = deploy_epoch */
   22,   /* field[22] = displaced_by */
   19,   /* field[19] = etag */
-  28,   /* field[28] = health */
+  29,   /* field[29] = health */
   2,   /* field[2] = incarnation */
   1,   /* field[1] = instance_id */
   13,   /* field[13] = labels */
-  27,   /* field[27] = last_heartbeat */
+  28,   /* field[28] = last_heartbeat */
   26,   /* field[26] = lease_over */
-  30,   /* field[30] = lease_remaining_ms */
+  31,   /* field[31] = lease_remaining_ms */
   9,   /* field[9] = lease_ttl */
   18,   /* field[18] = mod_revision */
   25,   /* field[25] = peer_certificate */
@@ -1106,10 +1118,11 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
   6,   /* field[6] = scheduling */
   21,   /* field[21] = scheduling_after_drain */
   12,   /* field[12] = shard_group_id */
-  31,   /* field[31] = shares_address_with */
+  32,   /* field[32] = shares_address_with */
   0,   /* field[0] = silo_id */
   5,   /* field[5] = status */
   7,   /* field[7] = suspect */
+  27,   /* field[27] = team */
   8,   /* field[8] = unhealthy */
   23,   /* field[23] = was_ready */
   11,   /* field[11] = zone_id */
@@ -1117,8 +1130,8 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__silo_info__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 30, 27 },
-  { 0, 32 }
+  { 30, 28 },
+  { 0, 33 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
 {
@@ -1128,7 +1141,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
   "Quark__Version__V1__SiloInfo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SiloInfo),
-  32,
+  33,
   quark__version__v1__silo_info__field_descriptors,
   quark__version__v1__silo_info__field_indices_by_name,
   2,  quark__version__v1__silo_info__number_ranges,

@@ -302,6 +302,11 @@ struct  Quark__Version__V1__SiloInfo
    */
   protobuf_c_boolean lease_over;
   /*
+   * Output only: the name of the credential that registered the silo, if it has the role silo. Silos with the same name here are
+   * one team, and the tracker keeps teams from harming each other.
+   */
+  char *team;
+  /*
    * Output only: when the last heartbeat came. Only GetSilo and ListSilos have this field and the next four.
    */
   Google__Protobuf__Timestamp *last_heartbeat;
@@ -331,7 +336,7 @@ struct  Quark__Version__V1__SiloInfo
 };
 #define QUARK__VERSION__V1__SILO_INFO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__silo_info__descriptor) \
-    , (char *)protobuf_c_empty_string, {0,NULL}, 0, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, NULL, NULL, NULL, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID__NOT_SET, {0}, QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, {0,NULL}, 0, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, NULL, NULL, NULL, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID__NOT_SET, {0}, QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET, {0} }
 
 
 /* Quark__Version__V1__StateSchema methods */

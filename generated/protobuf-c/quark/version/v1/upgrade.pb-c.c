@@ -1785,7 +1785,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   (ProtobufCMessageInit) quark__version__v1__rollout__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descriptors[18] =
+static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descriptors[19] =
 {
   {
     "silo_id",
@@ -2003,6 +2003,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descripto
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "limited",
+    21,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Drain, limited),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__drain__field_indices_by_name[] = {
   8,   /* field[8] = actors */
@@ -2014,6 +2026,7 @@ static const unsigned quark__version__v1__drain__field_indices_by_name[] = {
   6,   /* field[6] = forced */
   1,   /* field[1] = incarnation */
   14,   /* field[14] = instance_id */
+  18,   /* field[18] = limited */
   16,   /* field[16] = mod_revision */
   12,   /* field[12] = needed */
   2,   /* field[2] = phase */
@@ -2028,7 +2041,7 @@ static const ProtobufCIntRange quark__version__v1__drain__number_ranges[2 + 1] =
 {
   { 1, 0 },
   { 15, 12 },
-  { 0, 18 }
+  { 0, 19 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
 {
@@ -2038,7 +2051,7 @@ const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
   "Quark__Version__V1__Drain",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Drain),
-  18,
+  19,
   quark__version__v1__drain__field_descriptors,
   quark__version__v1__drain__field_indices_by_name,
   2,  quark__version__v1__drain__number_ranges,

@@ -580,6 +580,11 @@ struct  Quark__Version__V1__Drain
    */
   Google__Protobuf__Timestamp *awaited_until;
   /*
+   * Output only: a credential with the role silo or deployer asked for the drain. So it delays only the careful drains of silos
+   * that share an actor type with its silo.
+   */
+  protobuf_c_boolean limited;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -590,7 +595,7 @@ struct  Quark__Version__V1__Drain
 };
 #define QUARK__VERSION__V1__DRAIN__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__drain__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, NULL, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, NULL, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /* Quark__Version__V1__ActorTypeState methods */

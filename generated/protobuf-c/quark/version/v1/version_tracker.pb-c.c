@@ -8262,7 +8262,7 @@ const ProtobufCMessageDescriptor quark__version__v1__status_count__descriptor =
   (ProtobufCMessageInit) quark__version__v1__status_count__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__get_cluster_status_response__field_descriptors[12] =
+static const ProtobufCFieldDescriptor quark__version__v1__get_cluster_status_response__field_descriptors[13] =
 {
   {
     "position",
@@ -8408,11 +8408,24 @@ static const ProtobufCFieldDescriptor quark__version__v1__get_cluster_status_res
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "contested_silo_ids",
+    20,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__GetClusterStatusResponse, n_contested_silo_ids),
+    offsetof(Quark__Version__V1__GetClusterStatusResponse, contested_silo_ids),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__get_cluster_status_response__field_indices_by_name[] = {
   6,   /* field[6] = actor_types */
   2,   /* field[2] = age */
   1,   /* field[1] = cache_ttl */
+  12,   /* field[12] = contested_silo_ids */
   9,   /* field[9] = expiry_pause */
   10,   /* field[10] = expiry_pause_left */
   8,   /* field[8] = expiry_paused */
@@ -8423,10 +8436,11 @@ static const unsigned quark__version__v1__get_cluster_status_response__field_ind
   5,   /* field[5] = unhealthy_silos */
   11,   /* field[11] = warnings */
 };
-static const ProtobufCIntRange quark__version__v1__get_cluster_status_response__number_ranges[1 + 1] =
+static const ProtobufCIntRange quark__version__v1__get_cluster_status_response__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 12 }
+  { 20, 12 },
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__get_cluster_status_response__descriptor =
 {
@@ -8436,10 +8450,10 @@ const ProtobufCMessageDescriptor quark__version__v1__get_cluster_status_response
   "Quark__Version__V1__GetClusterStatusResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__GetClusterStatusResponse),
-  12,
+  13,
   quark__version__v1__get_cluster_status_response__field_descriptors,
   quark__version__v1__get_cluster_status_response__field_indices_by_name,
-  1,  quark__version__v1__get_cluster_status_response__number_ranges,
+  2,  quark__version__v1__get_cluster_status_response__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__get_cluster_status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

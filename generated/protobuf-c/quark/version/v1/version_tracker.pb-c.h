@@ -1154,14 +1154,20 @@ struct  Quark__Version__V1__GetClusterStatusResponse
    */
   Google__Protobuf__Duration *expiry_pause_left;
   /*
-   * For people: at most 100 types whose current version has too few silos for its actors.
+   * For people: rollouts that are frozen or stalled, drains that are stuck, silo ids that two processes use, and types whose current
+   * version has too few silos for its actors. At most 100 of each kind.
    */
   size_t n_warnings;
   char **warnings;
+  /*
+   * At most 100 silo ids for which this tracker has seen two living processes in the last 10 minutes.
+   */
+  size_t n_contested_silo_ids;
+  char **contested_silo_ids;
 };
 #define QUARK__VERSION__V1__GET_CLUSTER_STATUS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_cluster_status_response__descriptor) \
-    , NULL, NULL, NULL, 0,NULL, 0, 0, 0, 0, 0, QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_UNSPECIFIED, NULL, 0,NULL }
+    , NULL, NULL, NULL, 0,NULL, 0, 0, 0, 0, 0, QUARK__VERSION__V1__EXPIRY_PAUSE__EXPIRY_PAUSE_UNSPECIFIED, NULL, 0,NULL, 0,NULL }
 
 
 struct  Quark__Version__V1__ListClustersRequest

@@ -180,7 +180,8 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
     {
         qvt_slice text_23 = TEXT(message->displaced_by);
         qvt_slice text_26 = TEXT(message->peer_certificate);
-        QVT_TRY(RESERVE(out, 6 * WIRE_HEAD_MAX + text_23.len + text_26.len));
+        qvt_slice text_28 = TEXT(message->team);
+        QVT_TRY(RESERVE(out, 7 * WIRE_HEAD_MAX + text_23.len + text_26.len + text_28.len));
         uint8_t *at = out->data + out->len;
         at = wire_write_uint(at, 22, (uint64_t)(int32_t)message->scheduling_after_drain);
         at = wire_write_text(at, 23, text_23);
@@ -188,6 +189,7 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
         at = wire_write_uint(at, 25, message->peer_port);
         at = wire_write_text(at, 26, text_26);
         at = wire_write_uint(at, 27, message->lease_over != 0);
+        at = wire_write_text(at, 28, text_28);
         out->len = (size_t)(at - out->data);
     }
     if (message->last_heartbeat != NULL) {

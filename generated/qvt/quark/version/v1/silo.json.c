@@ -70,6 +70,7 @@ static const struct json_field quark_version_v1_silo_info_fields[] = {
     {"peerPort", ",\"peerPort\":", NULL, NULL},
     {"peerCertificate", ",\"peerCertificate\":", NULL, NULL},
     {"leaseOver", ",\"leaseOver\":", NULL, NULL},
+    {"team", ",\"team\":", NULL, NULL},
     {"lastHeartbeat", ",\"lastHeartbeat\":", &google_protobuf_timestamp_json_type, NULL},
     {"health", ",\"health\":", &quark_version_v1_health_json_type, NULL},
     {"activity", ",\"activity\":", &quark_version_v1_activity_json_type, NULL},

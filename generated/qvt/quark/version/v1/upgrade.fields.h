@@ -182,6 +182,7 @@ enum {
     DRAIN_FIELD_AWAITED_UNTIL = 18,
     DRAIN_FIELD_MOD_REVISION = 19,
     DRAIN_FIELD_ETAG = 20,
+    DRAIN_FIELD_LIMITED = 21,
 };
 
 #ifdef __cplusplus

@@ -151,6 +151,7 @@ static const struct json_field quark_version_v1_drain_fields[] = {
     {"awaitedUntil", ",\"awaitedUntil\":", &google_protobuf_timestamp_json_type, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
+    {"limited", ",\"limited\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_drain_json_type = {
     &quark__version__v1__drain__descriptor, quark_version_v1_drain_fields, false, NULL, NULL};

@@ -410,6 +410,7 @@ static const struct json_field quark_version_v1_get_cluster_status_response_fiel
     {"expiryPause", ",\"expiryPause\":", NULL, NULL},
     {"expiryPauseLeft", ",\"expiryPauseLeft\":", &google_protobuf_duration_json_type, NULL},
     {"warnings", ",\"warnings\":", NULL, NULL},
+    {"contestedSiloIds", ",\"contestedSiloIds\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_get_cluster_status_response_json_type = {
     &quark__version__v1__get_cluster_status_response__descriptor, quark_version_v1_get_cluster_status_response_fields, false, NULL, NULL};

@@ -122,7 +122,8 @@ typedef struct quark_version_v1_version_tracker_handlers {
     void (*drain_silo)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__DrainSiloRequest *request);
     /* Returns the last drain of a silo. */
     void (*get_drain)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__GetDrainRequest *request);
-    /* Lists the drains that have not ended, in the order in which they were asked for. */
+    /* Lists the drains that have not ended, in the order in which they were asked for. The list also has the drains that are
+     * stuck: they are TIMED_OUT, and their silos still run. */
     void (*list_drains)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ListDrainsRequest *request);
     /* Ends a drain: the silo takes calls again. If it does not drain, nothing changes, and the answer is OK. */
     void (*cancel_drain)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__CancelDrainRequest *request);
