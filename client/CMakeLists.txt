@@ -1,14 +1,80 @@
 qvt_require(gnutls nanopb uv zlib)
 
-file(GLOB_RECURSE client_sources CONFIGURE_DEPENDS client_new.c core/*.c codec/*.c cache/*.c local/*.c host/*.c)
 qvt_library(qvt_client
-    SOURCES ${client_sources}
+    SOURCES
+        cache/cache.c
+        cache/cached_silo.c
+        cache/feed.c
+        cache/find.c
+        cache/found.c
+        cache/lookup.c
+        cache/mirror.c
+        cache/question.c
+        cache/readers.c
+        cache/result.c
+        cache/silence.c
+        cache/type_table.c
+        client_new.c
+        codec/binder.c
+        codec/decode.c
+        codec/encode.c
+        codec/enum_checks.c
+        codec/field_tables.c
+        codec/silo_copy.c
+        codec/silo_messages.c
+        codec/watch_message.c
+        core/actor_census.c
+        core/call.c
+        core/call_counts.c
+        core/call_report.c
+        core/capabilities.c
+        core/channel.c
+        core/client.c
+        core/facts.c
+        core/fork_count.c
+        core/headers.c
+        core/holder.c
+        core/lease.c
+        core/link.c
+        core/log.c
+        core/loop.c
+        core/options.c
+        core/query.c
+        core/registration.c
+        core/silo.c
+        core/text_map.c
+        core/tracker_error.c
+        core/watch.c
+        core/write_queue.c
+        host/activity.c
+        host/homes/actor.c
+        host/homes/chunks.c
+        host/homes/homes.c
+        host/homes/host.c
+        host/homes/identity.c
+        host/homes/packet.c
+        host/homes/peers.c
+        host/homes/slot.c
+        host/homes/survey.c
+        host/life/callback_thread.c
+        host/life/life.c
+        host/life/signals.c
+        host/life/silo_thread.c
+        host/mailbox.c
+        host/modules.c
+        local/call.c
+        local/cluster.c
+        local/homes.c
+        local/read.c
+        local/transport.c
+        local/watch.c
+        local/write.c
     INCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/include"
     LINK qvt_base qvt_rules qvt_messages_nanopb qvt_tables dep::gnutls dep::nanopb dep::uv dep::zlib)
 
 # The library is optimised for size. The files that each find or each call of an actor runs through are optimised for speed.
 target_compile_options(qvt_client PRIVATE "$<$<CONFIG:RelWithDebInfo>:-Os>")
-set_source_files_properties(host/activity.c cache/lookup.c core/call_counts.c cache/find.c host/mailbox.c cache/prepared.c
+set_source_files_properties(host/activity.c cache/lookup.c core/call_counts.c cache/find.c host/mailbox.c
     cache/question.c cache/readers.c cache/result.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-O2>")
 

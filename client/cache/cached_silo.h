@@ -60,9 +60,4 @@ QVT_MUST_CHECK qvt_status cached_silo_new(struct cached_silo **out, struct versi
 struct cached_silo *cached_silo_ref(struct cached_silo *silo);
 void cached_silo_unref(struct cached_silo *silo); /* any thread; NULL is fine */
 
-#define silo_image cached_silo
-#define silo_image_new cached_silo_new
-#define silo_image_ref cached_silo_ref
-#define silo_image_unref cached_silo_unref
-
 #endif

@@ -10,7 +10,6 @@
 #include "qvt/error.h"
 #include "qvt/slice.h"
 #include "base/arena.h"
-#include "client/codec/field_tables.h"
 #include "nanopb/google/protobuf/duration.pb.h"
 #include "nanopb/google/protobuf/timestamp.pb.h"
 #include "nanopb/quark/version/v1/change.pb.h"

@@ -48,11 +48,6 @@ pb_callback_t encode_text(const char *text)
     return encode_with(write_text, text != NULL && text[0] != '\0' ? text : NULL);
 }
 
-pb_callback_t encode_optional_text(const char *text)
-{
-    return encode_with(write_text, text);
-}
-
 quark_version_v1_Position encode_position(const qvt_position *position)
 {
     quark_version_v1_Position result = quark_version_v1_Position_init_zero;

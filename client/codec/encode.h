@@ -7,7 +7,6 @@
 #include "qvt/answer.h"
 #include "qvt/slice.h"
 #include "base/buf.h"
-#include "client/codec/field_tables.h"
 #include "nanopb/google/protobuf/timestamp.pb.h"
 #include "nanopb/quark/version/v1/change.pb.h"
 #include "rules/semver.h"
@@ -30,9 +29,6 @@ pb_callback_t encode_text(const char *text);
 /* Removes 'v' and leading zeros, because older trackers refuse them. Returns the text itself if nothing has to be removed,
  * or if it is not a version. NULL is fine. */
 const char *encode_plain_version(const char *version, char room[SEMVER_TEXT_MAX + 1]);
-
-/* A string field with presence: only NULL is left out. */
-pb_callback_t encode_optional_text(const char *text);
 
 /* A Position; its store_id as encode_text. */
 quark_version_v1_Position encode_position(const qvt_position *position);

@@ -253,15 +253,3 @@ qvt_status decode_versions_finish(const struct decode_list *versions, struct are
     *count = map.count;
     return QVT_OK;
 }
-
-static bool write_labels(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
-{
-    const struct encode_labels *labels = *arg;
-    return binder_write_array(stream, field->tag, &label_fields, (struct bind_array){labels->items, labels->count},
-                              NULL);
-}
-
-pb_callback_t encode_label_map(const struct encode_labels *labels)
-{
-    return encode_with(write_labels, labels);
-}

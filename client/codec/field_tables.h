@@ -36,11 +36,4 @@ pb_callback_t decode_version_map(struct decode_list *versions);
 QVT_MUST_CHECK qvt_status decode_versions_finish(const struct decode_list *versions, struct arena *arena,
                                                  const qvt_actor_version **out, size_t *count);
 
-/* The same for labels. */
-struct encode_labels {
-    const qvt_label *items;
-    size_t count;
-};
-pb_callback_t encode_label_map(const struct encode_labels *labels);
-
 #endif

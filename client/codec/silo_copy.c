@@ -1,3 +1,4 @@
+#include "client/codec/field_tables.h"
 #include "client/codec/silo_copy.h"
 
 #include <stdint.h>

@@ -4,7 +4,6 @@
 
 #include "qvt/silo.h"
 #include "base/arena.h"
-#include "client/codec/field_tables.h"
 
 /* Versions that never change, and are replaced as a whole. */
 struct version_set {

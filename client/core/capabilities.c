@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "client/codec/field_tables.h"
 #include "client/core/call.h"
 #include "client/core/client.h"
 #include "client/codec/decode.h"
@@ -21,9 +22,9 @@ struct qvt_capabilities {
     qvt_answer answer;
     struct decode_list list; /* of qvt_silo_versions, over all pages */
     const qvt_silo_versions *silos;
-    const char *next_page;    /* "": there is none */
-    struct silo_image *image; /* of a silo from the snapshot; NULL: from the tracker */
-    qvt_silo_versions single; /* of the image */
+    const char *next_page;      /* "": there is none */
+    struct cached_silo *cached; /* of a silo from the snapshot; NULL: from the tracker */
+    qvt_silo_versions single;   /* of the cached silo */
 };
 
 /* A question under way. */
@@ -168,17 +169,17 @@ static void on_waited(void *data, qvt_capabilities *result, const qvt_error *err
 static bool find_in_snapshot(qvt_capabilities **out, qvt_client *client, const char *silo_id)
 {
     qvt_answer answer;
-    struct silo_image *image = cache_silo(&client->cache, silo_id, &answer);
-    qvt_capabilities *result = image == NULL ? NULL : calloc(1, sizeof *result);
+    struct cached_silo *cached = cache_silo(&client->cache, silo_id, &answer);
+    qvt_capabilities *result = cached == NULL ? NULL : calloc(1, sizeof *result);
     if (result == NULL) {
-        silo_image_unref(image);
+        cached_silo_unref(cached);
         return false;
     }
-    const struct version_set *set = image->versions->set;
+    const struct version_set *set = cached->versions->set;
     arena_init(&result->arena, 0);
     result->answer = answer;
-    result->image = image;
-    result->single = (qvt_silo_versions){image->silo_id, image->incarnation, set->versions, set->count};
+    result->cached = cached;
+    result->single = (qvt_silo_versions){cached->silo_id, cached->incarnation, set->versions, set->count};
     result->silos = &result->single;
     result->list.count = 1;
     *out = result;
@@ -255,7 +256,7 @@ void qvt_capabilities_free(qvt_capabilities *capabilities)
 {
     if (capabilities != NULL) {
         arena_deinit(&capabilities->arena);
-        silo_image_unref(capabilities->image);
+        cached_silo_unref(capabilities->cached);
         free(capabilities);
     }
 }

@@ -14,7 +14,6 @@
 
 #include "base/check.h"
 #include "client/core/options.h"
-#include "client/cache/pursuit.h"
 #include "client/core/watch.h"
 #include "rules/validate.h"
 

@@ -40,7 +40,7 @@ struct qvt_client {
     struct holder_notice notice;
     struct printed_lines printed;
     struct list watches;  /* qvt_watch.node */
-    struct list pursuits; /* finds that wait for their next attempt (cache/pursuit.h) */
+    struct list pursuits; /* finds that wait for their next attempt (cache/find.c) */
     struct cache cache;
     struct hooks *homes; /* NULL: its silo has no homed types */
     struct job beginning;

@@ -17,7 +17,7 @@
 #include "base/list.h"
 #include "client/core/loop.h"
 #include "client/core/link.h"
-#include "client/codec/rollout_state.h"
+#include "client/codec/watch_message.h"
 
 /* Gets what a record or a change says of an actor type, before the callback for that record or change. */
 typedef void watch_on_state(void *data, const struct told_state *state);

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "qvt/actor_type.h"
+#include "qvt/homes.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "client/codec/silo_copy.h"

@@ -61,7 +61,7 @@ static bool is_proven(struct peer *peer, uint64_t own, qvt_slice proof)
         gnutls_memcmp(proof.data, checked->bytes, proof.len) == 0) {
         return true;
     }
-    if (!identity_check(peer->certificate, peer->image->incarnation, own, proof)) {
+    if (!identity_check(peer->certificate, peer->cached->incarnation, own, proof)) {
         return false;
     }
     checked->own = own;
@@ -199,7 +199,7 @@ static qvt_status open_channel(struct homes *homes, struct peer *peer, qvt_error
     char endpoint[SILO_ADDRESS_BYTES];
     const char *const endpoints[] = {endpoint};
     qvt_rpc_channel_options options = QVT_RPC_CHANNEL_OPTIONS_INIT;
-    write_endpoint(endpoint, peer->image->address, peer->port);
+    write_endpoint(endpoint, peer->cached->address, peer->port);
     options.user_agent = "libqvt";
     options.connect_timeout_ms = homes->client->options.connect_timeout_ms;
     options.backoff_first_ms = RECONNECT_FIRST_MS;
@@ -216,7 +216,7 @@ static qvt_status write_chunk(struct buf *out, const struct homes *homes, struct
 {
     struct proof *proof = &peer->made;
     if (proof->own != chunk->sender) {
-        QVT_TRY(identity_prove(homes->identity, chunk->sender, peer->image->incarnation, proof->bytes));
+        QVT_TRY(identity_prove(homes->identity, chunk->sender, peer->cached->incarnation, proof->bytes));
         proof->own = chunk->sender;
     }
     QVT_TRY(wire_put_text(out, CHUNK_FIELD_ACTOR_TYPE, qvt_slice_text(chunk->move.actor_type)));

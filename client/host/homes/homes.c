@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "client/codec/encode.h"
+#include "client/codec/field_tables.h"
 #include "client/core/call.h"
 #include "client/core/options.h"
 #include "client/core/watch.h"

@@ -12,7 +12,7 @@
 /* A living silo with homes that has one of this silo's homed types. */
 struct peer {
     struct text_node node; /* in homes.peers */
-    struct silo_image *image;
+    struct cached_silo *cached;
     uint32_t port;
     bool is_listed;           /* since the watch last began a walk */
     qvt_rpc_channel *channel; /* NULL: nothing was sent to it yet */

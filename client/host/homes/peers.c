@@ -20,7 +20,7 @@ static void free_peer(struct homes *homes, struct peer *peer)
         if (peer->channel != NULL) {
             qvt_rpc_channel_close(peer->channel, homes_on_closed, homes);
         }
-        silo_image_unref(peer->image);
+        cached_silo_unref(peer->cached);
         free(peer);
     }
 }
@@ -43,18 +43,18 @@ void peers_remove(struct homes *homes, const char *silo_id)
 
 static bool is_same_server(const struct peer *a, const struct peer *b)
 {
-    return a->port == b->port && strcmp(a->image->address, b->image->address) == 0 &&
+    return a->port == b->port && strcmp(a->cached->address, b->cached->address) == 0 &&
            strcmp(a->certificate, b->certificate) == 0;
 }
 
 static qvt_status replace_peer(struct homes *homes, struct peer *peer)
 {
-    struct peer *before = peer_of(text_map_find(&homes->peers, peer->image->silo_id));
+    struct peer *before = peer_of(text_map_find(&homes->peers, peer->cached->silo_id));
     pthread_mutex_lock(&homes->peers_lock);
     if (before != NULL) {
         text_map_remove(&homes->peers, &before->node);
     }
-    const qvt_status status = text_map_add(&homes->peers, &peer->node, peer->image->silo_id);
+    const qvt_status status = text_map_add(&homes->peers, &peer->node, peer->cached->silo_id);
     pthread_mutex_unlock(&homes->peers_lock);
     if (before != NULL && is_same_server(before, peer)) {
         peer->channel = before->channel;
@@ -77,7 +77,7 @@ qvt_status peers_put(struct homes *homes, const qvt_silo_info *info)
     }
     *peer = (struct peer){.port = info->peer_port, .is_listed = true};
     memcpy(peer->certificate, info->peer_certificate, size);
-    if (silo_image_new(&peer->image, &homes->versions, info) != QVT_OK || replace_peer(homes, peer) != QVT_OK) {
+    if (cached_silo_new(&peer->cached, &homes->versions, info) != QVT_OK || replace_peer(homes, peer) != QVT_OK) {
         free_peer(homes, peer);
         return QVT_NO_MEMORY;
     }
@@ -105,7 +105,7 @@ void peers_sweep(struct homes *homes)
 struct peer *peers_find(const struct homes *homes, uint64_t incarnation)
 {
     struct peer *peer = NULL;
-    while ((peer = next_peer(homes, peer)) != NULL && peer->image->incarnation != incarnation) {}
+    while ((peer = next_peer(homes, peer)) != NULL && peer->cached->incarnation != incarnation) {}
     return peer;
 }
 
@@ -114,7 +114,7 @@ static const qvt_actor_version *version_in(const struct version_set *set, const 
     return version_find(set->versions, set->count, actor_type);
 }
 
-static bool can_take(const struct silo_image *silo, const qvt_actor_version *own)
+static bool can_take(const struct cached_silo *silo, const qvt_actor_version *own)
 {
     const qvt_actor_version *its = version_in(silo->versions->set, own->actor_type);
     if (its == NULL || silo->status != PLACEMENT_ACTIVE || silo->scheduling != PLACEMENT_SCHEDULABLE) {
@@ -132,7 +132,7 @@ bool peers_have_taker(struct homes *homes, const struct silo_copy *own)
         const bool holds_slots = host_slots_of(homes->host, version->actor_type) > 0;
         pthread_mutex_lock(&homes->peers_lock);
         for (const struct peer *peer = NULL; holds_slots && !has_taker && (peer = next_peer(homes, peer)) != NULL;) {
-            has_taker = strcmp(peer->image->silo_id, own->options.silo_id) != 0 && can_take(peer->image, version);
+            has_taker = strcmp(peer->cached->silo_id, own->options.silo_id) != 0 && can_take(peer->cached, version);
         }
         pthread_mutex_unlock(&homes->peers_lock);
     }
@@ -149,13 +149,14 @@ void peers_give_back(void *data, const qvt_returned_message *message, uint64_t h
     }
     pthread_mutex_lock(&homes->peers_lock);
     const struct peer *peer = peers_find(homes, holder);
-    struct silo_image *image = peer == NULL ? NULL : silo_image_ref(peer->image);
+    struct cached_silo *cached = peer == NULL ? NULL : cached_silo_ref(peer->cached);
     pthread_mutex_unlock(&homes->peers_lock);
-    const struct type_host host = {image, image == NULL ? NULL : version_in(image->versions->set, message->actor_type)};
+    const struct type_host host = {cached,
+                                   cached == NULL ? NULL : version_in(cached->versions->set, message->actor_type)};
     if (host.version != NULL) {
         found = type_host_show(&host);
         returned.holder = &found;
     }
     homes->options.on_returned(homes->options.data, &returned);
-    silo_image_unref(image);
+    cached_silo_unref(cached);
 }

@@ -14,9 +14,13 @@ BUILD = Path(os.environ["QVT_BIN_DIR"]).parent
 SANITIZE = os.environ.get("QVT_SANITIZE", "")
 HERE = ROOT / "tests/integration/actor_types"
 # What the library does with declarations, built by each compiler in each way, without the rest.
-LIBRARY = ["client/host/modules.c", "client/codec/silo_copy.c"]
+LIBRARY = ["client/host/modules.c"]
+LIBRARY += [f"client/codec/{name}.c" for name in ("binder", "decode", "encode", "field_tables", "silo_copy")]
+LIBRARY += [f"generated/nanopb/google/protobuf/{name}.pb.c" for name in ("duration", "timestamp")]
+LIBRARY += ["common/rules/scan.c", "common/rules/semver.c", "common/base/trim.c"]
 LIBRARY += [f"common/base/{name}.c" for name in ("arena", "buf", "check", "error", "hex", "secrets", "status", "utf8")]
 INCLUDES = [f"-I{ROOT / folder}" for folder in ("", "common", "common/base/include", "client/include")]
+INCLUDES += [f"-I{ROOT / 'generated' / folder}" for folder in ("", "nanopb", "qvt")]
 COMPILERS = {"gcc": "g++", "clang": "clang++"}
 WAYS = {
     "plain": ([], []),
@@ -64,7 +68,7 @@ class Declarations(unittest.TestCase):
                 more = ["-fuse-ld=lld"] if compiler == "clang" and "lto" in way else []
                 if compiler not in libraries:
                     libraries[compiler] = [self.compile(compiler, ROOT / name, []) for name in LIBRARY]
-                library = libraries[compiler]
+                library = [*libraries[compiler], "-lprotobuf-nanopb"]
                 own = [self.compile(compiler, HERE / name, flags) for name in ("main.c", "order.c", "invoice.cc")]
                 plugin = self.compile(compiler, HERE / "plugin.c", flags)
                 linker = COMPILERS[compiler]

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "client/codec/encode.h"
+#include "client/codec/field_tables.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 
 static quark_version_v1_Position position(const char *store_id)

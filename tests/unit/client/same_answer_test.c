@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "client/cache/found.h"
 #include "client/cache/mirror.h"
-#include "client/codec/record_decode.h"
+#include "client/codec/watch_message.h"
 #include "nanopb/quark/version/v1/change.pb.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/rollout_scene.h"

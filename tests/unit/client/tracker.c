@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/codec/decode.h"
+#include "client/codec/field_tables.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "tests/support/suite.h"
 

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "client/codec/encode.h"
+#include "client/codec/field_tables.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "rules/placement.h"
 
@@ -9,7 +10,17 @@ typedef quark_version_v1_WatchResponse watch_response;
 static const watch_response nothing = quark_version_v1_WatchResponse_init_zero;
 
 static const qvt_label labels[] = {{"rack", "7"}, {"", "odd"}};
-static const struct encode_labels label_map = {labels, 2};
+
+static bool write_labels(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
+{
+    return binder_write_array(stream, field->tag, &label_fields, (struct bind_array){*arg, 2}, NULL);
+}
+
+static bool write_empty_text(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
+{
+    (void)arg;
+    return pb_encode_tag_for_field(stream, field) && pb_encode_varint(stream, 0);
+}
 
 static quark_version_v1_Position position_at(const char *store_id, uint64_t revision)
 {
@@ -56,8 +67,8 @@ static void fill_silo(quark_version_v1_Record *record, const char *silo_id, cons
     silo.lease_ttl.seconds = 15;
     silo.region_id = encode_text("eu");
     silo.zone_id = encode_text("eu-1");
-    silo.shard_group_id = encode_optional_text("");
-    silo.labels = encode_label_map(&label_map);
+    silo.shard_group_id = encode_with(write_empty_text, NULL);
+    silo.labels = encode_with(write_labels, labels);
     silo.actor_type_versions = encode_version_map(versions);
     silo.build_id = encode_text("build-9");
     silo.deploy_epoch = 3;

@@ -1,3 +1,8 @@
 qvt_test(client_binder_test SOURCES binder_test.c LINK test_support qvt_client test_alloc)
 qvt_repeat_without_memory(client_binder_test allocation)
 qvt_test(client_field_tables_test SOURCES field_tables_test.c LINK test_support qvt_client qvt_rpc)
+qvt_test(client_decode_test SOURCES decode_test.c LINK test_support client_answers)
+qvt_test(client_silo_copy_test SOURCES silo_copy_test.c LINK test_support qvt_client test_alloc)
+qvt_test(client_watch_message_test SOURCES watch_message_test.c LINK test_support client_answers test_alloc)
+qvt_repeat_without_memory(client_silo_copy_test)
+qvt_repeat_without_memory(client_watch_message_test)

@@ -49,5 +49,5 @@ static void a_pool_forgets_versions_that_no_silo_has_any_more(void)
     CU_ASSERT_EQUAL(pool.count, 0);
 }
 
-SUITE_MAIN("client/version_list", SUITE_CASE(equal_versions_share_a_list),
+SUITE_MAIN("client/cached_silo", SUITE_CASE(equal_versions_share_a_list),
            SUITE_CASE(a_pool_forgets_versions_that_no_silo_has_any_more))

@@ -4,6 +4,7 @@
 
 #include <CUnit/CUnit.h>
 
+#include "client/codec/field_tables.h"
 #include "client/codec/silo_messages.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "tests/support/suite.h"

@@ -1,1 +1,0 @@
-#include "client/cache/cache.h"

@@ -1,1 +1,0 @@
-#include "client/codec/watch_message.h"
