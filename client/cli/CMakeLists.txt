@@ -8,6 +8,7 @@ qvt_library(qvtctl_commands
         redis_link.c
         request.c
         session.c
+        steps.c
         commands/actor_type.c
         commands/audit.c
         commands/capabilities.c

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/amount.h"
 #include "base/check.h"
 #include "base/utf8.h"
 #include "client/cli/command.h"
@@ -44,53 +45,20 @@ static size_t decimal_len(const char *text)
     return whole + (fraction > 0 ? fraction + 1 : 0);
 }
 
-bool value_duration(const char *text, uint32_t *out_ms)
-{
-    static const struct {
-        const char *name;
-        double ms;
-    } units[] = {{"", 1000}, {"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}};
-    size_t len = decimal_len(text);
-    for (size_t i = 0; i < sizeof units / sizeof units[0] && len > 0; i++) {
-        if (strcmp(units[i].name, text + len) == 0) {
-            /* 1.001 * 1000 is a little less than 1001. */
-            double ms = strtod(text, NULL) * units[i].ms + 1e-6;
-            *out_ms = ms < UINT32_MAX + 1.0 ? (uint32_t)ms : 0;
-            return ms < UINT32_MAX + 1.0;
-        }
-    }
-    return false;
-}
-
-const char *value_percentage(const char *text, uint32_t *basis_points)
-{
-    size_t whole = strspn(text, digits);
-    size_t fraction = text[whole] == '.' ? strspn(text + whole + 1, digits) : 0;
-    if (whole == 0 || whole > 3 || fraction > 2 || (text[whole] == '.' && fraction == 0)) {
-        return NULL;
-    }
-    char hundredths[3] = "00";
-    memcpy(hundredths, text + whole + 1, fraction);
-    *basis_points = (uint32_t)(strtoul(text, NULL, 10) * 100 + strtoul(hundredths, NULL, 10));
-    const char *end = text + whole + (fraction > 0 ? fraction + 1 : 0);
-    return *end == '%' ? end + 1 : end;
-}
-
 static bool read_duration(struct flag_parse *parse, const struct flag *flag, const char *text,
                           Google__Protobuf__Duration **out)
 {
-    uint32_t ms;
-    if (!value_duration(text, &ms)) {
-        return flags_fail(parse, "%s: '%s' is not a duration such as 30s, 2m or 500ms", flag->name,
-                          UTF8_SHORT_TEXT(text));
+    uint64_t ms;
+    if (!amount_read_duration(text, &ms)) {
+        return flags_fail(parse, "%s: '%s' is not " AMOUNT_DURATION, flag->name, UTF8_SHORT_TEXT(text));
     }
-    *out = NULL;
-    if (ms > 0) {
-        *out =
-            (Google__Protobuf__Duration *)request_new_message(parse->memory, &google__protobuf__duration__descriptor);
-        (*out)->seconds = ms / 1000;
-        (*out)->nanos = (int32_t)(ms % 1000) * 1000000;
+    if (ms == 0 && !flag->takes_no_time) {
+        return flags_fail(parse, "%s must be longer than 0; leave the flag out for the default", flag->name);
     }
+    if (ms > UINT32_MAX) {
+        return flags_fail(parse, "%s: '%s' is longer than 49 days", flag->name, UTF8_SHORT_TEXT(text));
+    }
+    *out = request_new_duration(parse->memory, ms);
     return true;
 }
 

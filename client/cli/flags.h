@@ -25,6 +25,7 @@ struct flag {
     uint64_t max;           /* of a number; 0: what its type can hold */
     const char *short_name; /* "-o"; NULL: none */
     bool takes_types;       /* several actor types with commas between, as if the flag were repeated */
+    bool takes_no_time;     /* a Duration may be 0; other flags refuse 0 */
 };
 
 #define OPTION(kind, options, member) .type = PROTOBUF_C_TYPE_##kind, .offset = offsetof(options, member)
@@ -63,15 +64,8 @@ const struct flag *flags_find(const struct flag *flags, const char *name, size_t
 /* ---- values as people type them ---- */
 
 /* Reads the text into the field, as its type demands. An enum's value is a name in any case. A Duration is read by
- * value_duration, and 0 leaves NULL. A map's entry is KEY=VALUE. text is NULL for a switch, and the field may point
+ * amount_read_duration, and fits into 32 bits of milliseconds. A map's entry is KEY=VALUE. text is NULL for a switch, and the field may point
  * into it afterwards. False: parse->error says what is allowed. */
 bool value_read(struct flag_parse *parse, const struct flag *flag, struct request_field field, char *text);
-
-/* "500ms", "30s", "2m", "1h", or "15" for seconds; a fraction is allowed ("1.5s"). At most 49 days. Returns false for any
- * other text. */
-bool value_duration(const char *text, uint32_t *out_ms);
-
-/* "5%", "12.5%" or "5", in hundredths of a percent. Returns what follows it; NULL: it is no percentage. */
-const char *value_percentage(const char *text, uint32_t *basis_points);
 
 #endif

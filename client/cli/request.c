@@ -53,3 +53,12 @@ struct request_field request_field(struct arena *memory, ProtobufCMessage *messa
     }
     return request_field(memory, *child, dot + 1);
 }
+
+Google__Protobuf__Duration *request_new_duration(struct arena *memory, uint64_t ms)
+{
+    Google__Protobuf__Duration *duration =
+        (Google__Protobuf__Duration *)request_new_message(memory, &google__protobuf__duration__descriptor);
+    duration->seconds = (int64_t)(ms / 1000);
+    duration->nanos = (int32_t)(ms % 1000) * 1000000;
+    return duration;
+}

@@ -7,6 +7,7 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "base/arena.h"
+#include "google/protobuf/duration.pb-c.h"
 
 /* Where a value goes, as protobuf-c stores values of the type. */
 struct request_field {
@@ -26,5 +27,7 @@ void *request_append(struct arena *memory, void **items, size_t *count, size_t s
 
 /* An empty message. */
 ProtobufCMessage *request_new_message(struct arena *memory, const ProtobufCMessageDescriptor *type);
+
+Google__Protobuf__Duration *request_new_duration(struct arena *memory, uint64_t ms);
 
 #endif

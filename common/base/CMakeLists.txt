@@ -1,5 +1,6 @@
 qvt_library(qvt_base
     SOURCES
+        amount.c
         arena.c
         base64.c
         blob.c
@@ -29,5 +30,5 @@ qvt_library(qvt_base
     INCLUDE "${PROJECT_SOURCE_DIR}/generated/qvt")
 
 # Small, because these run when a process starts.
-set_source_files_properties(secret_file.c text_source.c trim.c
+set_source_files_properties(amount.c secret_file.c text_source.c trim.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/amount.h"
 #include "base/check.h"
 #include "base/trim.h"
 #include "rpc/net/address.h"
@@ -41,7 +42,7 @@ static const char *shape_of(enum flag_kind kind)
 {
     switch (kind) {
     case FLAG_DURATION:
-    case FLAG_DURATION_US: return "a duration such as 500ms, 10s, 5m, 1h or 7d";
+    case FLAG_DURATION_US: return AMOUNT_DURATION;
     case FLAG_SIZE: return "a size such as 512, 64KiB or 4MiB";
     default: return "a whole number";
     }
@@ -69,6 +70,17 @@ static bool parse_number(const char *text, const struct unit *units, uint64_t *o
     return false;
 }
 
+/* Refuses a number without a unit, except 0, because a user may mean milliseconds as well as seconds. */
+static bool parse_duration(const char *text, const struct unit *units, uint64_t *out)
+{
+    uint64_t ms;
+    if (!amount_read_duration(text, &ms)) {
+        return false;
+    }
+    *out = ms * units[0].factor;
+    return ms == 0 || text[strspn(text, "0123456789.")] != '\0';
+}
+
 static void print_number(enum flag_kind kind, uint64_t number, char *out, size_t cap)
 {
     const struct unit *best = units_of(kind);
@@ -83,7 +95,8 @@ static void print_number(enum flag_kind kind, uint64_t number, char *out, size_t
 static qvt_status read_number(const struct flag *flag, const char *text, uint64_t *out, qvt_error *error)
 {
     uint64_t number = 0;
-    if (!parse_number(text, units_of(flag->kind), &number)) {
+    bool is_duration = flag->kind == FLAG_DURATION || flag->kind == FLAG_DURATION_US;
+    if (!(is_duration ? parse_duration : parse_number)(text, units_of(flag->kind), &number)) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "\"%s\" is not %s", text, shape_of(flag->kind));
     }
     if (number < flag->min || number > flag->max) {

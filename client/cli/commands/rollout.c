@@ -10,7 +10,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/utf8.h"
 #include "client/cli/ask.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/output.h"
@@ -19,6 +18,7 @@
 #include "client/cli/output/table.h"
 #include "client/cli/request.h"
 #include "client/cli/flags.h"
+#include "client/cli/steps.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
@@ -328,46 +328,21 @@ struct start_options {
     char *from;
 };
 
-/* "5%" or "5%:10m". */
-static bool read_step(struct arena *memory, char *text, const struct start_options *options,
-                      Quark__Version__V1__RolloutStep *step)
-{
-    const char *end = value_percentage(text, &step->basis_points);
-    uint32_t time_ms = 0;
-    step->time = options->step_time;
-    if (end == NULL || *end == '\0') {
-        return end != NULL;
-    }
-    if (*end != ':' || !value_duration(end + 1, &time_ms)) {
-        return false;
-    }
-    step->time = (Google__Protobuf__Duration *)request_new_message(memory, &google__protobuf__duration__descriptor);
-    step->time->seconds = time_ms / 1000;
-    step->time->nanos = (int32_t)(time_ms % 1000) * 1000000;
-    return true;
-}
-
 static enum exit_code read_steps(const struct invocation *invocation)
 {
-    static char usual[] = "1%,5%,25%,100%";
     const struct start_options *options = invocation->options;
-    char *steps = options->steps != NULL ? options->steps : usual;
-    char *rest = NULL;
+    rollout_message *rollout = ((Quark__Version__V1__StartRolloutRequest *)invocation->request)->rollout;
+    const char *steps = options->steps != NULL ? options->steps : "1%,5%,25%,100%";
+    qvt_error error;
     if (options->steps == NULL && options->step_time == NULL) {
         return EXIT_DONE;
     }
-    if (steps[strspn(steps, ", ")] == '\0') {
-        return report(EXIT_USAGE, "--steps has no step");
+    if (steps_read(invocation->memory, steps, &rollout->steps, &rollout->n_steps, &error) != QVT_OK) {
+        return report(EXIT_USAGE, "--steps: %s", error.message);
     }
-    for (char *text = strtok_r(steps, ", ", &rest); text != NULL; text = strtok_r(NULL, ", ", &rest)) {
-        Quark__Version__V1__RolloutStep *step = (Quark__Version__V1__RolloutStep *)request_new_message(
-            invocation->memory, &quark__version__v1__rollout_step__descriptor);
-        *(Quark__Version__V1__RolloutStep **)request_field(invocation->memory, invocation->request, "rollout.steps")
-             .member = step;
-        if (!read_step(invocation->memory, text, options, step)) {
-            return report(EXIT_USAGE,
-                          "--steps: '%s' is neither a percentage such as 5%% nor one with a time such as 5%%:10m",
-                          UTF8_SHORT_TEXT(text));
+    for (size_t i = 0; i < rollout->n_steps; i++) {
+        if (rollout->steps[i]->time == NULL) {
+            rollout->steps[i]->time = options->step_time;
         }
     }
     return EXIT_DONE;
@@ -410,7 +385,7 @@ static const struct flag start_flags[] = {
     {"--steps", "SHARE[:TIME],...", "the shares of the actors that get the version (1%,5%,25%,100%)",
      OPTION(STRING, struct start_options, steps)},
     {"--step-time", "DURATION", "how long each step takes at least (2m)",
-     OPTION(MESSAGE, struct start_options, step_time)},
+     OPTION(MESSAGE, struct start_options, step_time), .takes_no_time = true},
     {"--from", "VERSION", "the version that actors have now, if the tracker does not know it",
      OPTION(STRING, struct start_options, from)},
     {"--one-way", NULL, "start even if a rollback could strand actors whose states the old version cannot read",

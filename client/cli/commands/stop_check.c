@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/amount.h"
 #include "base/utf8.h"
 #include "client/cli/ask.h"
 #include "client/cli/command.h"
@@ -94,9 +95,8 @@ static bool set_share(struct flag_parse *parse, const struct flag *flag, char *e
     if (share == NULL) {
         return false;
     }
-    const char *end = value_percentage(share, basis_points);
-    return (end != NULL && *end == '\0') ||
-           flags_fail(parse, "%s: '%.64s' is not a share such as 50%%", flag->name, share);
+    return amount_read_share(share, basis_points) ||
+           flags_fail(parse, "%s: '%s' is not %s", flag->name, UTF8_SHORT_TEXT(share), AMOUNT_SHARE);
 }
 
 static bool read_list(struct flag_parse *parse, const struct flag *flag, char *list, read_entry *read)

@@ -132,9 +132,9 @@ class Rollouts(UpgradeCase):
         for words, part in [
             (["rollout", "stop", "Order"], "start status list pause resume advance rollback"),
             ([*start, "Order"], "give the actor types and the version"),
-            ([*start, "Order", "2.0.0", "--steps", ""], "--steps has no step"),
-            ([*start, "Order", "2.0.0", "--steps", "half"], "'half' is neither a percentage"),
-            ([*start, "Order", "2.0.0", "--steps", "5%:soon"], "'5%:soon' is neither a percentage"),
+            ([*start, "Order", "2.0.0", "--steps", ""], "--steps: no step is given"),
+            ([*start, "Order", "2.0.0", "--steps", "half"], "'half' does not begin with a share"),
+            ([*start, "Order", "2.0.0", "--steps", "5%:soon"], "'5%:soon' is not a step such as"),
             ([*start, "Order", "2.0.0", "--step-time", "soon"], "'soon' is not a duration"),
             ([*start, "Order", "2.0.0", "--on-bad-version", "pray"], "FREEZE, ROLL_BACK"),
         ]:

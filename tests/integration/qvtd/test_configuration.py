@@ -116,7 +116,7 @@ class Configuration(harness.TestCase):
         self.refused("cache-tll = 3s\n", '1: unknown key "cache-tll"; see qvtd --help')
         self.refused("\n\nconfig = other\n", '3: unknown key "config"; see qvtd --help')
         self.refused("cache-ttl = 3s\n# x\ncache-ttl = 3s\n", '3: "cache-ttl" is set twice, first on line 1')
-        self.refused("cache-ttl = soon\n", '1: cache-ttl: "soon" is not a duration such as 500ms, 10s, 5m, 1h or 7d')
+        self.refused("cache-ttl = soon\n", '1: cache-ttl: "soon" is not a duration such as 500ms, 10s, 1.5h, 1h30m or 7d')
         self.refused("max-silos = 0\n", "1: max-silos: 0 is not within 1 and 10000000")
         self.refused("log-format = xml\n", '1: log-format: "xml" is not one of text, json')
         self.refused("http-host = http://a\n", '1: http-host: "http://a" is not host names with commas between, such as tracker.example,10.0.0.1')

@@ -4,33 +4,29 @@
 
 #include <CUnit/CUnit.h>
 
+#include "client/cli/steps.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 #include "tests/support/suite.h"
 
-static void units_are_ms_s_m_h_and_seconds_without_one(void)
+static void steps_have_a_share_and_may_have_a_time_and_an_approval(void)
 {
-    static const struct {
-        const char *text;
-        uint32_t ms;
-    } cases[] = {{"500ms", 500}, {"30s", 30000},   {"2m", 120000}, {"1h", 3600000},   {"15", 15000},
-                 {"1.5s", 1500}, {"0.25m", 15000}, {"0", 0},       {"1.0004s", 1000}, {"4294967295ms", UINT32_MAX},
-                 {"0.0015s", 1}, {"1.001s", 1001}, {"0.57", 570},  {"4.35s", 4350}};
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        uint32_t ms = 77;
-        CU_ASSERT(value_duration(cases[i].text, &ms));
-        CU_ASSERT_EQUAL(ms, cases[i].ms);
+    struct arena memory;
+    Quark__Version__V1__RolloutStep **steps;
+    size_t count;
+    arena_init(&memory, SIZE_MAX);
+    CU_ASSERT_EQUAL_FATAL(
+        steps_read(&memory, ".5%:0, 10 %: 1h 30m 25:approval  50%:Approval:1d,100%\r", &steps, &count, NULL), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(count, 5);
+    CU_ASSERT(steps[0]->basis_points == 50 && steps[0]->time->seconds == 0 && !steps[0]->approval);
+    CU_ASSERT(steps[1]->basis_points == 1000 && steps[1]->time->seconds == 5400);
+    CU_ASSERT(steps[2]->basis_points == 2500 && steps[2]->time == NULL && steps[2]->approval);
+    CU_ASSERT(steps[3]->basis_points == 5000 && steps[3]->time->seconds == 86400 && steps[3]->approval);
+    CU_ASSERT(steps[4]->basis_points == 10000 && steps[4]->time == NULL);
+    static const char *const wrong[] = {"", " , ", "half", "5%:", "5%:soon", "5%:1m:2m", "5% 10m", "101%", ":1m"};
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        CU_ASSERT_EQUAL(steps_read(&memory, wrong[i], &steps, &count, NULL), QVT_INVALID_ARGUMENT);
     }
-}
-
-static void anything_else_is_no_duration(void)
-{
-    static const char *const cases[] = {
-        "",    "s",   "-1s",          "+1s", "1x",  "1 s",  "1ss",    ".5s",
-        "1.s", "1s ", "4294967296ms", "50d", "1e3", "0x10", "1.2.3s", "99999999999999999999h"};
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        uint32_t ms;
-        CU_ASSERT_FALSE(value_duration(cases[i], &ms));
-    }
+    arena_deinit(&memory);
 }
 
 /* A request that flags fill, each with a copy of its text. */
@@ -122,8 +118,8 @@ static void update_mask_names_what_is_set_in_a_message(void)
     arena_deinit(&filled.memory);
 }
 
-SUITE_MAIN("cli/value", SUITE_CASE(units_are_ms_s_m_h_and_seconds_without_one),
-           SUITE_CASE(anything_else_is_no_duration), SUITE_CASE(enum_is_read_in_any_case_without_its_prefix),
+SUITE_MAIN("cli/value", SUITE_CASE(steps_have_a_share_and_may_have_a_time_and_an_approval),
+           SUITE_CASE(enum_is_read_in_any_case_without_its_prefix),
            SUITE_CASE(optional_and_repeated_fields_count_as_set),
            SUITE_CASE(pair_is_cut_at_its_first_equals_sign_or_in_front_of_its_version),
            SUITE_CASE(update_mask_names_what_is_set_in_a_message))

@@ -110,7 +110,7 @@ static void a_fault_names_the_flag_the_value_and_the_rule(void)
     expect_fault(parse("--store", NULL), "--store needs a value (STORE)");
     expect_fault(parse("--log-level", "loud"), "--log-level: \"loud\" is not one of debug, info, warn, error");
     expect_fault(parse("--lease-ttl=15", NULL),
-                 "--lease-ttl: \"15\" is not a duration such as 500ms, 10s, 5m, 1h or 7d");
+                 "--lease-ttl: \"15\" is not a duration such as 500ms, 10s, 1.5h, 1h30m or 7d");
     expect_fault(parse("--max-silos=-1", NULL), "--max-silos: \"-1\" is not a whole number");
     expect_fault(parse("--max-silos=0", NULL), "--max-silos: 0 is not within 1 and 10000000");
     expect_fault(parse("--suspect-after=3", NULL), "--suspect-after: 3 is not within 1 and 2");

@@ -1,0 +1,21 @@
+/* The steps of a rollout, as people type them. */
+#ifndef QVT_CLIENT_CLI_STEPS_H
+#define QVT_CLIENT_CLI_STEPS_H
+
+#include <stddef.h>
+
+#include "base/arena.h"
+#include "protobuf-c/quark/version/v1/upgrade.pb-c.h"
+#include "qvt/error.h"
+
+/* Reads one step: a share, and then in any order ":TIME" and ":approval", if they are wanted. Examples: "5%", "1%:10m",
+ * "25%:approval", "25%:1h:approval". The time stays NULL if the text has none. *out lives in `memory`.
+ * INVALID_ARGUMENT: the message quotes the step. The caller adds the flag or the line. */
+QVT_MUST_CHECK qvt_status steps_read_one(struct arena *memory, const char *text, Quark__Version__V1__RolloutStep **out,
+                                         qvt_error *error);
+
+/* The same for one or more steps with commas or blanks between. The tracker checks their order. */
+QVT_MUST_CHECK qvt_status steps_read(struct arena *memory, const char *text, Quark__Version__V1__RolloutStep ***out,
+                                     size_t *out_count, qvt_error *error);
+
+#endif
