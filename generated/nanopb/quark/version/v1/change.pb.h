@@ -83,7 +83,13 @@ typedef enum _quark_version_v1_ChangeEvent {
     /* Somebody approved the step of a rollout. */
     quark_version_v1_ChangeEvent_CHANGE_EVENT_ROLLOUT_APPROVED = 35,
     /* Several policies were set or deleted together. */
-    quark_version_v1_ChangeEvent_CHANGE_EVENT_POLICIES_APPLIED = 36
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_POLICIES_APPLIED = 36,
+    /* The rollout of a later release took the place of this one. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_ROLLOUT_REPLACED = 37,
+    /* More actor types joined a rollout of a whole build. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_ROLLOUT_EXTENDED = 38,
+    /* Actor types got their first current version. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_CURRENT_VERSIONS_NOTED = 39
 } quark_version_v1_ChangeEvent;
 
 /* Struct definitions */
@@ -212,8 +218,8 @@ extern "C" {
 #define _quark_version_v1_RecordKind_ARRAYSIZE ((quark_version_v1_RecordKind)(quark_version_v1_RecordKind_RECORD_KIND_HOMES+1))
 
 #define _quark_version_v1_ChangeEvent_MIN quark_version_v1_ChangeEvent_CHANGE_EVENT_UNSPECIFIED
-#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_POLICIES_APPLIED
-#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_POLICIES_APPLIED+1))
+#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_CURRENT_VERSIONS_NOTED
+#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_CURRENT_VERSIONS_NOTED+1))
 
 
 

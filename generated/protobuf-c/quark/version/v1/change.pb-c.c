@@ -1223,7 +1223,7 @@ const ProtobufCEnumDescriptor quark__version__v1__record_kind__descriptor =
   quark__version__v1__record_kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[37] =
+static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[40] =
 {
   { "CHANGE_EVENT_UNSPECIFIED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_UNSPECIFIED", 0 },
   { "CHANGE_EVENT_CLUSTER_CREATED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CLUSTER_CREATED", 1 },
@@ -1262,14 +1262,18 @@ static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by
   { "CHANGE_EVENT_DECISIONS_PUT_BACK", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_DECISIONS_PUT_BACK", 34 },
   { "CHANGE_EVENT_ROLLOUT_APPROVED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_APPROVED", 35 },
   { "CHANGE_EVENT_POLICIES_APPLIED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_POLICIES_APPLIED", 36 },
+  { "CHANGE_EVENT_ROLLOUT_REPLACED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_REPLACED", 37 },
+  { "CHANGE_EVENT_ROLLOUT_EXTENDED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_EXTENDED", 38 },
+  { "CHANGE_EVENT_CURRENT_VERSIONS_NOTED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CURRENT_VERSIONS_NOTED", 39 },
 };
 static const ProtobufCIntRange quark__version__v1__change_event__value_ranges[] = {
-{0, 0},{0, 37}
+{0, 0},{0, 40}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[37] =
+static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[40] =
 {
   { "CHANGE_EVENT_CLUSTER_CREATED", 1 },
   { "CHANGE_EVENT_CLUSTER_DELETED", 15 },
+  { "CHANGE_EVENT_CURRENT_VERSIONS_NOTED", 39 },
   { "CHANGE_EVENT_CURRENT_VERSION_CHANGED", 23 },
   { "CHANGE_EVENT_DECISIONS_PUT_BACK", 34 },
   { "CHANGE_EVENT_DRAIN_CHANGED", 24 },
@@ -1285,9 +1289,11 @@ static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_valu
   { "CHANGE_EVENT_POLICY_SET", 12 },
   { "CHANGE_EVENT_ROLLOUT_APPROVED", 35 },
   { "CHANGE_EVENT_ROLLOUT_COMPLETED", 21 },
+  { "CHANGE_EVENT_ROLLOUT_EXTENDED", 38 },
   { "CHANGE_EVENT_ROLLOUT_FROZEN", 20 },
   { "CHANGE_EVENT_ROLLOUT_NOTED", 32 },
   { "CHANGE_EVENT_ROLLOUT_PAUSED", 18 },
+  { "CHANGE_EVENT_ROLLOUT_REPLACED", 37 },
   { "CHANGE_EVENT_ROLLOUT_RESUMED", 19 },
   { "CHANGE_EVENT_ROLLOUT_ROLLED_BACK", 22 },
   { "CHANGE_EVENT_ROLLOUT_STARTED", 16 },
@@ -1313,9 +1319,9 @@ const ProtobufCEnumDescriptor quark__version__v1__change_event__descriptor =
   "ChangeEvent",
   "Quark__Version__V1__ChangeEvent",
   "quark.version.v1",
-  37,
+  40,
   quark__version__v1__change_event__enum_values_by_number,
-  37,
+  40,
   quark__version__v1__change_event__enum_values_by_name,
   1,
   quark__version__v1__change_event__value_ranges,

@@ -131,7 +131,19 @@ typedef enum _Quark__Version__V1__ChangeEvent {
   /*
    * Several policies were set or deleted together.
    */
-  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_POLICIES_APPLIED = 36
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_POLICIES_APPLIED = 36,
+  /*
+   * The rollout of a later release took the place of this one.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_REPLACED = 37,
+  /*
+   * More actor types joined a rollout of a whole build.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_EXTENDED = 38,
+  /*
+   * Actor types got their first current version.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CURRENT_VERSIONS_NOTED = 39
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__CHANGE_EVENT)
 } Quark__Version__V1__ChangeEvent;
 
