@@ -1,26 +1,26 @@
 qvt_library(qvt_mirror
     SOURCES
         apply.c
-        audit_view.c
-        cluster_info.c
+        audit.c
+        cluster.c
         contents.c
         decisions.c
         decisions_compare.c
-        drain_view.c
-        groups.c
+        drain.c
+        find.c
         homes.c
         key_list.c
-        pins.c
-        places.c
-        policy_view.c
+        many.c
+        conflict.c
+        policy.c
         read.c
         records.c
         registry.c
         requests.c
-        rollout_record.c
+        rollout.c
         rollout_view.c
         silo_groups.c
-        silo_index.c
+        silo.c
         silo_order.c
         takeover.c
         type_shares.c

@@ -1,18 +1,1 @@
-/* A cluster in a few numbers, as the contract's ClusterInfo. */
-#ifndef QVT_SERVER_MIRROR_CLUSTER_INFO_H
-#define QVT_SERVER_MIRROR_CLUSTER_INFO_H
-
-#include "base/buf.h"
-#include "server/mirror/registry.h"
-
-struct cluster_info {
-    const char *name;
-    int64_t now_us;  /* the store's wall clock */
-    uint32_t age_ms; /* 0: the store answers */
-};
-
-/* Appends an encoded `quark.version.v1.ClusterInfo`. registry NULL: its records cannot be read yet. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status cluster_info_encode(const struct registry *registry, const struct cluster_info *info,
-                                              struct buf *out);
-
-#endif
+#include "server/mirror/cluster.h"

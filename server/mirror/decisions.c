@@ -1,10 +1,10 @@
 #include "server/mirror/decisions.h"
 
 #include "base/array.h"
-#include "server/mirror/audit_view.h"
+#include "server/mirror/audit.h"
 #include "server/mirror/decisions_state.h"
-#include "server/mirror/drain_view.h"
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/drain.h"
+#include "server/mirror/rollout.h"
 #include "server/record/silo_view.h"
 
 /* ---- the lists ---- */

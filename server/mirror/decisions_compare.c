@@ -1,9 +1,9 @@
 /* Finds the decisions that one registry has and the next one lacks. */
 #include "base/check.h"
-#include "server/mirror/audit_view.h"
+#include "server/mirror/audit.h"
 #include "server/mirror/decisions_state.h"
-#include "server/mirror/drain_view.h"
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/drain.h"
+#include "server/mirror/rollout.h"
 
 struct weighing {
     struct decisions *decisions;

@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_MIRROR_ROLLOUT_VIEW_H
 #define QVT_SERVER_MIRROR_ROLLOUT_VIEW_H
 
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/rollout.h"
 
 struct rollout_type_evidence {
     struct comparison_sides calls; /* of the step that runs */

@@ -1,6 +1,6 @@
-#include "server/mirror/type_shares.h"
+#include "server/mirror/type_state.h"
 
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/rollout.h"
 
 static qvt_slice find_left_version(const struct registry *registry, qvt_slice actor_type)
 {

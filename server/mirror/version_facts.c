@@ -1,6 +1,6 @@
 #include "server/mirror/version_facts.h"
 
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/rollout.h"
 #include "server/mirror/state.h"
 
 /* Adds what the silos of a set say. */

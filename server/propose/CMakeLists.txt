@@ -6,7 +6,7 @@ qvt_library(qvt_propose
         cluster.c
         command.c
         contents.c
-        current.c
+        type_state.c
         decisions.c
         draft.c
         draft_crashes.c
@@ -17,7 +17,7 @@ qvt_library(qvt_propose
         home_claims.c
         home_edit.c
         homes.c
-        marks.c
+        liveness.c
         policy.c
         ready.c
         register.c
@@ -31,7 +31,7 @@ qvt_library(qvt_propose
         rollout_start.c
         snapshot.c
         state_floor.c
-        update.c
+        silo.c
         validate.c
         versions.c
     LINK qvt_mirror)

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "server/mirror/audit_view.h"
+#include "server/mirror/audit.h"
 
 #define KEY_DIGITS 20
 #define FORGET_MAX 4u /* old entries that go with each new one */

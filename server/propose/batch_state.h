@@ -3,7 +3,7 @@
 #define QVT_SERVER_PROPOSE_BATCH_STATE_H
 
 #include "base/arena.h"
-#include "server/mirror/drain_view.h"
+#include "server/mirror/drain.h"
 #include "server/propose/propose.h"
 #include "server/record/silo_encode.h"
 #include "server/record/silo_view.h"

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "server/propose/batch_state.h"
-#include "server/mirror/cluster_info.h"
+#include "server/mirror/cluster.h"
 
 typedef Quark__Version__V1__DeleteClusterRequest delete_request;
 

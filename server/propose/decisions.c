@@ -4,8 +4,8 @@
 #include "base/message.h"
 #include "rules/address.h"
 #include "server/propose/audit.h"
-#include "server/mirror/audit_view.h"
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/audit.h"
+#include "server/mirror/rollout.h"
 
 typedef Quark__Version__V1__Rollout rollout_message;
 typedef Quark__Version__V1__ActorTypeState state_message;

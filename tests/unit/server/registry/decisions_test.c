@@ -3,9 +3,9 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/mirror/audit_view.h"
-#include "server/mirror/drain_view.h"
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/audit.h"
+#include "server/mirror/drain.h"
+#include "server/mirror/rollout.h"
 #include "tests/support/alloc.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/rollout_scene.h"

@@ -3,7 +3,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/mirror/drain_view.h"
+#include "server/mirror/drain.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/scene.h"
 

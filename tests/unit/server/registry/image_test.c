@@ -4,8 +4,8 @@
 #include <CUnit/CUnit.h>
 
 #include "base/wire.h"
-#include "server/mirror/drain_view.h"
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/drain.h"
+#include "server/mirror/rollout.h"
 #include "server/mirror/state.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/rollout_scene.h"

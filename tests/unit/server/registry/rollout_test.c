@@ -1,7 +1,7 @@
 /* Rollouts as records: what starts, what is refused, and what each step leaves behind. */
 #include <CUnit/CUnit.h>
 
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/rollout.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/rollout_scene.h"
 

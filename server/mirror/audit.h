@@ -1,6 +1,6 @@
 /* Reads entries of the audit log, and says what they mean for rollouts, marks and drains. */
-#ifndef QVT_SERVER_MIRROR_AUDIT_VIEW_H
-#define QVT_SERVER_MIRROR_AUDIT_VIEW_H
+#ifndef QVT_SERVER_MIRROR_AUDIT_H
+#define QVT_SERVER_MIRROR_AUDIT_H
 
 #include "server/mirror/registry.h"
 #include "server/record/table.h"

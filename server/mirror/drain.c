@@ -1,4 +1,4 @@
-#include "server/mirror/drain_view.h"
+#include "server/mirror/drain.h"
 
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "rules/address.h"

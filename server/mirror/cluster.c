@@ -1,4 +1,4 @@
-#include "server/mirror/cluster_info.h"
+#include "server/mirror/cluster.h"
 
 #include "base/check.h"
 #include "server/mirror/state.h"

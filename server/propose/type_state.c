@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "server/propose/audit.h"
 #include "server/propose/rollout_edit.h"
-#include "server/mirror/type_shares.h"
+#include "server/mirror/type_state.h"
 #include "server/mirror/version_facts.h"
 
 static qvt_status put_shares(struct draft *draft, const struct registry_type_state *state,

@@ -1,4 +1,4 @@
-#include "server/mirror/audit_view.h"
+#include "server/mirror/audit.h"
 
 #include "base/check.h"
 #include "rules/drain.h"

@@ -1,4 +1,4 @@
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/rollout.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,0 +1,96 @@
+/* Reads rollouts from their records. */
+#ifndef QVT_SERVER_MIRROR_ROLLOUT_H
+#define QVT_SERVER_MIRROR_ROLLOUT_H
+
+#include "qvt/error.h"
+#include "quark/version/v1/upgrade.pb-c.h"
+#include "rules/crashes.h"
+#include "rules/rollout_plan.h"
+#include "rules/verdict.h"
+#include "server/record/message_time.h"
+#include "server/mirror/registry.h"
+
+#define ROLLOUT_KEY_MAX 21u
+
+typedef Quark__Version__V1__Rollout rollout_message;
+typedef Quark__Version__V1__RolloutType rollout_type_message;
+typedef Quark__Version__V1__StepState step_state_message;
+typedef Quark__Version__V1__Comparison comparison_message;
+typedef Quark__Version__V1__CallSum call_sum_message;
+
+/* The key of the record: the number with 20 digits, and a NUL. */
+qvt_slice rollout_key(char out[ROLLOUT_KEY_MAX], uint64_t number);
+
+/* NULL: the rollout does not have the actor type. */
+const rollout_type_message *rollout_find_type(const rollout_message *rollout, qvt_slice actor_type);
+bool rollout_has_type(const struct image *image, qvt_slice actor_type);
+enum rollout_state rollout_state_of(const struct image *image);
+
+/* The highest number that the rollout took: its own, or that of its rollback. */
+uint64_t rollout_last_number(const struct image *image);
+
+/* The newest rollout of the actor type, borrowed until the next apply; NULL: it never had one. */
+struct image *registry_last_rollout(const struct registry *registry, qvt_slice actor_type);
+
+/* The same for the rollout with this number. */
+struct image *registry_rollout(const struct registry *registry, uint64_t number);
+
+/* NOT_FOUND ROLLOUT_NOT_FOUND. */
+QVT_MUST_CHECK qvt_status rollout_refuse_unknown(const char *actor_type, qvt_error *error);
+
+/* ---- the step that runs ---- */
+
+/* NULL: the record has none for this step. */
+const step_state_message *rollout_step_state(const rollout_message *rollout);
+
+/* The time that the step takes, and how much of it had run when the record was written. */
+int64_t rollout_step_us(const rollout_message *rollout);
+int64_t rollout_noted_us(const rollout_message *rollout);
+
+/* The share of the target: that of the step, or more if it has grown since the step passed. */
+uint32_t rollout_basis_points(const rollout_message *rollout);
+
+/* The share of the step that follows; 0: the last one runs. */
+uint32_t rollout_next_basis_points(const rollout_message *rollout);
+
+/* Whether such a finding has stopped the rollout in this step. actor_type NULL: of any type. */
+bool rollout_has_accepted(const rollout_message *rollout, const char *actor_type, enum comparison_verdict verdict);
+
+/* ---- calls and crashes ---- */
+
+/* The calls of a version in the last 10 minutes. */
+struct rollout_baseline {
+    struct comparison_calls calls;
+    int64_t time_us; /* in which they were counted */
+    uint32_t actors; /* that were called */
+};
+
+/* What the record says of a type's calls, as seen from one step. */
+struct rollout_past {
+    struct comparison_past past;
+    struct comparison_sides carried; /* as verdict_add_step leaves them */
+    struct comparison_sides step;    /* of that step itself */
+};
+
+struct rollout_past rollout_read_past(const rollout_type_message *type, uint32_t step);
+struct comparison_sides rollout_read_step(const Quark__Version__V1__StepCalls *step);
+
+/* Whether the rollout has a single step, and the type has too small a baseline for a comparison. */
+bool rollout_lacks_control(const rollout_message *rollout, const rollout_type_message *type);
+
+/* NULL: all zero. */
+struct crashes rollout_read_crashes(const Quark__Version__V1__Crashes *crashes);
+struct comparison rollout_read_comparison(const comparison_message *comparison);
+
+/* Room for a Comparison. */
+struct rollout_comparison {
+    comparison_message message;
+    Quark__Version__V1__ComparedCalls target;
+    Quark__Version__V1__ComparedCalls current;
+};
+
+/* The message borrows from the room and from the type. */
+comparison_message *rollout_comparison_make(struct rollout_comparison *room, const rollout_type_message *type,
+                                            const struct comparison *comparison);
+
+#endif
