@@ -3,29 +3,20 @@ qvt_library(qvt_mirror
         apply.c
         audit.c
         cluster.c
-        contents.c
+        conflict.c
         decisions.c
-        decisions_compare.c
         drain.c
         find.c
         homes.c
-        key_list.c
         many.c
-        conflict.c
         policy.c
-        read.c
         records.c
         registry.c
         requests.c
         rollout.c
-        rollout_view.c
-        silo_groups.c
         silo.c
         silo_order.c
-        takeover.c
-        type_shares.c
         type_state.c
         version_facts.c
         version_set.c
-        walk.c
     LINK qvt_record qvt_guard_rules)

@@ -1,3 +1,11 @@
+/* Puts a change into the registry, as a whole or not at all.
+ *
+ * The change must follow the head. The first phase prepares each put and allocates all that the change needs. The
+ * second phase cannot fail: it replaces and deletes the records, tells the listener, and adds the change to the
+ * history.
+ *
+ * If the first phase fails, it is undone. The status is NO_MEMORY, or DATA_LOSS if a record is damaged or is in the
+ * change twice. */
 #include <stdlib.h>
 
 #include "base/check.h"

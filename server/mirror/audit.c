@@ -1,10 +1,10 @@
 #include "server/mirror/audit.h"
 
 #include "base/check.h"
+#include "quark/version/v1/upgrade.fields.h"
 #include "rules/drain.h"
 #include "rules/rollout_plan.h"
 #include "server/record/silo_view.h"
-#include "quark/version/v1/upgrade.fields.h"
 
 /* The first field with this number; all zero: there is none. */
 static struct wire_field field_of(qvt_slice message, uint32_t number)

@@ -1,9 +1,9 @@
 #include "server/mirror/cluster.h"
 
 #include "base/check.h"
-#include "server/mirror/state.h"
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "server/mirror/state.h"
 
 static qvt_status put_state(const struct registry *registry, struct buf *out)
 {

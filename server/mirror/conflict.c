@@ -1,7 +1,70 @@
-/* Which silos are open at one address and port (rules/address.h), and what that tells operators. */
+/* Finds three conflicts between silos. The service logs and counts them.
+ *
+ * Two processes may register one silo id by turns, and so end each other. A silo that is deployed anew takes over
+ * from the old process only once. If the old process comes back, both are alive.
+ *
+ * Two silos may have one address. A table has the open silos of each address and port (rules/address.h), and propose
+ * also uses it to displace a silo.
+ *
+ * Two silos may offer one version of an actor type with different contract fingerprints.
+ *
+ * Nothing here allocates memory or fails. */
 #include "rules/address.h"
 #include "server/mirror/state.h"
 #include "server/record/silo_view.h"
+
+/* ---- two processes with one silo id ---- */
+
+/* A process that was superseded ends, and is often started again. Container platforms wait up to 5 minutes before that. */
+#define SHORT_TIME_US INT64_C(600000000)
+
+/* So many takeovers in a row are contested even if nobody came back: more than two processes may use the id. */
+#define MANY_TAKEOVERS 4
+
+/* A process has superseded another one whose record was alive. */
+static void takeover_note(struct takeover *takeover, const struct takeover_side *before,
+                          const struct takeover_side *now, int64_t now_us)
+{
+    bool comes_back = now->instance != 0 && now->instance == takeover->from.instance;
+    if (now->place == before->place && !comes_back) {
+        /* A process that crashed was started again where it was. */
+        return;
+    }
+    bool is_soon = takeover->count > 0 && now_us - takeover->at_us < SHORT_TIME_US;
+    comes_back = comes_back || now->place == takeover->from.place;
+    takeover->count = is_soon ? takeover->count + 1 : 1;
+    takeover->from = *before;
+    takeover->at_us = now_us;
+    takeover->is_contested = is_soon && (comes_back || takeover->count >= MANY_TAKEOVERS);
+    takeover->is_news =
+        takeover->is_contested && (takeover->told_us == 0 || now_us - takeover->told_us >= SHORT_TIME_US);
+    takeover->told_us = takeover->is_news ? now_us : takeover->told_us;
+}
+
+static struct takeover_side side_of(const struct registry_silo *silo)
+{
+    uint64_t instance = silo->instance_id.len == 0 ? 0 : table_hash(silo->instance_id, 0);
+    return (struct takeover_side){silo->place, instance};
+}
+
+void conflict_note(struct silo *silo, const struct silo *old)
+{
+    const struct takeover_side before = side_of(&old->view);
+    const struct takeover_side now = side_of(&silo->view);
+    silo->takeover = old->takeover;
+    silo->takeover.is_contested = silo->takeover.is_news = false;
+    if (old->view.status != PLACEMENT_DEAD && old->view.incarnation != silo->view.incarnation) {
+        takeover_note(&silo->takeover, &before, &now, image_origin(silo->view.image).time_us);
+    }
+    silo->returns = address_is_displaced(old->view.scheduling, old->view.displaced_by) &&
+                    silo->view.displaced_by.len == 0 && silo->view.incarnation == old->view.incarnation &&
+                    silo->view.place == old->view.place;
+    if (silo->takeover.is_contested) {
+        silo->rival = image_ref(old->view.image);
+    }
+}
+
+/* ---- two silos at one address ---- */
 
 bool silos_share_address(const struct registry_silo *one, const struct registry_silo *other)
 {
@@ -73,8 +136,6 @@ void places_renew(struct registry *registry, struct silo *old, struct silo *silo
     }
 }
 
-/* ---- conflicts ---- */
-
 /* NULL: no other silo is open there, or this one is not open. */
 static const struct registry_silo *find_neighbour(const struct silo *silo)
 {
@@ -106,4 +167,64 @@ bool registry_conflict(const struct registry_silo *silo, struct registry_conflic
     out->is_news = true;
     out->other = *other;
     return true;
+}
+
+/* ---- two contracts for one version ---- */
+
+/* How many sets of versions a look for the log passes: a silo with versions of its own for each of many silos would make every
+ * registration slow. */
+enum { SETS_MAX = 256 };
+
+bool contents_differ(const struct version_contents *one, const struct version_contents *other)
+{
+    return one->has_fingerprint && other->has_fingerprint && one->fingerprint != other->fingerprint &&
+           semver_compare(one->semver, other->semver) == 0;
+}
+
+static const struct registry_silo *find_living(const struct version_set *set, silo_filter counts, const void *data)
+{
+    for (uint32_t i = 0; i < set->member_count; i++) {
+        const struct registry_silo *member = &set->members[i]->view;
+        if (member->status != PLACEMENT_DEAD && counts(data, member)) {
+            return member;
+        }
+    }
+    return NULL;
+}
+
+const struct registry_silo *contents_find_other(const struct actor_type *type, const struct version_contents *own,
+                                                uint32_t most_sets, silo_filter counts, const void *data)
+{
+    const struct registry_silo *other = NULL;
+    for (uint32_t i = 0; other == NULL && i < type->set_count && i < most_sets; i++) {
+        const struct version_entry *entry = type->sets[i].version;
+        const struct version_contents its = {&entry->semver, entry->fingerprint, entry->has_fingerprint};
+        other = contents_differ(own, &its) ? find_living(type->sets[i].set, counts, data) : NULL;
+    }
+    return other;
+}
+
+static bool is_not(const void *silo, const struct registry_silo *other)
+{
+    return other != silo;
+}
+
+bool registry_other_contents(const struct registry_silo *silo, struct registry_other_contents *out)
+{
+    const struct version_set *set = silo_entry(silo)->set;
+    if (set == NULL || set->member_count > 1 || silo->status == PLACEMENT_DEAD) {
+        return false;
+    }
+    for (uint32_t i = 0; i < set->type_count; i++) {
+        const struct actor_type *type = set->types[i].type;
+        const struct version_entry *entry = set->types[i].version;
+        const struct version_contents own = {&entry->semver, entry->fingerprint, entry->has_fingerprint};
+        const struct registry_silo *other = contents_find_other(type, &own, SETS_MAX, is_not, silo);
+        if (other != NULL) {
+            *out = (struct registry_other_contents){qvt_slice_make(type->name, type->name_len),
+                                                    qvt_slice_make(entry->text, entry->text_len), other->id};
+            return true;
+        }
+    }
+    return false;
 }

@@ -1,15 +1,23 @@
+/* Keeps the decisions that a store has lost, until propose/decisions.c has put them back.
+ *
+ * When a tracker loads a cluster again, decisions_compare compares the old registry with the new one. It keeps the
+ * rollouts, the schedulings of operators and the drains that the new one lacks. Each later change passes
+ * decisions_follow, which drops the decisions that the change overrules.
+ *
+ * If decisions_compare runs out of memory, the caller repeats it with the next registry. The other functions report
+ * no failure. Without memory, they may forget that a silo was ready, or that a drain waits for it. */
 #include "server/mirror/decisions.h"
 
 #include "base/array.h"
+#include "base/check.h"
 #include "server/mirror/audit.h"
-#include "server/mirror/decisions_state.h"
 #include "server/mirror/drain.h"
 #include "server/mirror/rollout.h"
 #include "server/record/silo_view.h"
 
 /* ---- the lists ---- */
 
-qvt_slice lost_silo_id(const struct lost_silo *lost)
+static qvt_slice lost_silo_id(const struct lost_silo *lost)
 {
     return image_key(lost->silo != NULL ? lost->silo : lost->drain);
 }
@@ -19,12 +27,13 @@ static bool has_id(const void *item, const void *silo_id)
     return qvt_slice_equal(lost_silo_id(item), *(const qvt_slice *)silo_id);
 }
 
-struct lost_silo *decisions_find_silo(const struct decisions *decisions, qvt_slice silo_id)
+static struct lost_silo *decisions_find_silo(const struct decisions *decisions, qvt_slice silo_id)
 {
     return table_find(&decisions->silos, table_hash(silo_id, 0), has_id, &silo_id);
 }
 
-void lost_silo_hold(struct image **held, struct image *image)
+/* Replaces a record of a lost silo. NULL: the one before stays. */
+static void lost_silo_hold(struct image **held, struct image *image)
 {
     if (image != NULL) {
         image_ref(image);
@@ -33,7 +42,8 @@ void lost_silo_hold(struct image **held, struct image *image)
     }
 }
 
-struct lost_silo *decisions_keep_silo(struct decisions *decisions, struct image *silo, struct image *drain)
+/* Adds the silo, or gives it these newer records. One of the two may be NULL. NULL: out of memory. */
+static struct lost_silo *decisions_keep_silo(struct decisions *decisions, struct image *silo, struct image *drain)
 {
     qvt_slice silo_id = image_key(silo != NULL ? silo : drain);
     struct lost_silo *lost = decisions_find_silo(decisions, silo_id);
@@ -48,7 +58,7 @@ struct lost_silo *decisions_keep_silo(struct decisions *decisions, struct image 
     return lost;
 }
 
-struct lost_rollout *decisions_find_rollout(const struct decisions *decisions, uint64_t identity)
+static struct lost_rollout *decisions_find_rollout(const struct decisions *decisions, uint64_t identity)
 {
     for (size_t i = 0; i < decisions->rollout_count; i++) {
         if (decisions->rollouts[i].identity == identity) {
@@ -66,7 +76,8 @@ static void drop_rollout(struct decisions *decisions, struct lost_rollout *lost)
     memmove(lost, lost + 1, (size_t)(decisions->rollouts + decisions->rollout_count - lost) * sizeof *lost);
 }
 
-struct lost_rollout *decisions_keep_rollout(struct decisions *decisions, struct image *image)
+/* Adds the rollout as the newest one, without states. NULL: out of memory. */
+static struct lost_rollout *decisions_keep_rollout(struct decisions *decisions, struct image *image)
 {
     uint64_t identity = audit_rollout_identity(image_value(image));
     struct lost_rollout *rollouts = realloc(decisions->rollouts, (decisions->rollout_count + 1) * sizeof *rollouts);
@@ -82,7 +93,8 @@ struct lost_rollout *decisions_keep_rollout(struct decisions *decisions, struct 
     return &rollouts[decisions->rollout_count++];
 }
 
-qvt_status decisions_keep_entry(struct decisions *decisions, struct image *entry)
+/* NO_MEMORY. */
+static qvt_status decisions_keep_entry(struct decisions *decisions, struct image *entry)
 {
     struct image **entries = array_grow(decisions->entries, decisions->entry_count, sizeof(struct image *));
     if (entries == NULL) {
@@ -158,7 +170,8 @@ static bool yield_rollout(struct lost_rollout *lost, const struct audit_view *en
     return effect == AUDIT_LIFTS || (effect == AUDIT_DECIDES && !is_rolled_back);
 }
 
-void decisions_yield(struct decisions *decisions, struct image *image)
+/* Notes an entry of the store's audit log that the tracker did not know when it kept its decisions. */
+static void decisions_yield(struct decisions *decisions, struct image *image)
 {
     const struct audit_view entry = audit_view(image);
     for (size_t i = decisions->rollout_count; i-- > 0;) {
@@ -176,7 +189,8 @@ void decisions_yield(struct decisions *decisions, struct image *image)
     }
 }
 
-enum placement_scheduling decisions_mark_of(struct image *image)
+/* The mark in the record of a silo. image: NULL is fine. */
+static enum placement_scheduling decisions_mark_of(struct image *image)
 {
     const struct registry_silo *silo = image == NULL ? NULL : image_silo(image);
     return silo == NULL ? PLACEMENT_SCHEDULING_UNSPECIFIED : silo->mark;
@@ -222,7 +236,8 @@ static void meet_drain(struct decisions *decisions, const struct registry_silo *
     }
 }
 
-void decisions_meet_silo(struct decisions *decisions, struct image *image)
+/* The silo has this record in the store. */
+static void decisions_meet_silo(struct decisions *decisions, struct image *image)
 {
     const struct registry_silo *now = image_silo(image);
     if (now != NULL && now->status != PLACEMENT_DEAD) {
@@ -263,4 +278,258 @@ void decisions_follow(struct decisions *decisions, const struct change *change)
         }
     }
     decisions_recall(decisions, change);
+}
+
+/* ---- the decisions that one registry has and the next one lacks ---- */
+
+struct weighing {
+    struct decisions *decisions;
+    const struct registry *before;
+    const struct registry *after;
+    struct table old_entries; /* as audit_index_new */
+    struct table new_entries;
+    uint64_t first_number; /* of the new entries; those before it were too old, or too many */
+    bool was_emptied;
+    bool is_other_history;
+    struct decisions all; /* everything that `before` has, lost or not */
+};
+
+static struct image *first_of(const struct registry *registry, uint32_t kind)
+{
+    struct image *image = registry_record_after(registry, kind, qvt_slice_make(NULL, 0));
+    return image != NULL && image_kind(image) == kind ? image : NULL;
+}
+
+static struct image *next_of(const struct registry *registry, const struct image *last)
+{
+    struct image *image = registry_record_after(registry, image_kind(last), image_key(last));
+    return image != NULL && image_kind(image) == image_kind(last) ? image : NULL;
+}
+
+static bool is_missing(const struct weighing *weighing, const struct audit_view *entry)
+{
+    return entry->number >= weighing->first_number && audit_index_find(&weighing->new_entries, entry) == NULL;
+}
+
+static void extend_trail(const struct weighing *weighing, struct decision_trail *trail, const struct audit_view *entry,
+                         enum audit_effect effect)
+{
+    bool lacks_it = is_missing(weighing, entry);
+    trail->lacks_entry = trail->lacks_entry || lacks_it;
+    if (entry->time_us < trail->last_us) {
+        return;
+    }
+    trail->last_us = entry->time_us;
+    if (effect == AUDIT_DECIDES) {
+        const struct image *stored = audit_index_find(&weighing->new_entries, entry);
+        bool was_put_back = stored != NULL && image_origin(stored).time_us != entry->time_us;
+        trail->lacks_origin = lacks_it || was_put_back || weighing->was_emptied;
+    }
+}
+
+static bool is_lost(const struct decision_trail *trail)
+{
+    return trail->lacks_entry && trail->lacks_origin;
+}
+
+/* *out NULL: `before` has no record of the silo. */
+static qvt_status list_silo(struct weighing *weighing, qvt_slice silo_id, struct lost_silo **out)
+{
+    const struct registry_silo *silo = registry_silo(weighing->before, silo_id);
+    struct image *drain = registry_drain(weighing->before, silo_id).image;
+    bool is_known = silo != NULL || drain != NULL;
+    *out = is_known ? decisions_keep_silo(&weighing->all, silo == NULL ? NULL : silo->image, drain) : NULL;
+    return is_known && *out == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+static qvt_status list_entry(struct weighing *weighing, const struct audit_view *entry)
+{
+    enum audit_effect on_mark = audit_effect_on_mark(entry);
+    enum audit_effect on_drain = audit_effect_on_drain(entry);
+    struct lost_silo *silo = NULL;
+    struct lost_rollout *rollout = entry->kind == RECORD_ROLLOUT
+                                       ? decisions_find_rollout(&weighing->all, audit_rollout_identity(entry->after))
+                                       : NULL;
+    if (rollout != NULL) {
+        extend_trail(weighing, &rollout->trail, entry, audit_effect_on_rollout(entry));
+    }
+    if (on_mark != AUDIT_LEAVES || on_drain != AUDIT_LEAVES) {
+        QVT_TRY(list_silo(weighing, entry->key, &silo));
+    }
+    if (silo != NULL && on_mark != AUDIT_LEAVES) {
+        extend_trail(weighing, &silo->mark_trail, entry, on_mark);
+    }
+    if (silo != NULL && on_drain != AUDIT_LEAVES) {
+        extend_trail(weighing, &silo->drain_trail, entry, on_drain);
+    }
+    return QVT_OK;
+}
+
+static qvt_status list_all(struct weighing *weighing)
+{
+    const struct registry *before = weighing->before;
+    struct lost_silo *listed;
+    for (struct image *image = first_of(before, RECORD_ROLLOUT); image != NULL; image = next_of(before, image)) {
+        if (decisions_keep_rollout(&weighing->all, image) == NULL) {
+            return QVT_NO_MEMORY;
+        }
+    }
+    for (struct image *image = first_of(before, RECORD_SILO); image != NULL; image = next_of(before, image)) {
+        QVT_TRY(decisions_mark_of(image) == PLACEMENT_SCHEDULING_UNSPECIFIED
+                    ? QVT_OK
+                    : list_silo(weighing, image_key(image), &listed));
+    }
+    for (struct image *image = first_of(before, RECORD_DRAIN); image != NULL; image = next_of(before, image)) {
+        QVT_TRY(list_silo(weighing, image_key(image), &listed));
+    }
+    for (struct image *image = first_of(before, RECORD_AUDIT); image != NULL; image = next_of(before, image)) {
+        const struct audit_view entry = audit_view(image);
+        QVT_TRY(list_entry(weighing, &entry));
+    }
+    return QVT_OK;
+}
+
+static bool has_rollout(const struct registry *registry, uint64_t identity)
+{
+    const struct image *image = first_of(registry, RECORD_ROLLOUT);
+    while (image != NULL && audit_rollout_identity(image_value(image)) != identity) {
+        image = next_of(registry, image);
+    }
+    return image != NULL;
+}
+
+/* The end of a rollout also comes back if the start of the next one does. */
+static qvt_status choose_rollout(const struct weighing *weighing, struct lost_rollout *known)
+{
+    const Quark__Version__V1__Rollout *rollout = image_message(known->image);
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
+        const struct registry_type_state *state = registry_type_state(weighing->before, actor_type);
+        if (state != NULL && registry_last_rollout(weighing->before, actor_type) == known->image) {
+            QVT_TRY(images_put(&known->states, state->image));
+        }
+    }
+    bool has_successor = known->states.table.count < rollout->n_actor_types;
+    bool is_gone = weighing->was_emptied && !has_rollout(weighing->after, known->identity);
+    if (!is_lost(&known->trail) && !(has_successor && known->trail.lacks_entry) && !is_gone) {
+        return QVT_OK;
+    }
+    struct lost_rollout *lost = decisions_keep_rollout(weighing->decisions, known->image);
+    if (lost == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    lost->trail = known->trail;
+    lost->states = known->states;
+    known->states = (struct images){.table = {NULL, 0, 0}};
+    return QVT_OK;
+}
+
+/* Silos are not part of the change that makes an emptied store anew. So the store may have the audit entry of a mark or a
+ * drain, and still lack it. */
+static qvt_status choose_silo(const struct weighing *weighing, struct lost_silo *known)
+{
+    const struct registry_silo *stored = registry_silo(weighing->after, lost_silo_id(known));
+    enum placement_scheduling mark = decisions_mark_of(known->silo);
+    bool lacks_mark = mark != PLACEMENT_SCHEDULING_UNSPECIFIED && (stored == NULL || stored->mark != mark);
+    bool lacks_drain = registry_drain_holds(weighing->before, lost_silo_id(known)) && !registry_silo_drains(stored);
+    known->has_mark =
+        known->silo != NULL && (is_lost(&known->mark_trail) || (weighing->is_other_history && lacks_mark));
+    known->has_drain =
+        known->drain != NULL && (is_lost(&known->drain_trail) || (weighing->is_other_history && lacks_drain));
+    if (!known->has_mark && !known->has_drain) {
+        return QVT_OK;
+    }
+    struct lost_silo *lost = decisions_keep_silo(weighing->decisions, known->has_mark ? known->silo : NULL,
+                                                 known->has_drain ? known->drain : NULL);
+    if (lost == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    lost_silo_hold(&lost->silo, lost->has_mark ? NULL : known->silo);
+    lost->mark_trail = known->has_mark ? known->mark_trail : lost->mark_trail;
+    lost->drain_trail = known->has_drain ? known->drain_trail : lost->drain_trail;
+    lost->has_mark = lost->has_mark || known->has_mark;
+    lost->has_drain = lost->has_drain || known->has_drain;
+    lost->was_emptied = lost->was_emptied || weighing->was_emptied;
+    return QVT_OK;
+}
+
+/* Whether the entry is about something that comes back. */
+static bool is_chosen(const struct weighing *weighing, const struct audit_view *entry)
+{
+    if (entry->kind == RECORD_ROLLOUT) {
+        return decisions_find_rollout(weighing->decisions, audit_rollout_identity(entry->after)) != NULL;
+    }
+    const struct lost_silo *silo = decisions_find_silo(&weighing->all, entry->key);
+    return silo != NULL && ((silo->has_mark && audit_effect_on_mark(entry) != AUDIT_LEAVES) ||
+                            (silo->has_drain && audit_effect_on_drain(entry) != AUDIT_LEAVES));
+}
+
+static qvt_status choose(struct weighing *weighing)
+{
+    const struct registry *before = weighing->before;
+    size_t cursor = 0;
+    struct lost_silo *silo;
+    for (size_t i = 0; i < weighing->all.rollout_count; i++) {
+        QVT_TRY(choose_rollout(weighing, &weighing->all.rollouts[i]));
+    }
+    while ((silo = table_next(&weighing->all.silos, &cursor)) != NULL) {
+        QVT_TRY(choose_silo(weighing, silo));
+    }
+    for (struct image *image = first_of(before, RECORD_AUDIT); image != NULL; image = next_of(before, image)) {
+        const struct audit_view entry = audit_view(image);
+        if (is_missing(weighing, &entry) && (weighing->was_emptied || is_chosen(weighing, &entry))) {
+            QVT_TRY(decisions_keep_entry(weighing->decisions, image));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status keep_ready(const struct weighing *weighing)
+{
+    struct decisions *decisions = weighing->decisions;
+    const struct registry_silo *silo = registry_silo_after(weighing->before, qvt_slice_make(NULL, 0));
+    for (; weighing->is_other_history && silo != NULL; silo = registry_silo_next(silo)) {
+        QVT_TRY(silo->was_ready && silo->status != PLACEMENT_DEAD ? images_put(&decisions->awaited, silo->image)
+                                                                  : QVT_OK);
+    }
+    silo = registry_silo_after(weighing->after, qvt_slice_make(NULL, 0));
+    for (; decisions->awaited.table.count > 0 && silo != NULL; silo = registry_silo_next(silo)) {
+        decisions_meet_silo(decisions, silo->image);
+    }
+    return QVT_OK;
+}
+
+static qvt_status compare(struct weighing *weighing)
+{
+    const struct registry *after = weighing->after;
+    struct image *first = first_of(after, RECORD_AUDIT);
+    weighing->first_number = first == NULL ? 0 : audit_view(first).number;
+    QVT_TRY(audit_index_new(&weighing->old_entries, weighing->before));
+    QVT_TRY(audit_index_new(&weighing->new_entries, after));
+    QVT_TRY(list_all(weighing));
+    QVT_TRY(choose(weighing));
+    for (struct image *image = first; image != NULL; image = next_of(after, image)) {
+        const struct audit_view entry = audit_view(image);
+        if (audit_index_find(&weighing->old_entries, &entry) == NULL) {
+            decisions_yield(weighing->decisions, image);
+        }
+    }
+    return keep_ready(weighing);
+}
+
+qvt_status decisions_compare(struct decisions *decisions, const struct registry *before, const struct registry *after,
+                             bool was_emptied)
+{
+    struct weighing weighing = {
+        .decisions = decisions,
+        .before = before,
+        .after = after,
+        .was_emptied = was_emptied,
+        .is_other_history = strcmp(registry_head(before)->store_id, registry_head(after)->store_id) != 0,
+    };
+    qvt_status status = compare(&weighing);
+    table_deinit(&weighing.old_entries);
+    table_deinit(&weighing.new_entries);
+    decisions_deinit(&weighing.all);
+    return status;
 }

@@ -8,8 +8,8 @@
 #ifndef QVT_SERVER_MIRROR_DECISIONS_H
 #define QVT_SERVER_MIRROR_DECISIONS_H
 
-#include "server/record/images.h"
 #include "server/mirror/registry.h"
+#include "server/record/images.h"
 
 /* What the tracker's audit log says about one rollout, mark or drain. */
 struct decision_trail {

@@ -2,8 +2,8 @@
 
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "rules/address.h"
-#include "server/record/message_time.h"
 #include "server/mirror/state.h"
+#include "server/record/message_time.h"
 
 struct registry_drain drain_view(struct image *image)
 {

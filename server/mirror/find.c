@@ -1,3 +1,4 @@
+/* The silos that have an actor type, as candidates for a find: one by one, or in groups. */
 #include "base/check.h"
 #include "server/mirror/many.h"
 #include "server/mirror/state.h"
@@ -16,6 +17,21 @@ struct placement_candidate silo_candidate(const struct registry_silo *silo, cons
         .status = silo->status,
         .scheduling = silo->scheduling,
     };
+}
+
+uint32_t registry_candidate_count(const struct registry *registry, qvt_slice actor_type)
+{
+    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    return type == NULL ? 0 : actor_type_members(type);
+}
+
+bool registry_next_type(const struct registry *registry, size_t *cursor, qvt_slice *actor_type)
+{
+    const struct actor_type *type = table_next(&registry->index.types, cursor);
+    if (type != NULL) {
+        *actor_type = qvt_slice_make(type->name, type->name_len);
+    }
+    return type != NULL;
 }
 
 void registry_candidates(const struct registry *registry, qvt_slice actor_type, struct placement_candidate *candidates,

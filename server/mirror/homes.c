@@ -1,3 +1,9 @@
+/* Reads the records of homes.
+ *
+ * registry_home reads one slot, for a find. registry_homes_new reads all slots of a type, with the silos that hold
+ * them or may take them. That is what rules/home_plan.h needs for a plan.
+ *
+ * Both give NOT_FOUND if the type has no homes, and may run out of memory. */
 #include "server/mirror/homes.h"
 
 #include <stdlib.h>

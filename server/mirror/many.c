@@ -1,7 +1,9 @@
+/* Pins, and the order of all silos. While a pin may need a silo that has left the indexes, the silo waits in a list. */
+#include "server/mirror/many.h"
+
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/mirror/many.h"
 #include "server/mirror/state.h"
 
 /* With fewer silos, their order is not kept: the chain of records has it too. A power of two. */

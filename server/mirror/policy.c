@@ -1,3 +1,4 @@
+/* Reads the records of policies and settings. */
 #include <stdlib.h>
 
 #include "quark/version/v1/change.pb-c.h"
@@ -45,4 +46,35 @@ qvt_status policy_new(struct policy **out, struct image *image)
 uint64_t setting_number(const struct image *image)
 {
     return ((const Quark__Version__V1__Setting *)image_message(image))->number;
+}
+
+const struct registry_policy *registry_policy(const struct registry *registry, qvt_slice actor_type)
+{
+    const struct record *record = records_find(registry, RECORD_POLICY, actor_type);
+    return record == NULL ? NULL : &record->policy->view;
+}
+
+const struct registry_policy *registry_policy_for(const struct registry *registry, qvt_slice actor_type,
+                                                  struct placement_rules *rules)
+{
+    const struct registry_policy *own = registry_policy(registry, actor_type);
+    const struct registry_policy *general = registry_policy(registry, qvt_slice_make(NULL, 0));
+    *rules = placement_rules_in_force(own == NULL ? NULL : &own->rules, general == NULL ? NULL : &general->rules);
+    return own != NULL ? own : general;
+}
+
+static const struct registry_policy *as_policy(const struct record *record)
+{
+    return record == NULL || record->policy == NULL ? NULL : &record->policy->view;
+}
+
+const struct registry_policy *registry_policy_after(const struct registry *registry, qvt_slice after)
+{
+    return as_policy(records_after(registry, RECORD_POLICY, after));
+}
+
+const struct registry_policy *registry_policy_next(const struct registry_policy *policy)
+{
+    const struct policy *inner = (const struct policy *)(const void *)policy;
+    return as_policy(inner->record->next[0]);
 }

@@ -1,6 +1,15 @@
+/* The records of a registry, and three ways to reach them.
+ *
+ * A hash table finds a record by its kind and key. A skip list, the chain, has the records in the order of kinds and
+ * keys. A second list has them in the order of their last change, and a watcher walks along it. While a walk is
+ * open, a deleted record leaves a tombstone in that list.
+ *
+ * A function that fails for lack of memory leaves the records as they were. */
 #include <stdlib.h>
 
+#include "base/arena.h"
 #include "base/check.h"
+#include "server/mirror/registry.h"
 #include "server/mirror/state.h"
 
 static bool has_name(const void *item, const void *key)
@@ -127,4 +136,203 @@ struct record *records_before(const struct registry *registry, uint32_t kind, qv
         }
     }
     return found;
+}
+
+struct image *registry_record_after(const struct registry *registry, uint32_t kind, qvt_slice key)
+{
+    const struct record *record = records_after(registry, kind, key);
+    return record == NULL ? NULL : record->image;
+}
+
+/* ---- walks ---- */
+
+/* A marker in the list of records by mod_revision. It has passed the records before it; a record that changes moves behind
+ * it. */
+struct registry_walk {
+    struct order_node order;
+    struct list link; /* in registry->walks */
+    struct registry *registry;
+    struct position began;
+};
+
+qvt_status tombstone_new(struct tombstone **out, uint32_t kind, qvt_slice key, uint64_t revision)
+{
+    struct tombstone *tombstone = malloc(sizeof *tombstone + key.len);
+    if (tombstone == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    list_init(&tombstone->order.link);
+    list_init(&tombstone->in_registry);
+    tombstone->order.kind = ORDER_TOMBSTONE;
+    tombstone->revision = revision;
+    tombstone->kind = kind;
+    tombstone->key_len = key.len;
+    if (key.len > 0) {
+        memcpy(tombstone->key, key.data, key.len);
+    }
+    *out = tombstone;
+    return QVT_OK;
+}
+
+qvt_status registry_walk_begin(struct registry *registry, struct registry_walk **out)
+{
+    struct registry_walk *walk = malloc(sizeof *walk);
+    if (walk == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    walk->order.kind = ORDER_WALK;
+    walk->registry = registry;
+    walk->began = registry->head;
+    list_push_front(&registry->order, &walk->order.link);
+    list_push_back(&registry->walks, &walk->link);
+    *out = walk;
+    return QVT_OK;
+}
+
+const struct position *registry_walk_position(const struct registry_walk *walk)
+{
+    return &walk->began;
+}
+
+static bool visit(const struct registry_walk *walk, struct list *node, struct registry_step *step)
+{
+    struct order_node *order = LIST_ENTRY(node, struct order_node, link);
+    if (order->kind == ORDER_RECORD) {
+        struct record *record = LIST_ENTRY(node, struct record, order.link);
+        *step = (struct registry_step){.image = record->image};
+        return true;
+    }
+    if (order->kind == ORDER_TOMBSTONE) {
+        struct tombstone *tombstone = LIST_ENTRY(node, struct tombstone, order.link);
+        *step = (struct registry_step){
+            .removed_kind = tombstone->kind,
+            .removed_key = qvt_slice_make(tombstone->key, tombstone->key_len),
+        };
+        return tombstone->revision > walk->began.revision;
+    }
+    return false;
+}
+
+bool registry_walk_next(struct registry_walk *walk, struct registry_step *step)
+{
+    struct list *end = &walk->registry->order;
+    while (walk->order.link.next != end) {
+        struct list *passed = walk->order.link.next;
+        list_remove(&walk->order.link);
+        list_insert_before(passed->next, &walk->order.link);
+        if (visit(walk, passed, step)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Walks are in order of their beginning, so the first one still open is the oldest. */
+static uint64_t oldest_walk(const struct registry *registry)
+{
+    if (list_is_empty(&registry->walks)) {
+        return UINT64_MAX;
+    }
+    return LIST_ENTRY(registry->walks.next, struct registry_walk, link)->began.revision;
+}
+
+static void free_tombstones(struct registry *registry)
+{
+    uint64_t oldest = oldest_walk(registry);
+    while (!list_is_empty(&registry->tombstones)) {
+        struct tombstone *tombstone = LIST_ENTRY(registry->tombstones.next, struct tombstone, in_registry);
+        if (tombstone->revision > oldest) {
+            return;
+        }
+        list_remove(&tombstone->in_registry);
+        list_remove(&tombstone->order.link);
+        free(tombstone);
+    }
+}
+
+void registry_walk_end(struct registry_walk *walk)
+{
+    if (walk == NULL) {
+        return;
+    }
+    struct registry *registry = walk->registry;
+    list_remove(&walk->order.link);
+    list_remove(&walk->link);
+    free(walk);
+    free_tombstones(registry);
+}
+
+/* ---- the keys of all records ---- */
+
+struct key_list {
+    uint64_t revision;       /* of the registry when the list was begun */
+    struct change_key *keys; /* has room for all; NULL: they were taken */
+    size_t count;
+    const struct record *next; /* NULL: the list is complete */
+    struct arena texts;        /* copies that lie together, because reading 100,000 scattered keys takes long */
+};
+
+static struct key_list begin_list(const struct registry *registry)
+{
+    struct change_key *keys = malloc((registry->table.count + 1) * sizeof *keys);
+    return (struct key_list){.revision = registry->head.revision, .keys = keys, .next = registry->chain[0]};
+}
+
+static bool is_current(const struct key_list *list, const struct registry *registry)
+{
+    return list != NULL && list->keys != NULL && list->revision == registry->head.revision;
+}
+
+static struct change_key *add_next(struct key_list *list)
+{
+    const struct image *image = list->next->image;
+    list->next = list->next->next[0];
+    list->keys[list->count] = (struct change_key){image_kind(image), image_key(image)};
+    return &list->keys[list->count++];
+}
+
+bool registry_list_some_keys(struct registry *registry, size_t count)
+{
+    struct key_list *list = registry->key_list;
+    if (list == NULL && registry->table.count > count && (list = malloc(sizeof *list)) != NULL) {
+        *list = begin_list(registry);
+        arena_init(&list->texts, SIZE_MAX / 2);
+        registry->key_list = list;
+    }
+    if (!is_current(list, registry)) {
+        key_list_free(list);
+        registry->key_list = NULL;
+        return false;
+    }
+    const bool has_more = list->next != NULL;
+    while (list->next != NULL && count-- > 0) {
+        qvt_slice *key = &add_next(list)->key;
+        void *copy = arena_alloc(&list->texts, key->len + 1);
+        key->data = copy == NULL ? key->data : memcpy(copy, key->data, key->len + 1);
+    }
+    return has_more;
+}
+
+struct change_key *registry_take_keys(const struct registry *registry)
+{
+    struct key_list list;
+    if (is_current(registry->key_list, registry)) {
+        list = *registry->key_list;
+        registry->key_list->keys = NULL;
+    } else {
+        list = begin_list(registry);
+    }
+    while (list.keys != NULL && list.next != NULL) {
+        (void)add_next(&list);
+    }
+    return list.keys;
+}
+
+void key_list_free(struct key_list *list)
+{
+    if (list != NULL) {
+        arena_deinit(&list->texts);
+        free(list->keys);
+        free(list);
+    }
 }

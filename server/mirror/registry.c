@@ -1,3 +1,10 @@
+/* Makes, loads and frees a registry, and answers questions about its log.
+ *
+ * A store loads the records in any order, and then the kept changes, oldest first. registry_load_end sorts the
+ * records by their last change and sets the head. From then on, apply.c adds the changes. If a pin is held,
+ * registry_free leaves its work to the last pin.
+ *
+ * Loading fails with NO_MEMORY, or with DATA_LOSS if the history has a gap or does not end at the head. */
 #include "server/mirror/registry.h"
 
 #include <stdlib.h>
@@ -246,4 +253,10 @@ enum resume registry_resume(const struct registry *registry, const struct positi
 {
     const struct change *next = history_at(&registry->history, seen->revision + 1);
     return resume_after(&registry->head, seen, next == NULL ? NULL : &next->previous_token);
+}
+
+bool registry_is_deleted(const struct registry *registry)
+{
+    const struct change *last = registry_change(registry, registry->head.revision);
+    return last != NULL && last->event == CHANGE_CLUSTER_DELETED;
 }

@@ -6,12 +6,12 @@
 #include <stdbool.h>
 
 #include "base/buf.h"
-#include "server/record/change.h"
-#include "server/record/silo_view.h"
-#include "rules/limits.h"
 #include "rules/incarnation.h"
+#include "rules/limits.h"
 #include "rules/placement_rules.h"
 #include "rules/position.h"
+#include "server/record/change.h"
+#include "server/record/silo_view.h"
 
 struct registry;
 
@@ -238,6 +238,16 @@ struct image *registry_record_after(const struct registry *registry, uint32_t ki
 
 /* Whether the last change deleted the cluster, and nobody has created it anew. */
 bool registry_is_deleted(const struct registry *registry);
+
+/* ---- the keys of all records, for the deletion of a cluster; there may be 100,000 ---- */
+
+/* Lists up to `count` more keys. True: call it again. If the registry changes in between, or memory is out, the rest is left
+ * to registry_take_keys. */
+bool registry_list_some_keys(struct registry *registry, size_t count);
+
+/* All keys in their order, in an array that the caller frees. Their texts are borrowed until the registry changes or lists
+ * again. NULL: out of memory. */
+struct change_key *registry_take_keys(const struct registry *registry);
 
 /* ---- counts ---- */
 

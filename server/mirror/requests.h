@@ -4,9 +4,9 @@
 #define QVT_SERVER_MIRROR_REQUESTS_H
 
 #include "base/list.h"
+#include "rules/limits.h"
 #include "server/record/change.h"
 #include "server/record/table.h"
-#include "rules/limits.h"
 
 /* How long a request is remembered, and how many bytes its change and the later ones may take. If the limits of the history
  * are higher, they count: a request is known as long as its change is kept. */

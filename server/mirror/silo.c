@@ -1,8 +1,19 @@
+/* The silos of a registry: their entries in the indexes, and the functions that read them.
+ *
+ * Each new record of a silo gets a new entry. silo_prepare allocates it and reserves room in the set of its
+ * versions. silo_commit puts it in the place of the old entry in every index, and updates the counts. The old entry
+ * is freed as soon as no pin needs it.
+ *
+ * Only silo_prepare can fail: with NO_MEMORY, or with DATA_LOSS if a version cannot be parsed. silo_abandon undoes
+ * it if another record of the same change fails. */
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "rules/address.h"
+#include "rules/capabilities.h"
 #include "server/mirror/state.h"
+
+/* ---- entries ---- */
 
 /* The silo stays in the set of its record before, unless its versions change. */
 static qvt_status prepare_set(struct registry *registry, struct silo *silo, const struct silo *old)
@@ -127,30 +138,6 @@ static void drop_silo(struct registry *registry, struct silo *silo)
     pins_retire(registry, silo);
 }
 
-static struct takeover_side side_of(const struct registry_silo *silo)
-{
-    uint64_t instance = silo->instance_id.len == 0 ? 0 : table_hash(silo->instance_id, 0);
-    return (struct takeover_side){silo->place, instance};
-}
-
-/* Notes what the change from one record to the next shows. */
-static void note_conflicts(struct silo *silo, const struct silo *old)
-{
-    const struct takeover_side before = side_of(&old->view);
-    const struct takeover_side now = side_of(&silo->view);
-    silo->takeover = old->takeover;
-    silo->takeover.is_contested = silo->takeover.is_news = false;
-    if (old->view.status != PLACEMENT_DEAD && old->view.incarnation != silo->view.incarnation) {
-        takeover_note(&silo->takeover, &before, &now, image_origin(silo->view.image).time_us);
-    }
-    silo->returns = address_is_displaced(old->view.scheduling, old->view.displaced_by) &&
-                    silo->view.displaced_by.len == 0 && silo->view.incarnation == old->view.incarnation &&
-                    silo->view.place == old->view.place;
-    if (silo->takeover.is_contested) {
-        silo->rival = image_ref(old->view.image);
-    }
-}
-
 static void join_group(struct silo *silo)
 {
     if (silo->set != NULL) {
@@ -176,7 +163,7 @@ void silo_commit(struct registry *registry, struct record *record, struct silo *
         silo->position = version_set_join(silo->set, silo);
     }
     if (old != NULL) {
-        note_conflicts(silo, old);
+        conflict_note(silo, old);
         everyone_renew(registry, old, silo);
         places_renew(registry, old, silo);
         drop_silo(registry, old);
@@ -208,4 +195,149 @@ void silo_remove(struct registry *registry, struct silo *silo)
     count_in_set(silo, false);
     leave_set(registry, silo);
     drop_silo(registry, silo);
+}
+
+/* ---- reading ---- */
+
+const struct registry_silo *registry_silo(const struct registry *registry, qvt_slice silo_id)
+{
+    const struct record *record = records_find(registry, RECORD_SILO, silo_id);
+    return record == NULL ? NULL : &record->silo->view;
+}
+
+static const struct registry_silo *as_silo(const struct record *record)
+{
+    return record == NULL || record->silo == NULL ? NULL : &record->silo->view;
+}
+
+struct incarnation registry_incarnation(const struct registry_silo *silo)
+{
+    if (silo == NULL) {
+        return (struct incarnation){.number = 0};
+    }
+    return (struct incarnation){
+        .instance_id = silo->instance_id,
+        .number = silo->incarnation,
+        .registered_at_us = silo->registered_at_us,
+        .status = silo->status,
+        .scheduling = silo->scheduling,
+        .mark = silo->mark,
+        .suspect = silo->suspect,
+        .unhealthy = silo->unhealthy,
+    };
+}
+
+const struct registry_silo *registry_silo_after(const struct registry *registry, qvt_slice after)
+{
+    return as_silo(records_after(registry, RECORD_SILO, after));
+}
+
+const struct registry_silo *registry_silo_next(const struct registry_silo *silo)
+{
+    const struct silo *inner = silo_entry(silo);
+    return as_silo(inner->record->next[0]);
+}
+
+static const struct registry_silo *skip_incapable(const struct registry_silo *silo)
+{
+    while (silo != NULL && !capabilities_are_listed(silo->status, silo->type_count)) {
+        silo = registry_silo_next(silo);
+    }
+    return silo;
+}
+
+const struct registry_silo *registry_capable_after(const struct registry *registry, qvt_slice after)
+{
+    return skip_incapable(registry_silo_after(registry, after));
+}
+
+const struct registry_silo *registry_capable_next(const struct registry_silo *silo)
+{
+    return skip_incapable(registry_silo_next(silo));
+}
+
+static bool has_forgotten(const struct registry *registry, const struct list *dead, bool is_marked, uint32_t count,
+                          int64_t now_us)
+{
+    return !list_is_empty(dead) &&
+           limits_forget_dead(&registry->limits, is_marked, count,
+                              LIST_ENTRY(dead->next, struct silo, dead_link)->view.dead_since_us, now_us);
+}
+
+bool registry_must_purge(const struct registry *registry, int64_t now_us)
+{
+    uint32_t marked = registry->counts.dead_marked;
+    uint32_t dead = registry->counts.silos_by_status[PLACEMENT_DEAD] - marked;
+    return has_forgotten(registry, &registry->dead, false, dead, now_us) ||
+           has_forgotten(registry, &registry->dead_marked, true, marked, now_us);
+}
+
+bool registry_silo_has_label(const struct registry_silo *silo, qvt_slice label)
+{
+    const uint8_t *equals = label.len == 0 ? NULL : memchr(label.data, '=', label.len);
+    qvt_slice key = equals == NULL ? label : qvt_slice_make(label.data, (size_t)(equals - label.data));
+    qvt_slice wanted = equals == NULL ? qvt_slice_make(NULL, 0) : qvt_slice_make(equals + 1, label.len - key.len - 1);
+    qvt_slice rest = image_value(silo->image);
+    struct wire_field field;
+    while (wire_next(&rest, &field)) {
+        if (field.number == SILO_INFO_FIELD_LABELS) {
+            qvt_slice found;
+            qvt_slice value;
+            silo_view_entry(field.bytes, &found, &value);
+            if (qvt_slice_equal(found, key)) {
+                return equals == NULL || qvt_slice_equal(value, wanted);
+            }
+        }
+    }
+    return false;
+}
+
+bool registry_silo_version(const struct registry_silo *silo, qvt_slice actor_type, qvt_slice *info)
+{
+    qvt_slice rest = silo->versions;
+    struct wire_field field;
+    while (wire_next(&rest, &field)) {
+        qvt_slice name;
+        silo_view_entry(field.bytes, &name, info);
+        if (field.number == SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS && qvt_slice_equal(name, actor_type)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct version_entry *silo_version(const struct registry *registry, const struct registry_silo *silo,
+                                         qvt_slice actor_type)
+{
+    const struct version_set *set = silo_entry(silo)->set;
+    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    /* Each of the two lists names the other one, so the shorter one is enough. */
+    for (uint32_t i = 0; type != NULL && set != NULL && i < set->type_count && i < type->set_count; i++) {
+        if (set->types[i].type == type) {
+            return set->types[i].version;
+        }
+        if (type->sets[i].set == set) {
+            return type->sets[i].version;
+        }
+    }
+    return NULL;
+}
+
+const struct semver *registry_silo_semver(const struct registry *registry, const struct registry_silo *silo,
+                                          qvt_slice actor_type)
+{
+    const struct version_entry *version = silo_version(registry, silo, actor_type);
+    return version == NULL ? NULL : &version->semver;
+}
+
+qvt_status registry_silo_append_versions(const struct registry_silo *silo, uint32_t field, struct buf *out)
+{
+    qvt_slice rest = image_value(silo->image);
+    struct wire_field entry;
+    while (wire_next(&rest, &entry)) {
+        if (entry.number == SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS) {
+            QVT_TRY(wire_put_bytes(out, field, entry.bytes));
+        }
+    }
+    return QVT_OK;
 }

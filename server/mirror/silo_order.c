@@ -1,3 +1,9 @@
+/* Keeps silos sorted by id, in runs of up to 128.
+ *
+ * Each silo remembers its run, so removing or replacing it needs no search by id. A full run is split, and two small
+ * neighbours are joined.
+ *
+ * Only adding can fail. Without memory, the order stays as it was. */
 #include "server/mirror/silo_order.h"
 
 #include <stdlib.h>

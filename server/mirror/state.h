@@ -7,14 +7,15 @@
 #ifndef QVT_SERVER_MIRROR_STATE_H
 #define QVT_SERVER_MIRROR_STATE_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 #include "base/list.h"
-#include "server/record/history.h"
-#include "server/mirror/key_list.h"
 #include "server/mirror/registry.h"
 #include "server/mirror/requests.h"
-#include "server/record/table.h"
-#include "server/mirror/takeover.h"
 #include "server/mirror/version_set.h"
+#include "server/record/history.h"
+#include "server/record/table.h"
 
 #define SETTING_INCARNATION_FLOOR "incarnation_floor" /* the highest incarnation of a deleted silo or above */
 #define SETTING_EXPIRY_PAUSED "expiry_paused"         /* number: since when, wall clock in microseconds */
@@ -30,6 +31,22 @@ struct order_node {
 };
 
 struct record;
+
+/* A process, as far as its registration tells: its place as registry_silo.place, and a hash of its instance id (0: none). */
+struct takeover_side {
+    uint64_t place;
+    uint64_t instance;
+};
+
+/* What is known of a silo id. Start from {0}. Not in the log: a tracker that starts anew begins again. */
+struct takeover {
+    struct takeover_side from; /* the process that was superseded last while it lived */
+    int64_t at_us;             /* when: wall clock */
+    int64_t told_us;           /* when is_news was last true */
+    uint32_t count;            /* takeovers, each a short time after the one before */
+    bool is_contested;         /* the last takeover shows that two processes use the id */
+    bool is_news;              /* and that was not said a short time ago */
+};
 
 /* A silo's entry in the indexes. */
 struct silo {
@@ -95,7 +112,7 @@ struct registry {
     struct version_index index;
     struct list dead;           /* DEAD silos without a mark, longest DEAD first */
     struct list dead_marked;    /* those with one, likewise */
-    struct silo_order everyone; /* all silos, if there are many; see pins.c */
+    struct silo_order everyone; /* all silos, if there are many; see many.c */
     struct list pins;           /* registry_pin.link, oldest first */
     struct list retired;        /* silo.dead_link: those that a pin may need, in the order in which they left */
     bool is_over;               /* registry_free was called, and a pin is left */
@@ -109,7 +126,7 @@ struct registry {
     uint32_t home_blocks;      /* the same for records of homes */
 };
 
-/* ---- records.c: look-up and order ---- */
+/* ---- records.c ---- */
 
 struct record *records_find(const struct registry *registry, uint32_t kind, qvt_slice key);
 
@@ -134,7 +151,21 @@ struct record *records_after(const struct registry *registry, uint32_t kind, qvt
 /* The last record with (kind, key) less than these, or NULL. */
 struct record *records_before(const struct registry *registry, uint32_t kind, qvt_slice key);
 
-/* ---- places.c ---- */
+/* Tells open walks that a record was deleted. */
+struct tombstone {
+    struct order_node order;
+    struct list in_registry;
+    uint64_t revision;
+    uint32_t kind;
+    size_t key_len;
+    uint8_t key[];
+};
+
+QVT_MUST_CHECK qvt_status tombstone_new(struct tombstone **out, uint32_t kind, qvt_slice key, uint64_t revision);
+
+void key_list_free(struct key_list *list); /* NULL is fine */
+
+/* ---- conflict.c ---- */
 
 /* Whether the silo has an address and is open there (rules/address.h). */
 bool silo_is_open(const struct registry_silo *silo);
@@ -153,7 +184,8 @@ void places_leave(struct registry *registry, struct silo *silo);
 /* The silo's new record takes the place of the old one: `old` leaves, and `silo` joins. */
 void places_renew(struct registry *registry, struct silo *old, struct silo *silo);
 
-/* ---- contents.c ---- */
+/* Notes which conflicts the change from the record of `old` to that of `silo` shows. */
+void conflict_note(struct silo *silo, const struct silo *old);
 
 struct version_contents {
     const struct semver *semver;
@@ -171,7 +203,7 @@ typedef bool (*silo_filter)(const void *data, const struct registry_silo *silo);
 const struct registry_silo *contents_find_other(const struct actor_type *type, const struct version_contents *own,
                                                 uint32_t most_sets, silo_filter counts, const void *data);
 
-/* ---- silo_index.c ---- */
+/* ---- silo.c ---- */
 
 /* A silo for the image, with everything reserved that the commit needs; `old` is the record's present one or NULL. NO_MEMORY;
  * DATA_LOSS. */
@@ -201,11 +233,11 @@ const struct version_entry *silo_version(const struct registry *registry, const 
 /* Takes the silo out of all indexes and frees it. */
 void silo_remove(struct registry *registry, struct silo *silo);
 
-/* ---- groups.c ---- */
+/* ---- find.c ---- */
 
 struct placement_candidate silo_candidate(const struct registry_silo *silo, const struct version_entry *version);
 
-/* ---- pins.c ---- */
+/* ---- many.c ---- */
 
 /* Keep the order of all silos. A silo joins once its record is in the chain. */
 void everyone_join(struct registry *registry, struct silo *silo);
@@ -215,12 +247,15 @@ void everyone_renew(struct registry *registry, const struct silo *old, struct si
 /* Frees the silo, which has left all indexes, as soon as no pin needs it. */
 void pins_retire(struct registry *registry, struct silo *silo);
 
-/* ---- policy_view.c ---- */
+/* ---- policy.c ---- */
 
 /* The view borrows from the image. If that is NULL, the view is empty. */
 struct registry_policy policy_view(struct image *image);
 
 QVT_MUST_CHECK qvt_status policy_new(struct policy **out, struct image *image);
+
+/* The number in the record of a setting. */
+uint64_t setting_number(const struct image *image);
 
 /* ---- type_state.c ---- */
 
@@ -239,21 +274,5 @@ bool registry_next_offer(const struct registry *registry, qvt_slice *versions, s
 
 /* FAILED_PRECONDITION, reason NOT_READY. `why` ends the sentence that names the type and the version. */
 QVT_MUST_CHECK qvt_status offer_refuse(qvt_error *error, const struct registry_offer *offer, const char *why);
-
-/* The number in the record of a setting. */
-uint64_t setting_number(const struct image *image);
-
-/* ---- walk.c ---- */
-
-struct tombstone {
-    struct order_node order;
-    struct list in_registry;
-    uint64_t revision;
-    uint32_t kind;
-    size_t key_len;
-    uint8_t key[];
-};
-
-QVT_MUST_CHECK qvt_status tombstone_new(struct tombstone **out, uint32_t kind, qvt_slice key, uint64_t revision);
 
 #endif

@@ -1,9 +1,139 @@
+/* The index from actor types to the silos that have them.
+ *
+ * Silos with equal versions share one set. version_set_reserve finds the set of a silo or makes it, and reserves
+ * room for one more member. The silo joins when its change is committed. A set is freed with its last member, and a
+ * type or a version with its last set. A large set also sorts its members into groups, for finds.
+ *
+ * Reserving fails with NO_MEMORY, or with DATA_LOSS if a version cannot be parsed. The index is then as before. If
+ * there is no memory for groups, the set does without them, and finds are only slower. */
 #include "server/mirror/version_set.h"
 
 #include <stdlib.h>
 
 #include "base/array.h"
 #include "base/check.h"
+#include "server/mirror/state.h"
+
+/* ---- the groups of a set ---- */
+
+static void silo_groups_deinit(struct silo_groups *groups)
+{
+    for (uint32_t i = 0; i < groups->count; i++) {
+        silo_order_deinit(&groups->list[i].silos);
+    }
+    free(groups->list);
+    *groups = (struct silo_groups){NULL, 0, false};
+}
+
+static bool belongs(const struct silo_group *group, const struct registry_silo *silo)
+{
+    return group->status == silo->status && group->scheduling == silo->scheduling && group->suspect == silo->suspect &&
+           group->unhealthy == silo->unhealthy;
+}
+
+static struct silo_group *find_group(const struct silo_groups *groups, const struct registry_silo *silo)
+{
+    for (uint32_t i = 0; i < groups->count; i++) {
+        if (belongs(&groups->list[i], silo)) {
+            return &groups->list[i];
+        }
+    }
+    return NULL;
+}
+
+static void drop_if_empty(struct silo_groups *groups, struct silo_group *group)
+{
+    if (group->silos.count == 0) {
+        silo_order_deinit(&group->silos);
+        *group = groups->list[--groups->count];
+    }
+}
+
+/* The next silo of the group, if it is among the next records; NULL: it must be searched for. */
+static const struct silo *find_next(const struct silo_group *group, const struct silo *silo)
+{
+    enum { LOOKS = 4 };
+    const struct record *record = silo->record->next[0];
+    for (unsigned i = 0; i < LOOKS && record != NULL && record->silo != NULL; i++, record = record->next[0]) {
+        const struct silo *other = record->silo;
+        if (other->set == silo->set && other->runs[SILO_ORDER_GROUP] != NULL && belongs(group, &other->view)) {
+            return other;
+        }
+    }
+    return NULL;
+}
+
+static qvt_status add_to_group(struct silo_groups *groups, struct silo *silo)
+{
+    struct silo_group *group = find_group(groups, &silo->view);
+    if (group == NULL) {
+        struct silo_group *list = array_grow(groups->list, groups->count, sizeof(*list));
+        if (list == NULL) {
+            return QVT_NO_MEMORY;
+        }
+        groups->list = list;
+        group = &list[groups->count++];
+        *group = (struct silo_group){
+            .silos = {.kind = SILO_ORDER_GROUP},
+            .status = silo->view.status,
+            .scheduling = silo->view.scheduling,
+            .suspect = silo->view.suspect,
+            .unhealthy = silo->view.unhealthy,
+        };
+    }
+    return silo_order_add(&group->silos, silo, find_next(group, silo));
+}
+
+/* Adds the silos, or gives the groups up. */
+static void add_to_groups(struct silo_groups *groups, struct silo *const *silos, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (add_to_group(groups, silos[i]) != QVT_OK) {
+            silo_groups_deinit(groups);
+            return;
+        }
+    }
+}
+
+void silo_groups_join(struct silo_groups *groups, struct silo *silo, struct silo *const *members, uint32_t count)
+{
+    if (groups->is_kept) {
+        add_to_groups(groups, &silo, 1);
+    } else if (count >= SILO_GROUPS_MIN && (count & (count - 1)) == 0) {
+        groups->is_kept = true;
+        for (uint32_t i = 0; i < count; i++) {
+            members[i]->runs[SILO_ORDER_GROUP] = NULL; /* of groups that were given up */
+        }
+        add_to_groups(groups, members, count);
+    }
+}
+
+static void silo_groups_leave(struct silo_groups *groups, const struct silo *silo)
+{
+    if (groups->is_kept) {
+        struct silo_group *group = find_group(groups, &silo->view);
+        QVT_ASSERT(group != NULL);
+        silo_order_remove(&group->silos, silo);
+        drop_if_empty(groups, group);
+    }
+}
+
+static void silo_groups_renew(struct silo_groups *groups, const struct silo *old, struct silo *silo)
+{
+    if (!groups->is_kept) {
+        return;
+    }
+    struct silo_group *group = find_group(groups, &old->view);
+    QVT_ASSERT(group != NULL);
+    if (belongs(group, &silo->view)) {
+        silo_order_replace(&group->silos, old, silo);
+    } else {
+        silo_groups_leave(groups, old);
+        add_to_groups(groups, &silo, 1);
+    }
+}
+
+/* ---- versions, types and sets ---- */
 
 static bool same_schema(const struct version_entry *entry, const struct silo_view_version *version)
 {

@@ -4,14 +4,38 @@
 #ifndef QVT_SERVER_MIRROR_VERSION_SET_H
 #define QVT_SERVER_MIRROR_VERSION_SET_H
 
+#include "rules/placement.h"
 #include "rules/semver.h"
 #include "server/mirror/registry.h"
-#include "server/mirror/silo_groups.h"
+#include "server/mirror/silo_order.h"
 #include "server/record/silo_view.h"
 #include "server/record/table.h"
 
 struct silo;
 struct version_set;
+
+/* Sets with fewer members have no groups. A power of two. */
+#define SILO_GROUPS_MIN 64u
+
+/* Members of a set that a find can tell apart only by their ids. It judges such a group once. */
+struct silo_group {
+    struct silo_order silos; /* at least one */
+    enum placement_status status;
+    enum placement_scheduling scheduling;
+    bool suspect;
+    bool unhealthy;
+};
+
+/* Start from {0}. */
+struct silo_groups {
+    struct silo_group *list;
+    uint32_t count;
+    bool is_kept; /* else the set has few members, or there was no memory for its groups */
+};
+
+/* The silo has come, as one of `count` members. Begins to keep groups when there are enough members. Without memory there are no
+ * groups until the number of members has doubled. */
+void silo_groups_join(struct silo_groups *groups, struct silo *silo, struct silo *const *members, uint32_t count);
 
 /* One (text, fingerprint, state schema) of the cluster: parsed and kept once, freed with the last type that has it. */
 struct version_entry {

@@ -1,37 +1,21 @@
 qvt_library(qvt_propose
     SOURCES
-        address.c
         audit.c
         batch.c
         cluster.c
         command.c
-        contents.c
-        type_state.c
         decisions.c
         draft.c
-        draft_crashes.c
-        draft_drains.c
-        draft_homes.c
-        draft_names.c
         drain.c
-        home_claims.c
-        home_edit.c
         homes.c
         liveness.c
         policy.c
         ready.c
         register.c
-        request_hash.c
-        restore.c
-        restore_type.c
         rollout.c
-        rollout_check.c
         rollout_edit.c
-        rollout_note.c
-        rollout_start.c
-        snapshot.c
-        state_floor.c
         silo.c
+        snapshot.c
+        type_state.c
         validate.c
-        versions.c
     LINK qvt_mirror)

@@ -1,3 +1,10 @@
+/* A batch holds the changes that are proposed, but not yet stored.
+ *
+ * Each command must see what the commands before it did, while readers of the registry must not. So the batch keeps
+ * an overlay for each record that its changes put or delete. A look-up tries the overlays first, and then the
+ * registry.
+ *
+ * Only batch_new and batch_add can fail, with NO_MEMORY. batch_add then leaves the batch as it was. */
 #include <stdlib.h>
 
 #include "base/array.h"

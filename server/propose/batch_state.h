@@ -4,12 +4,13 @@
 
 #include "base/arena.h"
 #include "server/mirror/drain.h"
+#include "server/mirror/homes.h"
+#include "server/mirror/state.h"
 #include "server/propose/propose.h"
+#include "server/propose/validate.h"
 #include "server/record/silo_encode.h"
 #include "server/record/silo_view.h"
-#include "server/mirror/state.h"
 #include "server/record/table.h"
-#include "server/propose/validate.h"
 
 /* A record as the batch leaves it; lies over the registry's. Name and image belong to a change of the batch, or before that to
  * the draft. */
@@ -45,7 +46,7 @@ struct batch {
     bool lacks_upgrades;         /* as batch_leave_out_upgrades */
     struct buf scratch;          /* a record's value while it is put together */
     struct arena memory;         /* for messages and texts that drafts put together */
-    struct buf home_key;         /* as batch_home_key */
+    struct buf home_key;         /* the key of a record of homes while it is put together */
     struct home_edit *home_edit; /* in memory; NULL until it is needed */
 };
 
@@ -169,14 +170,7 @@ void draft_keep(const struct draft *draft, struct image *image, struct proposal 
 /* ABORTED ETAG_MISMATCH unless the record's etag ("" without record) meets the write's if_match (rules/etag.h). */
 QVT_MUST_CHECK qvt_status draft_match(struct draft *draft, qvt_slice etag);
 
-/* ---- propose_update.c ---- */
-
-/* Patches the silo and commits the draft, unless nothing changes. arrival: the silo at its new address; NULL: it stays. */
-QVT_MUST_CHECK qvt_status draft_commit_patch(struct draft *draft, const struct registry_silo *silo,
-                                             const struct silo_patch *patch, const struct registry_silo *arrival,
-                                             uint32_t event, struct proposal *out);
-
-/* ---- propose_address.c ---- */
+/* ---- silo.c ---- */
 
 /* The silo comes to its address with this change: displaces another one by the rules of rules/address.h. `arrival` needs
  * its id, address, port and place. */
@@ -186,7 +180,14 @@ QVT_MUST_CHECK qvt_status draft_displace(struct draft *draft, const struct regis
  * it. */
 void silo_end_displacement(const struct registry_silo *silo, struct silo_patch *patch, bool is_moved);
 
-/* ---- draft_names.c ---- */
+enum { CONTENTS_WHY_MAX = 640 };
+
+/* Refuses the draft's last put, a silo with new versions, or puts it again as cordoned, if a policy asks for that. Then `why`
+ * is the reason of the change. silo: the record before; NULL: none. FAILED_PRECONDITION OTHER_CONTENTS; DATA_LOSS,
+ * NO_MEMORY. */
+QVT_MUST_CHECK qvt_status contents_check(struct draft *draft, const struct registry_silo *silo, char *why, size_t size);
+
+/* ---- validate.c ---- */
 
 /* Whether the silo may register with its id, region and zone. silo: its record; NULL: it has none. */
 QVT_MUST_CHECK qvt_status draft_check_names(const struct draft *draft, const Quark__Version__V1__SiloInfo *asked,
@@ -196,12 +197,12 @@ QVT_MUST_CHECK qvt_status draft_check_names(const struct draft *draft, const Qua
 QVT_MUST_CHECK qvt_status draft_check_type(const struct draft *draft, qvt_slice actor_type, const char *field);
 QVT_MUST_CHECK qvt_status draft_check_types(const struct draft *draft, const struct map *versions, const char *field);
 
-/* ---- draft_crashes.c ---- */
+/* ---- rollout_edit.c ---- */
 
 /* Counts the silos that the draft, which is about to be committed, shows to have crashed. */
 QVT_MUST_CHECK qvt_status draft_follow_crashes(struct draft *draft, uint32_t event);
 
-/* ---- draft_drains.c ---- */
+/* ---- drain.c ---- */
 
 /* Begins and ends drains where the draft, which is about to be committed, changes which silos are DRAINING or live. */
 QVT_MUST_CHECK qvt_status draft_follow_drains(struct draft *draft, uint32_t event);
@@ -211,6 +212,20 @@ QVT_MUST_CHECK qvt_status draft_put_drain(struct draft *draft, const struct regi
 
 /* The drain is in this phase from the draft's change on. ANNOUNCED: this change makes the silo DRAINING. */
 void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum drain_phase phase);
+
+/* ---- homes.c ---- */
+
+/* As registry_homes_are_on_hold, after the changes of the batch. */
+bool batch_homes_are_on_hold(const struct batch *batch);
+
+/* The draft's first put gives a silo its versions. Refuses them if they break a rule of homes, creates and deletes the records of
+ * types, and takes the claims of the registration. before and registration may be NULL. */
+QVT_MUST_CHECK qvt_status draft_follow_homes(struct draft *draft, const struct registry_silo *before,
+                                             const Quark__Version__V1__RegisterSiloRequest *registration);
+
+/* Checks the claims of a registration with these versions. *has_news: they know a later state of a slot than the records. */
+QVT_MUST_CHECK qvt_status home_claims_check(struct draft *draft, const Quark__Version__V1__RegisterSiloRequest *request,
+                                            const struct map *versions, bool *has_news);
 
 /* ---- the functions in the rows of command.c ---- */
 
@@ -251,7 +266,7 @@ propose_function propose_end_hold;
 propose_function propose_end_moves;
 propose_function propose_move_actor;
 
-/* ---- shared by the rule books of policies and snapshots: propose_policy.c ---- */
+/* ---- policy.c and type_state.c, for snapshots ---- */
 
 /* Whether all policies of `set` may be set at once: none of them, and no other policy, may have the mode RANGE without a
  * range then. INVALID_ARGUMENT; FAILED_PRECONDITION RANGE_INHERITED; NO_MEMORY, DATA_LOSS. */

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/propose/batch_state.h"
 #include "server/mirror/cluster.h"
+#include "server/propose/batch_state.h"
 
 typedef Quark__Version__V1__DeleteClusterRequest delete_request;
 

@@ -4,8 +4,8 @@
 
 #include <stdbool.h>
 
-#include "qvt/slice.h"
 #include "quark/version/v1/version_tracker.pb-c.h"
+#include "qvt/slice.h"
 #include "rules/drain.h"
 #include "rules/home.h"
 #include "server/mirror/decisions.h"

@@ -1,13 +1,21 @@
-/* Puts back the decisions that the store lost (decisions.h). Rollouts and audit entries are in one change, so another tracker
- * that sees an entry also sees what it is about. The command is alone in its batch. */
+/* Puts back what the store has lost and a tracker still knows.
+ *
+ * COMMAND_PUT_BACK puts back the decisions that mirror/decisions.h keeps. It compares each one with what the store
+ * has now, and skips it if the store has it or has something later. Rollouts and audit entries are in one change, so
+ * another tracker that sees an entry also sees what it is about. COMMAND_RESTORE puts back policies and settings
+ * after the store was emptied.
+ *
+ * Nothing is refused. What does not fit into one change is left for the next command. If the store has the older
+ * format, the records that need the newer one are left out. */
 #include "base/check.h"
 #include "base/message.h"
 #include "rules/address.h"
-#include "server/propose/audit.h"
 #include "server/mirror/audit.h"
+#include "server/mirror/homes.h"
 #include "server/mirror/rollout.h"
+#include "server/propose/audit.h"
+#include "server/propose/batch_state.h"
 
-typedef Quark__Version__V1__Rollout rollout_message;
 typedef Quark__Version__V1__ActorTypeState state_message;
 
 /* ---- silos ---- */
@@ -340,4 +348,33 @@ qvt_status propose_put_back(struct draft *draft, const struct command *command, 
     draft->change.who = qvt_slice_text("qvtd");
     draft->change.why = qvt_slice_text("the store lost writes that a tracker still knew");
     return draft_commit(draft, has_decision ? CHANGE_DECISIONS_PUT_BACK : CHANGE_SILO_READY, out);
+}
+
+/* ---- policies and settings ---- */
+
+/* Puts the policies and settings of a lost history into the one that took its place. Only records that no change of the new
+ * history has touched are asked for, so one that is there already is an older state. */
+
+static qvt_status restore(struct draft *draft, struct image *image)
+{
+    if (image_kind(image) == RECORD_HOMES || registry_is_end_of_hold(image)) {
+        return QVT_OK; /* the claims of the silos bring the slots back */
+    }
+    bool is_newer = batch_has_overlay(draft->batch, image_kind(image), image_key(image));
+    bool may_put = !record_is_for_upgrades(image_kind(image)) || draft_may_put_upgrades(draft);
+    return is_newer || !may_put || registry_is_pause(image) ? QVT_OK : draft_put_again(draft, image);
+}
+
+qvt_status propose_restore(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const struct images *lost = command->lost;
+    const struct registry_limits *limits = &draft->batch->registry->limits;
+    struct image *image;
+    size_t cursor = 0;
+    draft->change.who = qvt_slice_text("qvtd");
+    draft->change.why = qvt_slice_text("the store was emptied: what a tracker still knew of it");
+    while (draft->bytes < limits->bulk_bytes && (image = table_next(&lost->table, &cursor)) != NULL) {
+        QVT_TRY(restore(draft, image));
+    }
+    return draft_commit(draft, CHANGE_CLUSTER_CREATED, out);
 }

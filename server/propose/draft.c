@@ -1,3 +1,10 @@
+/* A draft is the change that one command is building.
+ *
+ * draft_begin notes who asks and why. If the request id is known, it answers with the change of then. The command's
+ * function then puts and deletes records. draft_commit adds what follows from them: audit entries, counts of
+ * crashes, and the records of drains. At last it adds the change to the batch.
+ *
+ * Until then the batch has not changed. So after a refusal or NO_MEMORY, it is enough to free the draft. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -5,12 +12,60 @@
 #include "base/array.h"
 #include "base/check.h"
 #include "base/message.h"
-#include "base/wire.h"
 #include "base/utf8.h"
+#include "base/wire.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "rules/etag.h"
 #include "rules/watch_names.h"
 #include "server/propose/audit.h"
-#include "server/propose/request_hash.h"
+#include "server/propose/batch_state.h"
+#include "server/record/table.h"
+
+/* ---- the hash of a request ---- */
+
+/* All write requests have these fields at the same numbers, and request_id and who lie between if_match and why. */
+static bool is_asked(uint32_t number)
+{
+    return number != REGISTER_SILO_REQUEST_FIELD_CLUSTER &&
+           (number < REGISTER_SILO_REQUEST_FIELD_IF_MATCH || number > REGISTER_SILO_REQUEST_FIELD_WHY);
+}
+
+/* A sum, because the entries of a map come in any order. */
+static uint64_t hash_fields(const ProtobufCMessageDescriptor *type, qvt_slice bytes, bool (*takes)(uint32_t number))
+{
+    uint64_t sum = 0;
+    struct wire_field field;
+    while (wire_next(&bytes, &field)) {
+        const ProtobufCFieldDescriptor *known = protobuf_c_message_descriptor_get_field(type, field.number);
+        if (takes != NULL && !takes(field.number)) {
+            continue;
+        }
+        if (known != NULL && known->type == PROTOBUF_C_TYPE_MESSAGE) {
+            uint64_t inner = hash_fields(known->descriptor, field.bytes, NULL);
+            sum += table_hash(qvt_slice_make(NULL, 0), inner + field.number);
+        } else {
+            sum += table_hash(field.raw, 0);
+        }
+    }
+    return sum;
+}
+
+/* Hashes one of the contract's write requests, but not its cluster, if_match, request_id, who and why. The order of map
+ * entries makes no difference. Never 0. The number is kept in changes, so it must stay the same in later versions. `scratch`
+ * is overwritten. NO_MEMORY. */
+static qvt_status request_hash(const ProtobufCMessage *request, struct buf *scratch, uint64_t *out)
+{
+    size_t len = protobuf_c_message_get_packed_size(request);
+    buf_clear(scratch);
+    QVT_TRY(buf_reserve(scratch, len));
+    scratch->len = protobuf_c_message_pack(request, scratch->data);
+    uint64_t hash = hash_fields(request->descriptor, buf_slice(scratch), is_asked);
+    hash += table_hash(qvt_slice_text(request->descriptor->name), 0);
+    *out = hash == 0 ? 1 : hash;
+    return QVT_OK;
+}
+
+/* ---- the draft ---- */
 
 #define WHO_MAX 1024u
 #define REQUEST_ID_MAX 128u

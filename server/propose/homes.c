@@ -1,17 +1,442 @@
-/* Slots change by the tracker's plan, when a holder ends moves, and when an operator orders or cancels a move. */
+/* Changes the slots of actor types with homes (docs/guide/homes.md).
+ *
+ * Each write reads all slots of a type into an edit, changes some, and puts the blocks that differ. Slots change by
+ * the tracker's plan, when a holder ends moves, when an operator orders or cancels a move, and by the claims of a
+ * silo that registers during the hold.
+ *
+ * A silo is refused with HOMES_MIXED or HOMES_HELD if an actor could get two owners. A move is refused with
+ * CANNOT_MOVE during the hold, or if the target may not take the slot. An outdated plan is skipped without an error. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
 #include "server/propose/audit.h"
-#include "server/propose/home_edit.h"
+#include "server/propose/batch_state.h"
+
+typedef Quark__Version__V1__RegisterSiloRequest register_request;
+typedef Quark__Version__V1__HomeClaim claim_message;
+typedef Quark__Version__V1__SlotGroup group_message;
+typedef Quark__Version__V1__EndMovesRequest end_request;
+typedef Quark__Version__V1__MoveActorRequest move_request;
+
+/* ---- an edit ---- */
+
+/* The slots of one actor type while a draft changes them. */
+struct home_edit {
+    struct draft *draft;
+    qvt_slice actor_type;
+    struct image *blocks[HOME_BLOCKS]; /* as the batch leaves them; NULL: the type has no homes */
+    struct home_slot slots[HOME_SLOTS];
+    uint64_t last_term; /* no slot of the type ever had a higher one */
+};
+
+static uint64_t higher(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static const struct image *setting_of(const struct batch *batch)
+{
+    return batch_image(batch, RECORD_SETTING, qvt_slice_text(SETTING_HOMES));
+}
+
+static uint64_t recorded_term(const struct batch *batch)
+{
+    const struct image *setting = setting_of(batch);
+    return setting == NULL ? 0 : setting_number(setting);
+}
+
+bool batch_homes_are_on_hold(const struct batch *batch)
+{
+    return homes_are_on_hold(setting_of(batch), &batch->head);
+}
+
+/* The key of a block's record, borrowed until the next call. NO_MEMORY. */
+static qvt_status batch_home_key(struct batch *batch, qvt_slice actor_type, uint32_t block, qvt_slice *out)
+{
+    buf_clear(&batch->home_key);
+    QVT_TRY(home_key_write(&batch->home_key, actor_type, block));
+    *out = buf_slice(&batch->home_key);
+    return QVT_OK;
+}
+
+/* Reads the slots; all zero if the type has no homes. The edit is valid until the next one begins. NO_MEMORY, DATA_LOSS. */
+static qvt_status home_edit_begin(struct home_edit **out, struct draft *draft, qvt_slice actor_type)
+{
+    struct batch *batch = draft->batch;
+    if (batch->home_edit == NULL) {
+        batch->home_edit = arena_alloc(&batch->memory, sizeof *batch->home_edit);
+    }
+    struct home_edit *edit = batch->home_edit;
+    if (edit == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    edit->draft = draft;
+    edit->actor_type = actor_type;
+    edit->last_term = recorded_term(batch);
+    for (uint32_t block = 0; block < HOME_BLOCKS; block++) {
+        qvt_slice key;
+        QVT_TRY(batch_home_key(batch, actor_type, block, &key));
+        edit->blocks[block] = batch_image(batch, RECORD_HOMES, key);
+        image_homes(edit->blocks[block], &edit->slots[(size_t)block * HOME_BLOCK_SLOTS]);
+    }
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        edit->last_term = higher(edit->last_term, higher(edit->slots[i].term, edit->slots[i].target_term));
+    }
+    *out = edit;
+    return QVT_OK;
+}
+
+static bool has_slots(const struct image *image, const struct home_slot slots[HOME_BLOCK_SLOTS])
+{
+    struct home_slot stored[HOME_BLOCK_SLOTS];
+    bool is_equal = image != NULL;
+    image_homes(image, stored);
+    for (uint32_t i = 0; is_equal && i < HOME_BLOCK_SLOTS; i++) {
+        is_equal = home_slot_equal(&stored[i], &slots[i]);
+    }
+    return is_equal;
+}
+
+static qvt_status put_block(struct home_edit *edit, uint32_t block)
+{
+    const struct home_slot *slots = &edit->slots[(size_t)block * HOME_BLOCK_SLOTS];
+    struct draft *draft = edit->draft;
+    qvt_slice key;
+    if (has_slots(edit->blocks[block], slots)) {
+        return QVT_OK;
+    }
+    struct buf *value = draft_value(draft);
+    QVT_TRY(home_block_write(value, slots));
+    QVT_TRY(wire_put_uint(value, RECORD_MOD_REVISION, draft->change.position.revision));
+    QVT_TRY(wire_put_text(value, RECORD_ETAG, qvt_slice_text(draft->etag)));
+    QVT_TRY(batch_home_key(draft->batch, edit->actor_type, block, &key));
+    return draft_put(draft, RECORD_HOMES, RECORD_FIELD_HOMES, key, slots);
+}
+
+/* Replaces HOME_TERM_NEW with the next term, and puts the blocks that have changed or are missing. */
+static qvt_status home_edit_put(struct home_edit *edit)
+{
+    uint64_t term = higher(edit->last_term + 1, (uint64_t)edit->draft->now_us);
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        struct home_slot *slot = &edit->slots[i];
+        slot->term = slot->term == HOME_TERM_NEW ? term : slot->term;
+        slot->target_term = slot->target_term == HOME_TERM_NEW ? term : slot->target_term;
+    }
+    for (uint32_t block = 0; block < HOME_BLOCKS; block++) {
+        QVT_TRY(put_block(edit, block));
+    }
+    return QVT_OK;
+}
+
+/* Deletes the blocks. Call draft_keep_terms before the draft is committed. */
+static qvt_status home_edit_delete(struct home_edit *edit)
+{
+    edit->draft->deleted_term = higher(edit->draft->deleted_term, edit->last_term);
+    for (uint32_t block = 0; block < HOME_BLOCKS && edit->blocks[block] != NULL; block++) {
+        QVT_TRY(draft_delete(edit->draft, RECORD_HOMES, image_key(edit->blocks[block])));
+    }
+    return QVT_OK;
+}
+
+/* If the draft deletes blocks, records their highest term. Later terms are then higher even if the clock is set back. */
+static qvt_status draft_keep_terms(struct draft *draft)
+{
+    if (draft->deleted_term == 0) {
+        return QVT_OK;
+    }
+    const char *store_id = batch_homes_are_on_hold(draft->batch) ? "" : draft->batch->head.store_id;
+    return draft_put_setting(draft, SETTING_HOMES, draft->deleted_term, store_id);
+}
+
+/* ---- claims ---- */
+
+/* A silo that registers again says how it last saw the slots of its types. A store that lost changes learns from this. */
+
+/* The clock may have been set back by so much since the lost store gave a term. */
+#define TERM_AHEAD_MAX_US INT64_C(3600000000)
+
+static const claim_message *find_claim(const register_request *request, qvt_slice actor_type)
+{
+    for (size_t i = 0; i < request->n_homes; i++) {
+        if (qvt_slice_equal(qvt_slice_text(request->homes[i]->actor_type), actor_type)) {
+            return request->homes[i];
+        }
+    }
+    return NULL;
+}
+
+static bool merge_group(struct home_slot slots[HOME_BLOCK_SLOTS], const group_message *group)
+{
+    const struct home_slot claimed = {
+        .holder = group->holder,
+        .term = group->term,
+        .target = group->target,
+        .target_term = group->target_term,
+        .is_cancelled = group->cancelled && group->target != 0,
+        .is_pinned = group->pinned,
+    };
+    bool has_news = false;
+    for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
+        if ((group->slots >> i & 1u) != 0 && home_slot_is_newer(&claimed, &slots[i])) {
+            slots[i] = claimed;
+            has_news = true;
+        }
+    }
+    return has_news;
+}
+
+/* Takes the later states from the request's claim for the edit's type. Returns whether there were any. */
+static bool home_claims_merge(struct home_edit *edit, const register_request *request)
+{
+    const claim_message *claim = find_claim(request, edit->actor_type);
+    bool has_news = false;
+    for (size_t block = 0; claim != NULL && block < HOME_BLOCKS; block++) {
+        for (size_t i = 0; i < claim->blocks[block]->n_groups; i++) {
+            has_news |= merge_group(&edit->slots[block * HOME_BLOCK_SLOTS], claim->blocks[block]->groups[i]);
+        }
+    }
+    return has_news;
+}
+
+/* What is wrong with the group, or NULL. taken: the slots of the groups before it. */
+static const char *find_fault(const struct home_edit *edit, const group_message *group, uint32_t taken)
+{
+    uint64_t term = group->target == 0 ? group->term : group->target_term;
+    if (group->slots == 0 || (group->slots & taken) != 0) {
+        return "a group needs slots that are in no other group";
+    }
+    if (group->term == 0) {
+        return "a group needs a term";
+    }
+    if (group->target == 0
+            ? group->target_term != 0
+            : group->holder == 0 || group->holder == group->target || group->target_term <= group->term) {
+        return "a move needs a holder, another silo as its target, and a target_term above the term";
+    }
+    if (term > edit->last_term && term > (uint64_t)(edit->draft->now_us + TERM_AHEAD_MAX_US)) {
+        return "a term is more than an hour ahead of the tracker's clock";
+    }
+    return NULL;
+}
+
+static qvt_status check_blocks(const struct home_edit *edit, const claim_message *claim, const char *field)
+{
+    if (claim->n_blocks != HOME_BLOCKS) {
+        return qvt_error_field(edit->draft->error, field, "%zu blocks: a claim has %u", claim->n_blocks, HOME_BLOCKS);
+    }
+    for (size_t block = 0; block < HOME_BLOCKS; block++) {
+        uint32_t taken = 0;
+        for (size_t i = 0; i < claim->blocks[block]->n_groups; i++) {
+            const group_message *group = claim->blocks[block]->groups[i];
+            const char *fault = find_fault(edit, group, taken);
+            if (fault != NULL) {
+                return qvt_error_field(edit->draft->error, field, "block %zu, group %zu: %s", block, i, fault);
+            }
+            taken |= group->slots;
+        }
+    }
+    return QVT_OK;
+}
+
+static bool asks_for_homes(const struct map *versions, qvt_slice actor_type)
+{
+    for (size_t i = 0; i < versions->count; i++) {
+        if (qvt_slice_equal(versions->entries[i].key, actor_type)) {
+            return versions->entries[i].version->homed != 0;
+        }
+    }
+    return false;
+}
+
+qvt_status home_claims_check(struct draft *draft, const register_request *request, const struct map *versions,
+                             bool *has_news)
+{
+    *has_news = false;
+    for (size_t i = 0; i < request->n_homes; i++) {
+        const claim_message *claim = request->homes[i];
+        qvt_slice actor_type = qvt_slice_text(claim->actor_type);
+        char field[QVT_ERROR_FIELD_MAX];
+        struct home_edit *edit;
+        (void)snprintf(field, sizeof field, "homes[%zu]", i);
+        if (!asks_for_homes(versions, actor_type) || find_claim(request, actor_type) != claim) {
+            return qvt_error_field(draft->error, field, "\"%s\": a silo may send one claim for each of its homed types",
+                                   UTF8_SHORT_TEXT(claim->actor_type));
+        }
+        QVT_TRY(home_edit_begin(&edit, draft, actor_type));
+        QVT_TRY(check_blocks(edit, claim, field));
+        *has_news |= home_claims_merge(edit, request);
+    }
+    return QVT_OK;
+}
+
+/* ---- the first silo of a type ---- */
+
+/* A type gets its records of homes with its first silo that asks for homes, and loses them with the first one that does not.
+ * The two kinds of silos never run side by side, because an actor would have two owners. */
+
+/* For a silo that only has to wait for the end of a lease. */
+#define RETRY_DELAY_MS 1000u
+
+/* False: the silo does not have the type. */
+static bool read_homed(const struct registry_silo *silo, qvt_slice actor_type, bool *is_homed)
+{
+    qvt_slice versions = silo->versions;
+    struct silo_view_version version;
+    while (silo_view_next_version(&versions, &version)) {
+        if (qvt_slice_equal(version.actor_type, actor_type)) {
+            *is_homed = version.homed != HOMED_NOT;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* How long the lease of a DEAD silo may still hold. */
+static int64_t lease_left_us(const struct draft *draft, const struct registry_silo *silo)
+{
+    int64_t dead_us = draft->now_us - silo->dead_since_us;
+    return dead_us < 0 || silo->is_lease_over ? 0 : (int64_t)silo->lease_ttl_ms * 1000 - dead_us;
+}
+
+/* The slots tell whether a DEAD silo with homes may still run actors, so that one passes here. other may be NULL. */
+static qvt_status check_other(const struct draft *draft, const struct registry_silo *other, qvt_slice actor_type,
+                              bool wants_homes)
+{
+    bool is_homed;
+    if (other == NULL || !read_homed(other, actor_type, &is_homed) || is_homed == wants_homes) {
+        return QVT_OK;
+    }
+    if (other->status != PLACEMENT_DEAD) {
+        return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
+                             "silo \"%s\" runs \"%s\" %s homes, so an actor could have two owners: stop all such silos "
+                             "first, or give the type another name",
+                             UTF8_SHORT(other->id), UTF8_SHORT(actor_type), is_homed ? "with" : "without");
+    }
+    int64_t left_us = is_homed ? 0 : lease_left_us(draft, other);
+    if (left_us <= 0) {
+        return QVT_OK;
+    }
+    (void)qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
+                        "silo \"%s\" ran \"%s\" without homes, and its lease may still hold: try again in %" PRId64
+                        " s",
+                        UTF8_SHORT(other->id), UTF8_SHORT(actor_type), left_us / 1000000 + 1);
+    draft->error->retry_delay_ms = RETRY_DELAY_MS;
+    return QVT_FAILED_PRECONDITION;
+}
+
+static qvt_status check_others(const struct draft *draft, qvt_slice actor_type, bool wants_homes)
+{
+    const struct batch *batch = draft->batch;
+    const struct actor_type *type = version_index_type(&batch->registry->index, actor_type);
+    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+        const struct type_set *in = &type->sets[i];
+        for (uint32_t k = 0; (in->version->homed != HOMED_NOT) != wants_homes && k < in->set->member_count; k++) {
+            QVT_TRY(check_other(draft, batch_silo(batch, in->set->members[k]->view.id), actor_type, wants_homes));
+        }
+    }
+    for (const struct overlay *overlay = batch->all; overlay != NULL; overlay = overlay->next) {
+        if (overlay->name.kind == RECORD_SILO) {
+            QVT_TRY(check_other(draft, batch_silo(batch, overlay->name.key), actor_type, wants_homes));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status end_homes(struct home_edit *edit)
+{
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        if (edit->slots[i].holder != 0) {
+            (void)qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
+                                "a silo ran \"%s\" with homes, and its lease may still hold: try again when `qvtctl "
+                                "homes` shows no holder",
+                                UTF8_SHORT(edit->actor_type));
+            edit->draft->error->retry_delay_ms = RETRY_DELAY_MS;
+            return QVT_FAILED_PRECONDITION;
+        }
+    }
+    return home_edit_delete(edit);
+}
+
+/* claims: NULL if there are none that count. */
+static qvt_status follow_type(struct draft *draft, const struct silo_view_version *version,
+                              const register_request *claims)
+{
+    bool wants_homes = version->homed != HOMED_NOT;
+    struct home_edit *edit;
+    qvt_slice key;
+    QVT_TRY(batch_home_key(draft->batch, version->actor_type, 0, &key));
+    bool switches = wants_homes != (batch_image(draft->batch, RECORD_HOMES, key) != NULL);
+    if (switches) {
+        QVT_TRY(check_others(draft, version->actor_type, wants_homes));
+    } else if (!wants_homes || claims == NULL) {
+        return QVT_OK;
+    }
+    QVT_TRY(home_edit_begin(&edit, draft, version->actor_type));
+    if (!wants_homes) {
+        return end_homes(edit);
+    }
+    if (claims != NULL) {
+        (void)home_claims_merge(edit, claims);
+    }
+    return home_edit_put(edit);
+}
+
+/* ---- types that a living silo drops ---- */
+
+static qvt_status check_no_slots(struct draft *draft, const struct registry_silo *silo, qvt_slice actor_type)
+{
+    struct home_edit *edit;
+    QVT_TRY(home_edit_begin(&edit, draft, actor_type));
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        if (edit->slots[i].holder == silo->incarnation || edit->slots[i].target == silo->incarnation) {
+            return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "HOMES_HELD",
+                                 "silo \"%s\" holds slots of \"%s\", so it cannot drop the type: drain the silo first",
+                                 UTF8_SHORT(silo->id), UTF8_SHORT(actor_type));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status check_dropped(struct draft *draft, const struct registry_silo *before,
+                                const struct registry_silo *now)
+{
+    qvt_slice versions = before->versions;
+    struct silo_view_version version;
+    bool is_homed;
+    while (silo_view_next_version(&versions, &version)) {
+        if (version.homed != HOMED_NOT && !read_homed(now, version.actor_type, &is_homed)) {
+            QVT_TRY(check_no_slots(draft, before, version.actor_type));
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status draft_follow_homes(struct draft *draft, const struct registry_silo *before,
+                              const register_request *registration)
+{
+    const struct registry_silo *now = image_silo(draft->change.puts[0]);
+    if (!draft->batch->has_homes && now->peer_port == 0) {
+        return QVT_OK;
+    }
+    if (before != NULL && before->incarnation == now->incarnation &&
+        !qvt_slice_equal(before->versions, now->versions)) {
+        QVT_TRY(check_dropped(draft, before, now));
+    }
+    bool has_claims = registration != NULL && registration->n_homes > 0 && batch_homes_are_on_hold(draft->batch);
+    qvt_slice versions = now->versions;
+    struct silo_view_version version;
+    while (silo_view_next_version(&versions, &version)) {
+        QVT_TRY(follow_type(draft, &version, has_claims ? registration : NULL));
+    }
+    return draft_keep_terms(draft);
+}
+
+/* ---- the tracker's commands ---- */
 
 /* Room for the id of a silo, the reason that an operator gave, and some words. */
 #define WHY_MAX 1280u
-
-typedef Quark__Version__V1__EndMovesRequest end_request;
-typedef Quark__Version__V1__MoveActorRequest move_request;
 
 qvt_status propose_plan(struct draft *draft, const struct command *command, struct proposal *out)
 {
@@ -30,6 +455,27 @@ qvt_status propose_plan(struct draft *draft, const struct command *command, stru
         QVT_TRY(home_edit_put(edit));
     }
     return draft_commit(draft, planned->reports_overdue ? CHANGE_MOVE_OVERDUE : CHANGE_HOMES_CHANGED, out);
+}
+
+qvt_status propose_end_hold(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const bool *is_outdated = command->is_outdated;
+    const struct batch *batch = draft->batch;
+    const struct image *cursor = NULL;
+    uint64_t term = recorded_term(batch);
+    qvt_slice actor_type;
+    if (*is_outdated || !batch_homes_are_on_hold(batch)) {
+        draft_keep(draft, NULL, out);
+        return QVT_OK;
+    }
+    while (registry_next_homed_type(batch->registry, &cursor, &actor_type)) {
+        struct home_edit *edit;
+        QVT_TRY(home_edit_begin(&edit, draft, actor_type));
+        term = higher(term, edit->last_term);
+    }
+    draft->change.why = qvt_slice_text("all silos had one lease time to say which slots they hold");
+    QVT_TRY(draft_put_setting(draft, SETTING_HOMES, term, batch->head.store_id));
+    return draft_commit(draft, CHANGE_HOLD_ENDED, out);
 }
 
 static qvt_status validate_slot(uint32_t slot, const char *field, qvt_error *error)

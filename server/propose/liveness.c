@@ -1,9 +1,13 @@
+/* What a tracker writes because heartbeats come or stay away. Silos become suspect, unhealthy or DEAD, displaced
+ * silos are offered again, old DEAD records are deleted, and expiry pauses and resumes. The replica decides when. A
+ * silo that has another incarnation by now is skipped. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "base/check.h"
-#include "server/propose/audit.h"
+#include "rules/address.h"
 #include "server/mirror/homes.h"
+#include "server/propose/audit.h"
 
 /* How much longer a patch may make a record: flags, the etag, the time when the silo died. */
 #define PATCH_GROWTH 64u
@@ -64,6 +68,25 @@ qvt_status propose_health(struct draft *draft, const struct command *command, st
 {
     QVT_TRY(mark_silos(draft, &command->marks, SILO_PATCH_UNHEALTHY));
     return draft_commit(draft, CHANGE_SILO_HEALTH, out);
+}
+
+qvt_status propose_offer_again(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const struct silo_marks *marks = &command->marks;
+    draft->change.who = qvt_slice_text("qvtd");
+    draft->change.why = qvt_slice_text("it sent a heartbeat after another silo had registered at its address");
+    for (size_t i = 0; i < marks->count; i++) {
+        const struct registry_silo *silo = batch_silo(draft->batch, marks->silos[i].silo_id);
+        if (silo != NULL && silo->incarnation == marks->silos[i].incarnation &&
+            address_is_displaced(silo->scheduling, silo->displaced_by)) {
+            const struct silo_patch patch = {
+                .fields = SILO_PATCH_SCHEDULING | SILO_PATCH_SUSPECT | SILO_PATCH_DISPLACED_BY,
+                .scheduling = address_scheduling_after(silo->mark),
+            };
+            QVT_TRY(draft_patch_silo(draft, silo, &patch));
+        }
+    }
+    return draft_commit(draft, CHANGE_SILO_UPDATED, out);
 }
 
 /* Deletes those of these `count` silos that are forgotten. Silos that the batch has touched are left for the next purge: the

@@ -1,10 +1,18 @@
+/* SetPolicy and DeletePolicy.
+ *
+ * A policy is validated and put. If it says the same as the one before, there is no change. A type's policy inherits
+ * what it leaves open from the cluster's default, so a change of the default is also checked against all other
+ * policies.
+ *
+ * A write is refused if a value is invalid, if the etag does not match, or if some policy would have the mode RANGE
+ * without a range. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/propose/audit.h"
 #include "rules/range.h"
+#include "server/propose/audit.h"
 
 #define OTHER_CONTENTS(name) QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_##name
 #define BASIS_POINTS_MAX 10000u

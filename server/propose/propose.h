@@ -5,8 +5,8 @@
 
 #include "base/entropy.h"
 #include "qvt/error.h"
-#include "server/propose/command.h"
 #include "server/mirror/registry.h"
+#include "server/propose/command.h"
 
 struct batch;
 

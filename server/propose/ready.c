@@ -1,11 +1,15 @@
-/* Readiness checks of silos, so that a deployment that replaces silos by itself does not outrun a rollout. */
+/* CheckSiloReady. It keeps a deployment that replaces silos by itself from outrunning a rollout.
+ *
+ * An ACTIVE silo with the target version of an open rollout is ready only while the rollout runs and needs another
+ * silo. The first success is noted in the silo's record. From then on, only a rollback or the silo's status makes
+ * the check fail. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/propose/rollout_edit.h"
 #include "server/mirror/version_facts.h"
+#include "server/propose/rollout_edit.h"
 
 typedef Quark__Version__V1__CheckSiloReadyRequest ready_request;
 

@@ -1,10 +1,16 @@
+/* RegisterSilo.
+ *
+ * The request is validated first. Then rules/incarnation.h decides whether the silo keeps its incarnation or gets a
+ * new one, and the record is encoded. If it says the same as the record before, there is no change, unless the silo
+ * has homes. Otherwise the same change also follows the silo's homes, and may displace another silo at its address.
+ *
+ * A registration is refused if a value is invalid, if the incarnation is over, if the etag does not match, or if a
+ * limit is reached. A policy or a rule of homes may refuse its versions. */
 #include <inttypes.h>
 
 #include "base/check.h"
 #include "rules/address.h"
 #include "server/propose/batch_state.h"
-#include "server/propose/contents.h"
-#include "server/propose/home_edit.h"
 
 #define INSTANCE_ID_LEN 16u
 

@@ -1,3 +1,12 @@
+/* Writes the records of rollouts. rollout.c decides what happens to a rollout, and mirror/rollout.c reads the
+ * records.
+ *
+ * An edit works on copies of the rollout and of the states of its actor types. rollout_edit_commit derives the
+ * states from the rollout, and puts all of them in one change. It also deletes the oldest closed rollouts if there
+ * are too many.
+ *
+ * The rules here refuse nothing. A function may run out of memory, and a put fails if the store has the older
+ * format. */
 #include "server/propose/rollout_edit.h"
 
 #include <stdint.h>
@@ -5,8 +14,11 @@
 
 #include "base/check.h"
 #include "base/message.h"
-#include "server/propose/audit.h"
 #include "server/mirror/version_facts.h"
+#include "server/propose/audit.h"
+
+typedef Quark__Version__V1__StepCalls step_calls_message;
+typedef Quark__Version__V1__Crashes crashes_message;
 
 void rollout_edit_init(struct rollout_edit *edit, struct draft *draft)
 {
@@ -26,7 +38,8 @@ void *rollout_edit_alloc(struct rollout_edit *edit, size_t size)
     return memory == NULL ? NULL : memset(memory, 0, size);
 }
 
-void *rollout_edit_grow(struct rollout_edit *edit, const void *pointers, size_t count)
+/* A copy of an array of `count` pointers, with room for one more; NULL: out of memory. */
+static void *rollout_edit_grow(struct rollout_edit *edit, const void *pointers, size_t count)
 {
     void *grown = rollout_edit_alloc(edit, (count + 1) * sizeof(void *));
     return grown == NULL || count == 0 ? grown : memcpy(grown, pointers, count * sizeof(void *));
@@ -139,6 +152,19 @@ static void raise_floor(const struct rollout_edit *edit, type_state_message *sta
             registry_version_facts(edit->draft->batch->registry, qvt_slice_text(state->actor_type), &target);
         state->state_floor = facts.schema.writes > state->state_floor ? facts.schema.writes : state->state_floor;
     }
+}
+
+/* Whether some type had enough calls for a comparison in all steps together. */
+static bool rollout_compared_any(const rollout_message *rollout)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct comparison_past past = rollout_read_past(rollout->actor_types[i], UINT32_MAX).past;
+        if (comparison_count(&past.steps.target) >= COMPARISON_CALLS_MIN &&
+            comparison_count(&past.steps.current) + comparison_count(&past.baseline) >= COMPARISON_CALLS_MIN) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void complete(struct rollout_edit *edit)
@@ -306,6 +332,280 @@ qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *met
             image_unref(out->image);
             out->image = image_ref(before->puts[i]);
         }
+    }
+    return QVT_OK;
+}
+
+/* ---- baselines and the calls of steps ---- */
+
+/* The types of a rollout share so many entries for the calls of their steps, beside two of their own. */
+#define STEP_ENTRIES_SHARED 4096u
+
+/* A copy that lives as long as the edit; NULL: out of memory. */
+static void *keep(struct rollout_edit *edit, const ProtobufCMessage *message)
+{
+    return message_clone(&edit->arena, message);
+}
+
+/* The message borrows the buckets. */
+static call_sum_message sum_of(struct comparison_calls *calls)
+{
+    call_sum_message sum;
+    quark__version__v1__call_sum__init(&sum);
+    sum.ok = calls->ok;
+    sum.failed = calls->failed;
+    sum.latency_buckets = calls->buckets;
+    sum.n_latency_buckets = COMPARISON_BUCKETS;
+    while (sum.n_latency_buckets > 0 && calls->buckets[sum.n_latency_buckets - 1] == 0) {
+        sum.n_latency_buckets--;
+    }
+    return sum;
+}
+
+qvt_status rollout_note_baseline(struct rollout_edit *edit, rollout_type_message *type,
+                                 struct rollout_baseline baseline)
+{
+    call_sum_message calls = sum_of(&baseline.calls);
+    Google__Protobuf__Duration time = duration_of(baseline.time_us);
+    Quark__Version__V1__Baseline message;
+    if (comparison_count(&baseline.calls) == 0) {
+        return QVT_OK;
+    }
+    quark__version__v1__baseline__init(&message);
+    message.calls = &calls;
+    message.time = &time;
+    message.actors = baseline.actors;
+    type->baseline = keep(edit, &message.base);
+    return type->baseline == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+static qvt_status set_entry(struct rollout_edit *edit, step_calls_message **entry, uint32_t step,
+                            struct comparison_sides calls)
+{
+    call_sum_message target = sum_of(&calls.target), current = sum_of(&calls.current);
+    step_calls_message message;
+    quark__version__v1__step_calls__init(&message);
+    message.step = step;
+    message.target = &target;
+    message.current = &current;
+    *entry = keep(edit, &message.base);
+    return *entry == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+/* If the type has too many entries, its two oldest ones become one. */
+static qvt_status add_entry(struct rollout_edit *edit, rollout_type_message *type)
+{
+    if (type->n_steps >= 2 + STEP_ENTRIES_SHARED / edit->rollout->n_actor_types) {
+        struct comparison_sides calls = rollout_read_step(type->steps[0]);
+        const struct comparison_sides second = rollout_read_step(type->steps[1]);
+        comparison_join_sides(&calls, &second);
+        QVT_TRY(set_entry(edit, &type->steps[1], type->steps[1]->step, calls));
+        type->steps++;
+        type->n_steps--;
+    }
+    type->steps = rollout_edit_grow(edit, type->steps, type->n_steps++);
+    return type->steps == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+static qvt_status note_calls(struct rollout_edit *edit, rollout_type_message *type,
+                             const struct comparison_sides *calls)
+{
+    if (comparison_count(&calls->target) + comparison_count(&calls->current) == 0) {
+        return QVT_OK;
+    }
+    if (type->n_steps == 0 || type->steps[type->n_steps - 1]->step != edit->rollout->step) {
+        QVT_TRY(add_entry(edit, type));
+    }
+    return set_entry(edit, &type->steps[type->n_steps - 1], edit->rollout->step, *calls);
+}
+
+qvt_status rollout_note_step(struct rollout_edit *edit, const struct rollout_evidence *evidence)
+{
+    if (evidence == NULL) {
+        return QVT_OK;
+    }
+    int64_t step_us = rollout_step_us(edit->rollout);
+    edit->step_time = duration_of(evidence->time_us < step_us ? evidence->time_us : step_us);
+    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
+        QVT_TRY(note_calls(edit, edit->rollout->actor_types[i], &evidence->types[i].calls));
+    }
+    return QVT_OK;
+}
+
+/* ---- suspicions and findings ---- */
+
+static qvt_status set_comparison(struct rollout_edit *edit, comparison_message **out, size_t type,
+                                 const struct comparison *comparison)
+{
+    struct rollout_comparison room;
+    *out = keep(edit, &rollout_comparison_make(&room, edit->rollout->actor_types[type], comparison)->base);
+    return *out == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+qvt_status rollout_note_suspicions(struct rollout_edit *edit, const struct rollout_evidence *evidence)
+{
+    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
+        rollout_type_message *type = edit->rollout->actor_types[i];
+        const struct verdict *verdict = &evidence->types[i].verdict;
+        if (verdict->move == VERDICT_SUSPECTS) {
+            QVT_TRY(set_comparison(edit, &type->suspicion, i, &verdict->reason));
+            type->suspicion->revision = edit->draft->change.position.revision;
+        } else if (verdict->move == VERDICT_CLEARS) {
+            type->suspicion = NULL;
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status rollout_note_finding(struct rollout_edit *edit, size_t type, const struct comparison *finding)
+{
+    step_state_message *step = &edit->step_state;
+    if (edit->rollout->decision != NULL) {
+        step->accepted = rollout_edit_grow(edit, step->accepted, step->n_accepted);
+        if (step->accepted == NULL) {
+            return QVT_NO_MEMORY;
+        }
+        step->accepted[step->n_accepted++] = edit->rollout->decision;
+    }
+    edit->rollout->decision = NULL;
+    return finding == NULL ? QVT_OK : set_comparison(edit, &edit->rollout->decision, type, finding);
+}
+
+/* ---- crashes ---- */
+
+/* The change that ends a crashed silo also counts the crash in the open rollouts of its types. So each crash counts once, and a
+ * restart of the trackers forgets none. */
+
+/* A rollout in which the change counts crashes. It lives in the memory of the batch. */
+struct crashed_rollout {
+    struct crashed_rollout *next;
+    rollout_message *rollout;
+    const struct registry_silo *last; /* a silo counts once, however many of the rollout's types it has */
+};
+
+static bool has_emptied_itself(const struct draft *draft, const struct registry_silo *silo)
+{
+    const struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, silo->id));
+    return registry_silo_drains(silo) && drain.incarnation == silo->incarnation && drain.phase == DRAIN_EMPTY;
+}
+
+/* A process that takes the id with other versions is a deployment, however the one before ended. */
+static bool has_crashed(const struct draft *draft, const struct registry_silo *before, const struct registry_silo *now)
+{
+    if (before == NULL || before->status == PLACEMENT_DEAD) {
+        return false;
+    }
+    bool is_taken = now->incarnation != before->incarnation && !qvt_slice_equal(now->instance_id, before->instance_id);
+    return (now->status == PLACEMENT_DEAD || (is_taken && silo_view_same_versions(before, now))) &&
+           !has_emptied_itself(draft, before);
+}
+
+/* *out NULL: the batch has ended the rollout. */
+static qvt_status find_rollout(struct draft *draft, struct crashed_rollout **list, uint64_t number,
+                               struct crashed_rollout **out)
+{
+    char key[ROLLOUT_KEY_MAX];
+    for (*out = *list; *out != NULL; *out = (*out)->next) {
+        if ((*out)->rollout->number == number) {
+            return QVT_OK;
+        }
+    }
+    const struct image *image = batch_image(draft->batch, RECORD_ROLLOUT, rollout_key(key, number));
+    if (image == NULL || !rollout_is_open(rollout_state_of(image))) {
+        return QVT_OK;
+    }
+    rollout_message *rollout = message_clone(&draft->batch->memory, image_message(image));
+    struct crashed_rollout *crashed = arena_alloc(&draft->batch->memory, sizeof *crashed);
+    if (rollout == NULL || crashed == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    *crashed = (struct crashed_rollout){.next = *list, .rollout = rollout};
+    *out = *list = crashed;
+    return QVT_OK;
+}
+
+static qvt_status add_crash(struct draft *draft, crashes_message **kept, const struct registry_silo *silo,
+                            uint32_t silos, bool has_expired)
+{
+    struct crashes crashes = rollout_read_crashes(*kept);
+    crashes_add(&crashes, silos, has_expired ? (int64_t)silo->lease_ttl_ms * 1000 : 0, draft->now_us);
+    Google__Protobuf__Timestamp same_until = timestamp_of(crashes.same_until_us);
+    crashes_message message;
+    quark__version__v1__crashes__init(&message);
+    message.count = crashes.count;
+    message.processes = crashes.processes;
+    message.silos = crashes.silos;
+    message.accepted = crashes.accepted;
+    message.same_until = crashes.same_until_us == 0 ? NULL : &same_until;
+    message.silo_id = draft_text(draft, silo->id);
+    *kept = message.silo_id == NULL ? NULL : message_clone(&draft->batch->memory, &message.base);
+    return *kept == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+static void restart_step(rollout_message *rollout)
+{
+    rollout->step_spent = NULL;
+    if (rollout->step_state != NULL) {
+        rollout->step_state->time = NULL;
+        rollout->step_state->passed = false;
+    }
+}
+
+/* Deployments kill silos of the current version that are leaving. That must not excuse crashes of the target. */
+static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **list, const struct registry_silo *silo,
+                                 const struct silo_view_version *offered, bool has_expired)
+{
+    const struct registry *registry = draft->batch->registry;
+    const struct registry_type_state *state = registry_type_state(registry, offered->actor_type);
+    struct crashed_rollout *crashed = NULL;
+    struct semver version;
+    const char *why;
+    if (state == NULL || !placement_has_rollout(&state->placement) ||
+        semver_parse(&version, offered->text, &why) != QVT_OK) {
+        return QVT_OK;
+    }
+    bool is_target = placement_is(state->placement.target, &version);
+    bool is_leaving = silo->status == PLACEMENT_SHUTTING_DOWN || registry_silo_drains(silo);
+    if (is_target || (placement_is(state->placement.current, &version) && !is_leaving)) {
+        QVT_TRY(find_rollout(draft, list, state->placement.rollout, &crashed));
+    }
+    if (crashed == NULL || crashed->last == silo) {
+        return QVT_OK;
+    }
+    crashed->last = silo;
+    if (is_target) {
+        restart_step(crashed->rollout);
+    }
+    uint32_t silos = registry_version_facts(registry, offered->actor_type, &version).silos.living;
+    return add_crash(draft, is_target ? &crashed->rollout->crashes : &crashed->rollout->current_crashes, silo,
+                     silos > 0 ? silos : 1, has_expired);
+}
+
+qvt_status draft_follow_crashes(struct draft *draft, uint32_t event)
+{
+    struct crashed_rollout *list = NULL;
+    if ((event != CHANGE_SILO_EXPIRED && event != CHANGE_SILO_REGISTERED) || draft->batch->registry->type_states == 0) {
+        return QVT_OK;
+    }
+    for (size_t i = 0; i < draft->change.put_count; i++) {
+        const struct registry_silo *now = image_silo(draft->change.puts[i]);
+        const struct registry_silo *before = now == NULL ? NULL : batch_silo(draft->batch, now->id);
+        if (now == NULL || !has_crashed(draft, before, now)) {
+            continue;
+        }
+        qvt_slice versions = before->versions;
+        struct silo_view_version version;
+        /* While expiry is paused, the silos of a machine that died stay suspect until their successors come. */
+        bool has_expired =
+            event == CHANGE_SILO_EXPIRED || (before->suspect && registry_counts(draft->batch->registry)->expiry_paused);
+        while (silo_view_next_version(&versions, &version)) {
+            QVT_TRY(count_for_type(draft, &list, before, &version, has_expired));
+        }
+    }
+    for (; list != NULL; list = list->next) {
+        char key[ROLLOUT_KEY_MAX];
+        QVT_TRY(draft_put_message(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, list->rollout->number),
+                                  &list->rollout->base));
     }
     return QVT_OK;
 }

@@ -1,11 +1,11 @@
 /* A rollout while a command changes it: its record and the states of its actor types, which one change puts together.
- * Private to the rule books of rollouts. */
+ * Private to this folder. */
 #ifndef QVT_SERVER_PROPOSE_ROLLOUT_EDIT_H
 #define QVT_SERVER_PROPOSE_ROLLOUT_EDIT_H
 
 #include "base/arena.h"
+#include "server/mirror/rollout.h"
 #include "server/propose/batch_state.h"
-#include "server/mirror/rollout_view.h"
 
 typedef Quark__Version__V1__ActorTypeState type_state_message;
 
@@ -27,9 +27,6 @@ void rollout_edit_deinit(struct rollout_edit *edit);
 /* Memory that lives as long as the edit, all zero; NULL: out of memory. */
 void *rollout_edit_alloc(struct rollout_edit *edit, size_t size);
 
-/* A copy of an array of `count` pointers, with room for one more; NULL: out of memory. */
-void *rollout_edit_grow(struct rollout_edit *edit, const void *pointers, size_t count);
-
 /* Reads the record of a rollout, and the states of its types. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_edit_open(struct rollout_edit *edit, struct image *image);
 QVT_MUST_CHECK qvt_status rollout_edit_load_states(struct rollout_edit *edit);
@@ -46,15 +43,14 @@ void rollout_edit_begin_step(struct rollout_edit *edit, uint32_t step);
 /* Makes the version before current again, under a new number. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_edit_roll_back(struct rollout_edit *edit);
 
-/* The one place where records of rollouts are written: edit->before is the record before, edit->rollout the one after. Puts the
- * rollout and the states, deletes the oldest closed rollouts if there are too many, and makes the change. */
+/* Puts the rollout and the states, deletes the oldest closed rollouts if there are too many, and makes the change. */
 QVT_MUST_CHECK qvt_status rollout_edit_commit(struct rollout_edit *edit, enum change_event event, struct proposal *out);
 
 /* draft_begin for a write that changes the rollout of the actor type: a write that was made before gets the rollout of then. */
 QVT_MUST_CHECK qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *meta,
                                               const char *actor_type, struct proposal *out);
 
-/* ---- rollout_note.c: each may fail with NO_MEMORY ---- */
+/* ---- what a tracker has measured; each may fail with NO_MEMORY ---- */
 
 QVT_MUST_CHECK qvt_status rollout_note_baseline(struct rollout_edit *edit, rollout_type_message *type,
                                                 struct rollout_baseline baseline);
@@ -69,25 +65,5 @@ QVT_MUST_CHECK qvt_status rollout_note_suspicions(struct rollout_edit *edit, con
  * rollout stops for another reason. */
 QVT_MUST_CHECK qvt_status rollout_note_finding(struct rollout_edit *edit, size_t type,
                                                const struct comparison *finding);
-
-/* Whether some type had enough calls for a comparison in all steps together. */
-bool rollout_compared_any(const rollout_message *rollout);
-
-/* ---- rollout_check.c ---- */
-
-/* FAILED_PRECONDITION STATE_UNREADABLE: a rollback of this type would strand actors. */
-QVT_MUST_CHECK qvt_status rollout_refuse_unreadable(const rollout_message *rollout, size_t index, qvt_error *error);
-
-/* The path of a field in an entry of one of the rollout's lists. */
-struct rollout_path {
-    char text[QVT_ERROR_FIELD_MAX];
-};
-
-struct rollout_path rollout_path(const char *list, size_t index, const char *field);
-
-/* What the request alone tells. INVALID_ARGUMENT. */
-QVT_MUST_CHECK qvt_status rollout_check_request(const struct registry_limits *limits,
-                                                const Quark__Version__V1__StartRolloutRequest *request,
-                                                qvt_error *error);
 
 #endif

@@ -1,15 +1,178 @@
+/* The writes that change a registered silo: UpdateSilo, UnregisterSilo and RegisterSiloVersions. This file also has
+ * two rules that they share with a registration: a silo displaces another one at its address, and a policy may
+ * cordon or refuse a silo whose contract differs from that of another silo at the same version.
+ *
+ * Each write validates its request, checks the incarnation and the etag, and patches the record. If the new record
+ * says the same as the old one, there is no change.
+ *
+ * A write is refused if a value is invalid, if the silo is unknown or superseded, or if the etag does not match.
+ * Most are also refused if the silo is DEAD. Unregistering an unknown silo is no error. */
 #include <stdio.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "rules/address.h"
-#include "server/propose/audit.h"
-#include "server/propose/contents.h"
-#include "server/propose/home_edit.h"
 #include "quark/version/v1/silo.encode.h"
+#include "rules/address.h"
+#include "server/mirror/homes.h"
+#include "server/propose/audit.h"
+#include "server/propose/batch_state.h"
 
 typedef Quark__Version__V1__UpdateSiloRequest update_request;
 typedef Quark__Version__V1__UnregisterSiloRequest unregister_request;
+typedef Quark__Version__V1__RegisterSiloVersionsRequest versions_request;
+
+/* ---- a silo comes to an address ---- */
+
+qvt_status draft_displace(struct draft *draft, const struct registry_silo *arrival)
+{
+    const struct silo_patch patch = {
+        .fields = SILO_PATCH_SCHEDULING | SILO_PATCH_SUSPECT | SILO_PATCH_DISPLACED_BY,
+        .scheduling = PLACEMENT_DRAINING,
+        .suspect = true,
+        .displaced_by = arrival->id,
+    };
+    const struct registry_silo *silo;
+    size_t open = batch_neighbours(draft->batch, arrival, &silo);
+    return address_displaces(open) ? draft_patch_silo(draft, silo, &patch) : QVT_OK;
+}
+
+void silo_end_displacement(const struct registry_silo *silo, struct silo_patch *patch, bool is_moved)
+{
+    bool is_scheduled = (patch->fields & SILO_PATCH_SCHEDULING) != 0;
+    if (!address_is_displaced(silo->scheduling, silo->displaced_by) || (!is_scheduled && !is_moved)) {
+        return;
+    }
+    patch->scheduling = is_scheduled ? patch->scheduling : address_scheduling_after(silo->mark);
+    patch->fields |= SILO_PATCH_SCHEDULING | SILO_PATCH_SUSPECT | SILO_PATCH_DISPLACED_BY;
+}
+
+/* ---- a version with other contents ---- */
+
+#define ACTION(name) QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_##name
+
+static int read_action(const struct batch *batch, qvt_slice actor_type)
+{
+    struct image *image = batch_image(batch, RECORD_POLICY, actor_type);
+    return policy_view(image).other_contents;
+}
+
+static int action_for(const struct batch *batch, qvt_slice actor_type)
+{
+    int own = read_action(batch, actor_type);
+    return own != ACTION(UNSPECIFIED) ? own : read_action(batch, qvt_slice_make(NULL, 0));
+}
+
+static bool silo_differs(const struct registry_silo *silo, qvt_slice actor_type, const struct version_contents *own)
+{
+    qvt_slice versions = silo->versions;
+    struct silo_view_version version;
+    while (silo_view_next_version(&versions, &version)) {
+        struct semver semver;
+        const char *why;
+        if (qvt_slice_equal(version.actor_type, actor_type)) {
+            const struct version_contents its = {&semver, version.fingerprint, version.has_fingerprint};
+            return semver_parse(&semver, version.text, &why) == QVT_OK && contents_differ(own, &its);
+        }
+    }
+    return false;
+}
+
+struct contents_search {
+    const struct batch *batch;
+    qvt_slice silo_id; /* of the silo that registers */
+};
+
+static bool is_other_and_unchanged(const void *data, const struct registry_silo *silo)
+{
+    const struct contents_search *search = data;
+    return !qvt_slice_equal(silo->id, search->silo_id) && !batch_has_overlay(search->batch, RECORD_SILO, silo->id);
+}
+
+/* Another living silo whose contents differ, in the registry or in the batch; NULL: none. */
+static const struct registry_silo *find_other_contents(const struct batch *batch, qvt_slice actor_type,
+                                                       const struct version_contents *own, qvt_slice silo_id)
+{
+    const struct contents_search search = {batch, silo_id};
+    const struct actor_type *type = version_index_type(&batch->registry->index, actor_type);
+    const struct registry_silo *other =
+        type == NULL ? NULL : contents_find_other(type, own, type->set_count, is_other_and_unchanged, &search);
+    size_t cursor = 0;
+    const struct overlay *overlay;
+    while (other == NULL && (overlay = table_next(&batch->overlays, &cursor)) != NULL) {
+        const struct registry_silo *silo = overlay_silo(overlay);
+        if (silo_lives(silo) && !qvt_slice_equal(silo->id, silo_id) && silo_differs(silo, actor_type, own)) {
+            other = silo;
+        }
+    }
+    return other;
+}
+
+/* The strictest action (an OtherContents of the contract, above WARN) that the policies ask for because of the versions of
+ * this silo, which registers now. UNSPECIFIED: none. *out: of that action. */
+static int contents_judge(const struct batch *batch, const struct registry_silo *silo,
+                          struct registry_other_contents *out)
+{
+    qvt_slice versions = silo->versions;
+    struct silo_view_version version;
+    int worst = ACTION(UNSPECIFIED);
+    while (worst != ACTION(REFUSE) && silo_view_next_version(&versions, &version)) {
+        struct semver semver;
+        const char *why;
+        int action = version.has_fingerprint ? action_for(batch, version.actor_type) : ACTION(UNSPECIFIED);
+        if (action <= ACTION(WARN) || action <= worst || semver_parse(&semver, version.text, &why) != QVT_OK) {
+            continue;
+        }
+        const struct version_contents own = {&semver, version.fingerprint, true};
+        const struct registry_silo *other = find_other_contents(batch, version.actor_type, &own, silo->id);
+        if (other != NULL) {
+            worst = action;
+            *out = (struct registry_other_contents){version.actor_type, version.text, other->id};
+        }
+    }
+    return worst;
+}
+
+/* Whether a policy may ask for more than a warning. */
+static bool may_be_strict(const struct batch *batch)
+{
+    return batch->registry->strict_policies > 0 || batch->sets_policy;
+}
+
+qvt_status contents_check(struct draft *draft, const struct registry_silo *silo, char *why, size_t size)
+{
+    struct batch *batch = draft->batch;
+    struct registry_other_contents other;
+    if (!may_be_strict(batch)) {
+        return QVT_OK;
+    }
+    struct image *image = draft->change.puts[draft->change.put_count - 1];
+    const struct registry_silo now = *image_silo(image);
+    bool is_known =
+        silo != NULL && silo->incarnation == now.incarnation && qvt_slice_equal(silo->versions, now.versions);
+    int action = is_known ? ACTION(UNSPECIFIED) : contents_judge(batch, &now, &other);
+    if (action == ACTION(UNSPECIFIED)) {
+        return QVT_OK;
+    }
+    (void)snprintf(why, size,
+                   "version %.*s of actor type \"%s\" has another contract fingerprint than on silo \"%.*s\"",
+                   (int)other.version.len, (const char *)other.version.data, UTF8_SHORT(other.actor_type),
+                   (int)other.silo_id.len, (const char *)other.silo_id.data);
+    if (action == ACTION(REFUSE)) {
+        return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "OTHER_CONTENTS", "%s", why);
+    }
+    if (now.scheduling != PLACEMENT_SCHEDULABLE && now.scheduling != PLACEMENT_STAGED) {
+        return QVT_OK;
+    }
+    const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING, .scheduling = PLACEMENT_CORDONED};
+    struct registry_silo cordoned = now;
+    cordoned.mark = PLACEMENT_CORDONED;
+    QVT_TRY(draft_patch_silo(draft, &cordoned, &patch));
+    draft_take_back(draft, draft->change.put_count - 2);
+    draft->change.why = qvt_slice_text(why);
+    return QVT_OK;
+}
+
+/* ---- UpdateSilo and UnregisterSilo ---- */
 
 static const struct {
     const char *path;
@@ -107,8 +270,10 @@ static qvt_status check_bytes(const struct draft *draft, const struct silo_patch
     return qvt_error_field(draft->error, field, "%s: a record of %zu bytes, which may have %u", field, bytes, most);
 }
 
-qvt_status draft_commit_patch(struct draft *draft, const struct registry_silo *silo, const struct silo_patch *patch,
-                              const struct registry_silo *arrival, uint32_t event, struct proposal *out)
+/* Patches the silo and commits the draft, unless nothing changes. arrival: the silo at its new address; NULL: it stays. */
+static qvt_status draft_commit_patch(struct draft *draft, const struct registry_silo *silo,
+                                     const struct silo_patch *patch, const struct registry_silo *arrival,
+                                     uint32_t event, struct proposal *out)
 {
     char why[CONTENTS_WHY_MAX];
     QVT_TRY(draft_patch_silo(draft, silo, patch));
@@ -144,8 +309,6 @@ static bool needs_life(const struct silo_patch *patch)
     bool drains = (patch->fields & SILO_PATCH_SCHEDULING) != 0 && patch->scheduling == PLACEMENT_DRAINING;
     return drains || (patch->fields & ~(unsigned)SILO_PATCH_SCHEDULING) != 0;
 }
-
-/* ---- fields that only a registration sets ---- */
 
 static bool has_field(qvt_slice record, qvt_slice encoded_field)
 {
@@ -313,4 +476,51 @@ qvt_status propose_unregister(struct draft *draft, const struct command *command
     }
     draft->audit = audit_is_by_silo(&meta, request->incarnation) ? AUDIT_NOTHING : AUDIT_FIRST;
     return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_SILO_LEFT, out);
+}
+
+/* ---- RegisterSiloVersions ---- */
+
+/* Only a registration sets the peer's port and the shorter lease that homes need. */
+static qvt_status check_homed(const struct draft *draft, const struct registry_silo *silo, const struct map *versions)
+{
+    bool is_homed;
+    QVT_TRY(validate_homed(versions, &draft->batch->registry->limits, "actor_type_versions", &is_homed, draft->error));
+    if (is_homed && registry_silo_homed(silo) == HOMED_NOT) {
+        return qvt_error_field(draft->error, "actor_type_versions",
+                               "the silo has no homed type yet: register it again with the first one");
+    }
+    return QVT_OK;
+}
+
+static qvt_status replace_versions(struct draft *draft, const versions_request *request, const struct map *versions,
+                                   struct proposal *out)
+{
+    struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
+    qvt_slice silo_id = qvt_slice_text(request->silo_id);
+    QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
+    if (versions->count == 0) {
+        return qvt_error_field(draft->error, "actor_type_versions", "missing: at least one actor type");
+    }
+    QVT_TRY(validate_versions(versions, &draft->batch->registry->limits, "actor_type_versions", draft->error));
+    QVT_TRY(draft_check_types(draft, versions, "actor_type_versions"));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_SILO, silo_id, out));
+    if (draft->repeats) {
+        return QVT_OK;
+    }
+    const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
+    QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, true, draft->error));
+    QVT_TRY(draft_match(draft, silo->etag));
+    QVT_TRY(check_homed(draft, silo, versions));
+    struct silo_patch patch = {.fields = SILO_PATCH_VERSIONS, .versions = *versions};
+    return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_SILO_VERSIONS_REGISTERED, out);
+}
+
+qvt_status propose_versions(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const versions_request *request = command->register_versions;
+    struct map versions = {NULL, 0};
+    QVT_TRY(map_collect_request(&versions, request));
+    qvt_status status = replace_versions(draft, request, &versions, out);
+    map_deinit(&versions);
+    return status;
 }

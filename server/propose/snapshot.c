@@ -1,17 +1,21 @@
-/* Sets the records of a snapshot again: one change with all that differ from the cluster's, or none.
+/* RestoreSnapshot: one change puts all records of a snapshot that differ from those of the cluster. The answer
+ * reports what became of each.
  *
- * A record of the cluster that was set after the snapshot was taken is newer, and stays unless the caller forces it. Within
- * one history the revisions tell, otherwise the clocks. A silo that has not registered yet gets a DEAD record with its
- * CORDONED or STAGED, as in propose_restore.c, which holds when the silo registers. Such a record has a low incarnation of its
- * own, so that the silo's registration supersedes it and keeps the incarnation that the silo holds. */
+ * A record of the cluster is newer if it was set after the snapshot was taken. Within one history the revisions tell
+ * that, and otherwise the clocks. A silo that has not registered yet gets a DEAD record with its CORDONED or STAGED,
+ * which holds when the silo registers. Such a record has a low incarnation, so that the registration supersedes it
+ * and keeps the incarnation that the silo holds.
+ *
+ * The whole restore is refused if a record is invalid, if the change would be too large, or if a newer record would
+ * be replaced without `force`. */
 #include <inttypes.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
 #include "base/wire.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/propose/audit.h"
 #include "server/record/silo_view.h"
-#include "quark/version/v1/version_tracker.fields.h"
 
 #define SECONDS_MAX INT64_C(253402300799) /* the end of the year 9999 */
 #define FLOOR_AHEAD_MAX_US UINT64_C(3600000000)

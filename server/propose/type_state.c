@@ -1,10 +1,20 @@
-/* How the state of an actor type follows its silos: its size, its overflow, and its current version when no silo offers that any
- * more. */
+/* Changes the state of an actor type, apart from what a rollout does to it.
+ *
+ * The tracker lets the size and the overflow of a type follow its silos. It also picks another current version if no
+ * silo offers the current one any more. An operator sets the state floor, and a snapshot restores a whole state.
+ *
+ * The tracker's commands are skipped without an error if the state has changed since. The others are refused if a
+ * value is invalid or the etag does not match. */
 #include "base/check.h"
-#include "server/propose/audit.h"
-#include "server/propose/rollout_edit.h"
 #include "server/mirror/type_state.h"
 #include "server/mirror/version_facts.h"
+#include "server/propose/audit.h"
+#include "server/propose/batch_state.h"
+#include "server/propose/rollout_edit.h"
+
+typedef Quark__Version__V1__SetStateFloorRequest floor_request;
+
+/* ---- the state follows the silos ---- */
 
 static qvt_status put_shares(struct draft *draft, const struct registry_type_state *state,
                              const struct type_shares *shares)
@@ -69,4 +79,114 @@ qvt_status propose_change_current(struct draft *draft, const struct command *com
     }
     draft->audit = AUDIT_FIRST;
     return draft_commit(draft, CHANGE_CURRENT_VERSION_CHANGED, out);
+}
+
+/* ---- the state floor ---- */
+
+/* Sets the lowest state schema that silos of an actor type must be able to read. A rollout raises it when it completes; this is
+ * the operators' way to lower it. */
+
+/* Whether nothing is left to remember of the type without a floor. */
+static bool is_empty(const type_state_message *state)
+{
+    return state->current_version[0] == '\0' && state->rollout == 0 && state->n_rolled_back_versions == 0;
+}
+
+static qvt_status put_floor(struct draft *draft, const floor_request *request, const type_state_message *before)
+{
+    type_state_message state = *before;
+    if (request->state_floor == 0 && is_empty(before)) {
+        return draft_delete(draft, RECORD_ACTOR_TYPE, qvt_slice_text(request->actor_type));
+    }
+    state.actor_type = request->actor_type;
+    state.state_floor = request->state_floor;
+    return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(request->actor_type),
+                             &state.base);
+}
+
+static qvt_status change_floor(struct draft *draft, const floor_request *request, struct image *image,
+                               const type_state_message *before, struct proposal *out)
+{
+    QVT_TRY(draft_match(draft, qvt_slice_text(before->etag)));
+    if (before->state_floor == request->state_floor) {
+        draft_keep(draft, image, out);
+        return QVT_OK;
+    }
+    QVT_TRY(put_floor(draft, request, before));
+    draft->audit = AUDIT_FIRST;
+    return draft_commit(draft, CHANGE_STATE_FLOOR_SET, out);
+}
+
+qvt_status propose_state_floor(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const floor_request *request = command->set_state_floor;
+    const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
+    qvt_slice actor_type = qvt_slice_text(request->actor_type);
+    type_state_message none;
+    QVT_TRY(validate_actor_type(actor_type, "actor_type", draft->error));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_ACTOR_TYPE, actor_type, out));
+    if (draft->repeats) {
+        return QVT_OK;
+    }
+    QVT_TRY(draft_need_upgrades(draft));
+    struct image *image = batch_image(draft->batch, RECORD_ACTOR_TYPE, actor_type);
+    quark__version__v1__actor_type_state__init(&none);
+    return change_floor(draft, request, image, image == NULL ? &none : image_message(image), out);
+}
+
+/* ---- snapshots ---- */
+
+/* What a snapshot says of an actor type: its current version, its state floor, and the versions that were rolled back. */
+
+#define FIELD "snapshot.records.record.actor_type."
+
+static qvt_status check_version(const char *text, const char *field, qvt_error *error)
+{
+    struct semver version;
+    const char *why;
+    if (semver_parse(&version, qvt_slice_text(text), &why) != QVT_OK) {
+        return qvt_error_field(error, field, "\"%.128s\" is no version: %s", text, why);
+    }
+    return QVT_OK;
+}
+
+static qvt_status check_state(const type_state_message *state, qvt_error *error)
+{
+    if (state->current_version[0] != '\0') {
+        QVT_TRY(check_version(state->current_version, FIELD "current_version", error));
+    }
+    QVT_TRY(validate_count(state->n_rolled_back_versions, ROLLED_BACK_MAX, "versions", FIELD "rolled_back_versions",
+                           error));
+    for (size_t i = 0; i < state->n_rolled_back_versions; i++) {
+        QVT_TRY(check_version(state->rolled_back_versions[i], FIELD "rolled_back_versions", error));
+    }
+    return QVT_OK;
+}
+
+/* An open rollout goes on, from the version that it began with. Size and overflow stay with the current version. */
+static qvt_status put_restored(struct draft *draft, const type_state_message *asked, char *actor_type,
+                               const type_state_message *known)
+{
+    type_state_message state;
+    quark__version__v1__actor_type_state__init(&state);
+    bool is_open = known != NULL && known->rollout != 0 && known->rollout != PLACEMENT_OVERFLOW;
+    if (is_open || (known != NULL && strcmp(known->current_version, asked->current_version) == 0)) {
+        state = *known;
+    }
+    if (!is_open) {
+        state.current_version = asked->current_version;
+        state.rolled_back_versions = asked->rolled_back_versions;
+        state.n_rolled_back_versions = asked->n_rolled_back_versions;
+    }
+    state.actor_type = actor_type;
+    state.state_floor = asked->state_floor;
+    return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(actor_type),
+                             &state.base);
+}
+
+qvt_status type_state_put(struct draft *draft, const type_state_message *asked, char *actor_type)
+{
+    const struct image *image = batch_image(draft->batch, RECORD_ACTOR_TYPE, qvt_slice_text(actor_type));
+    QVT_TRY(check_state(asked, draft->error));
+    return put_restored(draft, asked, actor_type, image == NULL ? NULL : image_message(image));
 }

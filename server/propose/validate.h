@@ -6,9 +6,9 @@
 #include "quark/version/v1/silo.pb-c.h"
 #include "qvt/error.h"
 #include "rules/limits.h"
-#include "server/record/maps.h"
 #include "rules/placement.h"
 #include "rules/validate.h"
+#include "server/record/silo_encode.h"
 
 /* As in rules/validate.h: OK or INVALID_ARGUMENT with *error; `field` is the path to report. error may be NULL. Pure. */
 

@@ -3,11 +3,9 @@ qvt_require(xxhash)
 qvt_library(qvt_record
     SOURCES
         change.c
-        change_codec.c
         history.c
         image.c
         images.c
-        maps.c
         silo_encode.c
         silo_view.c
         table.c

@@ -6,8 +6,8 @@
 
 #include "base/buf.h"
 #include "qvt/blob.h"
-#include "server/record/image.h"
 #include "rules/position.h"
+#include "server/record/image.h"
 
 /* The values of the contract's ChangeEvent. */
 enum change_event {

@@ -2,8 +2,8 @@
 #ifndef QVT_SERVER_RECORD_HISTORY_H
 #define QVT_SERVER_RECORD_HISTORY_H
 
-#include "server/record/change.h"
 #include "rules/limits.h"
+#include "server/record/change.h"
 
 /* Nobody knows when the change was heard of: its age counts from the next history_trim on. */
 #define HISTORY_UNDATED INT64_MIN

@@ -6,11 +6,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "quark/version/v1/change.fields.h"
 #include "qvt/blob.h"
 #include "qvt/slice.h"
 #include "qvt/status.h"
 #include "rules/home.h"
-#include "quark/version/v1/change.fields.h"
 
 /* The values of the contract's RecordKind; kinds above are kept as they come. */
 enum record_kind {

@@ -3,8 +3,31 @@
 #define QVT_SERVER_RECORD_SILO_ENCODE_H
 
 #include "base/buf.h"
-#include "server/record/maps.h"
+#include "quark/version/v1/version_tracker.pb-c.h"
+#include "qvt/slice.h"
+#include "qvt/status.h"
 #include "server/record/silo_view.h"
+
+/* A label with its text, or an actor type with its version. Borrowed from the request. */
+struct map_entry {
+    qvt_slice key;
+    qvt_slice text;
+    const Quark__Version__V1__AssemblyVersionInfo *version; /* may be NULL */
+    size_t position;                                        /* in the request */
+};
+
+/* A map of a request as records keep it: sorted by key, and the last of equal keys wins. Start from {0}. */
+struct map {
+    struct map_entry *entries; /* owned */
+    size_t count;
+};
+
+/* NO_MEMORY leaves the map empty. */
+QVT_MUST_CHECK qvt_status map_collect_labels(struct map *out, const Quark__Version__V1__SiloInfo *silo);
+QVT_MUST_CHECK qvt_status map_collect_versions(struct map *out, const Quark__Version__V1__SiloInfo *silo);
+QVT_MUST_CHECK qvt_status map_collect_request(struct map *out,
+                                              const Quark__Version__V1__RegisterSiloVersionsRequest *request);
+void map_deinit(struct map *map);
 
 /* A silo as a registration leaves it. The members after `asked` are what the tracker checks or decides. All other fields that are
  * not "Output only" go from `asked` into the record as they are. Everything is borrowed. */

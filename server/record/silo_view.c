@@ -1,3 +1,9 @@
+/* Parses the record of a silo.
+ *
+ * An image calls silo_view_parse once, when it is made. That notes where the versions are, and leaves them encoded.
+ * Whoever needs them reads them one after the other.
+ *
+ * Unknown fields are skipped. A value that is malformed, or has no known status, gives DATA_LOSS. */
 #include "server/record/silo_view.h"
 
 #include "rules/address.h"

@@ -3,10 +3,10 @@
 #define QVT_SERVER_RECORD_SILO_VIEW_H
 
 #include "base/wire.h"
+#include "quark/version/v1/silo.fields.h"
 #include "rules/incarnation.h"
 #include "rules/placement.h"
 #include "server/record/image.h"
-#include "quark/version/v1/silo.fields.h"
 
 /* Field numbers for the tests of stores. */
 enum {

@@ -3,7 +3,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/mirror/rollout_view.h"
+#include "server/mirror/rollout.h"
 #include "server/mirror/version_facts.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/rollout_scene.h"

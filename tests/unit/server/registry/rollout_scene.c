@@ -6,7 +6,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/mirror/rollout_view.h"
+#include "server/mirror/rollout.h"
 #include "tests/support/suite.h"
 
 void given_start(struct start *start, const char *target, const char *actor_type)
