@@ -12,8 +12,8 @@
 #include "quark/version/v1/policy.pb-c.h"
 #include "server/mirror/state.h"
 
-/* A put that is prepared and not yet committed. Only preparing can fail, and all puts are prepared before the first one is
- * committed. */
+/* A put that is prepared and not yet committed. Only preparing can fail, and all puts are prepared before the first
+ * one is committed. */
 struct pending_put {
     struct record *record;
     struct image *image; /* borrowed from the change */
@@ -158,8 +158,8 @@ static void commit_delete(struct registry *registry, struct record *record)
 struct step {
     struct pending_put *puts;
     size_t put_count;
-    struct list tombstones;    /* one a delete, only while a walk is open */
-    struct pending_put few[2]; /* where `puts` has room enough there: nearly always */
+    struct list tombstones;    /* one for each deletion, but only while a walk is open */
+    struct pending_put few[2]; /* `puts` points here if the change has no more, which saves a malloc */
 };
 
 static void step_deinit(struct step *step)
@@ -206,7 +206,7 @@ static qvt_status prepare(struct registry *registry, const struct change *change
     }
     QVT_TRY(prepare_deletes(registry, change, step));
     QVT_TRY(table_reserve_apart(&registry->incarnations, change->put_count, TABLE_OF_INCARNATIONS));
-    QVT_TRY(table_reserve_apart(&registry->places, change->put_count, TABLE_OF_PLACES));
+    QVT_TRY(table_reserve_apart(&registry->addresses, change->put_count, TABLE_OF_ADDRESSES));
     QVT_TRY(requests_reserve(&registry->requests));
     return history_reserve(&registry->history, 1);
 }
@@ -249,7 +249,7 @@ static bool follows(const struct registry *registry, const struct change *change
            (head->revision == 0 || strcmp(change->position.store_id, head->store_id) == 0);
 }
 
-/* The registry has the change's records; there is room for the change. */
+/* Call it after the change's records are committed, and room in the history is reserved. */
 static void conclude(struct registry *registry, struct change *change, int64_t now_us)
 {
     history_push(&registry->history, change, now_us);
@@ -321,7 +321,7 @@ qvt_status registry_put_record(struct registry *registry, struct image *image)
 {
     struct pending_put put;
     QVT_TRY(table_reserve(&registry->incarnations, 1));
-    QVT_TRY(table_reserve(&registry->places, 1));
+    QVT_TRY(table_reserve(&registry->addresses, 1));
     QVT_TRY(prepare_put(registry, image, &put));
     commit_put(registry, &put);
     return QVT_OK;

@@ -88,7 +88,7 @@ static uint64_t scheduling_set(const struct audit_view *entry)
     return sets_it ? field_of(entry->after, SILO_INFO_FIELD_SCHEDULING).value : 0;
 }
 
-enum audit_effect audit_effect_on_mark(const struct audit_view *entry)
+enum audit_effect audit_effect_on_scheduling(const struct audit_view *entry)
 {
     switch (scheduling_set(entry)) {
     case PLACEMENT_STAGED:

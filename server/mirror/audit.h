@@ -1,4 +1,5 @@
-/* Reads entries of the audit log, and says what they mean for rollouts, marks and drains. */
+/* Reads entries of the audit log, and says what they mean for rollouts, for the schedulings that operators set, and
+ * for drains. */
 #ifndef QVT_SERVER_MIRROR_AUDIT_H
 #define QVT_SERVER_MIRROR_AUDIT_H
 
@@ -28,14 +29,15 @@ const struct image *audit_index_find(const struct table *index, const struct aud
 enum audit_effect {
     AUDIT_LEAVES,  /* the entry is about something else, or about a step */
     AUDIT_DECIDES, /* a start, pause, freeze, rollback, cordon, stage or drain */
-    AUDIT_LIFTS    /* a rollout that stood still goes on, a mark is taken away, or a drain is cancelled */
+    AUDIT_LIFTS    /* a rollout that stood still goes on, a silo is uncordoned, or a drain is cancelled */
 };
 
 enum audit_effect audit_effect_on_rollout(const struct audit_view *entry);
-enum audit_effect audit_effect_on_mark(const struct audit_view *entry);
+enum audit_effect audit_effect_on_scheduling(const struct audit_view *entry);
 enum audit_effect audit_effect_on_drain(const struct audit_view *entry);
 
-/* Tells an encoded Rollout from others. Its number does not, because a store that lost the start gives the number again. */
+/* A hash that tells an encoded Rollout from others. Its number cannot do that, because a store that lost the start
+ * gives the number again. */
 uint64_t audit_rollout_identity(qvt_slice rollout);
 
 /* Reads the next actor type of an encoded Rollout; false: no more. */

@@ -15,7 +15,8 @@
 
 /* ---- two processes with one silo id ---- */
 
-/* A process that was superseded ends, and is often started again. Container platforms wait up to 5 minutes before that. */
+/* A process that was superseded ends, and is often started again. Container platforms wait up to 5 minutes before
+ * that. */
 #define SHORT_TIME_US INT64_C(600000000)
 
 /* So many takeovers in a row are contested even if nobody came back: more than two processes may use the id. */
@@ -26,12 +27,12 @@ static void takeover_note(struct takeover *takeover, const struct takeover_side 
                           const struct takeover_side *now, int64_t now_us)
 {
     bool comes_back = now->instance != 0 && now->instance == takeover->from.instance;
-    if (now->place == before->place && !comes_back) {
+    if (now->address_hash == before->address_hash && !comes_back) {
         /* A process that crashed was started again where it was. */
         return;
     }
     bool is_soon = takeover->count > 0 && now_us - takeover->at_us < SHORT_TIME_US;
-    comes_back = comes_back || now->place == takeover->from.place;
+    comes_back = comes_back || now->address_hash == takeover->from.address_hash;
     takeover->count = is_soon ? takeover->count + 1 : 1;
     takeover->from = *before;
     takeover->at_us = now_us;
@@ -44,7 +45,7 @@ static void takeover_note(struct takeover *takeover, const struct takeover_side 
 static struct takeover_side side_of(const struct registry_silo *silo)
 {
     uint64_t instance = silo->instance_id.len == 0 ? 0 : table_hash(silo->instance_id, 0);
-    return (struct takeover_side){silo->place, instance};
+    return (struct takeover_side){silo->address_hash, instance};
 }
 
 void conflict_note(struct silo *silo, const struct silo *old)
@@ -58,7 +59,7 @@ void conflict_note(struct silo *silo, const struct silo *old)
     }
     silo->returns = address_is_displaced(old->view.scheduling, old->view.displaced_by) &&
                     silo->view.displaced_by.len == 0 && silo->view.incarnation == old->view.incarnation &&
-                    silo->view.place == old->view.place;
+                    silo->view.address_hash == old->view.address_hash;
     if (silo->takeover.is_contested) {
         silo->rival = image_ref(old->view.image);
     }
@@ -68,7 +69,8 @@ void conflict_note(struct silo *silo, const struct silo *old)
 
 bool silos_share_address(const struct registry_silo *one, const struct registry_silo *other)
 {
-    return one->place == other->place && address_is_same(one->address, one->port, other->address, other->port);
+    return one->address_hash == other->address_hash &&
+           address_is_same(one->address, one->port, other->address, other->port);
 }
 
 static bool is_there(const void *item, const void *silo)
@@ -83,56 +85,56 @@ static bool is_itself(const void *item, const void *silo)
 
 static struct silo *next_there(const struct silo *silo)
 {
-    return LIST_ENTRY(silo->place_link.next, struct silo, place_link);
+    return LIST_ENTRY(silo->address_link.next, struct silo, address_link);
 }
 
 bool silo_is_open(const struct registry_silo *silo)
 {
-    return silo->place != 0 && address_is_open(silo->status, silo->scheduling);
+    return silo->address_hash != 0 && address_is_open(silo->status, silo->scheduling);
 }
 
-const struct silo *places_first(const struct registry *registry, const struct registry_silo *at)
+const struct silo *addresses_first(const struct registry *registry, const struct registry_silo *at)
 {
-    return at->place == 0 ? NULL : table_find(&registry->places, at->place, is_there, at);
+    return at->address_hash == 0 ? NULL : table_find(&registry->addresses, at->address_hash, is_there, at);
 }
 
-const struct silo *places_next(const struct silo *first, const struct silo *silo)
+const struct silo *addresses_next(const struct silo *first, const struct silo *silo)
 {
     return next_there(silo) == first ? NULL : next_there(silo);
 }
 
-void places_join(struct registry *registry, struct silo *silo)
+void addresses_join(struct registry *registry, struct silo *silo)
 {
     if (!silo_is_open(&silo->view)) {
         return;
     }
-    struct silo *first = table_find(&registry->places, silo->view.place, is_there, &silo->view);
+    struct silo *first = table_find(&registry->addresses, silo->view.address_hash, is_there, &silo->view);
     if (first == NULL) {
-        table_add(&registry->places, silo->view.place, silo);
+        table_add(&registry->addresses, silo->view.address_hash, silo);
     } else {
-        list_insert_before(&first->place_link, &silo->place_link);
+        list_insert_before(&first->address_link, &silo->address_link);
     }
 }
 
-void places_leave(struct registry *registry, struct silo *silo)
+void addresses_leave(struct registry *registry, struct silo *silo)
 {
-    if (table_find(&registry->places, silo->view.place, is_itself, silo) != NULL) {
-        table_remove(&registry->places, silo->view.place, silo);
-        if (!list_is_empty(&silo->place_link)) {
-            table_add(&registry->places, silo->view.place, next_there(silo));
+    if (table_find(&registry->addresses, silo->view.address_hash, is_itself, silo) != NULL) {
+        table_remove(&registry->addresses, silo->view.address_hash, silo);
+        if (!list_is_empty(&silo->address_link)) {
+            table_add(&registry->addresses, silo->view.address_hash, next_there(silo));
         }
     }
-    list_remove(&silo->place_link);
+    list_remove(&silo->address_link);
 }
 
-void places_renew(struct registry *registry, struct silo *old, struct silo *silo)
+void addresses_renew(struct registry *registry, struct silo *old, struct silo *silo)
 {
     bool stays = silo_is_open(&old->view) && silo_is_open(&silo->view) && silos_share_address(&old->view, &silo->view);
-    if (stays && list_is_empty(&old->place_link)) { /* nearly always: it is alone there */
-        table_replace(&registry->places, old->view.place, old, silo);
+    if (stays && list_is_empty(&old->address_link)) { /* nearly always: it is alone there */
+        table_replace(&registry->addresses, old->view.address_hash, old, silo);
     } else {
-        places_leave(registry, old);
-        places_join(registry, silo);
+        addresses_leave(registry, old);
+        addresses_join(registry, silo);
     }
 }
 
@@ -171,8 +173,8 @@ bool registry_conflict(const struct registry_silo *silo, struct registry_conflic
 
 /* ---- two contracts for one version ---- */
 
-/* How many sets of versions a look for the log passes: a silo with versions of its own for each of many silos would make every
- * registration slow. */
+/* The search for the log looks at so many sets at most. If each of many silos had versions of its own, a full search
+ * would make every registration slow. */
 enum { SETS_MAX = 256 };
 
 bool contents_differ(const struct version_contents *one, const struct version_contents *other)

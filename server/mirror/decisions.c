@@ -32,7 +32,7 @@ static struct lost_silo *decisions_find_silo(const struct decisions *decisions, 
     return table_find(&decisions->silos, table_hash(silo_id, 0), has_id, &silo_id);
 }
 
-/* Replaces a record of a lost silo. NULL: the one before stays. */
+/* Replaces a record of a lost silo. If image is NULL, the record before stays. */
 static void lost_silo_hold(struct image **held, struct image *image)
 {
     if (image != NULL) {
@@ -139,7 +139,8 @@ bool decisions_are_waiting(const struct decisions *decisions)
 
 /* ---- what overrules a lost decision ---- */
 
-/* A later start takes only its own actor types from a rollback. Returns whether nothing is left to put back. */
+/* A later rollout overrules a lost rollback only for the actor types that it has itself. Returns whether nothing is
+ * left to put back. */
 static bool yield_types(struct lost_rollout *lost, const struct audit_view *entry)
 {
     qvt_slice rest = entry->after;
@@ -181,16 +182,17 @@ static void decisions_yield(struct decisions *decisions, struct image *image)
         }
     }
     struct lost_silo *lost = decisions_find_silo(decisions, entry.key);
-    if (lost != NULL && entry.time_us >= lost->mark_trail.last_us && audit_effect_on_mark(&entry) != AUDIT_LEAVES) {
-        lost->has_mark = false;
+    if (lost != NULL && entry.time_us >= lost->scheduling_trail.last_us &&
+        audit_effect_on_scheduling(&entry) != AUDIT_LEAVES) {
+        lost->has_scheduling = false;
     }
     if (lost != NULL && entry.time_us >= lost->drain_trail.last_us && audit_effect_on_drain(&entry) != AUDIT_LEAVES) {
         lost->has_drain = false;
     }
 }
 
-/* The mark in the record of a silo. image: NULL is fine. */
-static enum placement_scheduling decisions_mark_of(struct image *image)
+/* What operators set for the silo of this record. image may be NULL. */
+static enum placement_scheduling operator_scheduling_of(struct image *image)
 {
     const struct registry_silo *silo = image == NULL ? NULL : image_silo(image);
     return silo == NULL ? PLACEMENT_SCHEDULING_UNSPECIFIED : silo->mark;
@@ -202,10 +204,10 @@ void decisions_recall(struct decisions *decisions, const struct change *change)
         struct image *image = change->puts[i];
         struct lost_silo *lost =
             image_kind(image) == RECORD_SILO ? decisions_find_silo(decisions, image_key(image)) : NULL;
-        if (lost != NULL && lost->has_mark && change->time_us >= image_origin(lost->silo).time_us &&
-            decisions_mark_of(image) != PLACEMENT_SCHEDULING_UNSPECIFIED &&
-            decisions_mark_of(image) == decisions_mark_of(lost->silo)) {
-            lost->has_mark = false;
+        if (lost != NULL && lost->has_scheduling && change->time_us >= image_origin(lost->silo).time_us &&
+            operator_scheduling_of(image) != PLACEMENT_SCHEDULING_UNSPECIFIED &&
+            operator_scheduling_of(image) == operator_scheduling_of(lost->silo)) {
+            lost->has_scheduling = false;
         }
     }
 }
@@ -224,7 +226,8 @@ static void meet_ready(struct decisions *decisions, const struct registry_silo *
     }
 }
 
-/* A registration takes over the drain that waits for it. An older tracker does not know that, so the drain is put back again. */
+/* A registration takes over the drain that waits for it. An older tracker does not know that, so the drain is put
+ * back again. */
 static void meet_drain(struct decisions *decisions, const struct registry_silo *now)
 {
     struct image *known = images_find(&decisions->awaited, RECORD_DRAIN, now->id);
@@ -282,7 +285,7 @@ void decisions_follow(struct decisions *decisions, const struct change *change)
 
 /* ---- the decisions that one registry has and the next one lacks ---- */
 
-struct weighing {
+struct loss {
     struct decisions *decisions;
     const struct registry *before;
     const struct registry *after;
@@ -306,24 +309,24 @@ static struct image *next_of(const struct registry *registry, const struct image
     return image != NULL && image_kind(image) == image_kind(last) ? image : NULL;
 }
 
-static bool is_missing(const struct weighing *weighing, const struct audit_view *entry)
+static bool is_missing(const struct loss *loss, const struct audit_view *entry)
 {
-    return entry->number >= weighing->first_number && audit_index_find(&weighing->new_entries, entry) == NULL;
+    return entry->number >= loss->first_number && audit_index_find(&loss->new_entries, entry) == NULL;
 }
 
-static void extend_trail(const struct weighing *weighing, struct decision_trail *trail, const struct audit_view *entry,
+static void extend_trail(const struct loss *loss, struct decision_trail *trail, const struct audit_view *entry,
                          enum audit_effect effect)
 {
-    bool lacks_it = is_missing(weighing, entry);
+    bool lacks_it = is_missing(loss, entry);
     trail->lacks_entry = trail->lacks_entry || lacks_it;
     if (entry->time_us < trail->last_us) {
         return;
     }
     trail->last_us = entry->time_us;
     if (effect == AUDIT_DECIDES) {
-        const struct image *stored = audit_index_find(&weighing->new_entries, entry);
+        const struct image *stored = audit_index_find(&loss->new_entries, entry);
         bool was_put_back = stored != NULL && image_origin(stored).time_us != entry->time_us;
-        trail->lacks_origin = lacks_it || was_put_back || weighing->was_emptied;
+        trail->lacks_origin = lacks_it || was_put_back || loss->was_emptied;
     }
 }
 
@@ -333,58 +336,57 @@ static bool is_lost(const struct decision_trail *trail)
 }
 
 /* *out NULL: `before` has no record of the silo. */
-static qvt_status list_silo(struct weighing *weighing, qvt_slice silo_id, struct lost_silo **out)
+static qvt_status list_silo(struct loss *loss, qvt_slice silo_id, struct lost_silo **out)
 {
-    const struct registry_silo *silo = registry_silo(weighing->before, silo_id);
-    struct image *drain = registry_drain(weighing->before, silo_id).image;
+    const struct registry_silo *silo = registry_silo(loss->before, silo_id);
+    struct image *drain = registry_drain(loss->before, silo_id).image;
     bool is_known = silo != NULL || drain != NULL;
-    *out = is_known ? decisions_keep_silo(&weighing->all, silo == NULL ? NULL : silo->image, drain) : NULL;
+    *out = is_known ? decisions_keep_silo(&loss->all, silo == NULL ? NULL : silo->image, drain) : NULL;
     return is_known && *out == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
-static qvt_status list_entry(struct weighing *weighing, const struct audit_view *entry)
+static qvt_status list_entry(struct loss *loss, const struct audit_view *entry)
 {
-    enum audit_effect on_mark = audit_effect_on_mark(entry);
+    enum audit_effect on_scheduling = audit_effect_on_scheduling(entry);
     enum audit_effect on_drain = audit_effect_on_drain(entry);
     struct lost_silo *silo = NULL;
-    struct lost_rollout *rollout = entry->kind == RECORD_ROLLOUT
-                                       ? decisions_find_rollout(&weighing->all, audit_rollout_identity(entry->after))
-                                       : NULL;
+    struct lost_rollout *rollout =
+        entry->kind == RECORD_ROLLOUT ? decisions_find_rollout(&loss->all, audit_rollout_identity(entry->after)) : NULL;
     if (rollout != NULL) {
-        extend_trail(weighing, &rollout->trail, entry, audit_effect_on_rollout(entry));
+        extend_trail(loss, &rollout->trail, entry, audit_effect_on_rollout(entry));
     }
-    if (on_mark != AUDIT_LEAVES || on_drain != AUDIT_LEAVES) {
-        QVT_TRY(list_silo(weighing, entry->key, &silo));
+    if (on_scheduling != AUDIT_LEAVES || on_drain != AUDIT_LEAVES) {
+        QVT_TRY(list_silo(loss, entry->key, &silo));
     }
-    if (silo != NULL && on_mark != AUDIT_LEAVES) {
-        extend_trail(weighing, &silo->mark_trail, entry, on_mark);
+    if (silo != NULL && on_scheduling != AUDIT_LEAVES) {
+        extend_trail(loss, &silo->scheduling_trail, entry, on_scheduling);
     }
     if (silo != NULL && on_drain != AUDIT_LEAVES) {
-        extend_trail(weighing, &silo->drain_trail, entry, on_drain);
+        extend_trail(loss, &silo->drain_trail, entry, on_drain);
     }
     return QVT_OK;
 }
 
-static qvt_status list_all(struct weighing *weighing)
+static qvt_status list_all(struct loss *loss)
 {
-    const struct registry *before = weighing->before;
+    const struct registry *before = loss->before;
     struct lost_silo *listed;
     for (struct image *image = first_of(before, RECORD_ROLLOUT); image != NULL; image = next_of(before, image)) {
-        if (decisions_keep_rollout(&weighing->all, image) == NULL) {
+        if (decisions_keep_rollout(&loss->all, image) == NULL) {
             return QVT_NO_MEMORY;
         }
     }
     for (struct image *image = first_of(before, RECORD_SILO); image != NULL; image = next_of(before, image)) {
-        QVT_TRY(decisions_mark_of(image) == PLACEMENT_SCHEDULING_UNSPECIFIED
+        QVT_TRY(operator_scheduling_of(image) == PLACEMENT_SCHEDULING_UNSPECIFIED
                     ? QVT_OK
-                    : list_silo(weighing, image_key(image), &listed));
+                    : list_silo(loss, image_key(image), &listed));
     }
     for (struct image *image = first_of(before, RECORD_DRAIN); image != NULL; image = next_of(before, image)) {
-        QVT_TRY(list_silo(weighing, image_key(image), &listed));
+        QVT_TRY(list_silo(loss, image_key(image), &listed));
     }
     for (struct image *image = first_of(before, RECORD_AUDIT); image != NULL; image = next_of(before, image)) {
         const struct audit_view entry = audit_view(image);
-        QVT_TRY(list_entry(weighing, &entry));
+        QVT_TRY(list_entry(loss, &entry));
     }
     return QVT_OK;
 }
@@ -398,23 +400,23 @@ static bool has_rollout(const struct registry *registry, uint64_t identity)
     return image != NULL;
 }
 
-/* The end of a rollout also comes back if the start of the next one does. */
-static qvt_status choose_rollout(const struct weighing *weighing, struct lost_rollout *known)
+/* If the start of a rollout is put back, the end of the rollout before it is put back too. */
+static qvt_status choose_rollout(const struct loss *loss, struct lost_rollout *known)
 {
     const Quark__Version__V1__Rollout *rollout = image_message(known->image);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
-        const struct registry_type_state *state = registry_type_state(weighing->before, actor_type);
-        if (state != NULL && registry_last_rollout(weighing->before, actor_type) == known->image) {
+        const struct registry_type_state *state = registry_type_state(loss->before, actor_type);
+        if (state != NULL && registry_last_rollout(loss->before, actor_type) == known->image) {
             QVT_TRY(images_put(&known->states, state->image));
         }
     }
     bool has_successor = known->states.table.count < rollout->n_actor_types;
-    bool is_gone = weighing->was_emptied && !has_rollout(weighing->after, known->identity);
+    bool is_gone = loss->was_emptied && !has_rollout(loss->after, known->identity);
     if (!is_lost(&known->trail) && !(has_successor && known->trail.lacks_entry) && !is_gone) {
         return QVT_OK;
     }
-    struct lost_rollout *lost = decisions_keep_rollout(weighing->decisions, known->image);
+    struct lost_rollout *lost = decisions_keep_rollout(loss->decisions, known->image);
     if (lost == NULL) {
         return QVT_NO_MEMORY;
     }
@@ -424,112 +426,113 @@ static qvt_status choose_rollout(const struct weighing *weighing, struct lost_ro
     return QVT_OK;
 }
 
-/* Silos are not part of the change that makes an emptied store anew. So the store may have the audit entry of a mark or a
- * drain, and still lack it. */
-static qvt_status choose_silo(const struct weighing *weighing, struct lost_silo *known)
+/* Silos are not part of the change that makes an emptied store anew. So the store may have the audit entry of a
+ * cordon or a drain, and still lack the record. */
+static qvt_status choose_silo(const struct loss *loss, struct lost_silo *known)
 {
-    const struct registry_silo *stored = registry_silo(weighing->after, lost_silo_id(known));
-    enum placement_scheduling mark = decisions_mark_of(known->silo);
-    bool lacks_mark = mark != PLACEMENT_SCHEDULING_UNSPECIFIED && (stored == NULL || stored->mark != mark);
-    bool lacks_drain = registry_drain_holds(weighing->before, lost_silo_id(known)) && !registry_silo_drains(stored);
-    known->has_mark =
-        known->silo != NULL && (is_lost(&known->mark_trail) || (weighing->is_other_history && lacks_mark));
+    const struct registry_silo *stored = registry_silo(loss->after, lost_silo_id(known));
+    enum placement_scheduling by_operator = operator_scheduling_of(known->silo);
+    bool lacks_scheduling =
+        by_operator != PLACEMENT_SCHEDULING_UNSPECIFIED && (stored == NULL || stored->mark != by_operator);
+    bool lacks_drain = registry_drain_holds(loss->before, lost_silo_id(known)) && !registry_silo_drains(stored);
+    known->has_scheduling =
+        known->silo != NULL && (is_lost(&known->scheduling_trail) || (loss->is_other_history && lacks_scheduling));
     known->has_drain =
-        known->drain != NULL && (is_lost(&known->drain_trail) || (weighing->is_other_history && lacks_drain));
-    if (!known->has_mark && !known->has_drain) {
+        known->drain != NULL && (is_lost(&known->drain_trail) || (loss->is_other_history && lacks_drain));
+    if (!known->has_scheduling && !known->has_drain) {
         return QVT_OK;
     }
-    struct lost_silo *lost = decisions_keep_silo(weighing->decisions, known->has_mark ? known->silo : NULL,
+    struct lost_silo *lost = decisions_keep_silo(loss->decisions, known->has_scheduling ? known->silo : NULL,
                                                  known->has_drain ? known->drain : NULL);
     if (lost == NULL) {
         return QVT_NO_MEMORY;
     }
-    lost_silo_hold(&lost->silo, lost->has_mark ? NULL : known->silo);
-    lost->mark_trail = known->has_mark ? known->mark_trail : lost->mark_trail;
+    lost_silo_hold(&lost->silo, lost->has_scheduling ? NULL : known->silo);
+    lost->scheduling_trail = known->has_scheduling ? known->scheduling_trail : lost->scheduling_trail;
     lost->drain_trail = known->has_drain ? known->drain_trail : lost->drain_trail;
-    lost->has_mark = lost->has_mark || known->has_mark;
+    lost->has_scheduling = lost->has_scheduling || known->has_scheduling;
     lost->has_drain = lost->has_drain || known->has_drain;
-    lost->was_emptied = lost->was_emptied || weighing->was_emptied;
+    lost->was_emptied = lost->was_emptied || loss->was_emptied;
     return QVT_OK;
 }
 
 /* Whether the entry is about something that comes back. */
-static bool is_chosen(const struct weighing *weighing, const struct audit_view *entry)
+static bool is_chosen(const struct loss *loss, const struct audit_view *entry)
 {
     if (entry->kind == RECORD_ROLLOUT) {
-        return decisions_find_rollout(weighing->decisions, audit_rollout_identity(entry->after)) != NULL;
+        return decisions_find_rollout(loss->decisions, audit_rollout_identity(entry->after)) != NULL;
     }
-    const struct lost_silo *silo = decisions_find_silo(&weighing->all, entry->key);
-    return silo != NULL && ((silo->has_mark && audit_effect_on_mark(entry) != AUDIT_LEAVES) ||
+    const struct lost_silo *silo = decisions_find_silo(&loss->all, entry->key);
+    return silo != NULL && ((silo->has_scheduling && audit_effect_on_scheduling(entry) != AUDIT_LEAVES) ||
                             (silo->has_drain && audit_effect_on_drain(entry) != AUDIT_LEAVES));
 }
 
-static qvt_status choose(struct weighing *weighing)
+static qvt_status choose(struct loss *loss)
 {
-    const struct registry *before = weighing->before;
+    const struct registry *before = loss->before;
     size_t cursor = 0;
     struct lost_silo *silo;
-    for (size_t i = 0; i < weighing->all.rollout_count; i++) {
-        QVT_TRY(choose_rollout(weighing, &weighing->all.rollouts[i]));
+    for (size_t i = 0; i < loss->all.rollout_count; i++) {
+        QVT_TRY(choose_rollout(loss, &loss->all.rollouts[i]));
     }
-    while ((silo = table_next(&weighing->all.silos, &cursor)) != NULL) {
-        QVT_TRY(choose_silo(weighing, silo));
+    while ((silo = table_next(&loss->all.silos, &cursor)) != NULL) {
+        QVT_TRY(choose_silo(loss, silo));
     }
     for (struct image *image = first_of(before, RECORD_AUDIT); image != NULL; image = next_of(before, image)) {
         const struct audit_view entry = audit_view(image);
-        if (is_missing(weighing, &entry) && (weighing->was_emptied || is_chosen(weighing, &entry))) {
-            QVT_TRY(decisions_keep_entry(weighing->decisions, image));
+        if (is_missing(loss, &entry) && (loss->was_emptied || is_chosen(loss, &entry))) {
+            QVT_TRY(decisions_keep_entry(loss->decisions, image));
         }
     }
     return QVT_OK;
 }
 
-static qvt_status keep_ready(const struct weighing *weighing)
+static qvt_status keep_ready(const struct loss *loss)
 {
-    struct decisions *decisions = weighing->decisions;
-    const struct registry_silo *silo = registry_silo_after(weighing->before, qvt_slice_make(NULL, 0));
-    for (; weighing->is_other_history && silo != NULL; silo = registry_silo_next(silo)) {
+    struct decisions *decisions = loss->decisions;
+    const struct registry_silo *silo = registry_silo_after(loss->before, qvt_slice_make(NULL, 0));
+    for (; loss->is_other_history && silo != NULL; silo = registry_silo_next(silo)) {
         QVT_TRY(silo->was_ready && silo->status != PLACEMENT_DEAD ? images_put(&decisions->awaited, silo->image)
                                                                   : QVT_OK);
     }
-    silo = registry_silo_after(weighing->after, qvt_slice_make(NULL, 0));
+    silo = registry_silo_after(loss->after, qvt_slice_make(NULL, 0));
     for (; decisions->awaited.table.count > 0 && silo != NULL; silo = registry_silo_next(silo)) {
         decisions_meet_silo(decisions, silo->image);
     }
     return QVT_OK;
 }
 
-static qvt_status compare(struct weighing *weighing)
+static qvt_status compare(struct loss *loss)
 {
-    const struct registry *after = weighing->after;
+    const struct registry *after = loss->after;
     struct image *first = first_of(after, RECORD_AUDIT);
-    weighing->first_number = first == NULL ? 0 : audit_view(first).number;
-    QVT_TRY(audit_index_new(&weighing->old_entries, weighing->before));
-    QVT_TRY(audit_index_new(&weighing->new_entries, after));
-    QVT_TRY(list_all(weighing));
-    QVT_TRY(choose(weighing));
+    loss->first_number = first == NULL ? 0 : audit_view(first).number;
+    QVT_TRY(audit_index_new(&loss->old_entries, loss->before));
+    QVT_TRY(audit_index_new(&loss->new_entries, after));
+    QVT_TRY(list_all(loss));
+    QVT_TRY(choose(loss));
     for (struct image *image = first; image != NULL; image = next_of(after, image)) {
         const struct audit_view entry = audit_view(image);
-        if (audit_index_find(&weighing->old_entries, &entry) == NULL) {
-            decisions_yield(weighing->decisions, image);
+        if (audit_index_find(&loss->old_entries, &entry) == NULL) {
+            decisions_yield(loss->decisions, image);
         }
     }
-    return keep_ready(weighing);
+    return keep_ready(loss);
 }
 
 qvt_status decisions_compare(struct decisions *decisions, const struct registry *before, const struct registry *after,
                              bool was_emptied)
 {
-    struct weighing weighing = {
+    struct loss loss = {
         .decisions = decisions,
         .before = before,
         .after = after,
         .was_emptied = was_emptied,
         .is_other_history = strcmp(registry_head(before)->store_id, registry_head(after)->store_id) != 0,
     };
-    qvt_status status = compare(&weighing);
-    table_deinit(&weighing.old_entries);
-    table_deinit(&weighing.new_entries);
-    decisions_deinit(&weighing.all);
+    qvt_status status = compare(&loss);
+    table_deinit(&loss.old_entries);
+    table_deinit(&loss.new_entries);
+    decisions_deinit(&loss.all);
     return status;
 }

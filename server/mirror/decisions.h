@@ -1,8 +1,9 @@
-/* Decisions that a store has lost and that a tracker still knows: what became of rollouts, the marks CORDONED and STAGED, and
- * drains. decisions_compare.c finds them, and propose_decisions.c puts them back.
+/* Decisions that a store has lost and that a tracker still knows: what became of rollouts, the schedulings CORDONED
+ * and STAGED, and drains. decisions_compare finds them, and propose/decisions.c puts them back.
  *
- * The tracker keeps the records as it last saw them, and the audit entries that the store lacks. The entries say which decision
- * is the later one, so the result is the same whichever tracker comes first. Steps and notes of trackers overrule nothing.
+ * The tracker keeps the records as it last saw them, and the audit entries that the store lacks. The entries say
+ * which decision is the later one, so the result is the same whichever tracker comes first. What trackers write by
+ * themselves overrules no decision.
  *
  * A resume, an uncordon or a cancel comes back only if the store also lost the decision that it ended. */
 #ifndef QVT_SERVER_MIRROR_DECISIONS_H
@@ -11,11 +12,11 @@
 #include "server/mirror/registry.h"
 #include "server/record/images.h"
 
-/* What the tracker's audit log says about one rollout, mark or drain. */
+/* What the tracker's audit log says about one rollout, scheduling or drain. */
 struct decision_trail {
     int64_t last_us;   /* the time of the last entry; 0: there is none */
     bool lacks_entry;  /* the store lacks one of the entries */
-    bool lacks_origin; /* the store had lost the last start, pause, freeze, rollback, mark or drain */
+    bool lacks_origin; /* the store had lost the last start, pause, freeze, rollback, cordon, stage or drain */
 };
 
 struct lost_rollout {
@@ -30,11 +31,11 @@ struct lost_rollout {
 struct lost_silo {
     struct image *silo;  /* NULL: only its drain is known */
     struct image *drain; /* NULL: none */
-    struct decision_trail mark_trail;
+    struct decision_trail scheduling_trail;
     struct decision_trail drain_trail;
-    bool has_mark;  /* the mark is to be as in `silo` */
-    bool has_drain; /* the drain is to be as in `drain` */
-    bool has_ready; /* the silo has registered again, and was ready before */
+    bool has_scheduling; /* what operators set is to be put back from `silo` */
+    bool has_drain;      /* the drain is to be put back from `drain` */
+    bool has_ready;      /* the silo has registered again, and was ready before */
     bool was_emptied;
 };
 
@@ -53,18 +54,19 @@ void decisions_deinit(struct decisions *decisions);
 /* Whether there is something to put back now. */
 bool decisions_are_waiting(const struct decisions *decisions);
 
-/* They were put back. What waits for a registration is kept. */
+/* Call it after the decisions were put back. Keeps only those that wait for a registration. */
 void decisions_settle(struct decisions *decisions);
 
-/* The registry `after` takes the place of `before`. Keeps the decisions that `after` lacks, and forgets those that it overrules.
- * was_emptied: `after` began in an empty store. NO_MEMORY: call it again with the next registry. */
+/* Call it when the registry `after` replaces `before`. Keeps the decisions that `after` lacks, and forgets those
+ * that it overrules. was_emptied: `after` began in an empty store. NO_MEMORY: call it again with the next registry. */
 QVT_MUST_CHECK qvt_status decisions_compare(struct decisions *decisions, const struct registry *before,
                                             const struct registry *after, bool was_emptied);
 
 /* Forgets the decisions that a new change overrules. */
 void decisions_follow(struct decisions *decisions, const struct change *change);
 
-/* Forgets the marks that an earlier change has set again. Not every mark has an audit entry. */
+/* Forgets a lost CORDONED or STAGED if this earlier change has set it again. Not every such change has an audit
+ * entry. */
 void decisions_recall(struct decisions *decisions, const struct change *change);
 
 /* For COMMAND_PUT_BACK. */

@@ -1,5 +1,5 @@
-/* What the records say about the slots of actor types with homes (docs/guide/homes.md). A type has homes if it has records of the
- * kind RECORD_HOMES. One change puts all 32 of them, and one change deletes them. */
+/* What the records say about the slots of actor types with homes (docs/guide/homes.md). A type has homes if it has
+ * records of the kind RECORD_HOMES. One change puts all 32 of them, and one change deletes them. */
 #ifndef QVT_SERVER_MIRROR_HOMES_H
 #define QVT_SERVER_MIRROR_HOMES_H
 
@@ -18,17 +18,19 @@ const struct registry_silo *registry_silo_with(const struct registry *registry, 
 /* Whether any type has homes. */
 bool registry_has_homes(const struct registry *registry);
 
-/* Whether the hold lasts. Then the tracker gives no slot away, because silos may hold slots that the store has lost. Each
- * history begins with a hold, and COMMAND_END_HOLD ends it. */
+/* Whether the hold lasts. Then the tracker gives no slot away, because silos may hold slots that the store has lost.
+ * Each history begins with a hold, and COMMAND_END_HOLD ends it. */
 bool registry_homes_are_on_hold(const struct registry *registry);
 
 /* The same for a history with this head and this record SETTING_HOMES, which may be NULL. */
 bool homes_are_on_hold(const struct image *setting, const struct position *head);
 
-/* Whether the record says that the hold is over. It is true only for its own history, so nobody saves or restores it. */
+/* Whether the record says that the hold is over. It is true only for its own history, so nobody saves or restores
+ * it. */
 bool registry_is_end_of_hold(const struct image *record);
 
-/* The next type with homes, in order of names; false: no more. Start with *cursor NULL. Borrowed until the next apply. */
+/* The next type with homes, in order of names; false: no more. Start with *cursor NULL. Borrowed until the next
+ * apply. */
 bool registry_next_homed_type(const struct registry *registry, const struct image **cursor, qvt_slice *actor_type);
 
 /* Also true if there is no memory to find out. */

@@ -117,7 +117,7 @@ static qvt_status begin_everyone(struct registry *registry)
     return QVT_OK;
 }
 
-/* Without memory there is no order until the silos have doubled. */
+/* If memory runs out, the order is dropped. It is built again when the number of silos has doubled. */
 void everyone_join(struct registry *registry, struct silo *silo)
 {
     uint32_t count = registry->counts.silos;

@@ -1,5 +1,5 @@
-/* Reads of many silos, which take several turns of the loop: what they need to see one state of the cluster, and to look
- * only at the silos that they answer with. */
+/* Reads of many silos, which take several turns of the loop: what they need to see one state of the cluster, and to
+ * look only at the silos that they answer with. */
 #ifndef QVT_SERVER_MIRROR_MANY_H
 #define QVT_SERVER_MIRROR_MANY_H
 
@@ -7,8 +7,8 @@
 
 /* ---- pins ---- */
 
-/* While a pin is held, the silos of that moment stay in memory as they were, whatever changes. The registry itself stays
- * too, also if registry_free is called. */
+/* While a pin is held, the silos of that moment stay in memory as they were, whatever changes. The registry itself
+ * stays too, also if registry_free is called. */
 struct registry_pin;
 
 /* NO_MEMORY. */
@@ -18,16 +18,16 @@ void registry_pin_free(struct registry_pin *pin); /* NULL is fine */
 /* Whether a pin is held. */
 bool registry_is_pinned(const struct registry *registry);
 
-/* Whether the silo's record has not changed since. If it has, ask only for what its registry_silo says, and for what stands in
- * its image. */
+/* Whether the silo's record has not changed since. If it has, ask only for what its registry_silo says, and for what
+ * stands in its image. */
 bool registry_silo_is_current(const struct registry_silo *silo);
 
 /* Reads the version of a type on the silo, current or not; false: it does not have the type. Borrows from the silo. */
 bool registry_silo_read_version(const struct registry *registry, const struct registry_silo *silo, qvt_slice actor_type,
                                 struct semver *out);
 
-/* Copies all silos whose id is greater than `after`, in order of ids, into memory that the caller frees. They are valid until
- * the next apply, or as long as a pin. NO_MEMORY. */
+/* Copies all silos whose id is greater than `after`, in order of ids, into memory that the caller frees. They are
+ * valid until the next apply, or as long as a pin. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_all_silos(const struct registry *registry, qvt_slice after,
                                              const struct registry_silo ***out, size_t *count);
 
@@ -47,8 +47,8 @@ struct registry_group {
 /* How many groups have the type. Silos of small deployments are each alone. */
 uint32_t registry_group_count(const struct registry *registry, qvt_slice actor_type);
 
-/* Fills both arrays, each with room for registry_group_count entries: candidates[i] describes the first silo of groups[i]. In
- * no particular order. */
+/* Fills both arrays, each with room for registry_group_count entries: candidates[i] describes the first silo of
+ * groups[i]. In no particular order. */
 void registry_groups(const struct registry *registry, qvt_slice actor_type, struct placement_candidate *candidates,
                      struct registry_group *groups);
 

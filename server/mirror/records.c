@@ -25,7 +25,8 @@ struct record *records_find(const struct registry *registry, uint32_t kind, qvt_
     return table_find(&registry->table, table_hash(key, kind), has_name, &name);
 }
 
-/* One level in four reaches the next; the hash decides, so that every replica builds the same chain. */
+/* A quarter of the records of a level are also in the next one. The hash decides, so that every replica builds the
+ * same chain. */
 static uint8_t pick_levels(uint64_t hash)
 {
     uint8_t levels = 1;
@@ -146,8 +147,8 @@ struct image *registry_record_after(const struct registry *registry, uint32_t ki
 
 /* ---- walks ---- */
 
-/* A marker in the list of records by mod_revision. It has passed the records before it; a record that changes moves behind
- * it. */
+/* A node in the list of records by mod_revision. The walk has visited the records before it. A record that changes
+ * moves to the end of the list, so the walk visits it again. */
 struct registry_walk {
     struct order_node order;
     struct list link; /* in registry->walks */

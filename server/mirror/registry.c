@@ -70,7 +70,7 @@ void registry_free(struct registry *registry)
     version_index_deinit(&registry->index);
     table_deinit(&registry->table);
     table_deinit(&registry->incarnations);
-    table_deinit(&registry->places);
+    table_deinit(&registry->addresses);
     free(registry);
 }
 

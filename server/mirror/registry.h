@@ -1,5 +1,5 @@
 /* One cluster as its log says it is: a deterministic mirror of records with the indexes that reads need. No I/O, no
- * clock, no threads. Rules live in propose.h; apply only stores what a change says. */
+ * clock, no threads. The rules are in server/propose. The registry only stores what a change says. */
 #ifndef QVT_SERVER_MIRROR_REGISTRY_H
 #define QVT_SERVER_MIRROR_REGISTRY_H
 
@@ -28,15 +28,16 @@ QVT_MUST_CHECK qvt_status registry_load_record(struct registry *registry, struct
 /* Takes one change of the stored history and its own reference to it; oldest first. NO_MEMORY; DATA_LOSS: a gap. */
 QVT_MUST_CHECK qvt_status registry_load_change(struct registry *registry, struct change *change);
 
-/* Remembers the request of a change whose history was closed; oldest first, before the kept history. NO_MEMORY. */
+/* Remembers the request id of a change from a history that has ended. Call it oldest first, and before
+ * registry_load_change. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_load_request(struct registry *registry, struct change *change);
 
 /* Ends loading at this position: records are put in order of mod_revision. NO_MEMORY; DATA_LOSS: head and history
  * differ. */
 QVT_MUST_CHECK qvt_status registry_load_end(struct registry *registry, const struct position *head);
 
-/* Remembers the requests of the mirror before, as far as the loaded log has what was made for them. anew: the store was
- * emptied, and what the mirror had comes back, but for silos. NO_MEMORY. */
+/* Takes over the request ids of the tracker's earlier registry, if the loaded log has their changes. anew: the store
+ * was emptied. All records but silos are then put back, so the ids of writes to silos are dropped. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_inherit_requests(struct registry *registry, const struct registry *before,
                                                     bool anew);
 
@@ -45,25 +46,25 @@ QVT_MUST_CHECK qvt_status registry_inherit_requests(struct registry *registry, c
  * the head (revision + 1, previous token, same store). */
 QVT_MUST_CHECK qvt_status registry_apply(struct registry *registry, struct change *change, int64_t now_us);
 
-/* These two change a record outside the log, for a registry that follows no log any more. No walk may be open, and who listens
- * is not told. NO_MEMORY; DATA_LOSS: the value cannot be read. */
+/* These two change a record outside the log, for a registry that follows no log any more. No walk may be open, and the
+ * listener is not called. NO_MEMORY; DATA_LOSS: the value cannot be read. */
 QVT_MUST_CHECK qvt_status registry_put_record(struct registry *registry, struct image *image);
 void registry_drop_record(struct registry *registry, uint32_t kind, qvt_slice key);
 
 /* Whether the change deletes all records of the registry, and registry_succeed can apply it: no walk is open. */
 bool registry_is_emptied_by(const struct registry *registry, const struct change *change);
 
-/* As registry_apply, for such a change, however many records there are: *out is the registry after it. The one before keeps its
- * records until registry_free_some has freed them. Who listens is not told of the silos. */
+/* As registry_apply, for such a change, however many records there are: *out is the registry after it. The one
+ * before keeps its records until registry_free_some has freed them. The listener is not called. */
 QVT_MUST_CHECK qvt_status registry_succeed(struct registry **out, struct registry *registry, struct change *change,
                                            int64_t now_us);
 
-/* Frees up to so many records, and the registry with the last one. Returns whether it did that. No walk may be open, and no
- * pin held (many.h). */
+/* Frees up to so many records, and the registry with the last one. Returns whether it did that. No walk may be open,
+ * and no pin held (many.h). */
 bool registry_free_some(struct registry *registry, size_t count);
 
-/* Who listens hears of each silo whose record an applied change replaces, puts or deletes, just before the registry does.
- * Then `before` or `now` is NULL where there is no record. The listener must not read the registry. */
+/* The listener is called for each silo whose record a change puts or deletes, just before the registry changes.
+ * `before` is NULL for a new silo, and `now` for a deleted one. The listener must not read the registry. */
 typedef void (*registry_on_silo)(void *data, const struct change *change, const struct registry_silo *before,
                                  const struct registry_silo *now);
 void registry_listen(struct registry *registry, registry_on_silo on_silo, void *data);
@@ -77,8 +78,8 @@ uint64_t registry_offers_revision(const struct registry *registry);
 
 /* ---- silos ---- */
 
-/* A silo of the registry is valid until the next apply. Functions that take one find its entries in the indexes by its address, so
- * they take neither a copy nor what image_silo returns. */
+/* A silo of the registry is valid until the next apply. Functions that take one find its entries in the indexes by
+ * its address, so they take neither a copy nor what image_silo returns. */
 
 /* Whether only a rollback can fail the silo's readiness check. */
 static inline bool registry_silo_was_ready(const struct registry_silo *silo)
@@ -102,10 +103,10 @@ const struct registry_silo *registry_silo_next(const struct registry_silo *silo)
 const struct registry_silo *registry_capable_after(const struct registry *registry, qvt_slice after);
 const struct registry_silo *registry_capable_next(const struct registry_silo *silo);
 
-/* The highest incarnation that was ever given, as far as the records tell, and those of a history before this one. */
+/* The highest incarnation that the records show, or that registry_inherit_incarnations took over. */
 uint64_t registry_last_incarnation(const struct registry *registry);
 
-/* `before` is what a tracker knew of the cluster until now. Silos hold the incarnations that it knew, also if the store
+/* Takes over the highest incarnation of the tracker's earlier registry. Silos still hold their numbers if the store
  * has lost them. */
 void registry_inherit_incarnations(struct registry *registry, const struct registry *before);
 
@@ -137,23 +138,24 @@ struct registry_conflict {
     enum registry_conflict_kind kind;
     const struct registry_silo *silo;
     struct registry_silo other; /* the other silo, or the silo as the other process had registered it */
-    bool is_news;               /* the log should say so; else it did a short time ago */
+    bool is_news;               /* false: the conflict was logged a short time ago */
 };
 
 /* Whether the last change of the silo's record shows a conflict. Borrowed until the next apply. */
 bool registry_conflict(const struct registry_silo *silo, struct registry_conflict *out);
 
-/* Another silo offers the same version of an actor type with another contract fingerprint. Borrowed until the next apply. */
+/* Another silo offers the same version of an actor type with another contract fingerprint. Borrowed until the next
+ * apply. */
 struct registry_other_contents {
     qvt_slice actor_type;
     qvt_slice version;
     qvt_slice silo_id; /* of the other one */
 };
 
-/* Whether the silo is the first one with its versions, and such another silo is there: then it is worth a line in the log. */
+/* Finds such another silo, for the log. It looks only if this silo is the first one with its versions. */
 bool registry_other_contents(const struct registry_silo *silo, struct registry_other_contents *out);
 
-/* The id of another silo that lives at the silo's address and port; empty: none. Of displaced silos, none counts. */
+/* The id of another silo that lives at the silo's address and port; empty: none. Displaced silos do not count. */
 qvt_slice registry_shares_address(const struct registry_silo *silo);
 
 /* ---- finding ---- */
@@ -161,7 +163,7 @@ qvt_slice registry_shares_address(const struct registry_silo *silo);
 /* A version as answers show it. */
 struct registry_version {
     qvt_slice text;  /* as the silo wrote it */
-    qvt_slice plain; /* without 'v' and leading zeros, for programs of before; the same memory if that is the text */
+    qvt_slice plain; /* without 'v' and leading zeros, for older programs; the same memory if that is the text */
 };
 
 /* A silo that has the type, beside its placement_candidate. Borrowed. */
@@ -173,8 +175,8 @@ struct registry_host {
 /* How many silos have the actor type, DEAD ones too; 0: unknown type. */
 uint32_t registry_candidate_count(const struct registry *registry, qvt_slice actor_type);
 
-/* The next actor type that silos have, DEAD ones too, in no useful order; false: no more. Start with 0. The name is borrowed
- * until the next apply. */
+/* The next actor type that silos have, DEAD ones too, in no useful order; false: no more. Start with 0. The name is
+ * borrowed until the next apply. */
 bool registry_next_type(const struct registry *registry, size_t *cursor, qvt_slice *actor_type);
 
 /* Fills both arrays, each with room for registry_candidate_count entries: candidates[i] describes hosts[i]. In no
@@ -197,8 +199,8 @@ struct registry_policy {
 /* The policy set for exactly this type ("": the cluster's default), or NULL. */
 const struct registry_policy *registry_policy(const struct registry *registry, qvt_slice actor_type);
 
-/* The type's own policy, else the cluster's default, else NULL. *rules are those in force: what that policy leaves open is
- * filled in. */
+/* The type's own policy, else the cluster's default, else NULL. *rules are those in force: what that policy leaves
+ * open is filled in. */
 const struct registry_policy *registry_policy_for(const struct registry *registry, qvt_slice actor_type,
                                                   struct placement_rules *rules);
 
@@ -232,8 +234,8 @@ QVT_MUST_CHECK qvt_status registry_check_rolled_back(const struct registry *regi
 
 /* ---- records of any kind ---- */
 
-/* The record that follows (kind, key) in the order of kinds and keys, or NULL; start with 0 and "". Borrowed until the next
- * apply. */
+/* The record that follows (kind, key) in the order of kinds and keys, or NULL; start with 0 and "". Borrowed until
+ * the next apply. */
 struct image *registry_record_after(const struct registry *registry, uint32_t kind, qvt_slice key);
 
 /* Whether the last change deleted the cluster, and nobody has created it anew. */
@@ -241,12 +243,12 @@ bool registry_is_deleted(const struct registry *registry);
 
 /* ---- the keys of all records, for the deletion of a cluster; there may be 100,000 ---- */
 
-/* Lists up to `count` more keys. True: call it again. If the registry changes in between, or memory is out, the rest is left
- * to registry_take_keys. */
+/* Lists up to `count` more keys. True: call it again. If the registry changes in between, or memory is out, the rest
+ * is left to registry_take_keys. */
 bool registry_list_some_keys(struct registry *registry, size_t count);
 
-/* All keys in their order, in an array that the caller frees. Their texts are borrowed until the registry changes or lists
- * again. NULL: out of memory. */
+/* All keys in their order, in an array that the caller frees. Their texts are borrowed until the registry changes or
+ * lists again. NULL: out of memory. */
 struct change_key *registry_take_keys(const struct registry *registry);
 
 /* ---- counts ---- */
@@ -265,7 +267,7 @@ struct registry_counts {
 
 const struct registry_counts *registry_counts(const struct registry *registry);
 
-/* Whether the record says that expiry is paused. A pause is about silos, so it does not come back without them. */
+/* Whether the record says that expiry is paused. A pause is about silos, so it is not put back when they are lost. */
 bool registry_is_pause(const struct image *record);
 
 /* ---- history ---- */
@@ -276,13 +278,14 @@ struct change *registry_change(const struct registry *registry, uint64_t revisio
 /* The revision of the oldest change kept; head + 1 when none is. */
 uint64_t registry_history_first(const struct registry *registry);
 
-/* Drops what is too old by now_us (monotonic): changes do so themselves, a cluster that rests has to be asked. */
+/* Drops the changes and requests that are too old at now_us (monotonic). registry_apply does that too, so only an
+ * idle cluster needs this call. */
 void registry_trim(struct registry *registry, int64_t now_us);
 
-/* What the kept changes weigh, as --history-bytes counts. */
+/* The size of the kept changes, as --history-bytes counts. */
 uint64_t registry_history_bytes(const struct registry *registry);
 
-/* Where a watcher or reader that has seen everything up to this position goes on. */
+/* How a watcher or reader can continue if it has seen everything up to this position. */
 enum resume registry_resume(const struct registry *registry, const struct position *seen);
 
 /* ---- watching: a walk over all records in order of mod_revision ---- */
@@ -290,19 +293,19 @@ enum resume registry_resume(const struct registry *registry, const struct positi
 struct registry_walk;
 
 struct registry_step {
-    struct image *image;   /* a record as it is now, borrowed until the next apply; NULL: … */
-    uint32_t removed_kind; /* … this key was deleted after the walk began */
+    struct image *image;   /* a record as it is now, borrowed until the next apply; NULL: a deletion */
+    uint32_t removed_kind; /* of a record that was deleted after the walk began */
     qvt_slice removed_key; /* borrowed until the next step or apply */
 };
 
-/* A walk that begins at the head of now. Records that change later are visited (again) at the end. Audit entries are not
- * visited: registry_record_after finds them. NO_MEMORY. */
+/* A walk that begins at the head of now. Records that change later are visited (again) at the end. Audit entries are
+ * not visited: registry_record_after finds them. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_walk_begin(struct registry *registry, struct registry_walk **out);
 
 /* The head when the walk began. */
 const struct position *registry_walk_position(const struct registry_walk *walk);
 
-/* The next record or deletion; false: nothing is left, the walker stands at registry_head and goes on live. */
+/* The next record or deletion; false: the walk has reached registry_head. */
 bool registry_walk_next(struct registry_walk *walk, struct registry_step *step);
 
 /* Ends the walk at any point and frees it. NULL is fine. */

@@ -60,7 +60,7 @@ qvt_status requests_reserve(struct requests *requests)
     return requests->reserve == NULL ? QVT_NO_MEMORY : table_reserve(&requests->table, 1);
 }
 
-/* NULL: there is nothing to remember. */
+/* NULL: the change has no request id, or the id is known. */
 static struct request *add(struct requests *requests, struct change *change, int64_t heard_us)
 {
     if (change->request_id.len == 0 || requests_find(requests, change->request_id) != NULL) {
@@ -85,7 +85,7 @@ void requests_add(struct requests *requests, struct change *change, int64_t hear
     }
 }
 
-/* Undated requests came with a load, before all that are dated since. */
+/* Requests that were loaded from a store get the present time. */
 static void date(struct requests *requests, int64_t now_us)
 {
     for (struct list *node = requests->order.next; node != &requests->order; node = node->next) {

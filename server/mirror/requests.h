@@ -1,5 +1,5 @@
-/* Which requests were carried out, so that a repeated one changes nothing. They are kept apart from the history: that is there
- * for watchers, may be short, and ends when the store has lost changes. */
+/* Which requests were carried out, so that a repeated one changes nothing. They are kept apart from the history,
+ * because the history may be short, and ends when the store has lost changes. */
 #ifndef QVT_SERVER_MIRROR_REQUESTS_H
 #define QVT_SERVER_MIRROR_REQUESTS_H
 
@@ -8,12 +8,12 @@
 #include "server/record/change.h"
 #include "server/record/table.h"
 
-/* How long a request is remembered, and how many bytes its change and the later ones may take. If the limits of the history
- * are higher, they count: a request is known as long as its change is kept. */
+/* How long a request is remembered, and how many bytes its change and the later ones may take. If the limits of the
+ * history are higher, they count: a request is known as long as its change is kept. */
 #define REQUESTS_AGE_US INT64_C(3600000000)
 #define REQUESTS_BYTES (64u << 20)
 
-/* Nobody knows when the change was heard of: it counts from the next requests_trim on. */
+/* For a change that was loaded from a store. Its age counts from the next requests_trim. */
 #define REQUESTS_UNDATED INT64_MIN
 
 struct request;
@@ -24,7 +24,7 @@ struct requests {
     struct list order;       /* oldest first */
     struct request *reserve; /* for the next one */
     uint64_t bytes;
-    bool undated; /* some are */
+    bool undated; /* some request has REQUESTS_UNDATED */
 };
 
 void requests_init(struct requests *requests);
@@ -36,11 +36,11 @@ void requests_move(struct requests *to, struct requests *from);
 /* Makes room for one more. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status requests_reserve(struct requests *requests);
 
-/* Remembers the change by its request id, with a reference of its own; there is room. Nothing if it has none, or if the id
- * is known. heard_us: monotonic, or REQUESTS_UNDATED. */
+/* Remembers the change by its request id, and takes a reference. There must be room. Does nothing if the change has
+ * no id, or if the id is known. heard_us: monotonic, or REQUESTS_UNDATED. */
 void requests_add(struct requests *requests, struct change *change, int64_t heard_us);
 
-/* Forgets what is too old at the monotonic time now_us, or too much. */
+/* Forgets the oldest requests if they are too old at the monotonic time now_us, or if all take too many bytes. */
 void requests_trim(struct requests *requests, const struct registry_limits *limits, int64_t now_us);
 
 /* The change that was made for the request id (not empty), or NULL. Borrowed. */

@@ -53,7 +53,7 @@ uint32_t rollout_basis_points(const rollout_message *rollout);
 /* The share of the step that follows; 0: the last one runs. */
 uint32_t rollout_next_basis_points(const rollout_message *rollout);
 
-/* Whether such a finding has stopped the rollout in this step. actor_type NULL: of any type. */
+/* Whether a finding with this verdict has stopped the rollout in this step already. actor_type NULL: of any type. */
 bool rollout_has_accepted(const rollout_message *rollout, const char *actor_type, enum comparison_verdict verdict);
 
 /* ---- calls and crashes ---- */
@@ -108,7 +108,8 @@ struct rollout_evidence {
     struct rollout_type_evidence *types; /* one for each of the rollout's types */
 };
 
-/* The tracker, as commands ask it. A command asks when it is proposed, so that it gets the newest numbers. */
+/* Gives a command what the tracker has measured. The command asks when it is proposed, so that it gets the newest
+ * numbers. */
 struct rollout_witness {
     /* Borrowed until the next call. NULL: the tracker has not measured this step of the rollout. */
     const struct rollout_evidence *(*evidence)(void *data, const rollout_message *rollout);
@@ -125,8 +126,8 @@ struct rollout_view {
     bool has_news; /* the evidence has something that the record should keep */
 };
 
-/* evidence NULL: nothing was measured, so the rollout does not go on. End the view with rollout_view_deinit, also after a
- * failure. NO_MEMORY; DATA_LOSS: a version cannot be read. */
+/* evidence NULL: nothing was measured, so the rollout does not go on. End the view with rollout_view_deinit, also
+ * after a failure. NO_MEMORY; DATA_LOSS: a version cannot be read. */
 QVT_MUST_CHECK qvt_status rollout_view_init(struct rollout_view *view, const struct registry *registry,
                                             const rollout_message *rollout, const struct rollout_evidence *evidence);
 void rollout_view_deinit(struct rollout_view *view);
@@ -135,7 +136,8 @@ void rollout_view_deinit(struct rollout_view *view);
 QVT_MUST_CHECK qvt_status rollout_read_type(const struct registry *registry, const rollout_message *rollout,
                                             size_t index, struct rollout_plan_type *out);
 
-/* A tracker writes the step's time and calls down whenever so much of the time has run. A restart repeats at most that much. */
+/* A tracker writes the step's time and calls down whenever so much of the time has run. A restart repeats at most
+ * that much. */
 int64_t rollout_note_every_us(const rollout_message *rollout);
 
 #endif

@@ -30,7 +30,7 @@ qvt_status silo_prepare(struct registry *registry, struct image *image, const st
         return QVT_NO_MEMORY;
     }
     list_init(&silo->dead_link);
-    list_init(&silo->place_link);
+    list_init(&silo->address_link);
     silo->takeover = (struct takeover){.count = 0};
     silo->returns = false;
     silo->rival = NULL;
@@ -82,7 +82,7 @@ static void count_in_set(const struct silo *silo, bool add)
     }
 }
 
-/* The set stays if another silo, or the silo's next record, has a place in it. */
+/* The set stays if another silo, or the silo's next record, is a member or has reserved room. */
 static void leave_set(struct registry *registry, const struct silo *silo)
 {
     struct silo *moved = silo->set == NULL ? NULL : version_set_leave(&registry->index, silo->set, silo->position);
@@ -91,8 +91,8 @@ static void leave_set(struct registry *registry, const struct silo *silo)
     }
 }
 
-/* From the end, because a silo that dies now goes there. Records are loaded in any order, and registry_load_end sorts them: until
- * then each silo goes to the end. */
+/* Searches from the end, because a silo that dies now belongs there. Records are loaded in any order, and
+ * registry_load_end sorts them: until then each silo goes to the end. */
 void silo_link_dead(struct registry *registry, struct silo *silo)
 {
     struct list *dead = silo->view.mark != 0 ? &registry->dead_marked : &registry->dead;
@@ -129,7 +129,7 @@ static void note_incarnation(struct registry *registry, struct record *record, u
     registry->last_incarnation = now > registry->last_incarnation ? now : registry->last_incarnation;
 }
 
-/* Takes the silo, which has left its place and its set, out of the other lists and frees it. */
+/* Takes the silo, which has left its address and its set, out of the other lists and frees it. */
 static void drop_silo(struct registry *registry, struct silo *silo)
 {
     list_remove(&silo->dead_link);
@@ -165,10 +165,10 @@ void silo_commit(struct registry *registry, struct record *record, struct silo *
     if (old != NULL) {
         conflict_note(silo, old);
         everyone_renew(registry, old, silo);
-        places_renew(registry, old, silo);
+        addresses_renew(registry, old, silo);
         drop_silo(registry, old);
     } else {
-        places_join(registry, silo);
+        addresses_join(registry, silo);
     }
     if (silo->view.status == PLACEMENT_DEAD) {
         silo_link_dead(registry, silo);
@@ -190,7 +190,7 @@ void silo_linked(struct registry *registry, struct silo *silo)
 void silo_remove(struct registry *registry, struct silo *silo)
 {
     note_incarnation(registry, silo->record, silo->view.incarnation, 0);
-    places_leave(registry, silo);
+    addresses_leave(registry, silo);
     everyone_leave(registry, silo);
     count_in_set(silo, false);
     leave_set(registry, silo);
@@ -256,20 +256,20 @@ const struct registry_silo *registry_capable_next(const struct registry_silo *si
     return skip_incapable(registry_silo_next(silo));
 }
 
-static bool has_forgotten(const struct registry *registry, const struct list *dead, bool is_marked, uint32_t count,
-                          int64_t now_us)
+static bool has_forgotten(const struct registry *registry, const struct list *dead, bool has_operator_scheduling,
+                          uint32_t count, int64_t now_us)
 {
     return !list_is_empty(dead) &&
-           limits_forget_dead(&registry->limits, is_marked, count,
+           limits_forget_dead(&registry->limits, has_operator_scheduling, count,
                               LIST_ENTRY(dead->next, struct silo, dead_link)->view.dead_since_us, now_us);
 }
 
 bool registry_must_purge(const struct registry *registry, int64_t now_us)
 {
-    uint32_t marked = registry->counts.dead_marked;
-    uint32_t dead = registry->counts.silos_by_status[PLACEMENT_DEAD] - marked;
+    uint32_t held_back = registry->counts.dead_marked;
+    uint32_t dead = registry->counts.silos_by_status[PLACEMENT_DEAD] - held_back;
     return has_forgotten(registry, &registry->dead, false, dead, now_us) ||
-           has_forgotten(registry, &registry->dead_marked, true, marked, now_us);
+           has_forgotten(registry, &registry->dead_marked, true, held_back, now_us);
 }
 
 bool registry_silo_has_label(const struct registry_silo *silo, qvt_slice label)
@@ -311,7 +311,7 @@ const struct version_entry *silo_version(const struct registry *registry, const 
 {
     const struct version_set *set = silo_entry(silo)->set;
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
-    /* Each of the two lists names the other one, so the shorter one is enough. */
+    /* The set lists the type if the type lists the set. So the search ends with the shorter list. */
     for (uint32_t i = 0; type != NULL && set != NULL && i < set->type_count && i < type->set_count; i++) {
         if (set->types[i].type == type) {
             return set->types[i].version;

@@ -35,8 +35,8 @@ static bool is_after(const struct silo *silo, qvt_slice id)
     return qvt_slice_compare(silo->view.id, id) > 0;
 }
 
-/* The last run that does not begin behind the id, or the first one. Silos are often added in order, so the search begins at
- * the end. There is a run. */
+/* The last run that does not begin behind the id, or the first one. Silos are often added in order, so the search
+ * begins at the end. There is a run. */
 static uint32_t find_run(const struct silo_order *order, qvt_slice id)
 {
     uint32_t low = 0;
@@ -70,19 +70,20 @@ static uint32_t find_end(const struct silo_run *run, qvt_slice id)
     return low;
 }
 
-/* The silo is where it was, unless others came or left. Then reading the run's pointers costs less than comparing ids. */
+/* The silo's index is still right unless others came or left. If it is not, comparing pointers is faster than
+ * comparing ids. */
 static uint32_t find_silo(const struct silo_order *order, const struct silo_run *run, const struct silo *silo)
 {
-    uint32_t place = silo->places[order->kind];
-    if (place < run->count && run->silos[place] == silo) {
-        return place;
+    uint32_t index = silo->indexes[order->kind];
+    if (index < run->count && run->silos[index] == silo) {
+        return index;
     }
-    place = 0;
-    while (run->silos[place] != silo) {
-        place++;
-        QVT_ASSERT(place < run->count);
+    index = 0;
+    while (run->silos[index] != silo) {
+        index++;
+        QVT_ASSERT(index < run->count);
     }
-    return place;
+    return index;
 }
 
 /* ---- changes ---- */
@@ -105,13 +106,13 @@ static qvt_status insert_run(struct silo_order *order, uint32_t at, struct silo_
     return QVT_OK;
 }
 
-/* Makes room in a full run for a silo at *place. Nothing moves for one that comes last of all. */
-static qvt_status split_run(struct silo_order *order, struct silo_run **out, uint32_t *place)
+/* Makes room in a full run for a silo at *index. If the new silo is the last of all, it gets an empty run. */
+static qvt_status split_run(struct silo_order *order, struct silo_run **out, uint32_t *index)
 {
     struct silo_run *next = NULL;
     struct silo_run *run = *out;
     uint32_t at = find_run(order, run->silos[0]->view.id);
-    bool is_last = *place == RUN_MAX && at + 1 == order->run_count;
+    bool is_last = *index == RUN_MAX && at + 1 == order->run_count;
     uint32_t kept = is_last ? RUN_MAX : RUN_MAX / 2;
     QVT_TRY(insert_run(order, at + 1, &next));
     next->count = RUN_MAX - kept;
@@ -120,9 +121,9 @@ static qvt_status split_run(struct silo_order *order, struct silo_run **out, uin
     for (uint32_t i = 0; i < next->count; i++) {
         next->silos[i]->runs[order->kind] = next;
     }
-    if (*place > kept || is_last) {
+    if (*index > kept || is_last) {
         *out = next;
-        *place -= kept;
+        *index -= kept;
     }
     return QVT_OK;
 }
@@ -130,23 +131,23 @@ static qvt_status split_run(struct silo_order *order, struct silo_run **out, uin
 qvt_status silo_order_add(struct silo_order *order, struct silo *silo, const struct silo *next)
 {
     struct silo_run *run = NULL;
-    uint32_t place = 0;
+    uint32_t index = 0;
     if (order->run_count == 0) {
         QVT_TRY(insert_run(order, 0, &run));
     } else if (next != NULL) {
         run = next->runs[order->kind];
-        place = find_silo(order, run, next);
+        index = find_silo(order, run, next);
     } else {
         run = order->runs[find_run(order, silo->view.id)];
-        place = find_end(run, silo->view.id);
+        index = find_end(run, silo->view.id);
     }
     if (run->count == RUN_MAX) {
-        QVT_TRY(split_run(order, &run, &place));
+        QVT_TRY(split_run(order, &run, &index));
     }
-    memmove(&run->silos[place + 1], &run->silos[place], (run->count - place) * sizeof(run->silos[0]));
-    run->silos[place] = silo;
+    memmove(&run->silos[index + 1], &run->silos[index], (run->count - index) * sizeof(run->silos[0]));
+    run->silos[index] = silo;
     silo->runs[order->kind] = run;
-    silo->places[order->kind] = place;
+    silo->indexes[order->kind] = index;
     run->count++;
     order->count++;
     return QVT_OK;
@@ -180,11 +181,11 @@ static void join_runs(struct silo_order *order, uint32_t at)
 void silo_order_remove(struct silo_order *order, const struct silo *silo)
 {
     struct silo_run *run = silo->runs[order->kind];
-    uint32_t place = find_silo(order, run, silo);
+    uint32_t index = find_silo(order, run, silo);
     uint32_t at = run->count <= RUN_MAX / 4 ? find_run(order, run->silos[0]->view.id) : 0;
     run->count--;
     order->count--;
-    memmove(&run->silos[place], &run->silos[place + 1], (run->count - place) * sizeof(run->silos[0]));
+    memmove(&run->silos[index], &run->silos[index + 1], (run->count - index) * sizeof(run->silos[0]));
     if (run->count == 0) {
         drop_run(order, at);
     } else if (run->count < RUN_MAX / 4) {
@@ -195,10 +196,10 @@ void silo_order_remove(struct silo_order *order, const struct silo *silo)
 void silo_order_replace(struct silo_order *order, const struct silo *old, struct silo *silo)
 {
     struct silo_run *run = old->runs[order->kind];
-    uint32_t place = find_silo(order, run, old);
-    run->silos[place] = silo;
+    uint32_t index = find_silo(order, run, old);
+    run->silos[index] = silo;
     silo->runs[order->kind] = run;
-    silo->places[order->kind] = place;
+    silo->indexes[order->kind] = index;
 }
 
 uint32_t silo_order_copy(const struct silo_order *order, uint32_t count, const struct registry_silo **out)

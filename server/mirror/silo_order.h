@@ -24,8 +24,8 @@ struct silo_order {
 
 void silo_order_deinit(struct silo_order *order);
 
-/* Adds a silo whose id is not there. next: the one that comes after it, which saves the search; NULL: not known. NO_MEMORY: the
- * order is as before. */
+/* Adds a silo whose id is not there. next: the one that comes after it, which saves the search; NULL: not known.
+ * NO_MEMORY: the order is as before. */
 QVT_MUST_CHECK qvt_status silo_order_add(struct silo_order *order, struct silo *silo, const struct silo *next);
 
 void silo_order_remove(struct silo_order *order, const struct silo *silo);

@@ -1,8 +1,9 @@
-/* The inside of a registry: records, their order, and the silos behind the index of versions. Private to this folder.
+/* The inside of a registry: records, their order, and the silos behind the index of versions. Private to this folder
+ * and to server/propose.
  *
  * Invariants:
  * 1. a record is in `table`, in the ordered chain, and unless it is an audit entry in `order`, or in none of them;
- * 2. each place with open silos (rules/address.h) has one of them in `places`, and the others hang at it by place_link;
+ * 2. each address with open silos (rules/address.h) has one of them in `addresses`, and address_link leads to the others;
  * 3. set->members[position] of a silo is the silo; set is NULL if it has no versions. */
 #ifndef QVT_SERVER_MIRROR_STATE_H
 #define QVT_SERVER_MIRROR_STATE_H
@@ -19,10 +20,12 @@
 
 #define SETTING_INCARNATION_FLOOR "incarnation_floor" /* the highest incarnation of a deleted silo or above */
 #define SETTING_EXPIRY_PAUSED "expiry_paused"         /* number: since when, wall clock in microseconds */
-/* text: the id of the store whose hold is over (homes.h); number: the highest term at the end of the hold, or of deleted records of homes */
+/* text: the id of the store whose hold is over (homes.h); number: the highest term at the end of the hold, or of
+ * deleted records of homes */
 #define SETTING_HOMES "homes"
 
-/* What hangs in the list of records by mod_revision: records, positions of walks, deletions that a walk must tell. */
+/* The list `order` has the records by mod_revision, the positions of walks, and the deletions that walks must
+ * report. */
 enum order_kind { ORDER_RECORD, ORDER_WALK, ORDER_TOMBSTONE };
 
 struct order_node {
@@ -32,20 +35,20 @@ struct order_node {
 
 struct record;
 
-/* A process, as far as its registration tells: its place as registry_silo.place, and a hash of its instance id (0: none). */
+/* A process, as far as its registration tells: registry_silo.address_hash, and a hash of its instance id (0: none). */
 struct takeover_side {
-    uint64_t place;
+    uint64_t address_hash;
     uint64_t instance;
 };
 
-/* What is known of a silo id. Start from {0}. Not in the log: a tracker that starts anew begins again. */
+/* The takeovers of one silo id. Start from {0}. They are not in the log, so a tracker forgets them when it restarts. */
 struct takeover {
     struct takeover_side from; /* the process that was superseded last while it lived */
     int64_t at_us;             /* when: wall clock */
     int64_t told_us;           /* when is_news was last true */
     uint32_t count;            /* takeovers, each a short time after the one before */
     bool is_contested;         /* the last takeover shows that two processes use the id */
-    bool is_news;              /* and that was not said a short time ago */
+    bool is_news;              /* and the conflict was not logged a short time ago */
 };
 
 /* A silo's entry in the indexes. */
@@ -53,16 +56,16 @@ struct silo {
     struct registry_silo view; /* a copy of image_silo, so that a pointer to it also leads to this entry */
     struct version_set *set;
     struct record *record;
-    struct list place_link; /* to the other open silos at its place */
+    struct list address_link; /* to the other open silos at its address */
     struct takeover takeover;
     bool returns;          /* it was displaced until this change */
-    struct image *rival;   /* the record that the takeover ended, if that is news; else NULL */
+    struct image *rival;   /* the record that a contested takeover ended; else NULL */
     struct list dead_link; /* in registry->dead or dead_marked while DEAD; in registry->retired once it has left */
     uint64_t retired_at;   /* the first revision that does not have it any more; 0: it is there */
     uint32_t position;     /* in set->members */
     struct silo_run *runs[SILO_ORDER_KINDS]; /* where it is in registry->everyone, and in its group of the set */
-    uint32_t places[SILO_ORDER_KINDS];       /* in those runs, when it was put there */
-    bool keeps_set;                          /* prepared: stays in the set of the silo before */
+    uint32_t indexes[SILO_ORDER_KINDS];      /* in those runs, when it was put there */
+    bool keeps_set;                          /* it has the same versions as the silo's record before */
 };
 
 static inline const struct silo *silo_entry(const struct registry_silo *view)
@@ -104,14 +107,14 @@ struct registry {
     struct requests requests;
     struct table table;        /* (kind, key) → record */
     struct table incarnations; /* incarnation → record */
-    struct table places;       /* registry_silo.place → one of the silos that are open there */
+    struct table addresses;    /* address_hash → one of the silos that are open there */
     struct record *chain[CHAIN_LEVELS];
     struct list order;
     struct list walks;      /* registry_walk.link */
     struct list tombstones; /* tombstone.in_registry: those in `order`, oldest first */
     struct version_index index;
-    struct list dead;           /* DEAD silos without a mark, longest DEAD first */
-    struct list dead_marked;    /* those with one, likewise */
+    struct list dead;           /* DEAD silos, longest DEAD first */
+    struct list dead_marked;    /* the same for those that operators had cordoned or staged */
     struct silo_order everyone; /* all silos, if there are many; see many.c */
     struct list pins;           /* registry_pin.link, oldest first */
     struct list retired;        /* silo.dead_link: those that a pin may need, in the order in which they left */
@@ -139,7 +142,8 @@ void records_discard(struct registry *registry, struct record *record);
 
 void records_link(struct registry *registry, struct record *record);
 
-/* Moves the record to the end of `order`, because it changed. Audit entries are never there: walks would have to pass them. */
+/* Moves the record to the end of `order`, because it changed. Audit entries are never there: walks would have to
+ * pass them. */
 void records_renew(struct registry *registry, struct record *record);
 
 /* Out of table, chain and order; frees the record and drops its image. */
@@ -174,15 +178,15 @@ bool silo_is_open(const struct registry_silo *silo);
 bool silos_share_address(const struct registry_silo *one, const struct registry_silo *other);
 
 /* The silos that are open at the address and port of `at`, one after the other. NULL: no more. */
-const struct silo *places_first(const struct registry *registry, const struct registry_silo *at);
-const struct silo *places_next(const struct silo *first, const struct silo *silo);
+const struct silo *addresses_first(const struct registry *registry, const struct registry_silo *at);
+const struct silo *addresses_next(const struct silo *first, const struct silo *silo);
 
-/* There is room in registry->places. Both do nothing if the silo is not open. */
-void places_join(struct registry *registry, struct silo *silo);
-void places_leave(struct registry *registry, struct silo *silo);
+/* There is room in registry->addresses. Both do nothing if the silo is not open. */
+void addresses_join(struct registry *registry, struct silo *silo);
+void addresses_leave(struct registry *registry, struct silo *silo);
 
-/* The silo's new record takes the place of the old one: `old` leaves, and `silo` joins. */
-void places_renew(struct registry *registry, struct silo *old, struct silo *silo);
+/* The silo has a new record: `old` leaves, and `silo` joins. */
+void addresses_renew(struct registry *registry, struct silo *old, struct silo *silo);
 
 /* Notes which conflicts the change from the record of `old` to that of `silo` shows. */
 void conflict_note(struct silo *silo, const struct silo *old);
@@ -198,19 +202,19 @@ bool contents_differ(const struct version_contents *one, const struct version_co
 
 typedef bool (*silo_filter)(const void *data, const struct registry_silo *silo);
 
-/* A living silo of the type whose contents differ from `own`, and that the filter accepts. NULL: the first `most_sets` sets of the
- * type have none. */
+/* A living silo of the type whose contents differ from `own`, and that the filter accepts. NULL: the first
+ * `most_sets` sets of the type have none. */
 const struct registry_silo *contents_find_other(const struct actor_type *type, const struct version_contents *own,
                                                 uint32_t most_sets, silo_filter counts, const void *data);
 
 /* ---- silo.c ---- */
 
-/* A silo for the image, with everything reserved that the commit needs; `old` is the record's present one or NULL. NO_MEMORY;
- * DATA_LOSS. */
+/* A silo for the image, with everything reserved that the commit needs; `old` is the record's present one or NULL.
+ * NO_MEMORY; DATA_LOSS. */
 QVT_MUST_CHECK qvt_status silo_prepare(struct registry *registry, struct image *image, const struct silo *old,
                                        struct silo **out);
 
-/* Puts a DEAD silo into its place among the DEAD ones. */
+/* Inserts a DEAD silo into its list, by the time of its death. */
 void silo_link_dead(struct registry *registry, struct silo *silo);
 
 /* Takes back silo_prepare. */
@@ -219,8 +223,8 @@ void silo_abandon(struct registry *registry, struct silo *silo);
 /* The record of a new silo is in the chain now: the silo joins the orders. */
 void silo_linked(struct registry *registry, struct silo *silo);
 
-/* Puts the prepared silo in the place of record->silo; frees that. There is room in registry->incarnations and
- * registry->places. */
+/* Replaces record->silo with the prepared silo, and frees the old one. There is room in registry->incarnations and
+ * registry->addresses. */
 void silo_commit(struct registry *registry, struct record *record, struct silo *silo);
 
 /* Whether the record of another silo than this one has the incarnation. */
@@ -239,7 +243,7 @@ struct placement_candidate silo_candidate(const struct registry_silo *silo, cons
 
 /* ---- many.c ---- */
 
-/* Keep the order of all silos. A silo joins once its record is in the chain. */
+/* These three keep registry->everyone sorted. A silo joins once its record is in the chain. */
 void everyone_join(struct registry *registry, struct silo *silo);
 void everyone_leave(struct registry *registry, const struct silo *silo);
 void everyone_renew(struct registry *registry, const struct silo *old, struct silo *silo);

@@ -137,7 +137,8 @@ struct type_helpers type_helpers_of(const struct registry *registry, const struc
     return (struct type_helpers){registry, state, current.schema, find_left_version(registry, state->actor_type)};
 }
 
-/* Actors must be able to come back, and nobody gets a pre-release by accident. */
+/* The current version must be able to read the states that the helper writes. A pre-release helps only another
+ * pre-release. */
 bool type_may_help(const void *type_helpers, const struct semver *version)
 {
     const struct type_helpers *helpers = type_helpers;

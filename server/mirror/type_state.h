@@ -1,4 +1,4 @@
-/* What the silos of a type mean for its state: its size, and the overflow of a current version that has too few silos. */
+/* Computes the size of an actor type from its silos, and the overflow if its current version has too few of them. */
 #ifndef QVT_SERVER_MIRROR_TYPE_STATE_H
 #define QVT_SERVER_MIRROR_TYPE_STATE_H
 
@@ -24,11 +24,11 @@ struct type_shares {
     uint32_t overflow_basis_points;
 };
 
-/* A type in an open rollout has no overflow. Nor has any type without may_overflow. */
+/* There is no overflow if the type is in an open rollout, or if may_overflow is false. */
 struct type_shares type_shares_make(const struct registry *registry, const struct registry_type_state *state,
                                     bool may_overflow);
 
-/* Whether the state says something else. */
+/* Whether the shares differ from those in the state's record. */
 bool type_shares_are_news(const struct type_shares *shares, const struct registry_type_state *state);
 
 /* The silos of the current version, beside what its share of the actors needs. */

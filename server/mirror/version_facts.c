@@ -47,7 +47,8 @@ uint32_t version_facts_size(const struct version_facts *current, uint32_t size_b
     return shares_size(size_before, current->silos.eligible, current->silos.offered + current->others.offered);
 }
 
-/* A tracker that does not know sizes may have started the open rollout. The type then begins with the silos that it had. */
+/* A tracker that does not know sizes may have started the open rollout. The type then begins with the silos that it
+ * had. */
 static uint32_t find_size_before(const struct registry *registry, const struct registry_type_state *state)
 {
     bool lacks_size = state->size == 0 && placement_has_rollout(&state->placement);

@@ -26,15 +26,15 @@ struct version_facts registry_version_facts(const struct registry *registry, qvt
 /* The size of a type whose current version has these facts. */
 uint32_t version_facts_size(const struct version_facts *current, uint32_t size_before);
 
-/* The size of the type by its silos of this moment (rules/shares.h). Its record follows a little later. 0: the type has no
- * current version. state: NULL is fine. */
+/* The size of the type by its silos of this moment (rules/shares.h). Its record follows a little later. 0: the type
+ * has no current version. state: NULL is fine. */
 uint32_t registry_type_size(const struct registry *registry, const struct registry_type_state *state);
 
 /* Whether some type has a state. If none has, no rollout is open. */
 bool registry_has_type_states(const struct registry *registry);
 
-/* Whether the silo has the target of an open rollout, while the silos of the current version still reach the trackers. If such a
- * silo falls silent, its version is a likelier cause than the network. */
+/* Whether the silo has the target of an open rollout, while the silos of the current version still reach the
+ * trackers. If such a silo falls silent, its version is a likelier cause than the network. */
 bool registry_target_is_to_blame(const struct registry *registry, const struct registry_silo *silo);
 
 /* Whether some silo of the version is ACTIVE and SCHEDULABLE. It may be suspect. */
@@ -49,8 +49,8 @@ bool version_schema_reads(const struct version_schema *reader, uint32_t writes);
 /* Which versions registry_pick_version may pick; borrowed. */
 typedef bool (*registry_version_filter)(const void *data, const struct semver *version);
 
-/* The version that becomes current if no silo offers the current one any more: the highest one that eligible silos offer, but
- * never the target of an open rollout or a version that was rolled back. As registry_pick_version. */
+/* The version that becomes current if no silo offers the current one any more: the highest one that eligible silos
+ * offer, but never the target of an open rollout or a version that was rolled back. As registry_pick_version. */
 qvt_slice registry_next_current(const struct registry *registry, const struct registry_type_state *state);
 
 enum registry_pick { REGISTRY_PICK_MOST_OFFERED, REGISTRY_PICK_HIGHEST };

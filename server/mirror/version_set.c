@@ -84,7 +84,7 @@ static qvt_status add_to_group(struct silo_groups *groups, struct silo *silo)
     return silo_order_add(&group->silos, silo, find_next(group, silo));
 }
 
-/* Adds the silos, or gives the groups up. */
+/* Adds the silos. If memory runs out, the set has no groups any more. */
 static void add_to_groups(struct silo_groups *groups, struct silo *const *silos, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
@@ -250,7 +250,7 @@ static void free_type_if_unused(struct version_index *index, struct actor_type *
     }
 }
 
-/* Equal types, versions and fingerprints in the same order. same_set also compares the state schemas; build ids and the like
+/* Hashes types, versions and fingerprints. same_set also compares the state schemas; build ids and the like
  * do not matter to the index. */
 static uint64_t hash_versions(const struct registry_silo *silo)
 {
@@ -311,7 +311,7 @@ static qvt_status add_type(struct version_index *index, struct version_set *set,
     return QVT_OK;
 }
 
-/* Moves the last set of the type into the free place, and tells that set its new position. */
+/* Moves the last set of the type into the gap, and tells that set its new position. */
 static void remove_type(struct version_index *index, const struct set_type *own)
 {
     struct actor_type *type = own->type;

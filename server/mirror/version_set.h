@@ -33,8 +33,8 @@ struct silo_groups {
     bool is_kept; /* else the set has few members, or there was no memory for its groups */
 };
 
-/* The silo has come, as one of `count` members. Begins to keep groups when there are enough members. Without memory there are no
- * groups until the number of members has doubled. */
+/* The silo has joined, and the set now has `count` members. Begins to keep groups when there are enough members.
+ * Without memory there are no groups until the number of members has doubled. */
 void silo_groups_join(struct silo_groups *groups, struct silo *silo, struct silo *const *members, uint32_t count);
 
 /* One (text, fingerprint, state schema) of the cluster: parsed and kept once, freed with the last type that has it. */
@@ -98,15 +98,16 @@ struct version_index {
 /* No set is left. */
 void version_index_deinit(struct version_index *index);
 
-/* The set of the silos with the same versions as this one, with room reserved for one more member; NULL if it has no versions.
- * NO_MEMORY; DATA_LOSS: a version cannot be read. */
+/* The set of the silos with the same versions as this one, with room reserved for one more member; NULL if it has no
+ * versions. NO_MEMORY; DATA_LOSS: a version cannot be read. */
 QVT_MUST_CHECK qvt_status version_set_reserve(struct version_index *index, const struct registry_silo *silo,
                                               struct version_set **out);
 
 /* Takes back version_set_reserve; NULL is fine. */
 void version_set_release(struct version_index *index, struct version_set *set);
 
-/* Makes the silo a member in the reserved place; returns its position. It joins set->groups once its record is in the chain. */
+/* Makes the silo a member, in the room that was reserved; returns its position. It joins set->groups once its record
+ * is in the chain. */
 uint32_t version_set_join(struct version_set *set, struct silo *silo);
 
 /* The record of the member at `position` has changed. */

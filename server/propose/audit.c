@@ -28,7 +28,7 @@ static uint64_t next_number(const struct draft *draft)
     return (stored > last ? stored : last) + 1;
 }
 
-/* Of a silo, an entry keeps what operators decide: the rest changes all the time, and is large. */
+/* An entry keeps only the status and the scheduling of a silo, because the rest is large and changes often. */
 static qvt_status put_silo(struct buf *out, struct image *image)
 {
     const struct registry_silo *silo = image_silo(image);
@@ -94,7 +94,7 @@ qvt_status audit_put_again(struct draft *draft, const struct image *entry)
     return put_value(draft, number);
 }
 
-/* Deletes at most so many entries that the limits do not allow beside the draft's. */
+/* Deletes up to `most` entries that are too old, or too many with those of the draft. */
 static qvt_status forget_old(struct draft *draft, size_t most)
 {
     const struct registry_limits *limits = &draft->batch->registry->limits;

@@ -1,4 +1,5 @@
-/* The audit log of a cluster: who made which administrative change. An entry is a record, put by the change that it is about. */
+/* The audit log of a cluster: who made which administrative change. An entry is a record, put by the change that it
+ * is about. */
 #ifndef QVT_SERVER_PROPOSE_AUDIT_H
 #define QVT_SERVER_PROPOSE_AUDIT_H
 
@@ -11,8 +12,9 @@ enum audit_scope {
     AUDIT_ALL
 };
 
-/* Puts the entries that draft->audit asks for, after all other records, and deletes some that are too old or too many.
- * draft_commit calls it. Does nothing if the store may not have such records yet. event: enum change_event. NO_MEMORY. */
+/* Puts the entries that draft->audit asks for, after all other records, and deletes some that are too old or too
+ * many. draft_commit calls it. Does nothing if the store may not have such records yet. event: enum change_event.
+ * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_put(struct draft *draft, uint32_t event);
 
 /* Puts an entry that the store lost, under the next number. Call it after all other puts. NO_MEMORY. */

@@ -108,23 +108,24 @@ bool batch_another_has(const struct batch *batch, uint64_t incarnation, qvt_slic
     return silo_another_has(batch->registry, incarnation, silo_id);
 }
 
-static bool may_have_place(const struct batch *batch, uint64_t place)
+static bool may_have_address(const struct batch *batch, uint64_t address_hash)
 {
-    return place != 0 && (batch->places[place >> 6 & 63] >> (place & 63) & 1) != 0;
+    return address_hash != 0 && (batch->address_filter[address_hash >> 6 & 63] >> (address_hash & 63) & 1) != 0;
 }
 
 size_t batch_neighbours(const struct batch *batch, const struct registry_silo *at, const struct registry_silo **first)
 {
-    const struct silo *begin = places_first(batch->registry, at);
+    const struct silo *begin = addresses_first(batch->registry, at);
     const struct overlay *overlay;
     size_t count = 0, cursor = 0;
     *first = NULL;
-    for (const struct silo *silo = begin; silo != NULL && count < 2; silo = places_next(begin, silo)) {
+    for (const struct silo *silo = begin; silo != NULL && count < 2; silo = addresses_next(begin, silo)) {
         if (!qvt_slice_equal(silo->view.id, at->id) && !batch_has_overlay(batch, RECORD_SILO, silo->view.id)) {
             *first = count++ == 0 ? &silo->view : *first;
         }
     }
-    while (count < 2 && may_have_place(batch, at->place) && (overlay = table_next(&batch->overlays, &cursor)) != NULL) {
+    while (count < 2 && may_have_address(batch, at->address_hash) &&
+           (overlay = table_next(&batch->overlays, &cursor)) != NULL) {
         const struct registry_silo *silo = overlay_silo(overlay);
         if (silo != NULL && silo_is_open(silo) && silos_share_address(silo, at) && !qvt_slice_equal(silo->id, at->id)) {
             *first = count++ == 0 ? silo : *first;
@@ -142,7 +143,7 @@ static void note_silo(struct batch *batch, const struct overlay *overlay, const 
     batch->living_silos -= silo_lives(old) ? 1u : 0u;
     batch->living_silos += silo_lives(now) ? 1u : 0u;
     if (now != NULL) {
-        batch->places[now->place >> 6 & 63] |= UINT64_C(1) << (now->place & 63);
+        batch->address_filter[now->address_hash >> 6 & 63] |= UINT64_C(1) << (now->address_hash & 63);
         batch->last_incarnation =
             now->incarnation > batch->last_incarnation ? now->incarnation : batch->last_incarnation;
     }

@@ -12,8 +12,8 @@
 #include "server/record/silo_view.h"
 #include "server/record/table.h"
 
-/* A record as the batch leaves it; lies over the registry's. Name and image belong to a change of the batch, or before that to
- * the draft. */
+/* A record as the batch leaves it, which hides the registry's. Name and image are borrowed from the draft, and later
+ * from its change. */
 struct overlay {
     struct overlay *next;
     uint64_t hash;
@@ -30,16 +30,16 @@ static inline const struct registry_silo *overlay_silo(const struct overlay *ove
 struct batch {
     const struct registry *registry;
     struct table overlays;
-    struct overlay *all; /* of its changes, also those that others lie over */
+    struct overlay *all; /* of all its changes, also those that later ones hide */
     struct change **changes;
     size_t change_count;
     struct position head;
     uint64_t last_incarnation;
-    uint64_t offers_revision; /* as registry_offers_revision */
-    uint32_t living_silos;    /* not DEAD */
-    bool has_drains;          /* the registry or the batch has put a record of a drain */
-    bool has_homes;           /* the same for records of homes */
-    uint64_t places[64];      /* a Bloom filter of the places that its silos have */
+    uint64_t offers_revision;    /* as registry_offers_revision */
+    uint32_t living_silos;       /* not DEAD */
+    bool has_drains;             /* the registry or the batch has put a record of a drain */
+    bool has_homes;              /* the same for records of homes */
+    uint64_t address_filter[64]; /* a Bloom filter of the addresses of its silos */
     size_t bytes;
     uint64_t last_audit; /* the highest number of an audit entry that it puts; 0: it puts none */
     bool sets_policy;
@@ -47,7 +47,7 @@ struct batch {
     struct buf scratch;          /* a record's value while it is put together */
     struct arena memory;         /* for messages and texts that drafts put together */
     struct buf home_key;         /* the key of a record of homes while it is put together */
-    struct home_edit *home_edit; /* in memory; NULL until it is needed */
+    struct home_edit *home_edit; /* allocated from `memory`; NULL until it is needed */
 };
 
 /* ---- batch.c: the registry with the batch laid over it ---- */
@@ -60,12 +60,12 @@ bool batch_has_overlay(const struct batch *batch, uint32_t kind, qvt_slice key);
  * the whole batch. */
 bool batch_another_has(const struct batch *batch, uint64_t incarnation, qvt_slice silo_id);
 
-/* How many other silos are open at the address and port of `at` (rules/address.h), but at most 2. *first is one of them. `at` needs
- * its id, address, port and place. */
+/* How many other silos are open at the address and port of `at` (rules/address.h), but at most 2. *first is one of
+ * them. `at` needs its id, address, port and address_hash. */
 size_t batch_neighbours(const struct batch *batch, const struct registry_silo *at, const struct registry_silo **first);
 
-/* Appends the change, which takes the batch's head further, with its own reference. Takes the overlays, one for each put and
- * each deletion, those of the last ones first. NO_MEMORY: as before. */
+/* Appends the change, takes a reference to it, and makes it the batch's head. Takes over the overlays: one for each
+ * put and each deletion, newest first. NO_MEMORY: the batch is as before. */
 QVT_MUST_CHECK qvt_status batch_add(struct batch *batch, struct change *change, struct overlay **overlays);
 
 /* Frees the list, but not its images. */
@@ -95,25 +95,26 @@ struct draft {
     uint64_t deleted_term;                 /* the highest term in the records of homes that it deletes */
     const struct rollout_witness *witness; /* of the command */
     const char *if_match;
-    bool repeats; /* this very write was made before */
+    bool repeats; /* the same write was made before */
     int audit;    /* enum audit_scope (audit.h): set it if the change is administrative */
     bool forced;  /* the caller overrode a warning: the audit entry says so */
     char etag[POSITION_TEXT_MAX];
 };
 
-/* Draws the token, so that records can name it. */
+/* Picks the position of the change at once, because its records contain it in their etag. */
 void draft_init(struct draft *draft, struct batch *batch, int64_t now_us, const struct entropy *entropy,
                 qvt_error *error);
 void draft_deinit(struct draft *draft);
 
-/* Begins a write of this record: who, why and the request id go into the change. If this very write was made before, by
- * its request id, draft->repeats is set, and *out is the answer. INVALID_ARGUMENT: a text is too long, or the id was used
- * for another write. */
+/* Begins a write of this record: who, why and the request id go into the change. If this very write was made before,
+ * by its request id, draft->repeats is set, and *out is the answer. INVALID_ARGUMENT: a text is too long, or the id
+ * was used for another write. */
 QVT_MUST_CHECK qvt_status draft_begin(struct draft *draft, const struct write_meta *meta, uint32_t kind, qvt_slice key,
                                       struct proposal *out);
 
-/* OK if the draft may put records of upgrades (record_is_for_upgrades). Else FAILED_PRECONDITION, reason STORE_FORMAT. Every
- * put asks this itself. Ask before, if the command is to be refused although it would change nothing. */
+/* OK if the draft may put records of upgrades (record_is_for_upgrades). Else FAILED_PRECONDITION, reason
+ * STORE_FORMAT. Every put asks this itself. Ask before, if the command is to be refused although it would change
+ * nothing. */
 QVT_MUST_CHECK qvt_status draft_need_upgrades(const struct draft *draft);
 
 /* The same for records that are left out if they may not be put, such as the Drain of a plain drain. */
@@ -154,14 +155,14 @@ QVT_MUST_CHECK qvt_status draft_patch_silo(struct draft *draft, const struct reg
                                            const struct silo_patch *patch);
 QVT_MUST_CHECK qvt_status draft_delete(struct draft *draft, uint32_t kind, qvt_slice key);
 
-/* Names the actor types that the silo has now among the change's previous ones. */
+/* Adds the silo's actor types to the change's previous_types. */
 QVT_MUST_CHECK qvt_status draft_note_types(struct draft *draft, const struct registry_silo *silo);
 
-/* Whether the draft's last put says what the record says already: all but mod_revision and etag are equal. */
+/* Whether the draft's last put equals the record in all fields but mod_revision and etag. */
 bool draft_says_nothing(const struct draft *draft, const struct image *record);
 
-/* Makes the change, adds it to the batch and answers with its first put, if any. Without puts and deletes it answers that
- * nothing changes. */
+/* Makes the change, adds it to the batch and answers with its first put, if any. Without puts and deletes it answers
+ * that nothing changes. */
 QVT_MUST_CHECK qvt_status draft_commit(struct draft *draft, uint32_t event, struct proposal *out);
 
 /* Answers that nothing changes, with this record (NULL: none) at the batch's head. */
@@ -172,19 +173,19 @@ QVT_MUST_CHECK qvt_status draft_match(struct draft *draft, qvt_slice etag);
 
 /* ---- silo.c ---- */
 
-/* The silo comes to its address with this change: displaces another one by the rules of rules/address.h. `arrival` needs
- * its id, address, port and place. */
+/* The silo comes to its address with this change: displaces another one by the rules of rules/address.h. `arrival`
+ * needs its id, address, port and address_hash. */
 QVT_MUST_CHECK qvt_status draft_displace(struct draft *draft, const struct registry_silo *arrival);
 
-/* Adds to the patch that the silo is no longer displaced. This is so if it moves, or if somebody says anew which callers get
- * it. */
+/* Adds to the patch that the silo is no longer displaced. Does that only if the silo moves, or if the patch sets its
+ * scheduling. */
 void silo_end_displacement(const struct registry_silo *silo, struct silo_patch *patch, bool is_moved);
 
 enum { CONTENTS_WHY_MAX = 640 };
 
-/* Refuses the draft's last put, a silo with new versions, or puts it again as cordoned, if a policy asks for that. Then `why`
- * is the reason of the change. silo: the record before; NULL: none. FAILED_PRECONDITION OTHER_CONTENTS; DATA_LOSS,
- * NO_MEMORY. */
+/* Refuses the draft's last put, a silo with new versions, or puts it again as cordoned, if a policy asks for that.
+ * Then `why` is the reason of the change. silo: the record before; NULL: none. FAILED_PRECONDITION OTHER_CONTENTS;
+ * DATA_LOSS, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status contents_check(struct draft *draft, const struct registry_silo *silo, char *why, size_t size);
 
 /* ---- validate.c ---- */
@@ -199,12 +200,12 @@ QVT_MUST_CHECK qvt_status draft_check_types(const struct draft *draft, const str
 
 /* ---- rollout_edit.c ---- */
 
-/* Counts the silos that the draft, which is about to be committed, shows to have crashed. */
+/* For draft_commit: if the draft ends crashed silos, counts them in the open rollouts. */
 QVT_MUST_CHECK qvt_status draft_follow_crashes(struct draft *draft, uint32_t event);
 
 /* ---- drain.c ---- */
 
-/* Begins and ends drains where the draft, which is about to be committed, changes which silos are DRAINING or live. */
+/* For draft_commit: begins and ends drains if the draft changes which silos are DRAINING or alive. */
 QVT_MUST_CHECK qvt_status draft_follow_drains(struct draft *draft, uint32_t event);
 
 /* Puts the record of the silo's drain. */
@@ -218,12 +219,13 @@ void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum d
 /* As registry_homes_are_on_hold, after the changes of the batch. */
 bool batch_homes_are_on_hold(const struct batch *batch);
 
-/* The draft's first put gives a silo its versions. Refuses them if they break a rule of homes, creates and deletes the records of
- * types, and takes the claims of the registration. before and registration may be NULL. */
+/* The draft's first put gives a silo its versions. Refuses them if they break a rule of homes, creates and deletes
+ * the records of types, and takes the claims of the registration. before and registration may be NULL. */
 QVT_MUST_CHECK qvt_status draft_follow_homes(struct draft *draft, const struct registry_silo *before,
                                              const Quark__Version__V1__RegisterSiloRequest *registration);
 
-/* Checks the claims of a registration with these versions. *has_news: they know a later state of a slot than the records. */
+/* Checks the claims of a registration with these versions. *has_news: they know a later state of a slot than the
+ * records. */
 QVT_MUST_CHECK qvt_status home_claims_check(struct draft *draft, const Quark__Version__V1__RegisterSiloRequest *request,
                                             const struct map *versions, bool *has_news);
 
@@ -268,8 +270,8 @@ propose_function propose_move_actor;
 
 /* ---- policy.c and type_state.c, for snapshots ---- */
 
-/* Whether all policies of `set` may be set at once: none of them, and no other policy, may have the mode RANGE without a
- * range then. INVALID_ARGUMENT; FAILED_PRECONDITION RANGE_INHERITED; NO_MEMORY, DATA_LOSS. */
+/* Whether all policies of `set` may be set at once: none of them, and no other policy, may have the mode RANGE
+ * without a range then. INVALID_ARGUMENT; FAILED_PRECONDITION RANGE_INHERITED; NO_MEMORY, DATA_LOSS. */
 QVT_MUST_CHECK qvt_status policy_check_set(const struct batch *batch, const struct images *set, qvt_error *error);
 
 /* Puts the policy as the draft's record of this actor type. */

@@ -1,5 +1,5 @@
-/* Deletes a cluster: one change that deletes every record. The log goes on, so every tracker and watcher learns of it like of
- * any other change, also one that was away. */
+/* Deletes a cluster: one change that deletes every record. The log goes on, so every tracker and watcher learns of
+ * it like of any other change, also one that was away. */
 #include <stdlib.h>
 
 #include "base/check.h"

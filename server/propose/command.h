@@ -23,7 +23,7 @@ enum command_kind {
     COMMAND_MARK_HEALTH,  /* sets or clears unhealthy: silo_mark.value */
     COMMAND_OFFER_AGAIN,  /* displaced silos that sent a heartbeat: rules/address.h */
     COMMAND_PURGE,        /* deletes DEAD records that are too old or too many */
-    COMMAND_PAUSE_EXPIRY, /* and marks the lapsed silos suspect, in the same change */
+    COMMAND_PAUSE_EXPIRY, /* and makes the lapsed silos suspect, in the same change */
     COMMAND_RESUME_EXPIRY,
     COMMAND_RESUME_ON_REQUEST,
     COMMAND_RESTORE,            /* puts back the policies and settings that an emptied store lost */
@@ -58,7 +58,7 @@ enum batching {
 
 enum batching command_batching(enum command_kind kind);
 
-/* One silo of a bulk command; skipped when the incarnation is no longer that silo's, or nothing would change. */
+/* One silo of a bulk command. It is skipped if the silo has another incarnation by now, or if nothing would change. */
 struct silo_mark {
     qvt_slice silo_id;
     uint64_t incarnation;
@@ -67,28 +67,29 @@ struct silo_mark {
 
 struct silo_marks {
     const struct silo_mark *silos;
-    size_t count; /* each silo once; what exceeds one change is left out */
+    size_t count; /* each silo once; those that do not fit into one change are left out */
 };
 
-/* A rollout as a tracker saw it. The command is skipped if the rollout has changed since, so each step is taken once. */
+/* A rollout as a tracker saw it. The command is skipped if the rollout has changed since, so each step is taken
+ * once. */
 struct rollout_move {
     uint64_t number;
     uint64_t mod_revision;
 };
 
-/* The state of an actor type as a tracker saw it; skipped likewise. */
+/* The state of an actor type as a tracker saw it. The command is skipped if the state has changed since. */
 struct current_change {
     qvt_slice actor_type;
     uint64_t mod_revision;
 };
 
-/* The stop check was asked before. If callers may be offered other silos since then, a careful drain waits in the queue until it
- * is asked again. */
+/* The handler runs the stop check before it submits this. If the silos that callers get have changed since, a
+ * careful drain waits in the queue for another check. */
 struct drain_command {
     const Quark__Version__V1__DrainSiloRequest *request;
-    bool forced;              /* it said BLOCKED, and the request overrides that */
-    qvt_slice checked;        /* what it said, as fields of the answer */
-    uint64_t offers_revision; /* registry_offers_revision when it was asked */
+    bool forced;              /* the check said BLOCKED, and the request overrides that */
+    qvt_slice checked;        /* the result of the check, as fields of the answer */
+    uint64_t offers_revision; /* registry_offers_revision at the time of the check */
 };
 
 /* Takes a silo's drain from one phase to the next. If it is no longer in the phase `from`, nothing changes. A step from

@@ -48,8 +48,8 @@ static qvt_slice instance_of(const struct silo_edit *edit, const struct registry
     return is_known ? edit->known->instance_id : drain->instance_id;
 }
 
-/* Whether the silo has registered since the drain's incarnation began. Without an instance id, a silo goes on with whichever
- * incarnation the store has. */
+/* Whether the silo has registered since the drain's incarnation began. Without an instance id, a silo goes on with
+ * whichever incarnation the store has. */
 static bool has_registered(const struct silo_edit *edit, const struct registry_drain *drain)
 {
     return silo_lives(edit->stored) &&
@@ -117,7 +117,7 @@ static qvt_status put_drain(struct silo_edit *edit)
     return is_drain_settled(edit, &known, &stored) ? QVT_OK : renew_drain(edit, known);
 }
 
-/* The mark of a DEAD record holds when the silo registers again. */
+/* What operators set stays in a DEAD record, and holds when the silo registers again. */
 static qvt_status put_dead_silo(struct draft *draft, const struct registry_silo *known)
 {
     const struct silo_patch patch = {.fields = SILO_PATCH_STATUS, .status = PLACEMENT_DEAD};
@@ -129,7 +129,7 @@ static qvt_status patch_silo(const struct silo_edit *edit)
     const struct lost_silo *lost = edit->lost;
     struct registry_silo silo = *edit->stored;
     struct silo_patch patch = {.fields = 0, .was_ready = true};
-    silo.mark = lost->has_mark ? edit->known->mark : silo.mark;
+    silo.mark = lost->has_scheduling ? edit->known->mark : silo.mark;
     if (edit->drains != registry_silo_drains(&silo)) {
         patch.fields = SILO_PATCH_SCHEDULING;
         patch.scheduling = edit->drains ? PLACEMENT_DRAINING : address_scheduling_after(silo.mark);
@@ -153,13 +153,13 @@ static qvt_status put_silo(struct draft *draft, const struct lost_silo *lost)
         .known = lost->silo == NULL ? NULL : image_silo(lost->silo),
         .stored = batch_silo(draft->batch, image_key(lost->silo != NULL ? lost->silo : lost->drain)),
     };
-    if (edit.known == NULL && (lost->has_mark || lost->has_ready)) {
+    if (edit.known == NULL && (lost->has_scheduling || lost->has_ready)) {
         return QVT_DATA_LOSS;
     }
     edit.drains = registry_silo_drains(edit.stored);
     QVT_TRY(lost->has_drain && draft_may_put_upgrades(draft) ? put_drain(&edit) : QVT_OK);
     if (edit.stored == NULL) {
-        return lost->has_mark ? put_dead_silo(draft, edit.known) : QVT_OK;
+        return lost->has_scheduling ? put_dead_silo(draft, edit.known) : QVT_OK;
     }
     return patch_silo(&edit);
 }
@@ -291,7 +291,7 @@ static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lo
     if (is_followed && rollout_is_open(phase)) {
         return QVT_OK;
     }
-    /* Under a new number, it would hide the rollout that follows it. */
+    /* With a new number, the record would seem newer than the rollout that follows it. */
     if (stored != NULL || !is_followed) {
         QVT_TRY(draft_put_message(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
                                   &rollout->base));
@@ -335,7 +335,7 @@ qvt_status propose_put_back(struct draft *draft, const struct command *command, 
     bool has_decision = decisions->rollout_count > 0 || decisions->entry_count > 0;
     while ((silo = table_next(&decisions->silos, &cursor)) != NULL &&
            draft->bytes < draft->batch->registry->limits.bulk_bytes) {
-        has_decision = has_decision || silo->has_mark || silo->has_drain;
+        has_decision = has_decision || silo->has_scheduling || silo->has_drain;
         QVT_TRY(put_silo(draft, silo));
     }
     *command->put_back.is_whole = silo == NULL;
@@ -352,8 +352,8 @@ qvt_status propose_put_back(struct draft *draft, const struct command *command, 
 
 /* ---- policies and settings ---- */
 
-/* Puts the policies and settings of a lost history into the one that took its place. Only records that no change of the new
- * history has touched are asked for, so one that is there already is an older state. */
+/* Puts the policies and settings of a lost history into the one that took its place. The replica passes only
+ * records that no change of the new history has touched. So if the registry has such a record already, it is older. */
 
 static qvt_status restore(struct draft *draft, struct image *image)
 {

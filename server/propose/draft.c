@@ -50,8 +50,9 @@ static uint64_t hash_fields(const ProtobufCMessageDescriptor *type, qvt_slice by
     return sum;
 }
 
-/* Hashes one of the contract's write requests, but not its cluster, if_match, request_id, who and why. The order of map
- * entries makes no difference. Never 0. The number is kept in changes, so it must stay the same in later versions. `scratch`
+/* A repeated write has the same hash, and another write with the same request id has a different one. Hashes one of
+ * the contract's write requests, but not its cluster, if_match, request_id, who and why. The order of map entries
+ * makes no difference. Never 0. The number is kept in changes, so it must stay the same in later versions. `scratch`
  * is overwritten. NO_MEMORY. */
 static qvt_status request_hash(const ProtobufCMessage *request, struct buf *scratch, uint64_t *out)
 {

@@ -324,7 +324,7 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
         draft_keep(draft, drain.image, out);
         return QVT_OK;
     }
-    if (drain.image == NULL) { /* a tracker of before made the silo DRAINING */
+    if (drain.image == NULL) { /* an older tracker made the silo DRAINING */
         drain = (struct registry_drain){
             .silo_id = silo_id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};
     }

@@ -61,7 +61,8 @@ static qvt_status batch_home_key(struct batch *batch, qvt_slice actor_type, uint
     return QVT_OK;
 }
 
-/* Reads the slots; all zero if the type has no homes. The edit is valid until the next one begins. NO_MEMORY, DATA_LOSS. */
+/* Reads the slots; all zero if the type has no homes. The edit is valid until the next one begins. NO_MEMORY,
+ * DATA_LOSS. */
 static qvt_status home_edit_begin(struct home_edit **out, struct draft *draft, qvt_slice actor_type)
 {
     struct batch *batch = draft->batch;
@@ -140,7 +141,8 @@ static qvt_status home_edit_delete(struct home_edit *edit)
     return QVT_OK;
 }
 
-/* If the draft deletes blocks, records their highest term. Later terms are then higher even if the clock is set back. */
+/* If the draft deletes blocks, records their highest term. Later terms are then higher even if the clock is set
+ * back. */
 static qvt_status draft_keep_terms(struct draft *draft)
 {
     if (draft->deleted_term == 0) {
@@ -152,7 +154,8 @@ static qvt_status draft_keep_terms(struct draft *draft)
 
 /* ---- claims ---- */
 
-/* A silo that registers again says how it last saw the slots of its types. A store that lost changes learns from this. */
+/* A silo that registers again says how it last saw the slots of its types. A store that lost changes learns from
+ * this. */
 
 /* The clock may have been set back by so much since the lost store gave a term. */
 #define TERM_AHEAD_MAX_US INT64_C(3600000000)
@@ -273,8 +276,8 @@ qvt_status home_claims_check(struct draft *draft, const register_request *reques
 
 /* ---- the first silo of a type ---- */
 
-/* A type gets its records of homes with its first silo that asks for homes, and loses them with the first one that does not.
- * The two kinds of silos never run side by side, because an actor would have two owners. */
+/* A type gets its records of homes with its first silo that asks for homes, and loses them with the first one that
+ * does not. The two kinds of silos never run side by side, because an actor would have two owners. */
 
 /* For a silo that only has to wait for the end of a lease. */
 #define RETRY_DELAY_MS 1000u
@@ -300,7 +303,7 @@ static int64_t lease_left_us(const struct draft *draft, const struct registry_si
     return dead_us < 0 || silo->is_lease_over ? 0 : (int64_t)silo->lease_ttl_ms * 1000 - dead_us;
 }
 
-/* The slots tell whether a DEAD silo with homes may still run actors, so that one passes here. other may be NULL. */
+/* A DEAD silo with homes passes here, because end_homes checks its slots. other may be NULL. */
 static qvt_status check_other(const struct draft *draft, const struct registry_silo *other, qvt_slice actor_type,
                               bool wants_homes)
 {

@@ -20,28 +20,29 @@ static bool has_room(const struct draft *draft, size_t bytes)
     return count < limits->bulk_silos && (count == 0 || draft->bytes + bytes <= limits->bulk_bytes);
 }
 
-/* Whether the mark says something new. It means nothing if its incarnation was superseded or is DEAD. */
-static bool is_news(const struct registry_silo *silo, const struct silo_mark *mark, unsigned field)
+/* Whether the condition changes the record. It does not if its incarnation was superseded or is DEAD. */
+static bool is_news(const struct registry_silo *silo, const struct silo_mark *condition, unsigned field)
 {
-    if (silo == NULL || silo->incarnation != mark->incarnation || silo->status == PLACEMENT_DEAD) {
+    if (silo == NULL || silo->incarnation != condition->incarnation || silo->status == PLACEMENT_DEAD) {
         return false;
     }
-    return field == SILO_PATCH_STATUS || mark->value != (field == SILO_PATCH_SUSPECT ? silo->suspect : silo->unhealthy);
+    return field == SILO_PATCH_STATUS ||
+           condition->value != (field == SILO_PATCH_SUSPECT ? silo->suspect : silo->unhealthy);
 }
 
-static qvt_status mark_silos(struct draft *draft, const struct silo_marks *marks, unsigned field)
+static qvt_status set_conditions(struct draft *draft, const struct silo_marks *conditions, unsigned field)
 {
-    for (size_t i = 0; i < marks->count; i++) {
-        const struct silo_mark *mark = &marks->silos[i];
-        const struct registry_silo *silo = batch_silo(draft->batch, mark->silo_id);
-        bool ends_homes = field == SILO_PATCH_STATUS && mark->value && registry_silo_homed(silo) != HOMED_NOT;
+    for (size_t i = 0; i < conditions->count; i++) {
+        const struct silo_mark *condition = &conditions->silos[i];
+        const struct registry_silo *silo = batch_silo(draft->batch, condition->silo_id);
+        bool ends_homes = field == SILO_PATCH_STATUS && condition->value && registry_silo_homed(silo) != HOMED_NOT;
         const struct silo_patch patch = {
             .fields = field | (ends_homes ? SILO_PATCH_LEASE_OVER : 0u),
             .status = PLACEMENT_DEAD,
-            .suspect = mark->value,
-            .unhealthy = mark->value,
+            .suspect = condition->value,
+            .unhealthy = condition->value,
         };
-        if (!is_news(silo, mark, field)) {
+        if (!is_news(silo, condition, field)) {
             continue;
         }
         if (!has_room(draft, image_size_bytes(silo->image) + PATCH_GROWTH)) {
@@ -54,30 +55,30 @@ static qvt_status mark_silos(struct draft *draft, const struct silo_marks *marks
 
 qvt_status propose_expire(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    QVT_TRY(mark_silos(draft, &command->marks, SILO_PATCH_STATUS));
+    QVT_TRY(set_conditions(draft, &command->marks, SILO_PATCH_STATUS));
     return draft_commit(draft, CHANGE_SILO_EXPIRED, out);
 }
 
 qvt_status propose_suspect(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    QVT_TRY(mark_silos(draft, &command->marks, SILO_PATCH_SUSPECT));
+    QVT_TRY(set_conditions(draft, &command->marks, SILO_PATCH_SUSPECT));
     return draft_commit(draft, CHANGE_SILO_SUSPECT, out);
 }
 
 qvt_status propose_health(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    QVT_TRY(mark_silos(draft, &command->marks, SILO_PATCH_UNHEALTHY));
+    QVT_TRY(set_conditions(draft, &command->marks, SILO_PATCH_UNHEALTHY));
     return draft_commit(draft, CHANGE_SILO_HEALTH, out);
 }
 
 qvt_status propose_offer_again(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    const struct silo_marks *marks = &command->marks;
+    const struct silo_marks *conditions = &command->marks;
     draft->change.who = qvt_slice_text("qvtd");
     draft->change.why = qvt_slice_text("it sent a heartbeat after another silo had registered at its address");
-    for (size_t i = 0; i < marks->count; i++) {
-        const struct registry_silo *silo = batch_silo(draft->batch, marks->silos[i].silo_id);
-        if (silo != NULL && silo->incarnation == marks->silos[i].incarnation &&
+    for (size_t i = 0; i < conditions->count; i++) {
+        const struct registry_silo *silo = batch_silo(draft->batch, conditions->silos[i].silo_id);
+        if (silo != NULL && silo->incarnation == conditions->silos[i].incarnation &&
             address_is_displaced(silo->scheduling, silo->displaced_by)) {
             const struct silo_patch patch = {
                 .fields = SILO_PATCH_SCHEDULING | SILO_PATCH_SUSPECT | SILO_PATCH_DISPLACED_BY,
@@ -89,14 +90,14 @@ qvt_status propose_offer_again(struct draft *draft, const struct command *comman
     return draft_commit(draft, CHANGE_SILO_UPDATED, out);
 }
 
-/* Deletes those of these `count` silos that are forgotten. Silos that the batch has touched are left for the next purge: the
- * registry's list does not know their new state. */
-static qvt_status purge(struct draft *draft, const struct list *dead, bool is_marked, uint32_t count)
+/* Deletes the silos of the list that are too old or too many. It has `count`. Silos that the batch has touched are
+ * left for the next purge, because the registry's list does not know their new state. */
+static qvt_status purge(struct draft *draft, const struct list *dead, bool has_operator_scheduling, uint32_t count)
 {
     for (struct list *node = dead->next; node != dead && has_room(draft, 0); node = node->next) {
         const struct silo *silo = LIST_ENTRY(node, struct silo, dead_link);
-        if (!limits_forget_dead(&draft->batch->registry->limits, is_marked, count, silo->view.dead_since_us,
-                                draft->now_us)) {
+        if (!limits_forget_dead(&draft->batch->registry->limits, has_operator_scheduling, count,
+                                silo->view.dead_since_us, draft->now_us)) {
             break;
         }
         if (!batch_has_overlay(draft->batch, RECORD_SILO, silo->view.id)) {
@@ -112,10 +113,10 @@ qvt_status propose_purge(struct draft *draft, const struct command *command, str
 {
     (void)command;
     const struct registry *registry = draft->batch->registry;
-    uint32_t marked = registry->counts.dead_marked;
-    uint32_t dead = registry->counts.silos_by_status[PLACEMENT_DEAD] - marked;
+    uint32_t held_back = registry->counts.dead_marked;
+    uint32_t dead = registry->counts.silos_by_status[PLACEMENT_DEAD] - held_back;
     QVT_TRY(purge(draft, &registry->dead, false, dead));
-    QVT_TRY(purge(draft, &registry->dead_marked, true, marked));
+    QVT_TRY(purge(draft, &registry->dead_marked, true, held_back));
     if (draft->change.delete_count > 0) {
         QVT_TRY(draft_put_setting(draft, SETTING_INCARNATION_FLOOR, draft->batch->last_incarnation, ""));
     }
@@ -124,17 +125,17 @@ qvt_status propose_purge(struct draft *draft, const struct command *command, str
 
 qvt_status propose_pause(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    const struct silo_marks *marks = &command->marks;
+    const struct silo_marks *conditions = &command->marks;
     if (batch_image(draft->batch, RECORD_SETTING, qvt_slice_text(SETTING_EXPIRY_PAUSED)) != NULL) {
         draft_keep(draft, NULL, out);
         return QVT_OK;
     }
     char why[160];
     (void)snprintf(why, sizeof why, "%zu silos fell silent at once; until enough are back, for at most %" PRId64 " s",
-                   marks->count, draft->batch->registry->limits.preserve_max_us / 1000000);
+                   conditions->count, draft->batch->registry->limits.preserve_max_us / 1000000);
     draft->change.why = qvt_slice_text(why);
     QVT_TRY(draft_put_setting(draft, SETTING_EXPIRY_PAUSED, (uint64_t)draft->now_us, ""));
-    QVT_TRY(mark_silos(draft, marks, SILO_PATCH_SUSPECT));
+    QVT_TRY(set_conditions(draft, conditions, SILO_PATCH_SUSPECT));
     return draft_commit(draft, CHANGE_EXPIRY_PAUSED, out);
 }
 

@@ -132,7 +132,7 @@ static bool lacks_range(const struct registry_policy *own, const struct registry
     return rules.mode == PLACEMENT_RANGE && rules.range.len == 0;
 }
 
-/* A policy that had no range before either is not this change's fault. */
+/* If the policy lacked a range before too, that is no reason to refuse this change. */
 static qvt_status check_heir(const struct inheritance *step, const struct registry_policy *heir, qvt_error *error)
 {
     if (!lacks_range(heir, &step->after) || lacks_range(heir, &step->before)) {
@@ -174,9 +174,9 @@ static qvt_status check_heirs(const struct batch *batch, const struct inheritanc
     return QVT_OK;
 }
 
-/* What a find for an actor type follows comes from two policies: the type's own, and the cluster's default for what that
- * leaves open. So a change of either can leave the mode RANGE without a range, and then every such find fails. `next` is
- * the policy that the actor type ("": the cluster's default) would get, NULL: none. */
+/* What a find for an actor type follows comes from two policies: the type's own, and the cluster's default for what
+ * that leaves open. So a change of either can leave the mode RANGE without a range, and then every such find fails.
+ * `next` is the policy that the actor type ("": the cluster's default) would get, NULL: none. */
 static qvt_status check_inheritance(const struct batch *batch, qvt_slice actor_type, struct image *next,
                                     qvt_error *error)
 {

@@ -1,5 +1,5 @@
-/* Commands become changes, by the rules of docs/reference/silos.md. Commands of a batch are proposed in order against the registry
- * and what the batch has proposed so far; readers of the registry never see that. */
+/* Commands become changes, by the rules of docs/reference/silos.md. Each command of a batch sees the registry as the
+ * commands before it would leave it. Readers of the registry do not see the changes of a batch. */
 #ifndef QVT_SERVER_PROPOSE_PROPOSE_H
 #define QVT_SERVER_PROPOSE_PROPOSE_H
 
@@ -14,20 +14,20 @@ struct batch;
 QVT_MUST_CHECK qvt_status batch_new(struct batch **out, const struct registry *registry);
 void batch_free(struct batch *batch); /* NULL is fine */
 
-/* The batch may not put records of upgrades (record_is_for_upgrades): store_lacks_upgrades. Commands that need one are refused
- * with FAILED_PRECONDITION, reason STORE_FORMAT. */
+/* Call it if store_lacks_upgrades. The batch then puts no records of upgrades (record_is_for_upgrades). Commands
+ * that need one are refused with FAILED_PRECONDITION, reason STORE_FORMAT. */
 void batch_leave_out_upgrades(struct batch *batch);
 
-/* What a command came to. References are the caller's; release with proposal_deinit. */
+/* The result of a command. The caller owns the references, and releases them with proposal_deinit. */
 struct proposal {
     struct change *change;    /* also in the batch; NULL: nothing changes, or refused */
     struct image *image;      /* the record to answer with; NULL: none (unknown silo, deleted policy) */
     struct position position; /* the change's own, that of the repeated change, or the batch's head */
 };
 
-/* Decides one command. now_us: the store's wall clock. entropy: for tokens and store ids. OK: see the proposal, no
- * change means that nothing is to be done. Else a refusal described in *error: INVALID_ARGUMENT, NOT_FOUND, ABORTED,
- * FAILED_PRECONDITION, RESOURCE_EXHAUSTED, NO_MEMORY; the batch is as before. */
+/* Decides one command. now_us: the store's wall clock. entropy: for tokens and store ids. OK: *out is the result,
+ * and has no change if nothing is to be done. Else the command is refused, and *error says why: INVALID_ARGUMENT,
+ * NOT_FOUND, ABORTED, FAILED_PRECONDITION, RESOURCE_EXHAUSTED, NO_MEMORY; the batch is as before. */
 QVT_MUST_CHECK qvt_status batch_propose(struct batch *batch, const struct command *command, int64_t now_us,
                                         const struct entropy *entropy, struct proposal *out, qvt_error *error);
 

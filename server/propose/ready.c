@@ -13,7 +13,8 @@
 
 typedef Quark__Version__V1__CheckSiloReadyRequest ready_request;
 
-/* Whether a type of the silo has fewer living silos of the target than it needs, or has no other silos that could be kept. */
+/* Whether a type of the silo has fewer living silos of the target than it needs, or has no other silos that could be
+ * kept. */
 static bool is_needed(const struct registry *registry, const struct registry_silo *silo, const rollout_message *rollout,
                       const struct rollout_view *view, const struct semver *target)
 {
@@ -34,7 +35,7 @@ static bool is_needed(const struct registry *registry, const struct registry_sil
     return false;
 }
 
-/* Why the rollout lets no new silo in; NULL: it does. */
+/* Why the rollout admits no new silo, or NULL. */
 static const char *find_hold(const rollout_message *rollout)
 {
     if (rollout->state != QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_RUNNING) {
@@ -48,8 +49,8 @@ static const char *find_hold(const rollout_message *rollout)
     return NULL;
 }
 
-/* The same for what only the tracker knows. Each silo that is let in replaces one of the current version, so between two steps the
- * share must be free to follow. */
+/* The same, by what the tracker has measured. Each silo that is let in replaces one of the current version, so
+ * between two steps the share must be free to follow. */
 static const char *find_wait(const struct rollout_view *view)
 {
     enum rollout_wait wait = view->plan.waits_for;

@@ -35,7 +35,8 @@ static qvt_status validate_instance(const struct registration *registration, qvt
                            len, INSTANCE_ID_LEN);
 }
 
-/* It registers again, maybe with names that an earlier version took. The store may have lost its record. */
+/* Whether the silo registers again. It may then have names that only an older tracker accepted. The store may have
+ * lost its record. */
 static bool was_registered(const struct registration *registration)
 {
     const Quark__Version__V1__HeldIncarnation *held = registration->request->held;
@@ -119,7 +120,7 @@ static qvt_status decide(const struct registration *registration, const struct d
     };
     struct incarnation before = registry_incarnation(silo);
     if (silo != NULL && address_is_displaced(silo->scheduling, silo->displaced_by)) {
-        /* To register is a sign of life, as a heartbeat is. */
+        /* A registration ends a displacement, as a heartbeat does. */
         before.scheduling = address_scheduling_after(silo->mark);
         before.suspect = false;
     }
@@ -142,7 +143,7 @@ static qvt_status check_room(const struct draft *draft, const struct registry_si
 /* Whether the silo comes to its address with this registration. */
 static bool arrives(const struct registry_silo *before, const struct registry_silo *now)
 {
-    return before == NULL || before->incarnation != now->incarnation || before->place != now->place;
+    return before == NULL || before->incarnation != now->incarnation || before->address_hash != now->address_hash;
 }
 
 static qvt_status commit(struct draft *draft, const struct registration *registration, const struct registry_silo *silo,

@@ -303,7 +303,8 @@ static qvt_status refuse_same(const rollout_message *rollout, size_t i, qvt_erro
                            rollout->target_version, UTF8_SHORT_TEXT(rollout->actor_types[i]->actor_type));
 }
 
-/* In a single step of 100 %, the current version gets no calls. The baseline is then all that the target can be compared with. */
+/* In a single step of 100 %, the current version gets no calls. The baseline is then all that the target can be
+ * compared with. */
 static qvt_status take_baseline(struct rollout_edit *edit, size_t i, const struct semver *from, qvt_error *error)
 {
     const struct rollout_witness *witness = edit->draft->witness;
@@ -442,8 +443,8 @@ static qvt_status go_on(struct rollout_edit *edit, int action, struct proposal *
     return rollout_edit_commit(edit, CHANGE_ROLLOUT_RESUMED, out);
 }
 
-/* A completed rollout can be rolled back while it is the last one of all its types, and while the version before can still read
- * the saved states. */
+/* A completed rollout can be rolled back while it is the last one of all its types, and while the version before can
+ * still read the saved states. */
 static qvt_status check_completed(const struct rollout_edit *edit, qvt_error *error)
 {
     const rollout_message *rollout = edit->rollout;

@@ -231,8 +231,8 @@ qvt_status rollout_edit_roll_back(struct rollout_edit *edit)
 
 /* ---- the change ---- */
 
-/* The states follow from the rollout. If it stands still because the current version cannot read the target's states, no
- * actor belongs to the target. */
+/* The states follow from the rollout. If it stands still because the current version cannot read the target's
+ * states, no actor belongs to the target. */
 static void share_out(struct rollout_edit *edit, type_state_message *state)
 {
     const rollout_message *rollout = edit->rollout;
@@ -251,8 +251,8 @@ static void share_out(struct rollout_edit *edit, type_state_message *state)
     }
 }
 
-/* A note keeps the rollout's etag. It leaves the states alone unless the share grows, because every caller of the types hears of a
- * new state. */
+/* A note keeps the rollout's etag. It leaves the states alone unless the share grows, because every caller of the
+ * types hears of a new state. */
 static qvt_status put_records(struct rollout_edit *edit, bool is_note)
 {
     struct draft *draft = edit->draft;
@@ -473,8 +473,8 @@ qvt_status rollout_note_finding(struct rollout_edit *edit, size_t type, const st
 
 /* ---- crashes ---- */
 
-/* The change that ends a crashed silo also counts the crash in the open rollouts of its types. So each crash counts once, and a
- * restart of the trackers forgets none. */
+/* The change that ends a crashed silo also counts the crash in the open rollouts of its types. So each crash counts
+ * once, and a restart of the trackers forgets none. */
 
 /* A rollout in which the change counts crashes. It lives in the memory of the batch. */
 struct crashed_rollout {

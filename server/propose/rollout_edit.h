@@ -37,7 +37,8 @@ uint64_t rollout_edit_next_number(const struct rollout_edit *edit);
 /* A rollout that does not run or pause has no suspicions. */
 void rollout_edit_set_state(struct rollout_edit *edit, enum rollout_state state);
 
-/* Begins the step; index steps: completes the rollout, and the target version is current. */
+/* Begins the step with this index. If there is no such step, the rollout is complete and its target version becomes
+ * current. */
 void rollout_edit_begin_step(struct rollout_edit *edit, uint32_t step);
 
 /* Makes the version before current again, under a new number. NO_MEMORY. */
@@ -46,7 +47,8 @@ QVT_MUST_CHECK qvt_status rollout_edit_roll_back(struct rollout_edit *edit);
 /* Puts the rollout and the states, deletes the oldest closed rollouts if there are too many, and makes the change. */
 QVT_MUST_CHECK qvt_status rollout_edit_commit(struct rollout_edit *edit, enum change_event event, struct proposal *out);
 
-/* draft_begin for a write that changes the rollout of the actor type: a write that was made before gets the rollout of then. */
+/* draft_begin for a write that changes the rollout of the actor type: a repeated write is answered with the rollout
+ * as it was then. */
 QVT_MUST_CHECK qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *meta,
                                               const char *actor_type, struct proposal *out);
 
@@ -61,8 +63,8 @@ QVT_MUST_CHECK qvt_status rollout_note_step(struct rollout_edit *edit, const str
 /* Raises and clears suspicions as the verdicts say. */
 QVT_MUST_CHECK qvt_status rollout_note_suspicions(struct rollout_edit *edit, const struct rollout_evidence *evidence);
 
-/* Makes the finding about the type with this index the rollout's decision. The decision before stays accepted. finding NULL: the
- * rollout stops for another reason. */
+/* Makes the finding about the type with this index the rollout's decision. The decision before stays accepted.
+ * finding NULL: the rollout stops for another reason. */
 QVT_MUST_CHECK qvt_status rollout_note_finding(struct rollout_edit *edit, size_t type,
                                                const struct comparison *finding);
 

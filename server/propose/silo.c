@@ -107,8 +107,8 @@ static const struct registry_silo *find_other_contents(const struct batch *batch
     return other;
 }
 
-/* The strictest action (an OtherContents of the contract, above WARN) that the policies ask for because of the versions of
- * this silo, which registers now. UNSPECIFIED: none. *out: of that action. */
+/* The strictest action (an OtherContents of the contract, above WARN) that the policies ask for because of the
+ * versions of this silo, which registers now. UNSPECIFIED: none. *out: of that action. */
 static int contents_judge(const struct batch *batch, const struct registry_silo *silo,
                           struct registry_other_contents *out)
 {
@@ -270,7 +270,8 @@ static qvt_status check_bytes(const struct draft *draft, const struct silo_patch
     return qvt_error_field(draft->error, field, "%s: a record of %zu bytes, which may have %u", field, bytes, most);
 }
 
-/* Patches the silo and commits the draft, unless nothing changes. arrival: the silo at its new address; NULL: it stays. */
+/* Patches the silo and commits the draft, unless nothing changes. arrival: the silo at its new address; NULL: it
+ * stays. */
 static qvt_status draft_commit_patch(struct draft *draft, const struct registry_silo *silo,
                                      const struct silo_patch *patch, const struct registry_silo *arrival,
                                      uint32_t event, struct proposal *out)
@@ -299,11 +300,11 @@ static bool moves(const struct registry_silo *silo, const struct silo_patch *pat
     *arrival = *silo;
     arrival->address = (patch->fields & SILO_PATCH_ADDRESS) != 0 ? patch->address : silo->address;
     arrival->port = (patch->fields & SILO_PATCH_PORT) != 0 ? patch->port : silo->port;
-    arrival->place = silo_view_place(arrival->address, arrival->port);
-    return arrival->place != silo->place;
+    arrival->address_hash = silo_address_hash(arrival->address, arrival->port);
+    return arrival->address_hash != silo->address_hash;
 }
 
-/* The end of an incarnation is final. What operators set for the silo id outlives it. */
+/* Whether the patch is refused for a DEAD silo. Operators may still cordon, stage or uncordon such a silo. */
 static bool needs_life(const struct silo_patch *patch)
 {
     bool drains = (patch->fields & SILO_PATCH_SCHEDULING) != 0 && patch->scheduling == PLACEMENT_DRAINING;
@@ -321,7 +322,8 @@ static bool has_field(qvt_slice record, qvt_slice encoded_field)
     return false;
 }
 
-/* Finds the first field that the request sets, and whose encoding the record does not have. *number is 0 if there is none. */
+/* Finds the first field that the request sets, and whose encoding the record does not have. *number is 0 if there is
+ * none. */
 static qvt_status find_changed(qvt_slice record, const Quark__Version__V1__SiloInfo *asked, uint32_t *number)
 {
     Quark__Version__V1__SiloInfo fixed;
@@ -362,8 +364,8 @@ static bool has_versions(const struct registry_silo *silo, const struct map *ask
     return i == asked->count;
 }
 
-/* Finds a field that only a registration sets, and that has another value in the request than in the record. *number is 0 if there
- * is none. Equal values are fine, because people send a whole record back with some fields changed. */
+/* Finds a field that only a registration sets, and that has another value in the request than in the record. *number
+ * is 0 if there is none. Equal values are fine, because people send a whole record back with some fields changed. */
 static qvt_status find_fixed(const struct registry_silo *silo, const Quark__Version__V1__SiloInfo *asked,
                              uint32_t *number)
 {

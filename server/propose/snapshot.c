@@ -36,7 +36,7 @@ struct restore {
     const record_message *first_newer;
 };
 
-/* The value says it, too. */
+/* A snapshot may leave the kind out, because the value shows it. */
 static uint32_t kind_of(const record_message *record)
 {
     switch (record->value_case) {
@@ -48,7 +48,7 @@ static uint32_t kind_of(const record_message *record)
     }
 }
 
-/* ---- what the snapshot says of itself ---- */
+/* ---- when the snapshot was taken ---- */
 
 static qvt_status read_snapshot(struct restore *restore, qvt_error *error)
 {
@@ -75,7 +75,7 @@ static bool is_newer(const struct restore *restore, const struct image *image)
 
 /* ---- one record ---- */
 
-/* What becomes of the draft's last put, where the cluster has `current` (NULL: nothing). */
+/* Keeps the draft's last put or takes it back. current: the cluster's record, or NULL. */
 static enum proto_restore_outcome settle_put(struct restore *restore, const struct image *current, bool newer)
 {
     struct draft *draft = restore->draft;
@@ -151,32 +151,33 @@ static uint64_t take_incarnation(struct restore *restore, qvt_slice silo_id)
     return restore->next_incarnation;
 }
 
-static qvt_status put_absent(struct restore *restore, qvt_slice silo_id, enum placement_scheduling mark)
+static qvt_status put_absent(struct restore *restore, qvt_slice silo_id, enum placement_scheduling by_operator)
 {
     struct draft *draft = restore->draft;
     struct buf *out = draft_value(draft);
     QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_SILO_ID, silo_id));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_INCARNATION, take_incarnation(restore, silo_id)));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_STATUS, PLACEMENT_DEAD));
-    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING, (uint64_t)mark));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING, (uint64_t)by_operator));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_MOD_REVISION, draft->change.position.revision));
     QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_ETAG, qvt_slice_text(draft->etag)));
     QVT_TRY(wire_put_time_us(out, SILO_INFO_FIELD_DEAD_SINCE, draft->now_us));
     return draft_put_silo(draft, silo_id);
 }
 
-/* A registration says nothing of what operators set. So in another history, only another mark is newer. */
-static qvt_status put_known(struct restore *restore, const struct registry_silo *silo, enum placement_scheduling mark,
-                            bool drains, enum proto_restore_outcome *out)
+/* A registration says nothing of what operators set. So in another history, the record counts as newer only if
+ * operators set something else. */
+static qvt_status put_known(struct restore *restore, const struct registry_silo *silo,
+                            enum placement_scheduling by_operator, bool drains, enum proto_restore_outcome *out)
 {
-    struct registry_silo marked = *silo;
-    marked.mark = mark == PLACEMENT_SCHEDULING_UNSPECIFIED ? silo->mark : mark;
+    struct registry_silo restored = *silo;
+    restored.mark = by_operator == PLACEMENT_SCHEDULING_UNSPECIFIED ? silo->mark : by_operator;
     drains = drains || silo->scheduling == PLACEMENT_DRAINING;
     const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING,
-                                     .scheduling = drains ? PLACEMENT_DRAINING : marked.mark};
-    bool has_another = silo->mark != PLACEMENT_SCHEDULING_UNSPECIFIED && silo->mark != marked.mark;
+                                     .scheduling = drains ? PLACEMENT_DRAINING : restored.mark};
+    bool has_another = silo->mark != PLACEMENT_SCHEDULING_UNSPECIFIED && silo->mark != restored.mark;
     bool is_set = restore->taken_revision > 0 || has_another;
-    QVT_TRY(draft_patch_silo(restore->draft, &marked, &patch));
+    QVT_TRY(draft_patch_silo(restore->draft, &restored, &patch));
     *out = settle_put(restore, silo->image, is_set && is_newer(restore, silo->image));
     return QVT_OK;
 }
@@ -189,17 +190,17 @@ static qvt_status restore_silo(struct restore *restore, const record_message *re
     QVT_TRY(validate_silo_id(silo_id, "snapshot.records.record.key", draft->error));
     QVT_TRY(
         validate_scheduling((int)asked->scheduling, false, "snapshot.records.record.silo.scheduling", draft->error));
-    enum placement_scheduling mark = incarnation_mark((enum placement_scheduling)asked->scheduling,
-                                                      (enum placement_scheduling)asked->scheduling_after_drain);
+    enum placement_scheduling by_operator = incarnation_mark((enum placement_scheduling)asked->scheduling,
+                                                             (enum placement_scheduling)asked->scheduling_after_drain);
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     bool drained = asked->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
     bool drains = drained && silo_lives(silo) && silo->incarnation == asked->incarnation;
     *out = RESTORE_OUTCOME_UNCHANGED;
-    if (silo == NULL && mark != PLACEMENT_SCHEDULING_UNSPECIFIED) {
+    if (silo == NULL && by_operator != PLACEMENT_SCHEDULING_UNSPECIFIED) {
         *out = RESTORE_OUTCOME_CREATED;
-        QVT_TRY(put_absent(restore, silo_id, mark));
-    } else if (silo != NULL && (drains || mark != PLACEMENT_SCHEDULING_UNSPECIFIED)) {
-        QVT_TRY(put_known(restore, silo, mark, drains, out));
+        QVT_TRY(put_absent(restore, silo_id, by_operator));
+    } else if (silo != NULL && (drains || by_operator != PLACEMENT_SCHEDULING_UNSPECIFIED)) {
+        QVT_TRY(put_known(restore, silo, by_operator, drains, out));
     }
     *out = drained && !drains && *out != RESTORE_OUTCOME_NEWER ? RESTORE_OUTCOME_NOT_REGISTERED : *out;
     return QVT_OK;
@@ -223,12 +224,12 @@ static qvt_status restore_value(struct restore *restore, const record_message *r
 static qvt_status report(struct restore *restore, const record_message *record, enum proto_restore_outcome outcome)
 {
     struct buf *out = &restore->report;
-    size_t mark = 0;
-    QVT_TRY(wire_open(out, RESTORE_REPORT_FIELD_RECORDS, &mark));
+    size_t offset = 0;
+    QVT_TRY(wire_open(out, RESTORE_REPORT_FIELD_RECORDS, &offset));
     QVT_TRY(wire_put_uint(out, RESTORED_RECORD_FIELD_KIND, kind_of(record)));
     QVT_TRY(wire_put_text(out, RESTORED_RECORD_FIELD_KEY, qvt_slice_text(record->key)));
     QVT_TRY(wire_put_uint(out, RESTORED_RECORD_FIELD_OUTCOME, (uint64_t)outcome));
-    return wire_close(out, mark);
+    return wire_close(out, offset);
 }
 
 /* A change may put a record only once. */

@@ -83,8 +83,8 @@ qvt_status propose_change_current(struct draft *draft, const struct command *com
 
 /* ---- the state floor ---- */
 
-/* Sets the lowest state schema that silos of an actor type must be able to read. A rollout raises it when it completes; this is
- * the operators' way to lower it. */
+/* Sets the lowest state schema that silos of an actor type must be able to read. A rollout raises it when it
+ * completes; this is the operators' way to lower it. */
 
 /* Whether nothing is left to remember of the type without a floor. */
 static bool is_empty(const type_state_message *state)
@@ -136,7 +136,8 @@ qvt_status propose_state_floor(struct draft *draft, const struct command *comman
 
 /* ---- snapshots ---- */
 
-/* What a snapshot says of an actor type: its current version, its state floor, and the versions that were rolled back. */
+/* What a snapshot says of an actor type: its current version, its state floor, and the versions that were rolled
+ * back. */
 
 #define FIELD "snapshot.records.record.actor_type."
 

@@ -10,7 +10,8 @@
 #include "rules/validate.h"
 #include "server/record/silo_encode.h"
 
-/* As in rules/validate.h: OK or INVALID_ARGUMENT with *error; `field` is the path to report. error may be NULL. Pure. */
+/* As in rules/validate.h: OK or INVALID_ARGUMENT with *error; `field` is the path to report. error may be NULL.
+ * Pure. */
 
 /* JOINING to DEAD, SCHEDULABLE to DRAINING; UNSPECIFIED too where `optional`. */
 QVT_MUST_CHECK qvt_status validate_status(int value, bool optional, const char *field, qvt_error *error);
@@ -31,8 +32,8 @@ QVT_MUST_CHECK qvt_status validate_homed(const struct map *versions, const struc
 /* A silo has both peer_port and peer_certificate, or neither. With homed types it has both. */
 QVT_MUST_CHECK qvt_status validate_peer(const Quark__Version__V1__SiloInfo *silo, bool is_homed, qvt_error *error);
 
-/* The lease in ms that an asked Duration comes to: absent or 0 the default, else clamped; negative is
- * refused. */
+/* The lease that a silo gets. If it asks for none or for 0, that is the default. Other values are moved into the
+ * limits, and a negative one is refused. */
 QVT_MUST_CHECK qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct registry_limits *limits,
                                          const char *field, uint32_t *lease_ms, qvt_error *error);
 

@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/wire.h"
 
-/* Of the struct with its arrays and texts. */
+/* The size of the struct with its arrays and texts. */
 static size_t own_bytes(const struct change *draft)
 {
     size_t total = sizeof *draft + draft->put_count * sizeof *draft->puts;
@@ -173,29 +173,29 @@ qvt_status change_encode_record(const struct image *image, struct buf *out)
 
 qvt_status change_encode_position(const struct position *position, qvt_slice text, uint32_t field, struct buf *out)
 {
-    size_t mark = 0;
-    QVT_TRY(wire_open(out, field, &mark));
+    size_t offset = 0;
+    QVT_TRY(wire_open(out, field, &offset));
     QVT_TRY(wire_put_text(out, POSITION_FIELD_STORE_ID, qvt_slice_text(position->store_id)));
     QVT_TRY(wire_put_uint(out, POSITION_FIELD_REVISION, position->revision));
     if (position->token != 0) {
         QVT_TRY(wire_put_fixed64(out, POSITION_FIELD_TOKEN, position->token));
     }
     QVT_TRY(wire_put_text(out, POSITION_FIELD_TEXT, text));
-    return wire_close(out, mark);
+    return wire_close(out, offset);
 }
 
 static qvt_status put_records(struct buf *out, const struct change *change)
 {
-    size_t mark = 0;
+    size_t offset = 0;
     for (size_t i = 0; i < change->put_count; i++) {
-        QVT_TRY(wire_open(out, CHANGE_FIELD_PUTS, &mark));
+        QVT_TRY(wire_open(out, CHANGE_FIELD_PUTS, &offset));
         QVT_TRY(change_encode_record(change->puts[i], out));
-        QVT_TRY(wire_close(out, mark));
+        QVT_TRY(wire_close(out, offset));
     }
     for (size_t i = 0; i < change->delete_count; i++) {
-        QVT_TRY(wire_open(out, CHANGE_FIELD_DELETES, &mark));
+        QVT_TRY(wire_open(out, CHANGE_FIELD_DELETES, &offset));
         QVT_TRY(put_key(out, change->deletes[i].kind, change->deletes[i].key));
-        QVT_TRY(wire_close(out, mark));
+        QVT_TRY(wire_close(out, offset));
     }
     for (size_t i = 0; i < change->previous_type_count; i++) {
         QVT_TRY(wire_put_bytes(out, CHANGE_FIELD_PREVIOUS_ACTOR_TYPES, change->previous_types[i]));
@@ -299,7 +299,7 @@ static void read_key(struct change_key *out, qvt_slice bytes)
     }
 }
 
-/* The counts say how much room there is and count up again as the arrays fill. */
+/* The arrays have room for the counts of the first pass. The counts start again at 0. */
 static qvt_status read_lists(struct change *draft, qvt_slice bytes)
 {
     struct image_origin origin = {draft->position.revision, draft->time_us};

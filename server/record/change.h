@@ -63,7 +63,7 @@ struct change {
     qvt_slice why;
     qvt_slice request_id;
     qvt_slice traceparent;
-    uint64_t request_hash; /* request_hash.h; 0: without a request id, or from a version that did not write it */
+    uint64_t request_hash; /* of the request; 0: it had no request id, or an older tracker wrote the change */
     struct image **puts;
     size_t put_count;
     struct change_key *deletes;

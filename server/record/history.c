@@ -4,7 +4,8 @@
 
 #include "base/check.h"
 
-/* Watchers that keep up share one encoding; those further behind pay for their own. */
+/* So many of the newest changes keep their encoding, which all watchers share. Older ones are encoded again when
+ * needed. */
 #define ENCODED_CHANGES 256u
 
 static struct kept_change *slot_at(const struct history *history, size_t index)

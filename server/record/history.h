@@ -5,7 +5,7 @@
 #include "rules/limits.h"
 #include "server/record/change.h"
 
-/* Nobody knows when the change was heard of: its age counts from the next history_trim on. */
+/* For a change that was loaded from a store. Its age counts from the next history_trim. */
 #define HISTORY_UNDATED INT64_MIN
 
 struct kept_change {
@@ -21,7 +21,7 @@ struct history {
     size_t count;
     uint64_t first_revision;
     uint64_t bytes;
-    bool undated; /* some are */
+    bool undated; /* some change has HISTORY_UNDATED */
 };
 
 void history_deinit(struct history *history);
@@ -29,8 +29,8 @@ void history_deinit(struct history *history);
 /* Makes room for `extra` more changes. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status history_reserve(struct history *history, size_t extra);
 
-/* Adds a change and its own reference; there is room, and it follows the last one, if any. heard_us: monotonic, or
- * HISTORY_UNDATED. */
+/* Adds a change and takes a reference to it. There must be room, and the change must follow the last one. heard_us:
+ * monotonic, or HISTORY_UNDATED. */
 void history_push(struct history *history, struct change *change, int64_t heard_us);
 
 /* Drops the oldest changes that the limits do not allow at the monotonic time now_us; the newest stays. */
@@ -39,7 +39,7 @@ void history_trim(struct history *history, const struct registry_limits *limits,
 /* Drops the changes below the revision; the newest stays. */
 void history_drop_below(struct history *history, uint64_t revision);
 
-/* There is one. */
+/* The history must not be empty. */
 void history_drop_oldest(struct history *history);
 
 /* The change with this revision, or NULL. Borrowed. */

@@ -8,7 +8,7 @@
 #include "quark/version/v1/change.pb-c.h"
 #include "server/record/silo_view.h"
 
-/* Lives in the blob, whose references are its own. */
+/* An image lies inside a blob, and uses the blob's reference count. */
 struct image {
     qvt_blob *blob;
     uint32_t kind;

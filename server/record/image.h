@@ -43,13 +43,14 @@ struct image_origin {
     int64_t time_us;
 };
 
-/* A copy of key and encoded value with one reference. `field` is the number of the value in the contract's Record, such as
- * RECORD_FIELD_SILO. Parses the value, if the kind has image_message, image_silo or image_homes. NO_MEMORY. */
+/* A copy of key and encoded value with one reference. `field` is the number of the value in the contract's Record,
+ * such as RECORD_FIELD_SILO. Parses the value, if the kind has image_message, image_silo or image_homes. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status image_new(struct image **out, uint32_t kind, uint32_t field, qvt_slice key, qvt_slice value,
                                     struct image_origin origin);
 
-/* The same for a value that the caller has just encoded from `source`. That is the message, or the HOME_BLOCK_SLOTS slots of a
- * record of homes. The image keeps a copy of it and parses nothing. For silos and other kinds, source is NULL. NO_MEMORY. */
+/* The same for a value that the caller has just encoded from `source`. That is the message, or the HOME_BLOCK_SLOTS
+ * slots of a record of homes. The image keeps a copy of it and parses nothing. For silos and other kinds, source is
+ * NULL. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status image_new_encoded(struct image **out, uint32_t kind, uint32_t field, qvt_slice key,
                                             qvt_slice value, const void *source, struct image_origin origin);
 
@@ -64,8 +65,9 @@ struct image_origin image_origin(const struct image *image);
 qvt_slice image_key(const struct image *image);
 qvt_slice image_value(const struct image *image);
 
-/* The value of a policy, setting, rollout, drain or actor type as its message, valid while a reference is held. NULL: the
- * record has another kind, or is damaged. A registry refuses damaged records, so its own always have a message. */
+/* The value of a policy, setting, rollout, drain or actor type as its message, valid while a reference is held.
+ * NULL: the record has another kind, or is damaged. A registry refuses damaged records, so its own always have a
+ * message. */
 const void *image_message(const struct image *image);
 
 /* The same for the record of a silo (silo_view.h). */
@@ -77,7 +79,7 @@ void image_homes(const struct image *image, struct home_slot slots[HOME_BLOCK_SL
 /* Whether image_new could not parse the value. */
 bool image_is_damaged(const struct image *image);
 
-/* Borrowed: what key and value are part of, and what keeps them as long as a reference of its own is held. */
+/* The blob that holds key and value, borrowed. A reference to it keeps both valid. */
 qvt_blob *image_blob(const struct image *image);
 
 /* Its size in bytes as limits count it: without the parsed value. */

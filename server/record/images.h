@@ -19,7 +19,8 @@ QVT_MUST_CHECK qvt_status images_put(struct images *images, struct image *image)
 struct image *images_find(const struct images *images, uint32_t kind, qvt_slice key);
 void images_remove(struct images *images, uint32_t kind, qvt_slice key);
 
-/* If the record is of the same revision, this very image stands for it from now on: history and records share it. */
+/* If the set has another image of the same record and revision, replaces it with this one. History and records then
+ * share the memory. */
 void images_share(struct images *images, struct image *image);
 
 /* Fills `out` with images.table.count borrowed images. */

@@ -148,7 +148,8 @@ static qvt_status put_versions(struct buf *out, const void *map)
 
 /* ---- a registration ---- */
 
-/* Only a DRAINING silo needs the field. Any other scheduling is itself what operators set, or means that they set nothing. */
+/* Only a DRAINING silo needs the field. Any other scheduling is itself what operators set, or means that they set
+ * nothing. */
 static enum placement_scheduling after_drain(enum placement_scheduling scheduling,
                                              enum placement_scheduling by_operator)
 {

@@ -29,8 +29,8 @@ QVT_MUST_CHECK qvt_status map_collect_request(struct map *out,
                                               const Quark__Version__V1__RegisterSiloVersionsRequest *request);
 void map_deinit(struct map *map);
 
-/* A silo as a registration leaves it. The members after `asked` are what the tracker checks or decides. All other fields that are
- * not "Output only" go from `asked` into the record as they are. Everything is borrowed. */
+/* A silo as a registration leaves it. The members after `asked` are what the tracker checks or decides. All other
+ * fields that are not "Output only" go from `asked` into the record as they are. Everything is borrowed. */
 struct new_silo {
     const Quark__Version__V1__SiloInfo *asked;
     struct map labels;
@@ -77,8 +77,9 @@ struct silo_patch {
     bool was_ready;
 };
 
-/* Appends the record's value with these fields, mod_revision and etag replaced, and keeps the rest byte for byte. A patch
- * without fields fits every record, because all have mod_revision and etag at the same numbers. The buffer is empty. NO_MEMORY. */
+/* Appends the record's value with these fields, mod_revision and etag replaced, and keeps the rest byte for byte. A
+ * patch without fields fits every record, because all have mod_revision and etag at the same numbers. The buffer is
+ * empty. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_patch_encode(const struct image *old, const struct silo_patch *patch,
                                             uint64_t mod_revision, const char *etag, struct buf *out);
 

@@ -52,7 +52,7 @@ static void read_bytes(struct registry_silo *out, const struct wire_field *field
     }
 }
 
-uint64_t silo_view_place(qvt_slice address, uint32_t port)
+uint64_t silo_address_hash(qvt_slice address, uint32_t port)
 {
     char text[ADDRESS_TEXT_MAX];
     size_t len = port == 0 ? 0 : address_normalize(address, text);
@@ -74,8 +74,8 @@ static struct state_schema read_schema(qvt_slice message)
     return state_schema_make(told.reads_min, told.reads_max, told.writes);
 }
 
-/* If *rest begins with this field, and the field is short, cuts it off. The mirror reads each version of a new silo twice, and
- * nearly all entries consist of such fields in the usual order. number: below 16. */
+/* If *rest begins with this field, and the field is short, cuts it off. The mirror reads each version of a new silo
+ * twice, and nearly all entries consist of such fields in the usual order. number: below 16. */
 static inline bool take_short(qvt_slice *rest, unsigned number, qvt_slice *bytes)
 {
     const uint8_t *at = rest->data;
@@ -190,7 +190,7 @@ static enum proto_homed find_homed(qvt_slice versions)
 /* Sets the members that follow from the record's fields. */
 static void complete(struct registry_silo *silo)
 {
-    silo->place = silo_view_place(silo->address, silo->port);
+    silo->address_hash = silo_address_hash(silo->address, silo->port);
     silo->mark = incarnation_mark(silo->scheduling, silo->mark);
     silo->homed = silo->peer_port == 0 ? HOMED_NOT : find_homed(silo->versions);
     if (silo->status == PLACEMENT_DEAD && silo->dead_since_us == 0) {

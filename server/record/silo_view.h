@@ -33,7 +33,7 @@ struct registry_silo {
     qvt_slice versions; /* encoded, from the first to the last entry; empty: none. Equal bytes mean equal versions */
     uint64_t incarnation;
     uint64_t mod_revision;
-    uint64_t place; /* a hash of address and port, however they were written; 0: none */
+    uint64_t address_hash; /* of address and port, however they were written; 0: none */
     int64_t registered_at_us;
     int64_t dead_since_us; /* wall clock, while DEAD */
     uint32_t port;
@@ -77,11 +77,11 @@ static inline const struct registry_silo *silo_view_of(struct image *image, stru
     return image_silo(image);
 }
 
-/* registry_silo.place of a silo at this address and port. */
-uint64_t silo_view_place(qvt_slice address, uint32_t port);
+/* registry_silo.address_hash of a silo at this address and port. */
+uint64_t silo_address_hash(qvt_slice address, uint32_t port);
 
-/* Cuts the next version off *rest, which begins as registry_silo.versions or as a whole SiloInfo. False: no more. The versions are
- * not kept parsed, because that would take more memory than the record itself. */
+/* Cuts the next version off *rest, which begins as registry_silo.versions or as a whole SiloInfo. False: no more.
+ * The versions are not kept parsed, because that would take more memory than the record itself. */
 bool silo_view_next_version(qvt_slice *rest, struct silo_view_version *out);
 
 /* The same, but faster, because it reads only the name of the actor type. */

@@ -41,14 +41,14 @@ QVT_MUST_CHECK qvt_status table_reserve(struct table *table, size_t extra);
 enum table_of {
     TABLE_OF_RECORDS = 1,
     TABLE_OF_INCARNATIONS,
-    TABLE_OF_PLACES,
+    TABLE_OF_ADDRESSES,
     TABLE_OF_PULSES,
     TABLE_OF_LEASES,
     TABLE_OF_LEASES_BY_ID
 };
 
-/* As table_reserve, but each of these tables grows at another number of silos. If all grew for the same registration, other
- * requests would wait for all of them. */
+/* As table_reserve, but each of these tables grows at another number of silos. If all grew for the same
+ * registration, other requests would wait for all of them. */
 QVT_MUST_CHECK static inline qvt_status table_reserve_apart(struct table *table, size_t extra, enum table_of kind)
 {
     return table_reserve(table, extra + table->capacity / 128 * kind);
@@ -66,7 +66,8 @@ void table_remove(struct table *table, uint64_t hash, const void *item);
 /* Puts `item`, which has the same hash, where `old` is. */
 void table_replace(struct table *table, uint64_t hash, const void *old, void *item);
 
-/* The next item from slot *cursor on, in no useful order, or NULL; start with 0. If the table changes meanwhile, items may be missed. */
+/* The next item from slot *cursor on, in no useful order, or NULL; start with 0. If the table changes meanwhile,
+ * items may be missed. */
 void *table_next(const struct table *table, size_t *cursor);
 
 #endif
