@@ -11,15 +11,16 @@ set(modules
     image
     many
     memory
-    parts
     readiness
     register
     rollout
     seed
     silo_encode
     silo_view
+    table
     type_state
     upgrade_records
+    validate
     walk
     write)
 foreach(module IN LISTS modules)

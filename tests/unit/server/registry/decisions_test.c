@@ -354,18 +354,18 @@ static void decisions_outlast_a_second_loss_before_they_are_back(void)
 
 /* ---- silos ---- */
 
-static void marks_come_back_unless_a_tracker_knows_a_later_uncordon(void)
+static void cordons_come_back_unless_a_tracker_knows_a_later_uncordon(void)
 {
     for (int round = 0; round < 4; round++) {
-        struct scene all, marked, twin, store;
+        struct scene all, cordoned, twin, store;
         bool was_emptied = round >= 2;
         begin(&all);
         was_emptied ? begin_empty(&store) : copy(&store, &all);
         schedule(&all, round % 2 == 0 ? PLACEMENT_CORDONED : PLACEMENT_STAGED);
-        copy(&marked, &all);
+        copy(&cordoned, &all);
         copy(&twin, &all);
         schedule(&all, PLACEMENT_SCHEDULABLE);
-        meet(&marked, &store, was_emptied);
+        meet(&cordoned, &store, was_emptied);
         expect_silo(&store, round % 2 == 0 ? "CORDONED -" : "STAGED -");
         meet_both(&all, &twin, &store, false, was_emptied);
         register_as(&store, 1);
@@ -503,7 +503,7 @@ static void a_silo_is_ready_again_only_with_the_same_versions(void)
 
 /* ---- limits ---- */
 
-static void many_marks_come_back_in_several_changes(void)
+static void many_cordons_come_back_in_several_changes(void)
 {
     struct scene tracker, store;
     struct decisions decisions = {.rollout_count = 0};
@@ -564,11 +564,12 @@ SUITE_MAIN("server/registry/decisions", SUITE_CASE(a_stop_comes_back_although_th
            SUITE_CASE(a_later_start_takes_only_its_own_types_from_a_rollback),
            SUITE_CASE(the_end_of_a_rollout_comes_back_with_the_next_one),
            SUITE_CASE(decisions_outlast_a_second_loss_before_they_are_back),
-           SUITE_CASE(marks_come_back_unless_a_tracker_knows_a_later_uncordon),
+           SUITE_CASE(cordons_come_back_unless_a_tracker_knows_a_later_uncordon),
            SUITE_CASE(a_cancel_wins_whichever_tracker_comes_first),
            SUITE_CASE(a_drain_holds_for_the_next_registration_unless_it_names_another_instance),
            SUITE_CASE(a_drain_also_holds_if_the_silo_has_registered_first),
            SUITE_CASE(a_drain_is_lost_after_a_lease_time_and_not_before),
            SUITE_CASE(a_drain_that_waits_for_its_silo_can_be_cancelled_or_lost_again),
            SUITE_CASE(a_silo_is_ready_again_only_with_the_same_versions),
-           SUITE_CASE(many_marks_come_back_in_several_changes), SUITE_CASE(a_comparison_without_memory_can_be_repeated))
+           SUITE_CASE(many_cordons_come_back_in_several_changes),
+           SUITE_CASE(a_comparison_without_memory_can_be_repeated))

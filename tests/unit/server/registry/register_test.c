@@ -265,25 +265,25 @@ static void cordoned_and_staged_stay_with_the_id_and_draining_with_the_incarnati
 
 static void what_operators_set_outlives_a_drain_and_the_restart_after_it(void)
 {
-    static const enum placement_scheduling marks[] = {PLACEMENT_CORDONED, PLACEMENT_STAGED};
-    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
+    static const enum placement_scheduling schedulings[] = {PLACEMENT_CORDONED, PLACEMENT_STAGED};
+    for (size_t i = 0; i < sizeof schedulings / sizeof schedulings[0]; i++) {
         struct scene scene;
         scene_init(&scene);
         (void)scene_register(&scene, "a", 1, "");
-        (void)scene_update(&scene, "a", "scheduling", (int)marks[i]);
+        (void)scene_update(&scene, "a", "scheduling", (int)schedulings[i]);
         CU_ASSERT_EQUAL(scene_update(&scene, "a", "scheduling", PLACEMENT_DRAINING), QVT_OK);
         CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_DRAINING);
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->mark, marks[i]);
+        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->mark, schedulings[i]);
         (void)scene_register(&scene, "a", 1, "Order=1.0.0");
         CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_DRAINING);
         (void)scene_update(&scene, "a", "status", PLACEMENT_SHUTTING_DOWN);
         (void)scene_unregister(&scene, "a");
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, marks[i]);
+        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
         (void)scene_register(&scene, "a", 2, "");
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, marks[i]);
+        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
         (void)scene_update(&scene, "a", "scheduling", PLACEMENT_DRAINING);
         (void)scene_register(&scene, "a", 3, "");
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, marks[i]);
+        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
         (void)scene_update(&scene, "a", "scheduling", PLACEMENT_DRAINING);
         (void)scene_update(&scene, "a", "scheduling", PLACEMENT_SCHEDULABLE);
         (void)scene_update(&scene, "a", "scheduling", PLACEMENT_DRAINING);
