@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Quark.Version.Orleans;
 
@@ -46,6 +48,37 @@ public sealed class ConnectionTests : TrackerTest
         using var client = new TrackerClient(new() { Endpoints = Tracker.HttpAddress, CallTimeout = Wait.Patience });
         var error = await Assert.ThrowsAsync<TrackerException>(() => client.CallAsync((tracker, call) => tracker.GetClusterStatusAsync(new(), call)));
         Assert.True(error.Message.Contains("not its HTTP port"), error.ToString());
+    }
+
+    [Fact]
+    public async Task AnAnswerInAnotherCodecIsRefused()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        using var client = new TrackerClient(new() { Endpoints = $"{listener.LocalEndpoint}", CallTimeout = Wait.Patience });
+        Task call = List(client);
+        using var socket = await listener.AcceptTcpClientAsync();
+        NetworkStream stream = socket.GetStream();
+        await stream.ReadExactlyAsync(new byte[24]); // the preface of HTTP/2
+        const byte Data = 0, Headers = 1, Settings = 4, EndStream = 1, EndHeaders = 4;
+        byte[] head = new byte[9];
+        do
+        {
+            await stream.ReadExactlyAsync(head);
+            await stream.ReadExactlyAsync(new byte[(head[1] << 8) + head[2]]);
+        }
+        while (head[3] != Headers);
+        static byte[] Frame(byte type, byte flags, byte id, byte[] body) => [0, 0, (byte)body.Length, type, flags, 0, 0, 0, id, .. body];
+        static byte[] Field(string name, string value) => [0, (byte)name.Length, .. name.Select(c => (byte)c), (byte)value.Length, .. value.Select(c => (byte)c)];
+        byte[] answer =
+        [
+            .. Frame(Settings, 0, 0, []),
+            .. Frame(Headers, EndHeaders, 1, [.. Field(":status", "200"), .. Field("content-type", "application/grpc+json")]),
+            .. Frame(Data, 0, 1, new byte[5]),
+            .. Frame(Headers, EndHeaders | EndStream, 1, Field("grpc-status", "0")),
+        ];
+        await stream.WriteAsync(answer);
+        Assert.Contains("another codec", (await Assert.ThrowsAsync<TrackerException>(() => call)).Message);
     }
 
     [Fact]

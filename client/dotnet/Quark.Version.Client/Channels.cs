@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
+using Grpc.Core;
 using Grpc.Net.Client;
 
 namespace Quark.Version.Client;
@@ -95,11 +96,28 @@ internal static partial class Channels
         };
         return GrpcChannel.ForAddress(address, new GrpcChannelOptions
         {
-            HttpHandler = options.TlsServerName is { } name ? new ServerName(name, sockets) : sockets,
+            HttpHandler = new ProtobufOnly(options.TlsServerName is { } name ? new ServerName(name, sockets) : sockets),
             DisposeHttpClient = true,
             MaxReconnectBackoff = TimeSpan.FromSeconds(1),
             MaxReceiveMessageSize = null, // flags of the tracker limit its messages
         });
+    }
+
+    /// <summary>Grpc.Net.Client would read the messages of any codec as protobuf. An answer with only a status has no messages.</summary>
+    private sealed class ProtobufOnly(HttpMessageHandler inner) : DelegatingHandler(inner)
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            HttpResponseMessage response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            string type = response.Content.Headers.ContentType?.MediaType?.ToLowerInvariant() ?? "";
+            bool isOtherCodec = type.StartsWith("application/grpc+", StringComparison.Ordinal) && type != "application/grpc+proto";
+            if (isOtherCodec && response.IsSuccessStatusCode && !response.Headers.Contains("grpc-status"))
+            {
+                response.Dispose();
+                throw new RpcException(new Status(StatusCode.Internal, "the server's content-type names another codec than protobuf"));
+            }
+            return response;
+        }
     }
 
     /// <summary>.NET compares the certificate with the Host of the request.</summary>
