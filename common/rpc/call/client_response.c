@@ -5,7 +5,6 @@
 
 #include "qvt/error.h"
 #include "base/base64.h"
-#include "rpc/wire/mapping.h"
 #include "base/percent.h"
 
 void client_ending_set(struct client_ending *ending, qvt_status status, const char *format, ...)
@@ -43,7 +42,7 @@ static void forget_ending(struct client_response *response)
 static void forget_block(struct client_response *response)
 {
     response->http_status = 0;
-    response->is_grpc = false;
+    response->content = MAPPING_NOT_GRPC;
     response->gzip = false;
     metadata_list_clear(&response->initial);
     forget_ending(response);
@@ -66,13 +65,6 @@ static int parse_http_status(qvt_slice value)
     return status;
 }
 
-static bool is_grpc_type(qvt_slice value)
-{
-    const qvt_slice type = qvt_slice_text("application/grpc");
-    return qvt_slice_starts_with(value, type) &&
-           (value.len == type.len || value.data[type.len] == '+' || value.data[type.len] == ';');
-}
-
 /* Details that cannot be decoded are ignored. The code and the message still count. */
 static qvt_status take_details(struct client_response *response, qvt_slice value)
 {
@@ -91,7 +83,7 @@ qvt_status client_response_take(struct client_response *response, qvt_slice name
     if (is_named(name, ":status")) {
         response->http_status = parse_http_status(value);
     } else if (is_named(name, "content-type")) {
-        response->is_grpc = response->started ? response->is_grpc : is_grpc_type(value);
+        response->content = response->started ? response->content : mapping_from_content_type(value);
     } else if (is_named(name, "grpc-status")) {
         response->has_grpc_status = true;
         response->ending.status = mapping_from_grpc_text(value);
@@ -111,7 +103,10 @@ qvt_status client_response_take(struct client_response *response, qvt_slice name
 static void judge_foreign(struct client_response *response)
 {
     qvt_status status = mapping_from_http(response->http_status);
-    if (response->http_status == 200) {
+    if (response->http_status == 200 && response->content == MAPPING_OTHER_CODEC) {
+        client_ending_set(&response->ending, QVT_INTERNAL,
+                          "the server's content-type names another codec than protobuf");
+    } else if (response->http_status == 200) {
         client_ending_set(&response->ending, status, "the server's answer has no grpc-status");
     } else {
         client_ending_set(&response->ending, status, "the server answered with HTTP status %d", response->http_status);
@@ -136,7 +131,7 @@ enum client_block client_response_block(struct client_response *response, bool e
     }
     /* Only trailers say how an answer with a body ended (grpc PROTOCOL-HTTP2). */
     forget_ending(response);
-    if (response->http_status == 200 && response->is_grpc) {
+    if (response->http_status == 200 && response->content == MAPPING_PROTOBUF) {
         return CLIENT_BLOCK_INITIAL;
     }
     judge_foreign(response);

@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "qvt/rpc/method.h"
+#include "rpc/wire/mapping.h"
 #include "rpc/wire/metadata.h"
 
 /* How a call ended. */
@@ -23,8 +24,8 @@ struct client_response {
     struct client_ending ending; /* from grpc-status and its companions */
     size_t messages;             /* received whole */
     int http_status;
+    enum mapping_content content;
     bool has_grpc_status;
-    bool is_grpc; /* content-type says so */
     bool gzip;    /* grpc-encoding says that messages may be compressed with it */
     bool started; /* the first final block is complete */
 };
@@ -42,7 +43,7 @@ QVT_MUST_CHECK qvt_status client_response_take(struct client_response *response,
 
 enum client_block {
     CLIENT_BLOCK_INITIAL, /* messages may follow */
-    CLIENT_BLOCK_FOREIGN, /* not an answer of a gRPC server and more to come: `ending` says what it means */
+    CLIENT_BLOCK_FOREIGN, /* no gRPC with protobuf, and more to come: `ending` says what it means */
     CLIENT_BLOCK_OTHER    /* trailers, trailers-only, or 1xx */
 };
 

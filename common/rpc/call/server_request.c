@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "rpc/call/server_private.h"
 #include "rpc/wire/gzip.h"
+#include "rpc/wire/mapping.h"
 #include "rpc/wire/timeout.h"
 
 /* ---- headers ---- */
@@ -36,19 +37,11 @@ static qvt_status take_path(qvt_rpc_server_call *call, qvt_slice path)
     return call->method == NULL ? buf_append_slice(&call->path, path) : QVT_OK;
 }
 
-/* Whether the type is the name, with or without parameters. */
-static bool is_type(qvt_slice type, qvt_slice name)
-{
-    return qvt_slice_starts_with(type, name) && (type.len == name.len || type.data[name.len] == ';');
-}
-
-/* grpc PROTOCOL-HTTP2 allows application/grpc+x for any codec x. */
 static void take_content_type(qvt_rpc_server_call *call, qvt_slice value)
 {
-    bool is_proto =
-        is_type(value, qvt_slice_text("application/grpc")) || is_type(value, qvt_slice_text("application/grpc+proto"));
-    call->flags.has_content_type = is_proto || qvt_slice_starts_with(value, qvt_slice_text("application/grpc+"));
-    if (!is_proto) {
+    enum mapping_content content = mapping_from_content_type(value);
+    call->flags.has_content_type = content != MAPPING_NOT_GRPC;
+    if (content != MAPPING_PROTOBUF) {
         note_fault(call, SERVER_FAULT_CODEC);
     }
 }

@@ -37,6 +37,21 @@ qvt_status mapping_from_http(int code)
     }
 }
 
+/* Whether the type is the name, with or without parameters. */
+static bool is_type(qvt_slice type, const char *text)
+{
+    qvt_slice name = qvt_slice_text(text);
+    return qvt_slice_starts_with(type, name) && (type.len == name.len || type.data[name.len] == ';');
+}
+
+enum mapping_content mapping_from_content_type(qvt_slice type)
+{
+    if (is_type(type, "application/grpc") || is_type(type, "application/grpc+proto")) {
+        return MAPPING_PROTOBUF;
+    }
+    return qvt_slice_starts_with(type, qvt_slice_text("application/grpc+")) ? MAPPING_OTHER_CODEC : MAPPING_NOT_GRPC;
+}
+
 static const char *const grpc_texts[] = {"0", "1",  "2",  "3",  "4",  "5",  "6",  "7", "8",
                                          "9", "10", "11", "12", "13", "14", "15", "16"};
 

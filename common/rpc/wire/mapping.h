@@ -40,6 +40,12 @@ const char *mapping_http2_name(uint32_t code);
 /* The status of an answer with this `:status` and no grpc-status. */
 qvt_status mapping_from_http(int code);
 
+/* grpc PROTOCOL-HTTP2 allows application/grpc+x for any codec x. */
+enum mapping_content { MAPPING_NOT_GRPC, MAPPING_PROTOBUF, MAPPING_OTHER_CODEC };
+
+/* What a `content-type` says of the messages, for requests and answers alike. */
+enum mapping_content mapping_from_content_type(qvt_slice type);
+
 /* The value of a `grpc-status` field; UNKNOWN for anything but 0 to 16 in decimal. */
 qvt_status mapping_from_grpc_text(qvt_slice text);
 

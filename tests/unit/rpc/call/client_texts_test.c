@@ -170,7 +170,34 @@ static void status_before_a_page_does_not_count(void)
     record_deinit(&record);
 }
 
+static const char *answer_type;
+
+static void answer_with_type(struct script_stream *stream)
+{
+    script_respond(stream, SCRIPT_MORE, ":status", "200", "content-type", answer_type, NULL);
+    script_message(stream, "response");
+    script_end(stream, "grpc-status", "0", NULL);
+}
+
+static void answer_in_another_codec_is_internal(void)
+{
+    static const struct {
+        const char *type;
+        qvt_status status;
+    } cases[] = {{"application/grpc+json", QVT_INTERNAL}, {"application/grpc+protobuf", QVT_INTERNAL},
+                 {"application/grpc+", QVT_INTERNAL},     {"application/grpc-web", QVT_UNKNOWN},
+                 {"application/grpc+proto;x=y", QVT_OK},  {"application/grpc;x=y", QVT_OK}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct record record;
+        answer_type = cases[i].type;
+        call_once(answer_with_type, NULL, &record);
+        CU_ASSERT_EQUAL(record.error.status, cases[i].status);
+        record_deinit(&record);
+    }
+}
+
 SUITE_MAIN("rpc/call/client texts", SUITE_CASE(blanks_at_the_ends_of_metadata_are_trimmed),
            SUITE_CASE(user_agent_is_trimmed_and_checked), SUITE_CASE(status_message_keeps_its_lines),
            SUITE_CASE(cut_status_message_says_so_and_the_whole_one_is_there),
-           SUITE_CASE(status_before_a_body_does_not_count), SUITE_CASE(status_before_a_page_does_not_count))
+           SUITE_CASE(status_before_a_body_does_not_count), SUITE_CASE(status_before_a_page_does_not_count),
+           SUITE_CASE(answer_in_another_codec_is_internal))
