@@ -29,6 +29,7 @@ qvt_library(qvt_rpc
         net/tls_credentials.c
         net/tls_names.c
         net/tls_session.c
+        net/tls_trial.c
         net/tls_verify.c
         call/blocking.c
         call/channel.c
@@ -43,7 +44,7 @@ qvt_library(qvt_rpc
 
 # Small, because these run once a connection or less.
 set_source_files_properties(wire/details.c net/address.c net/address_counts.c net/conn_timeout.c net/conn_tls.c
-    net/socket.c net/tls_credentials.c net/tls_names.c net/tls_verify.c call/channel.c call/runtime.c
+    net/socket.c net/tls_credentials.c net/tls_names.c net/tls_trial.c net/tls_verify.c call/channel.c call/runtime.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")
 
 add_subdirectory(codec)

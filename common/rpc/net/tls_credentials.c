@@ -5,7 +5,7 @@
  * files are wrong, the old credentials stay.
  *
  * A file that cannot be read, lacks its content or has the wrong key is INVALID_ARGUMENT, and the error names the
- * file. The bytes of a key are wiped after use. */
+ * file. So is a certificate with which a trial handshake fails. The bytes of a key are wiped after use. */
 #include "rpc/net/tls_credentials.h"
 
 #include <errno.h>
@@ -22,6 +22,7 @@
 #include "base/secrets.h"
 #include "qvt/error.h"
 #include "qvt/slice.h"
+#include "rpc/net/tls_trial.h"
 #include "rpc/net/tls_verify.h"
 
 /* Where PEM comes from: the bytes, when there are any, else the file. */
@@ -38,6 +39,8 @@ static inline bool tls_source_is_given(const struct tls_source *source)
 /* ---- certificates, keys and authorities from PEM ---- */
 
 enum { FILE_BYTES_MAX = 4 << 20 };
+
+#define USABLE_KEYS "use P-256, P-384, P-521, Ed25519, Ed448, or RSA with 2048 bits or more"
 
 struct chain {
     gnutls_x509_crt_t *certificates;
@@ -169,7 +172,14 @@ static qvt_status read_key(gnutls_x509_privkey_t key, const struct tls_source *s
     if (code == GNUTLS_E_BASE64_UNEXPECTED_HEADER_ERROR || code == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE) {
         return refuse_empty(error, "key file", file, "private key");
     }
-    return code < 0 ? refuse(error, "key file", file, code) : QVT_OK;
+    if (code == GNUTLS_E_MEMORY_ERROR) {
+        return no_memory(error);
+    }
+    /* GnuTLS has the same errors for a damaged key and for one on a curve that it does not know. */
+    return code < 0 ? qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
+                                    "TLS key file %s: the key is damaged or of an unknown kind (%s); " USABLE_KEYS,
+                                    file, gnutls_strerror(code))
+                    : QVT_OK;
 }
 
 static qvt_status give(gnutls_certificate_credentials_t credentials, const struct chain *chain,
@@ -198,16 +208,41 @@ static qvt_status give(gnutls_certificate_credentials_t credentials, const struc
     return status;
 }
 
-/* Gives the credentials a certificate chain and its key; *expires_at is when the first certificate ends, in seconds
- * since the epoch. INVALID_ARGUMENT (error says which source and why; may be NULL), NO_MEMORY. */
-static qvt_status tls_files_certificate(gnutls_certificate_credentials_t credentials,
-                                        const struct tls_source *certificate, const struct tls_source *key,
-                                        int64_t *expires_at, qvt_error *error)
+/* GnuTLS loads keys with which every handshake would fail. */
+static qvt_status try_certificate(const qvt_rpc_tls *tls, gnutls_x509_crt_t certificate, const char *file,
+                                  qvt_error *error)
+{
+    int code = tls_trial_run(tls);
+    if (code >= 0) {
+        return QVT_OK;
+    }
+    if (code == GNUTLS_E_MEMORY_ERROR) {
+        return no_memory(error);
+    }
+    unsigned bits = 0, usage = 0;
+    if (gnutls_x509_crt_get_key_usage(certificate, &usage, NULL) >= 0 && (usage & GNUTLS_KEY_DIGITAL_SIGNATURE) == 0) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
+                             "TLS certificate file %s lacks the key usage digitalSignature", file);
+    }
+    int algorithm = gnutls_x509_crt_get_pk_algorithm(certificate, &bits);
+    const char *name = algorithm < 0 ? NULL : gnutls_pk_algorithm_get_name((gnutls_pk_algorithm_t)algorithm);
+    return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
+                         "TLS certificate file %s: no handshake works with its key (%s, %u bits); " USABLE_KEYS, file,
+                         name == NULL ? "unknown" : name, bits);
+}
+
+/* Gives the credentials a certificate chain and its key, and notes when the first certificate ends. INVALID_ARGUMENT
+ * (error says which source and why; may be NULL), NO_MEMORY. */
+static qvt_status tls_files_certificate(qvt_rpc_tls *tls, const struct tls_source *certificate,
+                                        const struct tls_source *key, qvt_error *error)
 {
     struct chain chain = {NULL, 0};
     QVT_TRY(read_chain(&chain, certificate, error));
-    *expires_at = (int64_t)gnutls_x509_crt_get_expiration_time(chain.certificates[0]);
-    qvt_status status = give(credentials, &chain, certificate, key, error);
+    tls->expires_at = (int64_t)gnutls_x509_crt_get_expiration_time(chain.certificates[0]);
+    qvt_status status = give(tls->certificate, &chain, certificate, key, error);
+    if (status == QVT_OK) {
+        status = try_certificate(tls, chain.certificates[0], name_of(certificate), error);
+    }
     for (unsigned i = 0; i < chain.count; i++) {
         gnutls_x509_crt_deinit(chain.certificates[i]);
     }
@@ -236,9 +271,11 @@ static qvt_status tls_files_authorities(gnutls_certificate_credentials_t credent
 /* What RFC 9113 §9.2 asks for: no renegotiation, ephemeral keys and AEAD only. */
 static const char priorities[] =
     "NONE:+VERS-TLS1.3:+VERS-TLS1.2:+ECDHE-ECDSA:+ECDHE-RSA:+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305:+AEAD:"
-    "+GROUP-X25519:+GROUP-SECP256R1:+GROUP-SECP384R1:+SIGN-ECDSA-SECP256R1-SHA256:+SIGN-ECDSA-SECP384R1-SHA384:"
-    "+SIGN-EDDSA-ED25519:+SIGN-ECDSA-SHA256:+SIGN-ECDSA-SHA384:+SIGN-ECDSA-SHA512:+SIGN-RSA-PSS-RSAE-SHA256:"
-    "+SIGN-RSA-PSS-RSAE-SHA384:+SIGN-RSA-PSS-RSAE-SHA512:+SIGN-RSA-SHA256:+SIGN-RSA-SHA384:+SIGN-RSA-SHA512:"
+    "+GROUP-X25519:+GROUP-SECP256R1:+GROUP-SECP384R1:+GROUP-SECP521R1:+GROUP-X448:"
+    "+SIGN-ECDSA-SECP256R1-SHA256:+SIGN-ECDSA-SECP384R1-SHA384:+SIGN-ECDSA-SECP521R1-SHA512:"
+    "+SIGN-EDDSA-ED25519:+SIGN-EDDSA-ED448:+SIGN-ECDSA-SHA256:+SIGN-ECDSA-SHA384:+SIGN-ECDSA-SHA512:"
+    "+SIGN-RSA-PSS-RSAE-SHA256:+SIGN-RSA-PSS-RSAE-SHA384:+SIGN-RSA-PSS-RSAE-SHA512:"
+    "+SIGN-RSA-PSS-SHA256:+SIGN-RSA-PSS-SHA384:+SIGN-RSA-PSS-SHA512:+SIGN-RSA-SHA256:+SIGN-RSA-SHA384:+SIGN-RSA-SHA512:"
     "+CTYPE-X509:%SERVER_PRECEDENCE";
 
 static qvt_status failed(qvt_error *error, int code)
@@ -285,7 +322,7 @@ static qvt_status fill_server(qvt_rpc_tls *tls, const qvt_rpc_tls_server_options
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
                              "TLS client certificates need the file of the authorities that sign them");
     }
-    QVT_TRY(tls_files_certificate(tls->certificate, &certificate, &key, &tls->expires_at, error));
+    QVT_TRY(tls_files_certificate(tls, &certificate, &key, error));
     if (options->client_auth != QVT_RPC_TLS_CLIENT_AUTH_OFF) {
         QVT_TRY(tls_files_authorities(tls->certificate, &authority, error));
     }
@@ -333,7 +370,7 @@ static qvt_status fill_client(qvt_rpc_tls *tls, const qvt_rpc_tls_client_options
     QVT_TRY(remember_files(tls, options, error));
     QVT_TRY(trust(tls, &authority, error));
     if (tls_source_is_given(&certificate)) {
-        QVT_TRY(tls_files_certificate(tls->certificate, &certificate, &key, &tls->expires_at, error));
+        QVT_TRY(tls_files_certificate(tls, &certificate, &key, error));
     }
     if (options->server_name != NULL && options->server_name[0] != '\0') {
         tls->server_name = strdup(options->server_name);
