@@ -155,7 +155,8 @@ static void take_list(struct service *service, const char *const *names, size_t 
     }
 }
 
-/* A shared store may be out of reach for a while, so it is asked again. A failure of any other store is a fault. */
+/* A shared store may be out of reach for a while, so it is asked again. A failure of any other store is a fault, and so
+ * is a store that does not fit the flags. */
 static void on_list(void *data, qvt_status status, const char *const *names, size_t count, const qvt_error *error)
 {
     struct service *service = data;
@@ -175,6 +176,8 @@ static void on_list(void *data, qvt_status status, const char *const *names, siz
         take_list(service, names, count, now_us);
     } else if (!shared) {
         (void)qvt_error_set(&service->fault, status, NULL, "the store's clusters cannot be listed: %s", why);
+    } else if (status == QVT_FAILED_PRECONDITION) {
+        (void)qvt_error_set(&service->fault, status, NULL, "%s", why);
     }
     service_wake(service);
 }

@@ -19,7 +19,8 @@ struct store_log;
 /* Frees the store after its pending work; on_closed may run at once. No log may be open. */
 void store_close(struct store *store, void (*on_closed)(void *data), void *data);
 
-/* Names of the clusters that exist; borrowed during the call. */
+/* Names of the clusters that exist; borrowed during the call. Until a list has succeeded, FAILED_PRECONDITION means that
+ * the store lacks something that its options need. */
 typedef void (*store_on_list)(void *data, qvt_status status, const char *const *names, size_t count,
                               const qvt_error *error);
 void store_list(struct store *store, store_on_list on_list, void *data);

@@ -269,6 +269,7 @@ static void on_wait(void *data, const redisReply *reply)
 {
     struct redis_log *log = data;
     qvt_error error;
+    char why[128];
     uint32_t wanted = log->store->options.replicas;
     if (log->append == NULL) {
         return;
@@ -279,11 +280,15 @@ static void on_wait(void *data, const redisReply *reply)
         finish_append(log, STORE_APPENDED, NULL);
         return;
     }
+    if (reply != NULL && reply->type == REDIS_REPLY_ERROR) {
+        (void)snprintf(why, sizeof why, "Redis refuses the WAIT of --redis-wait (%.80s)", reply->str);
+    } else {
+        (void)snprintf(why, sizeof why, "%" PRId64 " of the %" PRIu32 " Redis replicas that must have it said so",
+                       found, wanted);
+    }
     (void)qvt_error_set(&error, QVT_UNAVAILABLE, "UNCERTAIN",
-                        "the write stands, but %" PRId64 " of the %" PRIu32
-                        " Redis replicas that must have it said so: a fail-over may lose it; repeating it with its "
-                        "request_id is safe",
-                        found, wanted);
+                        "the write stands, but %s: a fail-over may lose it; repeating it with its request_id is safe",
+                        why);
     finish_append(log, STORE_APPENDED, &error);
 }
 

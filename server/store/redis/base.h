@@ -37,6 +37,7 @@ struct redis_store {
     uv_prepare_t flush;                /* renewals of a turn go out together */
     size_t open;                       /* handles and connections */
     bool warned_memory;
+    bool has_wait; /* Redis has shown that it takes WAIT */
     void (*on_closed)(void *data);
     void *on_closed_data;
 };

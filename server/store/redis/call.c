@@ -178,6 +178,23 @@ static void on_ready(struct redis_waiter *waiter, bool up)
     }
 }
 
+/* ElastiCache Serverless refuses a command with more arguments. */
+enum { ARGUMENTS_MOST = 3999 };
+
+/* An append must stay one command, because it is atomic. So too many arguments are sent as one, which the script
+ * splits. */
+static qvt_status send_call(struct redis_call *call, const struct redis_command *before)
+{
+    if (before->count + call->command.count <= ARGUMENTS_MOST) {
+        return redis_conn_send(call->conn, before, &call->command, on_reply, call);
+    }
+    struct redis_command packed = {.status = call->command.status};
+    redis_command_bytes(&packed, buf_slice(&call->command.bytes));
+    qvt_status status = redis_conn_send(call->conn, before, &packed, on_reply, call);
+    redis_command_deinit(&packed);
+    return status;
+}
+
 void redis_call_start(struct redis_call *call)
 {
     const struct redis_command *keys = &call->log->keys;
@@ -198,7 +215,7 @@ void redis_call_start(struct redis_call *call)
     redis_command_uint(&before, keys->count + call->more_keys.count);
     redis_command_append(&before, keys);
     redis_command_append(&before, &call->more_keys);
-    qvt_status status = redis_conn_send(call->conn, &before, &call->command, on_reply, call);
+    qvt_status status = send_call(call, &before);
     redis_command_deinit(&before);
     if (status != QVT_OK) {
         finish(call, REDIS_UNSENT, NULL, status == QVT_NO_MEMORY ? "out of memory" : "it is out of reach");

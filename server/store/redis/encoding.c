@@ -21,7 +21,7 @@ static const char *const KIND_NAMES[] = {
 
 void redis_command_name(struct redis_command *command, const struct redis_log *log, const char *what)
 {
-    char name[CLUSTER_NAME_MAX + 32];
+    char name[CLUSTER_NAME_MAX + STORE_ID_LEN + 32];
     int len = snprintf(name, sizeof name, "{qvt:%s}:%s", log->name, what);
     QVT_ASSERT(len < (int)sizeof name);
     redis_command_text(command, name);

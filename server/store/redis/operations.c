@@ -2,6 +2,7 @@
  *
  * Each is one call of the script or one command; forget needs both. If Redis does not answer, they end with
  * UNAVAILABLE. Only publish has no answer. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -55,6 +56,9 @@ static void ask_for_head(struct redis_log *log, const char *operation, const str
         return;
     }
     if (from != NULL) {
+        char closed[sizeof "changes:" + STORE_ID_LEN];
+        (void)snprintf(closed, sizeof closed, "changes:%s", from->store_id);
+        redis_command_name(&head->call.more_keys, log, closed);
         redis_command_head(&head->call.command, from);
         redis_command_head(&head->call.command, to);
     }
@@ -194,13 +198,42 @@ static void on_names(void *data, const redisReply *reply)
     }
 }
 
+static void ask_for_list(struct redis_list *list, redis_on_reply on_reply, const char *command)
+{
+    qvt_status status = redis_conn_ask(list->store->conn, 0, on_reply, list, command);
+    if (status != QVT_OK) {
+        fail_list(list, status, "it is out of reach");
+    }
+}
+
+/* A Redis that is not the master yet has the command, although it answers with an error. */
+static void on_wait_tried(void *data, const redisReply *reply)
+{
+    static const char *const refusals[] = {"ERR", "NOPERM", NULL};
+    static const char *const on_replica[] = {"ERR WAIT cannot be used with", NULL};
+    struct redis_list *list = data;
+    char why[QVT_ERROR_MESSAGE_MAX];
+    if (reply != NULL && (reply->type != REDIS_REPLY_ERROR || redis_error_is(reply->str, on_replica))) {
+        list->store->has_wait = true;
+        ask_for_list(list, on_names, "SMEMBERS " REDIS_CLUSTERS_KEY);
+    } else if (reply != NULL && redis_error_is(reply->str, refusals)) {
+        (void)snprintf(why, sizeof why, "it refuses the command WAIT, which --redis-wait needs (%.120s)", reply->str);
+        fail_list(list, QVT_FAILED_PRECONDITION, why);
+    } else {
+        fail_list(list, QVT_UNAVAILABLE, redis_conn_explain(list->store->conn, reply));
+    }
+}
+
+/* A tracker lists the clusters before it serves. So the first list also tries WAIT, if the writes will need it. */
 static void on_list_ready(struct redis_waiter *waiter, bool up)
 {
     struct redis_list *list = LIST_ENTRY(waiter, struct redis_list, waiter);
-    struct redis_conn *conn = list->store->conn;
-    qvt_status status = up ? redis_conn_ask(conn, 0, on_names, list, "SMEMBERS " REDIS_CLUSTERS_KEY) : QVT_UNAVAILABLE;
-    if (status != QVT_OK) {
-        fail_list(list, status, "it is out of reach");
+    if (!up) {
+        fail_list(list, QVT_UNAVAILABLE, "it is out of reach");
+    } else if (list->store->options.replicas > 0 && !list->store->has_wait) {
+        ask_for_list(list, on_wait_tried, "WAIT 0 1");
+    } else {
+        ask_for_list(list, on_names, "SMEMBERS " REDIS_CLUSTERS_KEY);
     }
 }
 

@@ -1,17 +1,31 @@
 -- The one script of a cluster: compare, conditions, records, stream, leases, turn, tick and PUBLISH in one step.
--- KEYS: records, changes, leases, ttls, and for soft state its hash. ARGV: operation, "" or the time that tests say it
--- is (microseconds), the newest format the caller can write, the oldest, then what the operation takes.
+-- KEYS: records, changes, leases, ttls. Soft state adds its hash, and a reset adds the name for the closed stream. The
+-- script touches no other key. ARGV: operation, "" or the time that tests say it is (microseconds), the newest format the
+-- caller can write, the oldest, then what the operation takes.
 -- Answers {outcome, now, head, next lapse, ...}. Errors do not roll back, so everything is checked before the first
 -- write. Revisions exceed what a Lua number holds: they are only ever compared as text.
 local records, changes, leases, ttls = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local TICK_LIMIT, TICK_EVERY, TURN = 2000000, 100000, 20000
 
+-- A call with too many arguments for one command has a single one instead, which holds them all in Redis's own encoding.
+local function split(packed)
+  local all, at = {}, 1
+  while at <= #packed do
+    local _, before, length = string.find(packed, '^%$(%d+)\r\n', at)
+    all[#all + 1] = string.sub(packed, before + 1, before + length)
+    at = before + length + 3
+  end
+  return all
+end
+
+local args = #ARGV == 1 and split(ARGV[1]) or ARGV
+
 local now
-if ARGV[2] == '' then
+if args[2] == '' then
   local time = redis.call('TIME')
   now = time[1] * 1000000 + time[2]
 else
-  now = tonumber(ARGV[2])
+  now = tonumber(args[2])
 end
 
 local function int(number)
@@ -60,7 +74,7 @@ end
 local at = 4
 local function take()
   at = at + 1
-  return ARGV[at]
+  return args[at]
 end
 
 local operations = {}
@@ -106,13 +120,13 @@ local function is_over(incarnation)
   return not score or tonumber(score) <= now
 end
 
--- A call from Lua costs more than what it does: as much as fits goes into one. Lua unpacks a few thousand at most.
+-- A call from Lua costs more than what it does: as much as fits goes into one. Some services take 3,999 arguments at most.
 local UNPACK = 2000
 
 local function call_all(command, key, count)
   while count > 0 do
     local some = math.min(count, UNPACK)
-    redis.call(command, key, unpack(ARGV, at + 1, at + some))
+    redis.call(command, key, unpack(args, at + 1, at + some))
     at = at + some
     count = count - some
   end
@@ -121,8 +135,8 @@ end
 local function grant(count)
   local scores = {}
   for i = 1, count do
-    scores[2 * i - 1] = int(now + ARGV[at + 2 * i] * 1000)
-    scores[2 * i] = ARGV[at + 2 * i - 1]
+    scores[2 * i - 1] = int(now + args[at + 2 * i] * 1000)
+    scores[2 * i] = args[at + 2 * i - 1]
   end
   for i = 1, #scores, UNPACK do
     redis.call('ZADD', leases, unpack(scores, i, math.min(i + UNPACK - 1, #scores)))
@@ -141,7 +155,7 @@ function operations.append()
   local expected, me, losses, new_head, keep = take(), take(), tonumber(take()), take(), take()
   local channel, new_format = take(), take()
   local format = tonumber(meta[2] or '0') or 0
-  if head ~= '' and (format > tonumber(ARGV[3]) or format < tonumber(ARGV[4])) then
+  if head ~= '' and (format > tonumber(args[3]) or format < tonumber(args[4])) then
     return answer('format', int(format))
   end
   if head ~= expected then
@@ -185,7 +199,7 @@ function operations.append()
     redis.call('XADD', changes, id, 'change', bytes)
     redis.call('PUBLISH', channel, event)
   end
-  while at < #ARGV do
+  while at < #args do
     call_all('HSET', records, 2 * take())
     call_all('HDEL', records, tonumber(take()))
   end
@@ -199,18 +213,18 @@ end
 -- Renews what there is; a 1 for each lease found.
 function operations.renew()
   tick()
-  local count = (#ARGV - at) / 2
+  local count = (#args - at) / 2
   local incarnations, renewed, found = {}, {}, {}
   for i = 1, count do
-    incarnations[i] = ARGV[at + 2 * i - 1]
+    incarnations[i] = args[at + 2 * i - 1]
   end
   local scores = redis.call('ZMSCORE', leases, unpack(incarnations))
   local ttl, score
   for i = 1, count do
     found[i] = scores[i] and '1' or '0'
     if scores[i] then
-      if ttl ~= ARGV[at + 2 * i] then
-        ttl = ARGV[at + 2 * i]
+      if ttl ~= args[at + 2 * i] then
+        ttl = args[at + 2 * i]
         score = int(now + ttl * 1000)
       end
       renewed[#renewed + 1] = score
@@ -234,7 +248,7 @@ end
 function operations.look()
   local ends, expected = {}, take()
   tick()
-  while at < #ARGV do
+  while at < #args do
     local incarnation, ttl = take(), take()
     local score = redis.call('ZSCORE', leases, incarnation)
     if not score and head == expected and head ~= '' then
@@ -257,7 +271,7 @@ end
 -- they are drops a lease that still runs.
 function operations.drop()
   local expected = take()
-  while at < #ARGV do
+  while at < #args do
     local incarnation = take()
     if head == expected or is_over(incarnation) then
       redis.call('ZREM', leases, incarnation)
@@ -274,8 +288,8 @@ local function close_history()
     return
   end
   local store_id, before = string.match(head, '^%S+'), redis.call('HGET', records, 'closed')
-  redis.call('RENAME', changes, changes .. ':' .. store_id)
-  redis.call('PEXPIRE', changes .. ':' .. store_id, 3600000)
+  redis.call('RENAME', changes, KEYS[5])
+  redis.call('PEXPIRE', KEYS[5], 3600000)
   redis.call('HSET', records, 'closed', string.sub(store_id .. (before and ' ' .. before or ''), 1, 4 * 33 - 1))
 end
 
@@ -324,4 +338,4 @@ function operations.collect()
   return answer('ok', names)
 end
 
-return operations[ARGV[1]]()
+return operations[args[1]]()
