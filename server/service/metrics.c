@@ -2,7 +2,7 @@
  *
  * Each call is counted when it ends, in tables of fixed size, and is logged at DEBUG. The numbers of clusters,
  * rollouts and current versions are read from the mirrors when somebody asks for them. Only rollout_metrics_read
- * allocates, so only it can fail. */
+ * and caller_metrics_read allocate, so only they can fail. */
 #include "server/service/metrics.h"
 
 #include <inttypes.h>
@@ -168,6 +168,15 @@ const struct service_metrics *service_metrics(const struct service *service)
 const struct store_metrics *service_store_metrics(const struct service *service)
 {
     return store_metrics(service->options.store);
+}
+
+/* ---- callers ---- */
+
+qvt_status caller_metrics_read(struct caller_troubles *out, const struct service *service, size_t index)
+{
+    const struct cluster *cluster = service->clusters[index];
+    struct demand *demand = upgrade_demand(cluster->upgrade);
+    return versions_count_troubles(out, replica_registry(cluster->replica), demand, demand_now_us(demand));
 }
 
 /* ---- rollouts ---- */

@@ -7,6 +7,7 @@
 #include "qvt/status.h"
 #include "rules/comparison.h"
 #include "rules/rollout_plan.h"
+#include "server/upgrade/versions.h"
 
 enum call_protocol { CALL_GRPC, CALL_HTTP, CALL_PROTOCOLS };
 
@@ -34,9 +35,14 @@ enum { CALL_ID_TEXT_MAX = 32 };
 /* What log lines name a call by: "grpc-17", unique in a process. */
 void call_id_text(char out[CALL_ID_TEXT_MAX], const char *protocol, uint64_t id);
 
-/* ---- rollouts and current versions ---- */
+/* ---- callers ---- */
 
 struct service;
+
+/* Of the cluster with this index, as for service_cluster_at. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status caller_metrics_read(struct caller_troubles *out, const struct service *service, size_t index);
+
+/* ---- rollouts and current versions ---- */
 
 enum rollout_side { ROLLOUT_SIDE_TARGET, ROLLOUT_SIDE_CURRENT, ROLLOUT_SIDES };
 

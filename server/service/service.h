@@ -101,7 +101,6 @@ void service_recheck(struct service *service);
 
 struct service_metrics {
     struct call_metrics calls;
-    uint64_t finds_total;
     uint64_t finds_from_cache;
     uint64_t heartbeats;    /* answered, of streams too */
     uint64_t watchers;      /* open */

@@ -5,6 +5,7 @@ qvt_library(qvt_upgrade
         baseline.c
         calls.c
         demand.c
+        demand_room.c
         drain.c
         exchange.c
         questions.c

@@ -4,36 +4,75 @@
  * caller is new. What an ended tracker told stays until it is 10 minutes old. Callers that asked nothing for 10
  * minutes are forgotten.
  *
- * If there are too many callers, new ones are counted without their names. If a find cannot be counted at all, or
- * the wall clock steps, the demand is unknown for the next 10 minutes. */
+ * demand_room.h limits what is kept, also of what other trackers tell. A caller that finds no room is counted without
+ * its name. A question that finds no room is counted in the rest of its type. If a find cannot be counted at all, or the
+ * wall clock steps, the demand is unknown for the next 10 minutes. */
 #include "server/upgrade/demand.h"
 
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
 
 /* ---- look-up ---- */
 
-static bool is_same(const struct demand_question *a, const struct demand_question *b)
+/* Of two questions about one type. */
+static int compare_questions(const struct demand_question *a, const struct demand_question *b)
 {
-    return qvt_slice_equal(a->actor_type, b->actor_type) && qvt_slice_equal(a->version, b->version) &&
-           qvt_slice_equal(a->range, b->range) && a->mode == b->mode && a->has_fingerprint == b->has_fingerprint &&
-           a->fingerprint == b->fingerprint && a->has_no_older == b->has_no_older && a->no_older == b->no_older;
+    int order = qvt_slice_compare(a->version, b->version);
+    order = order != 0 ? order : qvt_slice_compare(a->range, b->range);
+    order = order != 0 ? order : (a->mode > b->mode) - (a->mode < b->mode);
+    order = order != 0 ? order : (int)a->has_fingerprint - (int)b->has_fingerprint;
+    order = order != 0 ? order : (a->fingerprint > b->fingerprint) - (a->fingerprint < b->fingerprint);
+    order = order != 0 ? order : (int)a->has_no_older - (int)b->has_no_older;
+    order = order != 0 ? order : (int)a->no_older - (int)b->no_older;
+    return order != 0 ? order : (int)a->is_rest - (int)b->is_rest;
 }
 
-static bool matches_question(const void *item, const void *key)
+/* The question, or NULL. *index is where it is or would be. */
+static struct demand_asked *search(const struct demand_type *type, const struct demand_question *question,
+                                   size_t *index)
 {
-    return is_same(&((const struct demand_asked *)item)->question, key);
+    size_t end = type->count;
+    *index = 0;
+    while (*index < end) {
+        size_t middle = *index + (end - *index) / 2;
+        int order = compare_questions(&type->list[middle]->question, question);
+        if (order == 0) {
+            return type->list[*index = middle];
+        }
+        if (order < 0) {
+            *index = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    return NULL;
 }
 
-static uint64_t hash_question(const struct demand_question *question)
+static const struct demand_asked *find_rest(const struct demand_type *type)
 {
-    uint64_t flags = (uint64_t)question->mode << 3 | (question->has_fingerprint ? 4 : 0) |
-                     (question->has_no_older ? 2 : 0) | (question->no_older ? 1 : 0);
-    uint64_t hash = table_hash(question->actor_type, flags ^ question->fingerprint);
-    return table_hash(question->range, table_hash(question->version, hash));
+    size_t index;
+    return search(type, &(struct demand_question){.is_rest = true}, &index);
+}
+
+static bool matches_type(const void *item, const void *key)
+{
+    return qvt_slice_equal(((const struct demand_type *)item)->name, *(const qvt_slice *)key);
+}
+
+static struct demand_type *find_type(const struct demand *demand, qvt_slice name)
+{
+    return table_find(&demand->types, table_hash(name, 0), matches_type, &name);
+}
+
+const struct demand_type *demand_about(const struct demand *demand, qvt_slice actor_type)
+{
+    static const struct demand_type NONE = {.count = 0};
+    const struct demand_type *type = find_type(demand, actor_type);
+    return type == NULL ? &NONE : type;
 }
 
 struct caller_key {
@@ -48,6 +87,16 @@ static bool matches_caller(const void *item, const void *key)
     return caller->asked == wanted->asked && qvt_slice_equal(caller->name, wanted->name);
 }
 
+static uint64_t hash_caller(const struct demand_asked *asked, qvt_slice name)
+{
+    return table_hash(name, (uintptr_t)asked);
+}
+
+static struct demand_caller *find_caller(const struct demand *demand, const struct demand_asked *asked, qvt_slice name)
+{
+    return table_find(&demand->callers, hash_caller(asked, name), matches_caller, &(struct caller_key){asked, name});
+}
+
 /* ---- adding and forgetting ---- */
 
 static qvt_slice keep_text(uint8_t **at, qvt_slice text)
@@ -60,73 +109,97 @@ static qvt_slice keep_text(uint8_t **at, qvt_slice text)
     return qvt_slice_make(kept, text.len);
 }
 
-static struct demand_asked *new_question(struct demand *demand, const struct demand_question *question, uint64_t hash)
+/* Made when missing. NULL: out of memory. */
+static struct demand_type *keep_type(struct demand *demand, qvt_slice name)
 {
-    size_t text_len = question->actor_type.len + question->version.len + question->range.len;
-    struct demand_asked *asked =
-        table_reserve(&demand->questions, 1) == QVT_OK ? malloc(sizeof *asked + text_len) : NULL;
+    struct demand_type *type = find_type(demand, name);
+    if (type == NULL && table_reserve(&demand->types, 1) == QVT_OK &&
+        (type = calloc(1, sizeof *type + name.len)) != NULL) {
+        uint8_t *text = (uint8_t *)(type + 1);
+        type->name = keep_text(&text, name);
+        table_add(&demand->types, table_hash(name, 0), type);
+    }
+    return type;
+}
+
+/* NULL: out of memory. */
+static struct demand_asked *insert_question(struct demand_type *type, size_t index,
+                                            const struct demand_question *question, struct room_ticket ticket)
+{
+    struct demand_asked **list = array_grow(type->list, type->count, sizeof(*list));
+    if (list == NULL) {
+        return NULL;
+    }
+    type->list = list;
+    struct demand_asked *asked = malloc(sizeof *asked + question->version.len + question->range.len);
     if (asked == NULL) {
         return NULL;
     }
     uint8_t *text = (uint8_t *)(asked + 1);
-    *asked = (struct demand_asked){.question = *question, .hash = hash};
-    asked->question.actor_type = keep_text(&text, question->actor_type);
+    *asked = (struct demand_asked){.question = *question, .ticket = ticket};
+    asked->question.actor_type = type->name;
     asked->question.version = keep_text(&text, question->version);
     asked->question.range = keep_text(&text, question->range);
-    table_add(&demand->questions, hash, asked);
+    memmove(&list[index + 1], &list[index], (type->count++ - index) * sizeof(*list));
+    type->in_own_room += ticket.place == ROOM_OF_TYPE ? 1 : 0;
+    return list[index] = asked;
+}
+
+/* Made when missing. NULL: no room, or out of memory. The next sweep removes what is left without callers. */
+static struct demand_asked *keep_question(struct demand *demand, const struct registry *registry,
+                                          const struct demand_question *question, qvt_slice caller)
+{
+    const struct demand_type *known = demand_about(demand, question->actor_type);
+    struct room_ticket ticket;
+    size_t index;
+    struct demand_asked *asked = search(known, question, &index);
+    if (asked != NULL || !room_take_question(&demand->room, registry, question, caller, known->in_own_room, &ticket)) {
+        return asked;
+    }
+    struct demand_type *type = keep_type(demand, question->actor_type);
+    asked = type == NULL ? NULL : insert_question(type, index, question, ticket);
+    if (asked == NULL) {
+        room_return_question(&demand->room, &ticket);
+    }
     return asked;
 }
 
-static void drop_question_if_unused(struct demand *demand, struct demand_asked *asked)
+/* As keep_question, but a question without room becomes the rest. All types that no silo has share one rest. */
+static struct demand_asked *keep_question_or_rest(struct demand *demand, const struct registry *registry,
+                                                  const struct demand_question *question, qvt_slice caller)
 {
-    if (asked->callers == NULL) {
-        table_remove(&demand->questions, asked->hash, asked);
-        free(asked);
+    struct demand_asked *asked = keep_question(demand, registry, question, caller);
+    if (asked != NULL) {
+        return asked;
     }
+    struct demand_question rest = {.is_rest = true};
+    if (registry_candidate_count(registry, question->actor_type) > 0) {
+        rest.actor_type = question->actor_type;
+    }
+    return keep_question(demand, registry, &rest, caller);
 }
 
-static struct demand_caller *new_caller(struct demand *demand, struct demand_asked *asked, qvt_slice name,
-                                        uint64_t hash)
+/* Made when missing. If there is no room for the name, the caller without a name. NULL: out of memory. */
+static struct demand_caller *keep_caller(struct demand *demand, struct demand_asked *asked, qvt_slice name)
 {
-    struct demand_caller *caller =
-        table_reserve(&demand->callers, 1) == QVT_OK ? calloc(1, sizeof *caller + name.len) : NULL;
-    if (caller == NULL) {
-        return NULL;
+    struct demand_caller *caller = find_caller(demand, asked, name);
+    if (caller == NULL && !room_fits_name(&demand->room, &asked->ticket, asked->caller_count)) {
+        name = qvt_slice_make(NULL, 0);
+        caller = find_caller(demand, asked, name);
+    }
+    if (caller != NULL || table_reserve(&demand->callers, 1) != QVT_OK ||
+        (caller = calloc(1, sizeof *caller + name.len)) == NULL) {
+        return caller;
     }
     uint8_t *text = (uint8_t *)(caller + 1);
     caller->name = keep_text(&text, name);
     caller->asked = asked;
-    caller->hash = hash;
+    caller->hash = hash_caller(asked, name);
     caller->next = asked->callers;
     asked->callers = caller;
-    table_add(&demand->callers, hash, caller);
-    return caller;
-}
-
-/* The caller of the question, made when missing. If too many are kept, the one without a name. NULL: no room. */
-static struct demand_caller *demand_caller(struct demand *demand, const struct demand_question *question,
-                                           qvt_slice name)
-{
-    uint64_t hash = hash_question(question);
-    struct demand_asked *asked = table_find(&demand->questions, hash, matches_question, question);
-    if (asked == NULL) {
-        asked = demand->callers.count < 2 * DEMAND_CALLERS_MAX ? new_question(demand, question, hash) : NULL;
-    }
-    if (asked == NULL) {
-        return NULL;
-    }
-    struct caller_key key = {asked, name};
-    uint64_t caller_hash = table_hash(name, hash);
-    struct demand_caller *caller = table_find(&demand->callers, caller_hash, matches_caller, &key);
-    if (caller == NULL && name.len > 0 && demand->callers.count >= DEMAND_CALLERS_MAX) {
-        key.name = qvt_slice_make(NULL, 0);
-        caller_hash = table_hash(key.name, hash);
-        caller = table_find(&demand->callers, caller_hash, matches_caller, &key);
-    }
-    if (caller == NULL) {
-        caller = new_caller(demand, asked, key.name, caller_hash);
-        drop_question_if_unused(demand, asked);
-    }
+    asked->caller_count++;
+    room_take_name(&demand->room, name);
+    table_add(&demand->callers, caller->hash, caller);
     return caller;
 }
 
@@ -141,6 +214,8 @@ static struct demand_caller *keep_recent(struct demand *demand, struct demand_ca
             caller->next = kept;
             kept = caller;
         } else {
+            caller->asked->caller_count--;
+            room_return_name(&demand->room, caller->name);
             table_remove(&demand->callers, caller->hash, caller);
             free(caller);
         }
@@ -148,21 +223,44 @@ static struct demand_caller *keep_recent(struct demand *demand, struct demand_ca
     return kept;
 }
 
-/* Removing a question may move another one into its slot, so that slot is looked at again. */
+static void keep_recent_questions(struct demand *demand, struct demand_type *type, int64_t last)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < type->count; i++) {
+        struct demand_asked *asked = type->list[i];
+        asked->callers = keep_recent(demand, asked->callers, last);
+        if (asked->callers != NULL) {
+            type->list[kept++] = asked;
+        } else {
+            type->in_own_room -= asked->ticket.place == ROOM_OF_TYPE ? 1 : 0;
+            room_return_question(&demand->room, &asked->ticket);
+            free(asked);
+        }
+    }
+    type->count = kept;
+}
+
+/* Removing a type may move another one into its slot, so that slot is looked at again. */
 static void forget_until(struct demand *demand, int64_t last)
 {
-    struct demand_asked *asked = NULL;
+    struct demand_type *type = NULL;
     size_t cursor = 0;
-    while ((asked = table_next(&demand->questions, &cursor)) != NULL) {
-        asked->callers = keep_recent(demand, asked->callers, last);
-        cursor -= asked->callers == NULL ? 1 : 0;
-        drop_question_if_unused(demand, asked);
+    while ((type = table_next(&demand->types, &cursor)) != NULL) {
+        keep_recent_questions(demand, type, last);
+        if (type->count == 0) {
+            table_remove(&demand->types, table_hash(type->name, 0), type);
+            free(type->list);
+            free(type);
+            cursor--;
+        }
     }
 }
 
 /* ---- life ---- */
 
 #define CLOCK_STEP_US INT64_C(60000000)
+
+static const struct exchange_subject SUBJECT;
 
 static void begin_anew(struct demand *demand, int64_t wall_us)
 {
@@ -191,7 +289,7 @@ int64_t demand_now_us(struct demand *demand)
 void demand_init(struct demand *demand, struct replica *replica, struct store *store, const char *tracker)
 {
     *demand = (struct demand){.others_since_us = INT64_MAX};
-    exchange_init(&demand->exchange, &demand_exchange, demand, replica, store, tracker);
+    exchange_init(&demand->exchange, &SUBJECT, demand, replica, store, tracker);
     demand->since_us = demand_now_us(demand);
     demand->lost_us = 0;
 }
@@ -199,21 +297,24 @@ void demand_init(struct demand *demand, struct replica *replica, struct store *s
 void demand_deinit(struct demand *demand)
 {
     forget_until(demand, INT64_MAX);
-    table_deinit(&demand->questions);
+    table_deinit(&demand->types);
     table_deinit(&demand->callers);
 }
 
-/* A tracker always tells all its callers. So the pause before it tells of a new one grows with their number. */
+/* A tracker always tells all its callers. So the pause before it tells of a new one grows with their number and size. */
 #define NEWS_PAUSE_US INT64_C(20000)
 #define NEWS_PAUSE_PER_CALLER_US INT64_C(30)
+#define NEWS_BYTES_PER_US 8
 
 void demand_turn(struct demand *demand, int64_t now_us)
 {
     if (demand->has_news && demand_deadline_us(demand) <= now_us) {
-        demand->news_us = now_us + NEWS_PAUSE_US + NEWS_PAUSE_PER_CALLER_US * (int64_t)demand->callers.count;
+        int64_t bytes = (int64_t)(demand->room.question_bytes + demand->room.name_bytes);
+        demand->news_us = now_us + NEWS_PAUSE_US + NEWS_PAUSE_PER_CALLER_US * (int64_t)demand->callers.count +
+                          bytes / NEWS_BYTES_PER_US;
         demand->exchange.next_us = now_us;
     }
-    exchange_turn(&demand->exchange, now_us, demand->questions.count > 0 ? EXCHANGE_EVERY_US : DEMAND_WINDOW_US);
+    exchange_turn(&demand->exchange, now_us, demand->types.count > 0 ? EXCHANGE_EVERY_US : DEMAND_WINDOW_US);
 }
 
 int64_t demand_deadline_us(const struct demand *demand)
@@ -254,20 +355,22 @@ static void advance(struct demand_caller *caller, int64_t window)
     }
 }
 
-void demand_note(struct demand *demand, const struct demand_question *question, qvt_slice name, uint64_t finds,
-                 int64_t wall_us)
+void demand_note(struct demand *demand, const struct registry *registry, const struct demand_question *question,
+                 qvt_slice name, uint64_t finds, int64_t wall_us)
 {
     int64_t window = demand_window(wall_us);
     if (finds == 0) {
         return;
     }
     demand_begin_window(demand, window);
-    struct demand_caller *caller = demand_caller(demand, question, name);
+    struct demand_asked *asked = keep_question_or_rest(demand, registry, question, name);
+    struct demand_caller *caller = asked == NULL ? NULL : keep_caller(demand, asked, name);
     if (caller == NULL) {
         demand->lost_us = wall_us;
         return;
     }
     demand->has_news = demand->has_news || caller->window == 0;
+    caller->last_us = wall_us;
     advance(caller, window);
     uint32_t *count = &caller->finds[window % DEMAND_WINDOWS];
     uint32_t added = finds > UINT32_MAX - *count ? UINT32_MAX - *count : (uint32_t)finds;
@@ -277,9 +380,9 @@ void demand_note(struct demand *demand, const struct demand_question *question, 
 
 /* ---- reading ---- */
 
-const struct demand_asked *demand_next(const struct demand *demand, size_t *cursor)
+const struct demand_type *demand_next(const struct demand *demand, size_t *cursor)
 {
-    return table_next(&demand->questions, cursor);
+    return table_next(&demand->types, cursor);
 }
 
 /* As demand_finds, but only what this tracker counted. */
@@ -297,6 +400,21 @@ uint64_t demand_finds(const struct demand_caller *caller, int64_t wall_us)
 {
     bool is_recent = caller->others_window > demand_window(wall_us) - DEMAND_WINDOWS;
     return demand_own_finds(caller, wall_us) + (is_recent ? caller->others_finds : 0);
+}
+
+bool demand_was_asked(const struct demand_asked *asked, int64_t wall_us)
+{
+    const struct demand_caller *caller = asked->callers;
+    while (caller != NULL && demand_finds(caller, wall_us) == 0) {
+        caller = caller->next;
+    }
+    return caller != NULL;
+}
+
+bool demand_has_rest(const struct demand_type *type, int64_t wall_us)
+{
+    const struct demand_asked *rest = find_rest(type);
+    return rest != NULL && demand_was_asked(rest, wall_us);
 }
 
 int64_t demand_since_us(const struct demand *demand)
@@ -328,6 +446,11 @@ struct placement_request demand_request(const struct demand_question *question)
 
 /* ---- telling the other trackers ---- */
 
+static int64_t later(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
 static qvt_status tell_caller(const struct demand_caller *caller, uint64_t finds, struct buf *out)
 {
     size_t offset = 0;
@@ -335,6 +458,10 @@ static qvt_status tell_caller(const struct demand_caller *caller, uint64_t finds
     QVT_TRY(wire_put_text(out, QUESTION_CALLER_FIELD_NAME, caller->name));
     QVT_TRY(wire_put_uint(out, QUESTION_CALLER_FIELD_WINDOW, (uint64_t)caller->window));
     QVT_TRY(wire_put_uint(out, QUESTION_CALLER_FIELD_FINDS, finds));
+    if (demand_window(caller->last_us) == caller->window) {
+        uint64_t window_ms = (uint64_t)(caller->last_us % DEMAND_WINDOW_US) / 1000;
+        QVT_TRY(wire_put_uint(out, QUESTION_CALLER_FIELD_WINDOW_MS, window_ms));
+    }
     return wire_close(out, offset);
 }
 
@@ -344,6 +471,7 @@ static qvt_status tell_question(const struct demand_question *question, struct b
     QVT_TRY(wire_put_text(out, QUESTION_FIELD_VERSION, question->version));
     QVT_TRY(wire_put_text(out, QUESTION_FIELD_RANGE, question->range));
     QVT_TRY(wire_put_uint(out, QUESTION_FIELD_MODE, question->mode));
+    QVT_TRY(wire_put_uint(out, QUESTION_FIELD_IS_REST, question->is_rest));
     if (question->has_fingerprint) {
         QVT_TRY(wire_put_fixed64(out, QUESTION_FIELD_FINGERPRINT, question->fingerprint));
     }
@@ -372,22 +500,37 @@ static qvt_status tell_asked(const struct demand_asked *asked, int64_t wall_us, 
     return wire_close(out, offset);
 }
 
+/* Older trackers do not know rests. For them, a find in a rest is lost. */
+static qvt_status tell_types(const struct demand *demand, int64_t wall_us, struct buf *out)
+{
+    const struct demand_type *type = NULL;
+    int64_t lost_us = demand->lost_us;
+    size_t cursor = 0;
+    while ((type = demand_next(demand, &cursor)) != NULL) {
+        for (size_t i = 0; i < type->count; i++) {
+            QVT_TRY(tell_asked(type->list[i], wall_us, out));
+        }
+        const struct demand_asked *rest = type->name.len == 0 ? NULL : find_rest(type);
+        for (const struct demand_caller *caller = rest == NULL ? NULL : rest->callers; caller != NULL;
+             caller = caller->next) {
+            lost_us = later(lost_us, caller->last_us);
+        }
+    }
+    QVT_TRY(wire_put_uint(out, DEMAND_FIELD_LOST_US, (uint64_t)lost_us));
+    return wire_put_varint(out, DEMAND_FIELD_GAP_US, (uint64_t)demand->lost_us);
+}
+
 /* Once in each window, and at once when somebody asks a new question. */
 static qvt_status tell(void *data, struct buf *out)
 {
     struct demand *demand = data;
-    const struct demand_asked *asked = NULL;
     int64_t wall_us = demand_now_us(demand);
-    size_t cursor = 0;
     if (!demand->has_news && demand->told_window == demand_window(wall_us)) {
         return QVT_OK;
     }
     demand_begin_window(demand, demand_window(wall_us));
     QVT_TRY(wire_put_varint(out, DEMAND_FIELD_SINCE_US, (uint64_t)demand->since_us));
-    QVT_TRY(wire_put_uint(out, DEMAND_FIELD_LOST_US, (uint64_t)demand->lost_us));
-    while ((asked = demand_next(demand, &cursor)) != NULL) {
-        QVT_TRY(tell_asked(asked, wall_us, out));
-    }
+    QVT_TRY(tell_types(demand, wall_us, out));
     demand->has_news = false;
     demand->told_window = demand_window(wall_us);
     return QVT_OK;
@@ -395,11 +538,21 @@ static qvt_status tell(void *data, struct buf *out)
 
 /* ---- hearing the other trackers ---- */
 
-/* Windows up to `last` are too old. */
-static void hear_caller(struct demand *demand, const struct demand_question *question, qvt_slice message, int64_t last)
+/* A message of another tracker that is being read. */
+struct hearing {
+    struct demand *demand;
+    const struct registry *registry;
+    int64_t wall_us;
+    struct demand_question question;
+    struct demand_asked *asked; /* where the callers of the question are counted; NULL: not looked up yet */
+};
+
+static void hear_caller(struct hearing *hearing, qvt_slice message)
 {
+    struct demand *demand = hearing->demand;
     qvt_slice name = qvt_slice_make(NULL, 0);
     int64_t window = 0;
+    int64_t window_us = 0;
     uint64_t finds = 0;
     struct wire_field field;
     while (wire_next(&message, &field)) {
@@ -407,18 +560,25 @@ static void hear_caller(struct demand *demand, const struct demand_question *que
         case QUESTION_CALLER_FIELD_NAME: name = field.bytes; break;
         case QUESTION_CALLER_FIELD_WINDOW: window = (int64_t)field.value; break;
         case QUESTION_CALLER_FIELD_FINDS: finds = field.value; break;
+        case QUESTION_CALLER_FIELD_WINDOW_MS: window_us = (int64_t)(uint32_t)field.value * 1000; break;
         default: break;
         }
     }
-    if (window <= last) {
+    if (window <= demand_window(hearing->wall_us) - DEMAND_WINDOWS || window > demand_window(INT64_MAX / 2)) {
         return;
     }
-    struct demand_caller *caller = demand_caller(demand, question, name);
-    if (caller != NULL) {
-        caller->others_window = window > caller->others_window ? window : caller->others_window;
-        caller->others_finds = (caller->is_heard ? caller->others_finds : 0) + finds;
-        caller->is_heard = true;
+    if (hearing->asked == NULL) {
+        hearing->asked = keep_question_or_rest(demand, hearing->registry, &hearing->question, name);
     }
+    struct demand_caller *caller = hearing->asked == NULL ? NULL : keep_caller(demand, hearing->asked, name);
+    if (caller == NULL) {
+        demand->others_lost_us = hearing->wall_us;
+        return;
+    }
+    caller->last_us = later(caller->last_us, window * DEMAND_WINDOW_US + window_us);
+    caller->others_window = later(caller->others_window, window);
+    caller->others_finds = (caller->is_heard ? caller->others_finds : 0) + finds;
+    caller->is_heard = true;
 }
 
 static void hear_question_field(struct demand_question *question, const struct wire_field *field)
@@ -428,6 +588,7 @@ static void hear_question_field(struct demand_question *question, const struct w
     case QUESTION_FIELD_VERSION: question->version = field->bytes; break;
     case QUESTION_FIELD_RANGE: question->range = field->bytes; break;
     case QUESTION_FIELD_MODE: question->mode = (enum placement_mode)field->value; break;
+    case QUESTION_FIELD_IS_REST: question->is_rest = field->value != 0; break;
     case QUESTION_FIELD_FINGERPRINT:
         question->has_fingerprint = true;
         question->fingerprint = field->value;
@@ -441,32 +602,37 @@ static void hear_question_field(struct demand_question *question, const struct w
 }
 
 /* The callers come after the fields of the question. */
-static void hear_question(struct demand *demand, qvt_slice message, int64_t last)
+static void hear_question(struct hearing *hearing, qvt_slice message)
 {
-    struct demand_question question = {.mode = PLACEMENT_MODE_UNSPECIFIED};
     struct wire_field field;
+    hearing->question = (struct demand_question){.mode = PLACEMENT_MODE_UNSPECIFIED};
+    hearing->asked = NULL;
     while (wire_next(&message, &field)) {
         if (field.number == QUESTION_FIELD_CALLERS) {
-            hear_caller(demand, &question, field.bytes, last);
+            hear_caller(hearing, field.bytes);
         } else {
-            hear_question_field(&question, &field);
+            hear_question_field(&hearing->question, &field);
         }
     }
 }
 
-static void hear_value(struct demand *demand, qvt_slice value, int64_t last)
+/* If a message has gap_us, it comes after lost_us and replaces it. */
+static void hear_value(struct hearing *hearing, qvt_slice value)
 {
+    struct demand *demand = hearing->demand;
     struct wire_field field;
+    int64_t lost_us = 0;
     while (wire_next(&value, &field)) {
         int64_t time_us = (int64_t)field.value;
         if (field.number == DEMAND_FIELD_SINCE_US) {
             demand->others_since_us = time_us < demand->others_since_us ? time_us : demand->others_since_us;
-        } else if (field.number == DEMAND_FIELD_LOST_US) {
-            demand->others_lost_us = time_us > demand->others_lost_us ? time_us : demand->others_lost_us;
+        } else if (field.number == DEMAND_FIELD_LOST_US || field.number == DEMAND_FIELD_GAP_US) {
+            lost_us = time_us;
         } else if (field.number == DEMAND_FIELD_QUESTIONS) {
-            hear_question(demand, field.bytes, last);
+            hear_question(hearing, field.bytes);
         }
     }
+    demand->others_lost_us = later(demand->others_lost_us, lost_us);
 }
 
 /* A caller that the others no longer name stays until its 10 minutes are over, because the store may have lost their values. */
@@ -482,10 +648,9 @@ static void begin_hearing(struct demand *demand)
 }
 
 /* Values are heard more often than they change, so unchanged ones are skipped. */
-static void hear(void *data, const struct store_value *values, size_t count)
+void demand_hear(struct demand *demand, const struct registry *registry, const struct store_value *values, size_t count)
 {
-    struct demand *demand = data;
-    int64_t last = demand_window(demand_now_us(demand)) - DEMAND_WINDOWS;
+    struct hearing hearing = {.demand = demand, .registry = registry, .wall_us = demand_now_us(demand)};
     uint64_t hash = count;
     for (size_t i = 0; i < count; i++) {
         hash = table_hash(values[i].value, hash);
@@ -496,9 +661,15 @@ static void hear(void *data, const struct store_value *values, size_t count)
     demand->heard_hash = hash;
     begin_hearing(demand);
     for (size_t i = 0; i < count; i++) {
-        hear_value(demand, values[i].value, last);
+        hear_value(&hearing, values[i].value);
     }
 }
 
-const struct exchange_subject demand_exchange = {
+static void hear(void *data, const struct store_value *values, size_t count)
+{
+    struct demand *demand = data;
+    demand_hear(demand, replica_registry(demand->exchange.replica), values, count);
+}
+
+static const struct exchange_subject SUBJECT = {
     .key = "demand", .ttl_ms = DEMAND_TIME_US / 1000, .tell = tell, .hear = hear};

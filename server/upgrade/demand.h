@@ -6,14 +6,12 @@
 
 #include "rules/placement_request.h"
 #include "server/record/table.h"
+#include "server/upgrade/demand_room.h"
 #include "server/upgrade/exchange.h"
 
 #define DEMAND_WINDOWS 60
 #define DEMAND_WINDOW_US INT64_C(10000000)
 #define DEMAND_TIME_US (DEMAND_WINDOWS * DEMAND_WINDOW_US)
-
-/* So many callers of questions are kept by name. What others ask is counted without their names. */
-#define DEMAND_CALLERS_MAX 65536
 
 /* A find as it was asked. Slices are borrowed; empty: not given. */
 struct demand_question {
@@ -25,15 +23,18 @@ struct demand_question {
     bool has_fingerprint;
     bool has_no_older; /* else as the policy says */
     bool no_older;
+    /* Stands for all questions about the type that found no room. Without a type: for those about types that no silo has. */
+    bool is_rest;
 };
 
 /* The question as a find for all silos that can serve it. */
 struct placement_request demand_request(const struct demand_question *question);
 
-/* Someone who asked a question. Read name and next, and call demand_finds; the rest is private. */
+/* Someone who asked a question. Read name, next, last_us and asked, and call demand_finds; the rest is private. */
 struct demand_caller {
     qvt_slice name; /* a silo id or the name of a program; empty: nobody said it */
     struct demand_caller *next;
+    int64_t last_us; /* when some tracker last counted a find of it; wall clock */
     struct demand_asked *asked;
     uint64_t hash;
     int64_t window; /* the newest one in which this tracker counted */
@@ -48,15 +49,25 @@ struct demand_caller {
 struct demand_asked {
     struct demand_question question;
     struct demand_caller *callers;
-    uint64_t hash;
+    size_t caller_count;
+    struct room_ticket ticket;
+};
+
+/* The questions about one actor type. */
+struct demand_type {
+    qvt_slice name;
+    struct demand_asked **list; /* those with the same version and range stand together */
+    size_t count;
+    size_t in_own_room; /* so many have a ticket for ROOM_OF_TYPE */
 };
 
 struct demand {
-    struct table questions;  /* struct demand_asked */
-    struct table callers;    /* struct demand_caller, of all questions */
+    struct table types;   /* struct demand_type */
+    struct table callers; /* struct demand_caller, of all questions */
+    struct demand_room room;
     int64_t since_us;        /* this tracker counts since then; wall clock */
     int64_t others_since_us; /* the same for the tracker that counts longest; INT64_MAX: there is no other */
-    int64_t lost_us;         /* when a find was last lost for lack of room; 0: never */
+    int64_t lost_us;         /* when a find could last not even be counted in a rest; 0: never */
     int64_t others_lost_us;
     int64_t swept_window; /* the window in which idle callers were last forgotten */
     int64_t told_window;  /* the window in which this tracker last told the others */
@@ -81,14 +92,23 @@ int64_t demand_now_us(struct demand *demand);
 /* The store has forgotten the cluster, and what the trackers told of it: nobody knows any more who asked. */
 void demand_begin_anew(struct demand *demand);
 
-/* Counts finds that were answered. caller may be empty. If there is no room for the question, counting begins anew:
- * demand_since_us says so. */
-void demand_note(struct demand *demand, const struct demand_question *question, qvt_slice caller, uint64_t finds,
-                 int64_t wall_us);
+/* Counts finds that were answered. caller may be empty. If there is no room for the question, they are counted in the
+ * rest of its type. If even that fails, counting begins anew: demand_since_us says so. */
+void demand_note(struct demand *demand, const struct registry *registry, const struct demand_question *question,
+                 qvt_slice caller, uint64_t finds, int64_t wall_us);
 
-/* The next question, in no useful order, or NULL; start with 0. Some may have no caller left who asked it in the last 10
- * minutes. Borrowed until the next demand_note or demand_turn. */
-const struct demand_asked *demand_next(const struct demand *demand, size_t *cursor);
+/* The questions about the type; there may be none. Some may have no caller left who asked in the last 10 minutes. Borrowed
+ * until the next demand_note or demand_turn. */
+const struct demand_type *demand_about(const struct demand *demand, qvt_slice actor_type);
+
+/* The next type that was asked for, in no useful order, or NULL; start with 0. Borrowed as from demand_about. */
+const struct demand_type *demand_next(const struct demand *demand, size_t *cursor);
+
+/* Whether somebody asked the question in the last 10 minutes. */
+bool demand_was_asked(const struct demand_asked *asked, int64_t wall_us);
+
+/* Whether some finds of the last 10 minutes are only counted in the type's rest. Nobody knows then which versions they need. */
+bool demand_has_rest(const struct demand_type *type, int64_t wall_us);
 
 /* How often the caller asked the question in the last 10 minutes. */
 uint64_t demand_finds(const struct demand_caller *caller, int64_t wall_us);
@@ -99,7 +119,8 @@ int64_t demand_since_us(const struct demand *demand);
 /* Whether they are counted for 10 minutes. Else nobody knows that a version is not asked for. */
 bool demand_is_known(const struct demand *demand, int64_t wall_us);
 
-/* What trackers tell each other of their demand. Its data is the demand. */
-extern const struct exchange_subject demand_exchange;
+/* Takes what the other trackers told, in place of all that was heard before. */
+void demand_hear(struct demand *demand, const struct registry *registry, const struct store_value *values,
+                 size_t count);
 
 #endif

@@ -1,4 +1,4 @@
-/* The questions of a demand in order, so that those about one actor type stand together. */
+/* The callers of questions, as lists and checks show them. */
 #ifndef QVT_SERVER_UPGRADE_QUESTIONS_H
 #define QVT_SERVER_UPGRADE_QUESTIONS_H
 
@@ -8,27 +8,20 @@
 struct question_caller {
     qvt_slice name; /* empty: nobody said it */
     uint64_t finds;
+    enum placement_empty unserved; /* why these finds would get no silo now; only lists of versions set it */
 };
 
 /* People look at so many callers of a version or a question. */
 #define QUESTION_CALLERS_SHOWN 100
 
-/* Makes one caller of those with the same name. Returns how many are left. */
+/* Makes one caller of those with the same name. Of thousands, it keeps only those that rank highest. Returns how many are left. */
 size_t question_callers_merge(struct question_caller *callers, size_t count);
 
-/* Puts those first who asked most, and cuts the rest. Returns how many are left. */
+/* Puts those first who get no silo, and then those who asked most. Cuts the rest, and returns how many are left. */
 size_t question_callers_rank(struct question_caller *callers, size_t count);
 
-struct questions {
-    const struct demand_asked **list;
-    size_t count;
-};
-
-/* Everything is borrowed from the demand, until that changes. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status questions_read(struct questions *out, const struct demand *demand);
-void questions_deinit(struct questions *questions);
-
-/* Those about one actor type, borrowed. */
-struct questions questions_about(const struct questions *questions, qvt_slice actor_type);
+/* Whether the caller is this silo's process, and has ended with it. A caller that goes on after the silo's death only has
+ * the same name. silo may be NULL. */
+bool question_caller_has_died(const struct demand_caller *caller, const struct registry_silo *silo);
 
 #endif

@@ -5,7 +5,8 @@
  * calls. Each finding is a row, and the worst row is the result.
  *
  * While the demand is unknown, every version that a silo hosts counts as asked for. Such an assumed question never
- * blocks. The only failure is NO_MEMORY. */
+ * blocks. But if a flood left no room for some questions about a type, its versions may not lose their last silos. The
+ * only failure is NO_MEMORY. */
 #include "server/upgrade/stop_check.h"
 
 #include <stdlib.h>
@@ -218,10 +219,11 @@ static struct stop_shares judge_type_shares(const struct type_silos *silos, qvt_
 struct judge {
     const struct stop_plan *plan;
     struct stop_check *out;
-    struct type_silos silos;      /* that have the actor type being judged */
-    struct placement_rules rules; /* in force for this type now */
-    struct placement_rules then;  /* and after the stop */
-    size_t first;                 /* the rows of this type begin there */
+    struct type_silos silos;         /* that have the actor type being judged */
+    struct placement_rules rules;    /* in force for this type now */
+    struct placement_rules then;     /* and after the stop */
+    const struct demand_type *asked; /* about this type */
+    size_t first;                    /* the rows of this type begin there */
 };
 
 /* ---- rules after the stop ---- */
@@ -250,91 +252,31 @@ static void read_rules(struct judge *judge, qvt_slice actor_type)
 
 /* ---- one question ---- */
 
-/* Whether the caller counts. A caller that is a dead or stopping silo does not. */
-static bool counts(const struct judge *judge, const struct question_caller *caller)
+/* A caller does not count if it is a silo that stops, or one that has died. */
+static bool counts(const struct judge *judge, const struct demand_caller *caller)
 {
     const struct registry_silo *silo =
         caller->name.len == 0 ? NULL : registry_silo(judge->plan->registry, caller->name);
-    return silo == NULL || (silo->status != PLACEMENT_DEAD && !type_silos_stops(&judge->silos, silo));
+    return silo == NULL || (silo->status == PLACEMENT_DEAD ? !question_caller_has_died(caller, silo)
+                                                           : !type_silos_stops(&judge->silos, silo));
 }
 
-static qvt_status add_caller(struct stop_check *out, struct question_caller caller)
-{
-    struct question_caller *callers = array_grow(out->callers, out->caller_count, sizeof(*callers));
-    if (callers == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    out->callers = callers;
-    callers[out->caller_count++] = caller;
-    return QVT_OK;
-}
-
-/* Keeps those who count; returns how many. */
-static size_t keep_counting(const struct judge *judge, struct question_caller *callers, size_t count)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (counts(judge, &callers[i])) {
-            callers[kept++] = callers[i];
-        }
-    }
-    return kept;
-}
-
-/* Ranks the callers that count, and returns how many are shown. Most callers count, so it checks the first ones
- * first. */
-static size_t rank_counting(const struct judge *judge, struct question_caller *callers, size_t count)
-{
-    size_t shown = question_callers_rank(callers, count);
-    size_t kept = keep_counting(judge, callers, shown);
-    if (kept == shown || shown == count) {
-        return kept;
-    }
-    size_t others = keep_counting(judge, callers + shown, count - shown);
-    memmove(callers + kept, callers + shown, others * sizeof(*callers));
-    return question_callers_rank(callers, kept + others);
-}
-
-/* Adds the callers who count to the row, which has none. */
-static qvt_status add_callers(struct judge *judge, const struct demand_asked *asked, struct stop_row *row)
+/* Appends the callers of the question who count. */
+static qvt_status add_callers(struct judge *judge, const struct demand_asked *asked)
 {
     struct stop_check *out = judge->out;
-    row->first_caller = out->caller_count;
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         uint64_t finds = demand_finds(caller, judge->plan->wall_us);
-        if (finds > 0) {
-            QVT_TRY(add_caller(out, (struct question_caller){caller->name, finds}));
+        if (finds == 0 || !counts(judge, caller)) {
+            continue;
         }
-    }
-    row->caller_count = rank_counting(judge, out->callers + row->first_caller, out->caller_count - row->first_caller);
-    out->caller_count = row->first_caller + row->caller_count;
-    return QVT_OK;
-}
-
-/* An earlier row that would look the same as this one, or NULL. Questions can differ in what a row does not show. */
-static struct stop_row *find_same(const struct judge *judge, const struct stop_row *row)
-{
-    for (size_t i = judge->first; i < judge->out->row_count; i++) {
-        struct stop_row *other = &judge->out->rows[i];
-        if (other->mode == row->mode && other->silos_before == row->silos_before &&
-            other->silos_left == row->silos_left && qvt_slice_equal(other->version, row->version) &&
-            qvt_slice_equal(other->range, row->range)) {
-            return other;
+        struct question_caller *callers = array_grow(out->callers, out->caller_count, sizeof(*callers));
+        if (callers == NULL) {
+            return QVT_NO_MEMORY;
         }
+        out->callers = callers;
+        callers[out->caller_count++] = (struct question_caller){.name = caller->name, .finds = finds};
     }
-    return NULL;
-}
-
-/* Gives the callers of `row`, which are the last ones, to `into`. Its own ones move behind them. */
-static qvt_status join_rows(struct stop_check *out, struct stop_row *into, const struct stop_row *row)
-{
-    for (size_t i = 0; i < into->caller_count; i++) {
-        QVT_TRY(add_caller(out, out->callers[into->first_caller + i]));
-    }
-    struct question_caller *callers = out->callers + row->first_caller;
-    into->first_caller = row->first_caller;
-    into->caller_count = question_callers_merge(callers, row->caller_count + into->caller_count);
-    into->caller_count = question_callers_rank(callers, into->caller_count);
     return QVT_OK;
 }
 
@@ -377,18 +319,47 @@ static struct stop_row judge_question(struct judge *judge, const struct demand_q
     return row;
 }
 
-static qvt_status judge_asked(struct judge *judge, const struct demand_asked *asked)
+/* Adds rows[first] with its callers. Questions can differ in what a row does not show, so later rows may look the same. Their
+ * callers are added too, and these rows become SAFE. rows[i] belongs to the type's question i. */
+static qvt_status add_asked_row(struct judge *judge, struct stop_row *rows, size_t first)
 {
-    struct stop_row row = judge_question(judge, &asked->question);
-    if (row.result == STOP_SAFE) {
+    struct stop_check *out = judge->out;
+    struct stop_row row = rows[first];
+    size_t joined = 0;
+    row.first_caller = out->caller_count;
+    for (size_t i = first; i < judge->asked->count && qvt_slice_equal(rows[i].version, row.version) &&
+                           qvt_slice_equal(rows[i].range, row.range);
+         i++) {
+        if (rows[i].result == row.result && rows[i].mode == row.mode && rows[i].silos_before == row.silos_before &&
+            rows[i].silos_left == row.silos_left) {
+            QVT_TRY(add_callers(judge, judge->asked->list[i]));
+            rows[i].result = STOP_SAFE;
+            joined++;
+        }
+    }
+    size_t count = out->caller_count - row.first_caller;
+    if (count == 0) {
         return QVT_OK;
     }
-    QVT_TRY(add_callers(judge, asked, &row));
-    if (row.caller_count == 0) {
-        return QVT_OK;
+    struct question_caller *callers = out->callers + row.first_caller;
+    row.caller_count = question_callers_rank(callers, joined > 1 ? question_callers_merge(callers, count) : count);
+    out->caller_count = row.first_caller + row.caller_count;
+    return add_row(judge, &row);
+}
+
+static qvt_status judge_asked(struct judge *judge)
+{
+    const struct demand_type *asked = judge->asked;
+    struct stop_row *rows = malloc((asked->count + 1) * sizeof(*rows));
+    qvt_status status = rows == NULL ? QVT_NO_MEMORY : QVT_OK;
+    for (size_t i = 0; status == QVT_OK && i < asked->count; i++) {
+        rows[i] = judge_question(judge, &asked->list[i]->question);
     }
-    struct stop_row *same = find_same(judge, &row);
-    return same != NULL ? join_rows(judge->out, same, &row) : add_row(judge, &row);
+    for (size_t i = 0; status == QVT_OK && i < asked->count; i++) {
+        status = rows[i].result == STOP_SAFE ? QVT_OK : add_asked_row(judge, rows, i);
+    }
+    free(rows);
+    return status;
 }
 
 /* A question that nobody was seen to ask. It never blocks. */
@@ -457,6 +428,27 @@ static bool is_type_blocked(const struct judge *judge)
     return false;
 }
 
+/* Nobody knows what the finds in the type's rest asked for. They may need exactly the version and contract of a silo that stops. */
+static qvt_status judge_rest(struct judge *judge, qvt_slice actor_type)
+{
+    for (uint32_t i = 0; i < judge->silos.stopping; i++) {
+        const struct placement_candidate *silo = &judge->silos.candidates[i];
+        const struct demand_question exactly = {.actor_type = actor_type,
+                                                .version = judge->silos.groups[i].version,
+                                                .mode = PLACEMENT_STRICT,
+                                                .has_fingerprint = silo->has_fingerprint,
+                                                .fingerprint = silo->fingerprint};
+        struct stop_row row = judge_question(judge, &exactly);
+        if (row.result == STOP_BLOCKED) {
+            judge->out->is_needed = judge->out->is_needed || judge->plan->looks_for_need;
+            row.cause = STOP_CAUSE_REST;
+            row.assumed = true;
+            return add_row(judge, &row);
+        }
+    }
+    return QVT_OK;
+}
+
 /* If callers keep no silo, their rows say already that actors go nowhere. */
 static qvt_status judge_shares(struct judge *judge, qvt_slice actor_type)
 {
@@ -474,8 +466,7 @@ static qvt_status judge_shares(struct judge *judge, qvt_slice actor_type)
 static bool has_callers(const struct judge *judge, const struct demand_asked *asked)
 {
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
-        const struct question_caller counted = {caller->name, demand_finds(caller, judge->plan->wall_us)};
-        if (counted.finds > 0 && counts(judge, &counted)) {
+        if (demand_finds(caller, judge->plan->wall_us) > 0 && counts(judge, caller)) {
             return true;
         }
     }
@@ -505,12 +496,12 @@ static bool lacks_stand_in(const struct type_silos *silos, bool of_same_version)
     return false;
 }
 
-static void look_for_need(struct judge *judge, qvt_slice actor_type, struct questions asked)
+static void look_for_need(struct judge *judge, qvt_slice actor_type)
 {
     struct stop_check *out = judge->out;
-    for (size_t i = 0; !out->is_needed && i < asked.count; i++) {
-        (void)type_silos_before(&judge->silos, &asked.list[i]->question, &judge->rules);
-        out->is_needed = lacks_stand_in(&judge->silos, false) && has_callers(judge, asked.list[i]);
+    for (size_t i = 0; !out->is_needed && i < judge->asked->count; i++) {
+        (void)type_silos_before(&judge->silos, &judge->asked->list[i]->question, &judge->rules);
+        out->is_needed = lacks_stand_in(&judge->silos, false) && has_callers(judge, judge->asked->list[i]);
     }
     for (uint32_t i = 0; !out->is_last_of_version && i < judge->silos.stopping; i++) {
         const struct demand_question exactly = {
@@ -520,19 +511,22 @@ static void look_for_need(struct judge *judge, qvt_slice actor_type, struct ques
     }
 }
 
-static qvt_status judge_type(struct judge *judge, qvt_slice actor_type, struct questions asked)
+static qvt_status judge_type(struct judge *judge, qvt_slice actor_type)
 {
     judge->first = judge->out->row_count;
+    judge->asked = demand_about(judge->plan->demand, actor_type);
+    bool has_rest = demand_has_rest(judge->asked, judge->plan->wall_us);
     read_rules(judge, actor_type);
     QVT_TRY(type_silos_read(&judge->silos, actor_type));
-    for (size_t i = 0; i < asked.count; i++) {
-        QVT_TRY(judge_asked(judge, asked.list[i]));
-    }
+    QVT_TRY(judge_asked(judge));
     QVT_TRY(judge_shares(judge, actor_type));
-    if (judge->plan->looks_for_need) {
-        look_for_need(judge, actor_type, asked);
+    if (has_rest && !is_type_blocked(judge)) {
+        QVT_TRY(judge_rest(judge, actor_type));
     }
-    if (!demand_is_known(judge->plan->demand, judge->plan->wall_us)) {
+    if (judge->plan->looks_for_need) {
+        look_for_need(judge, actor_type);
+    }
+    if (has_rest || !demand_is_known(judge->plan->demand, judge->plan->wall_us)) {
         return assume_versions(judge, actor_type);
     }
     return judge->out->row_count > judge->first ? QVT_OK : assume_type(judge, actor_type);
@@ -552,13 +546,13 @@ static bool concerns(const struct judge *judge, qvt_slice actor_type)
 }
 
 /* Types that no silo has are left out: who asks for one of them has no silo that could stop. */
-static qvt_status judge_types(struct judge *judge, const struct questions *questions)
+static qvt_status judge_types(struct judge *judge)
 {
     qvt_slice actor_type;
     size_t cursor = 0;
     while (registry_next_type(judge->plan->registry, &cursor, &actor_type)) {
         if (concerns(judge, actor_type)) {
-            QVT_TRY(judge_type(judge, actor_type, questions_about(questions, actor_type)));
+            QVT_TRY(judge_type(judge, actor_type));
         }
     }
     return QVT_OK;
@@ -584,12 +578,9 @@ static int compare_rows(const void *a, const void *b)
 qvt_status stop_check(struct stop_check *out, const struct stop_plan *plan)
 {
     struct judge judge = {.plan = plan, .out = out};
-    struct questions questions = {NULL, 0};
     *out = (struct stop_check){.result = STOP_SAFE, .counted_since_us = demand_since_us(plan->demand)};
     qvt_status status = type_silos_init(&judge.silos, plan);
-    status = status == QVT_OK ? questions_read(&questions, plan->demand) : status;
-    status = status == QVT_OK ? judge_types(&judge, &questions) : status;
-    questions_deinit(&questions);
+    status = status == QVT_OK ? judge_types(&judge) : status;
     type_silos_deinit(&judge.silos);
     if (status != QVT_OK) {
         stop_check_deinit(out);

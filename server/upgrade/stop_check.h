@@ -24,7 +24,8 @@ enum stop_cause {
     STOP_CAUSE_NOWHERE,
     /* The row's version ... */
     STOP_CAUSE_LAST_OF_TARGET, /* is the target of the open rollout, and loses its last silo */
-    STOP_CAUSE_BELOW_HALF      /* keeps less than half of the silos that its share needs */
+    STOP_CAUSE_BELOW_HALF,     /* keeps less than half of the silos that its share needs */
+    STOP_CAUSE_REST            /* loses its last silo, and the finds in the type's rest (demand.h) may need it */
 };
 
 /* What if this silo were there too: one entry for each of its actor types. */

@@ -230,17 +230,17 @@ static struct type_served ask(const struct type_silos *silos, const struct deman
     request.limit = under->home == NULL ? 1 : 0;
     struct type_served served = {.all = 0};
     struct placement_asked asked;
-    enum placement_empty empty;
     uint32_t chosen = 0;
     if (placement_request_read(&asked, &request, under->rules, under->state, NULL) != QVT_OK) {
         for (uint32_t i = 0; i < count; i++) {
             silos->drops[i] = PLACEMENT_DROP_VERSION;
         }
+        served.empty = count == 0 ? PLACEMENT_UNKNOWN_TYPE : PLACEMENT_NO_COMPATIBLE_VERSION;
         return served;
     }
     asked.question.home = under->home;
     served.mode = asked.question.mode;
-    placement_answer(&asked.question, candidates, count, silos->order, silos->drops, &chosen, &empty);
+    placement_answer(&asked.question, candidates, count, silos->order, silos->drops, &chosen, &served.empty);
     for (uint32_t i = 0; i < count; i++) {
         bool serves = under->home == NULL ? type_silos_serves(silos, i) : silos->drops[i] == PLACEMENT_DROP_UNSPECIFIED;
         served.all += serves ? groups[i].silos : 0;

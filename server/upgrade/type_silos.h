@@ -34,8 +34,9 @@ struct type_silos {
 /* How many silos can serve a question. */
 struct type_served {
     uint32_t all;
-    uint32_t ready;           /* those that are not suspect */
-    enum placement_mode mode; /* that applies to the question */
+    uint32_t ready;             /* those that are not suspect */
+    enum placement_mode mode;   /* that applies to the question */
+    enum placement_empty empty; /* why there is none */
 };
 
 /* Suspect silos may be dead, so it is not enough that only they are left. */

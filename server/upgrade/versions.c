@@ -1,41 +1,88 @@
 /* Lists the versions of an actor type.
  *
- * It collects the versions that silos offer and that callers name, with their silos and finds. Then it gives each
- * its state, by the rules in versions.h. It changes nothing, and the only failure is NO_MEMORY. */
+ * It makes an entry for each version that silos offer and for each question, sorts them, and joins the equal ones. Then it
+ * adds the callers, and gives each version its state, by the rules in versions.h.
+ *
+ * Whether a caller gets a silo is not recorded with its finds. Its question is asked again here, so this is also known for
+ * finds that libqvt or another tracker answered. Nothing is changed, and the only failure is NO_MEMORY. */
 #include "server/upgrade/versions.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/array.h"
 #include "base/check.h"
+#include "quark/version/v1/version_tracker.pb-c.h"
 #include "server/upgrade/type_silos.h"
 
-static struct version *find_version(const struct versions *versions, const struct semver *semver)
+/* Callers that stopped longer ago are no trouble any more. After a rollout, many of them have just been replaced. */
+#define TROUBLE_US INT64_C(60000000)
+
+/* ---- entries ---- */
+
+int versions_compare(const struct version *a, const struct version *b)
 {
-    for (size_t i = 0; i < versions->count; i++) {
-        if (semver_compare(&versions->list[i].semver, semver) == 0) {
-            return &versions->list[i];
-        }
+    if (a->text.len > 0 && b->text.len > 0) {
+        return semver_compare(&b->semver, &a->semver);
     }
-    return NULL;
+    int order = (a->text.len == 0) - (b->text.len == 0);
+    order = order != 0 ? order : (int)a->is_rest - (int)b->is_rest;
+    return order != 0 ? order : qvt_slice_compare(a->range, b->range);
 }
 
-/* Finds the version, or adds it. */
-static qvt_status note_version(struct versions *versions, const struct semver *semver, qvt_slice text,
-                               struct version **out)
+static int compare_entries(const void *a, const void *b)
 {
-    *out = find_version(versions, semver);
-    if (*out != NULL) {
-        return QVT_OK;
-    }
+    return versions_compare(a, b);
+}
+
+/* Callers may spell a version in other ways than silos do. Of equal entries, one of a silo comes first. */
+static int compare_spellings(const void *a, const void *b)
+{
+    const struct version *left = a;
+    const struct version *right = b;
+    int order = versions_compare(left, right);
+    order = order != 0 ? order : (left->silos == 0) - (right->silos == 0);
+    return order != 0 ? order : qvt_slice_compare(left->text, right->text);
+}
+
+static qvt_status add_entry(struct versions *versions, struct version entry)
+{
     struct version *list = array_grow(versions->list, versions->count, sizeof(*list));
     if (list == NULL) {
         return QVT_NO_MEMORY;
     }
     versions->list = list;
-    *out = &list[versions->count++];
-    **out = (struct version){.semver = *semver, .text = text};
+    list[versions->count++] = entry;
     return QVT_OK;
+}
+
+static void join_entries(struct versions *versions)
+{
+    struct version *list = versions->list;
+    size_t kept = 0;
+    if (versions->count > 1) {
+        qsort(list, versions->count, sizeof(*list), compare_spellings);
+    }
+    for (size_t i = 0; i < versions->count; i++) {
+        if (kept > 0 && versions_compare(&list[kept - 1], &list[i]) == 0) {
+            list[kept - 1].silos += list[i].silos;
+            list[kept - 1].eligible += list[i].eligible;
+        } else {
+            list[kept++] = list[i];
+        }
+    }
+    versions->count = kept;
+}
+
+/* After join_entries. NULL: there is none. */
+static struct version *find_entry(const struct versions *versions, const struct version *key)
+{
+    return versions->count == 0 ? NULL : bsearch(key, versions->list, versions->count, sizeof(*key), compare_entries);
+}
+
+static struct version *find_version(const struct versions *versions, const struct semver *semver)
+{
+    return find_entry(versions, &(struct version){.semver = *semver, .text = qvt_slice_text("any spelling")});
 }
 
 /* ---- who has it ---- */
@@ -50,11 +97,12 @@ static qvt_status note_silos(struct versions *versions, const struct type_silos 
 {
     for (uint32_t i = 0; i < silos->staying; i++) {
         const struct placement_candidate *silo = &silos->candidates[i];
-        struct version *version = NULL;
+        const struct type_group *group = &silos->groups[i];
         if (silo->status != PLACEMENT_DEAD) {
-            QVT_TRY(note_version(versions, silo->version, silos->groups[i].version, &version));
-            version->silos += silos->groups[i].silos;
-            version->eligible += is_eligible(silo) ? silos->groups[i].silos : 0;
+            QVT_TRY(add_entry(versions, (struct version){.semver = *silo->version,
+                                                         .text = group->version,
+                                                         .silos = group->silos,
+                                                         .eligible = is_eligible(silo) ? group->silos : 0}));
         }
     }
     return QVT_OK;
@@ -62,19 +110,34 @@ static qvt_status note_silos(struct versions *versions, const struct type_silos 
 
 /* ---- who asks for it ---- */
 
-static bool was_asked(const struct demand_asked *asked, int64_t wall_us)
+static struct version entry_of(const struct demand_question *question)
 {
-    const struct demand_caller *caller = asked->callers;
-    while (caller != NULL && demand_finds(caller, wall_us) == 0) {
-        caller = caller->next;
+    struct version entry = {.text = question->version};
+    const char *why = NULL;
+    if (semver_parse(&entry.semver, question->version, &why) != QVT_OK) {
+        return (struct version){.range = question->range, .is_rest = question->is_rest};
     }
-    return caller != NULL;
+    return entry;
 }
 
-static qvt_status note_callers(struct version *version, const struct demand_asked *asked, int64_t wall_us)
+/* Why the caller gets no silo, if its question gets none for the reason `empty`. A silo that has died needs none. */
+static enum placement_empty unserved_reason(const struct registry *registry, const struct demand_caller *caller,
+                                            enum placement_empty empty)
 {
+    bool is_unserved =
+        empty != PLACEMENT_EMPTY_UNSPECIFIED &&
+        (caller->name.len == 0 || !question_caller_has_died(caller, registry_silo(registry, caller->name)));
+    return is_unserved ? empty : PLACEMENT_EMPTY_UNSPECIFIED;
+}
+
+static qvt_status note_callers(const struct versions *versions, const struct demand_asked *asked,
+                               enum placement_empty empty)
+{
+    const struct version key = entry_of(&asked->question);
+    struct version *version = find_entry(versions, &key);
+    version->questions++;
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
-        uint64_t finds = demand_finds(caller, wall_us);
+        uint64_t finds = demand_finds(caller, versions->wall_us);
         if (finds == 0) {
             continue;
         }
@@ -82,26 +145,26 @@ static qvt_status note_callers(struct version *version, const struct demand_aske
         if (callers == NULL) {
             return QVT_NO_MEMORY;
         }
+        enum placement_empty unserved = unserved_reason(versions->registry, caller, empty);
         version->callers = callers;
-        callers[version->caller_count++] = (struct question_caller){caller->name, finds};
+        callers[version->caller_count++] = (struct question_caller){caller->name, finds, unserved};
         version->finds += finds;
+        if (unserved != PLACEMENT_EMPTY_UNSPECIFIED && caller->last_us >= version->unserved_us) {
+            version->unserved = unserved;
+            version->unserved_us = caller->last_us;
+        }
     }
     return QVT_OK;
 }
 
-static qvt_status note_questions(struct versions *versions, const struct questions *questions)
+static qvt_status note_questions(struct versions *versions, const struct type_silos *silos,
+                                 const struct demand_type *questions, const struct placement_rules *rules)
 {
     for (size_t i = 0; i < questions->count; i++) {
         const struct demand_asked *asked = questions->list[i];
-        struct version *version = NULL;
-        struct semver semver;
-        const char *why = NULL;
-        if (semver_parse(&semver, asked->question.version, &why) != QVT_OK || !was_asked(asked, versions->wall_us)) {
-            continue;
+        if (demand_was_asked(asked, versions->wall_us)) {
+            QVT_TRY(note_callers(versions, asked, type_silos_left(silos, &asked->question, rules).empty));
         }
-        QVT_TRY(note_version(versions, &semver, asked->question.version, &version));
-        QVT_TRY(note_callers(version, asked, versions->wall_us));
-        version->questions++;
     }
     for (size_t i = 0; i < versions->count; i++) {
         struct version *version = &versions->list[i];
@@ -126,14 +189,13 @@ static struct version *most_offered(const struct versions *versions)
     return most;
 }
 
-static void set_states(struct versions *versions, const struct registry_type_state *state)
+static void set_states(struct versions *versions, const struct registry_type_state *state, bool is_known)
 {
-    bool is_known = demand_is_known(versions->demand, versions->wall_us);
     bool has_current = state != NULL && state->placement.current != NULL;
     struct version *current = has_current ? find_version(versions, state->placement.current) : most_offered(versions);
     bool has_target = state != NULL && state->placement.target != NULL;
     struct version *target = has_target ? find_version(versions, state->placement.target) : NULL;
-    for (size_t i = 0; i < versions->count; i++) {
+    for (size_t i = 0; i < versions->count && versions->list[i].text.len > 0; i++) {
         struct version *version = &versions->list[i];
         version->state = version->finds > 0 ? VERSION_IN_USE : is_known ? VERSION_RETIRABLE : VERSION_UNKNOWN;
     }
@@ -162,13 +224,11 @@ static struct version *last_resort(const struct versions *versions, const struct
 
 /* A caller who asks for 1.0 may be served by 1.2 alone. Then 1.2 is in use, although nobody names it. */
 static void keep_last_resorts(struct versions *versions, const struct type_silos *silos,
-                              const struct questions *questions, qvt_slice actor_type)
+                              const struct demand_type *questions, const struct placement_rules *rules)
 {
-    struct placement_rules rules;
-    (void)registry_policy_for(versions->registry, actor_type, &rules);
     for (size_t i = 0; i < questions->count; i++) {
         const struct demand_asked *asked = questions->list[i];
-        if (was_asked(asked, versions->wall_us) && type_silos_left(silos, &asked->question, &rules).all > 0) {
+        if (demand_was_asked(asked, versions->wall_us) && type_silos_left(silos, &asked->question, rules).all > 0) {
             struct version *version = last_resort(versions, silos);
             if (version != NULL) {
                 version->state = VERSION_IN_USE;
@@ -179,32 +239,42 @@ static void keep_last_resorts(struct versions *versions, const struct type_silos
 
 /* ---- all of it ---- */
 
-static int compare_versions(const void *a, const void *b)
+static qvt_status make_entries(struct versions *versions, const struct type_silos *silos,
+                               const struct demand_type *questions, const struct registry_type_state *state)
 {
-    const struct version *left = a;
-    const struct version *right = b;
-    return semver_compare(&right->semver, &left->semver);
+    QVT_TRY(note_silos(versions, silos));
+    for (size_t i = 0; i < questions->count; i++) {
+        if (demand_was_asked(questions->list[i], versions->wall_us)) {
+            QVT_TRY(add_entry(versions, entry_of(&questions->list[i]->question)));
+        }
+    }
+    if (state != NULL && state->placement.current != NULL) {
+        QVT_TRY(
+            add_entry(versions, (struct version){.semver = *state->placement.current, .text = state->current_version}));
+    }
+    if (state != NULL && state->placement.target != NULL) {
+        QVT_TRY(
+            add_entry(versions, (struct version){.semver = *state->placement.target, .text = state->target_version}));
+    }
+    join_entries(versions);
+    return QVT_OK;
 }
 
 static qvt_status read_type(struct versions *versions, struct type_silos *silos, qvt_slice actor_type)
 {
     const struct registry_type_state *state = registry_type_state(versions->registry, actor_type);
-    const struct questions questions = questions_about(versions->questions, actor_type);
-    struct version *version = NULL;
+    const struct demand_type *questions = demand_about(versions->demand, actor_type);
+    bool is_known =
+        demand_is_known(versions->demand, versions->wall_us) && !demand_has_rest(questions, versions->wall_us);
+    struct placement_rules rules;
+    (void)registry_policy_for(versions->registry, actor_type, &rules);
     QVT_TRY(type_silos_read(silos, actor_type));
-    QVT_TRY(note_silos(versions, silos));
-    QVT_TRY(note_questions(versions, &questions));
-    if (state != NULL && state->placement.current != NULL) {
-        QVT_TRY(note_version(versions, state->placement.current, state->current_version, &version));
+    QVT_TRY(make_entries(versions, silos, questions, state));
+    QVT_TRY(note_questions(versions, silos, questions, &rules));
+    set_states(versions, state, is_known);
+    if (is_known) {
+        keep_last_resorts(versions, silos, questions, &rules);
     }
-    if (state != NULL && state->placement.target != NULL) {
-        QVT_TRY(note_version(versions, state->placement.target, state->target_version, &version));
-    }
-    if (versions->count > 0) {
-        qsort(versions->list, versions->count, sizeof(*versions->list), compare_versions);
-    }
-    set_states(versions, state);
-    keep_last_resorts(versions, silos, &questions, actor_type);
     return QVT_OK;
 }
 
@@ -227,4 +297,57 @@ void versions_deinit(struct versions *versions)
     free(versions->list);
     versions->list = NULL;
     versions->count = 0;
+}
+
+/* ---- troubles ---- */
+
+const char *versions_reason_name(enum placement_empty reason)
+{
+    return protobuf_c_enum_descriptor_get_value(&quark__version__v1__empty_reason__descriptor, (int)reason)->name +
+           strlen("EMPTY_REASON_");
+}
+
+static void count_unserved(struct caller_troubles *out, const struct demand_caller *caller, enum placement_empty reason)
+{
+    out->unserved[reason]++;
+    if (out->last == NULL || caller->last_us > out->last->last_us) {
+        out->last = caller;
+        out->last_reason = reason;
+    }
+}
+
+static qvt_status count_troubles(struct caller_troubles *out, struct type_silos *silos, const struct demand_type *type)
+{
+    const struct stop_plan *plan = silos->plan;
+    struct placement_rules rules;
+    (void)registry_policy_for(plan->registry, type->name, &rules);
+    QVT_TRY(type_silos_read(silos, type->name));
+    out->rests += demand_has_rest(type, plan->wall_us) ? 1 : 0;
+    for (size_t i = 0; i < type->count; i++) {
+        enum placement_empty empty = type_silos_left(silos, &type->list[i]->question, &rules).empty;
+        const struct demand_caller *caller = empty == PLACEMENT_EMPTY_UNSPECIFIED ? NULL : type->list[i]->callers;
+        for (; caller != NULL; caller = caller->next) {
+            if (plan->wall_us - caller->last_us < TROUBLE_US &&
+                unserved_reason(plan->registry, caller, empty) == empty) {
+                count_unserved(out, caller, empty);
+            }
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status versions_count_troubles(struct caller_troubles *out, const struct registry *registry,
+                                   const struct demand *demand, int64_t wall_us)
+{
+    const struct stop_plan plan = {.registry = registry, .demand = demand, .wall_us = wall_us};
+    const struct demand_type *type = NULL;
+    struct type_silos silos;
+    size_t cursor = 0;
+    *out = (struct caller_troubles){.rests = 0};
+    qvt_status status = type_silos_init(&silos, &plan);
+    while (status == QVT_OK && (type = demand_next(demand, &cursor)) != NULL) {
+        status = count_troubles(out, &silos, type);
+    }
+    type_silos_deinit(&silos);
+    return status;
 }

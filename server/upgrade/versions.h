@@ -15,25 +15,29 @@ enum version_state {
     VERSION_UNKNOWN = VERSION_STATE_UNKNOWN
 };
 
+/* An entry of the list: a version, or callers that named none. */
 struct version {
     struct semver semver;
-    qvt_slice text;
+    qvt_slice text;  /* empty: the callers named no version, and the entry has no state and no silos */
+    qvt_slice range; /* that they named instead */
+    bool is_rest;    /* the entry is the type's rest (demand.h) */
     enum version_state state;
     uint32_t silos;     /* that are not DEAD */
     uint32_t eligible;  /* ACTIVE and SCHEDULABLE */
     uint64_t finds;     /* that asked for exactly this version */
     uint32_t questions; /* that name it */
     size_t caller_count;
-    struct question_caller *callers; /* the one who asks most first */
+    struct question_caller *callers; /* as question_callers_rank orders them */
+    enum placement_empty unserved;   /* why some of them would get no silo now */
+    int64_t unserved_us;             /* when the last of those asked; wall clock */
 };
 
-/* Start with {.registry = …, .demand = …, .wall_us = …, .questions = …}; these are borrowed. */
+/* Start with {.registry = …, .demand = …, .wall_us = …}; these are borrowed. */
 struct versions {
     const struct registry *registry;
     const struct demand *demand;
-    const struct questions *questions;
     int64_t wall_us;
-    struct version *list; /* the newest first */
+    struct version *list; /* as versions_compare orders them */
     size_t count;
 };
 
@@ -44,9 +48,29 @@ struct versions {
  * - RAMPING: the target of the open rollout.
  * - IN_USE: somebody asked for exactly this version, it takes the overflow of the current one, or it is the last
  *   one that can serve a question.
- * - RETIRABLE: the rest, or UNKNOWN until finds were counted for 10 minutes.
+ * - RETIRABLE: the others, or UNKNOWN until finds were counted for 10 minutes, and while the type has a rest.
  * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status versions_read(struct versions *versions, qvt_slice actor_type);
 void versions_deinit(struct versions *versions);
+
+/* The newest version comes first. Entries without a version follow by their ranges, and the rest is last. */
+int versions_compare(const struct version *a, const struct version *b);
+
+/* "UNKNOWN_TYPE". Static. */
+const char *versions_reason_name(enum placement_empty reason);
+
+/* What the callers of a cluster have trouble with. */
+struct caller_troubles {
+    /* By reason: callers that asked in the last minute and would get no silo now. A caller counts once for each question. */
+    uint32_t unserved[PLACEMENT_NONE_ELIGIBLE + 1];
+    const struct demand_caller
+        *last; /* the one of them that asked last; NULL: there is none. Borrowed from the demand */
+    enum placement_empty last_reason;
+    uint32_t rests; /* the actor types that have a rest; those that no silo has count as one */
+};
+
+/* NO_MEMORY. */
+QVT_MUST_CHECK qvt_status versions_count_troubles(struct caller_troubles *out, const struct registry *registry,
+                                                  const struct demand *demand, int64_t wall_us);
 
 #endif

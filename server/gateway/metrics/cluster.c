@@ -142,6 +142,41 @@ static void write_slots(struct prometheus *prometheus, const struct service_clus
     }
 }
 
+static void write_troubles(struct prometheus *prometheus, const struct service_cluster *clusters,
+                           const struct caller_troubles *troubles, size_t count)
+{
+    prometheus_family(prometheus, "qvt_unserved_callers", PROMETHEUS_GAUGE,
+                      "Callers that asked in the last minute and get no silo, by reason.");
+    for (size_t i = 0; i < count; i++) {
+        for (enum placement_empty reason = PLACEMENT_UNKNOWN_TYPE; reason <= PLACEMENT_NONE_ELIGIBLE; reason++) {
+            prometheus_uint(prometheus,
+                            PROMETHEUS_LABELS({"cluster", clusters[i].name}, {"reason", versions_reason_name(reason)}),
+                            troubles[i].unserved[reason]);
+        }
+    }
+    prometheus_family(prometheus, "qvt_flooded_actor_types", PROMETHEUS_GAUGE,
+                      "Actor types for which callers asked more different questions than the tracker keeps.");
+    for (size_t i = 0; i < count; i++) {
+        prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}), troubles[i].rests);
+    }
+}
+
+static void write_callers(struct prometheus *prometheus, const struct service *service,
+                          const struct service_cluster *clusters, size_t count)
+{
+    struct caller_troubles *troubles = malloc((count + 1) * sizeof(*troubles));
+    qvt_status status = troubles == NULL ? QVT_NO_MEMORY : QVT_OK;
+    for (size_t i = 0; status == QVT_OK && i < count; i++) {
+        status = caller_metrics_read(&troubles[i], service, i);
+    }
+    if (status == QVT_OK) {
+        write_troubles(prometheus, clusters, troubles, count);
+    } else {
+        prometheus->status = status;
+    }
+    free(troubles);
+}
+
 static void write_all(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
 {
     prometheus_single(prometheus, "qvt_clusters", PROMETHEUS_GAUGE, "Clusters.", count);
@@ -173,5 +208,6 @@ void metrics_clusters_write(struct prometheus *prometheus, const struct service 
         service_cluster_at(service, i, &clusters[i]);
     }
     write_all(prometheus, clusters, count);
+    write_callers(prometheus, service, clusters, count);
     free(clusters);
 }

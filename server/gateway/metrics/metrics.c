@@ -66,13 +66,24 @@ static void write_refused(struct prometheus *prometheus, const struct call_metri
     }
 }
 
+static uint64_t count_finds(const struct call_metrics *calls)
+{
+    uint64_t finds = 0;
+    for (unsigned protocol = 0; protocol < CALL_PROTOCOLS; protocol++) {
+        for (unsigned code = 0; code < CALL_CODES; code++) {
+            finds += calls->ended[protocol][QUARK_VERSION_V1_VERSION_TRACKER_FIND_COMPATIBLE_SILOS][code];
+        }
+    }
+    return finds;
+}
+
 static void write_calls(struct prometheus *prometheus, const struct service_metrics *metrics)
 {
     write_ended(prometheus, &metrics->calls);
     write_times(prometheus, &metrics->calls);
     write_refused(prometheus, &metrics->calls);
     prometheus_single(prometheus, "qvt_finds_total", PROMETHEUS_COUNTER, "FindCompatibleSilos calls.",
-                      metrics->finds_total);
+                      count_finds(&metrics->calls));
     prometheus_single(prometheus, "qvt_finds_from_cache_total", PROMETHEUS_COUNTER,
                       "FindCompatibleSilos calls answered from the bytes of an earlier answer.",
                       metrics->finds_from_cache);

@@ -7,7 +7,10 @@
 #include "server/service/service_impl.h"
 
 /* An answer sits at its hash or in one of the next slots, PROBES in all. */
-enum { SLOTS = 4096, PROBES = 4, ANSWER_MAX = 64 * 1024 };
+enum { SLOTS = 4096, PROBES = 4 };
+
+/* Larger ones are not kept. Few requests for real types are that large, and they would push the others out. */
+enum { ANSWER_MAX = 64 * 1024, REQUEST_MAX = 2048 };
 
 struct cached_answer {
     uint64_t hash; /* of request and caller */
@@ -126,7 +129,7 @@ bool answer_cache_put(struct answer_cache *cache, uint64_t caller, qvt_slice req
                       const struct cluster *cluster)
 {
     size_t size = sizeof(struct cached_answer) + request.len + answer.len;
-    if (request.len == 0 || size > ANSWER_MAX || size > cache->bytes_max) {
+    if (request.len == 0 || request.len > REQUEST_MAX || size > ANSWER_MAX || size > cache->bytes_max) {
         return false;
     }
     if (cache->slots == NULL) {

@@ -20,7 +20,7 @@ static void note(const struct cluster *cluster, uint64_t caller, const struct de
     }
     struct demand *demand = upgrade_demand(cluster->upgrade);
     name.len = utf8_cut(name, CALLER_BYTES_MAX);
-    demand_note(demand, question, name, finds, demand_now_us(demand));
+    demand_note(demand, replica_registry(cluster->replica), question, name, finds, demand_now_us(demand));
 }
 
 void finds_count(struct cluster *cluster, uint64_t caller,

@@ -232,7 +232,6 @@ void find_on_request(qvt_rpc_server_call *call, qvt_slice wire, void *data)
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
     ProtobufCMessage *message = NULL;
     qvt_error error;
-    service->metrics.finds_total++;
     if (answer_again(service, unary, wire)) {
         return;
     }

@@ -1,6 +1,6 @@
 /* The methods about actor types: ListVersions, GetActorTypeState and SetStateFloor.
  *
- * ListVersions sorts the types, and asks server/upgrade/versions for the versions of each, with their silos and
+ * ListVersions sorts the types that silos have or callers asked for, and asks server/upgrade/versions for the versions of each, with their silos and
  * callers. A page may end within a type. The list fails for a bad actor type or page token, and without memory. */
 #include <stdlib.h>
 
@@ -13,17 +13,18 @@
 #include "server/service/write.h"
 #include "server/upgrade/versions.h"
 
-/* A list under way. The key of an entry is "TYPE\0VERSION". There are two buffers for keys, because the page still
+/* A list under way. The key of an entry is "TYPE\0VERSION", "TYPE\0?RANGE" without a version, and "TYPE\0!" for a rest. There are two buffers for keys, because the page still
  * points to the last key while the next one is made. */
 struct listing {
     struct page page;
     struct versions versions;
-    struct questions questions;
+    bool unserved_only;
     struct buf keys[2];
     unsigned turn;
 };
 
-static void encode_version(struct encoder *encoder, qvt_slice actor_type, const struct version *version)
+static void encode_version(struct encoder *encoder, qvt_slice actor_type, const struct version *version,
+                           int64_t wall_us)
 {
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, ACTOR_TYPE_VERSION_FIELD_ACTOR_TYPE, actor_type);
@@ -35,6 +36,13 @@ static void encode_version(struct encoder *encoder, qvt_slice actor_type, const 
     for (size_t i = 0; i < version->caller_count; i++) {
         stop_encode_caller(encoder, ACTOR_TYPE_VERSION_FIELD_CALLERS, &version->callers[i]);
     }
+    encode_bytes(encoder, ACTOR_TYPE_VERSION_FIELD_RANGE, version->range);
+    if (version->unserved != PLACEMENT_EMPTY_UNSPECIFIED) {
+        encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_UNSERVED, version->unserved);
+        encode_time_us(encoder, ACTOR_TYPE_VERSION_FIELD_UNSERVED_AGO,
+                       wall_us > version->unserved_us ? wall_us - version->unserved_us : 0);
+    }
+    encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_REST, version->is_rest);
     encode_end(encoder, ANSWER_BODY, offset);
 }
 
@@ -46,16 +54,21 @@ static qvt_slice type_of(qvt_slice key)
     return end == NULL ? key : qvt_slice_make(key.data, (size_t)(end - key.data));
 }
 
-/* Whether an earlier page had the version. Versions are listed newest first. */
-static bool was_given(qvt_slice after, qvt_slice actor_type, const struct version *version)
+/* Reads the last entry of the page before; false: that page did not end within this type. */
+static bool read_key(qvt_slice key, qvt_slice actor_type, struct version *out)
 {
-    qvt_slice type = type_of(after);
-    struct semver last;
     const char *why = NULL;
-    return qvt_slice_equal(type, actor_type) && after.len > type.len &&
-           semver_parse(&last, qvt_slice_make((const uint8_t *)after.data + type.len + 1, after.len - type.len - 1),
-                        &why) == QVT_OK &&
-           semver_compare(&version->semver, &last) >= 0;
+    if (!qvt_slice_equal(type_of(key), actor_type) || key.len <= actor_type.len + 1) {
+        return false;
+    }
+    const uint8_t *text = (const uint8_t *)key.data + actor_type.len + 1;
+    size_t len = key.len - actor_type.len - 1;
+    if (text[0] == '?' || text[0] == '!') {
+        *out = (struct version){.range = qvt_slice_make(text + 1, len - 1), .is_rest = text[0] == '!'};
+        return true;
+    }
+    *out = (struct version){.text = qvt_slice_make(text, len)};
+    return semver_parse(&out->semver, out->text, &why) == QVT_OK;
 }
 
 static qvt_status make_key(struct listing *listing, qvt_slice actor_type, const struct version *version, qvt_slice *out)
@@ -64,7 +77,10 @@ static qvt_status make_key(struct listing *listing, qvt_slice actor_type, const 
     buf_clear(key);
     QVT_TRY(buf_append_slice(key, actor_type));
     QVT_TRY(buf_append_byte(key, '\0'));
-    QVT_TRY(buf_append_slice(key, version->text));
+    if (version->text.len == 0) {
+        QVT_TRY(buf_append_byte(key, version->is_rest ? '!' : '?'));
+    }
+    QVT_TRY(buf_append_slice(key, version->text.len > 0 ? version->text : version->range));
     *out = buf_slice(key);
     return QVT_OK;
 }
@@ -73,16 +89,19 @@ static qvt_status make_key(struct listing *listing, qvt_slice actor_type, const 
 static qvt_status list_type(struct listing *listing, qvt_slice actor_type, qvt_slice after, bool *is_full)
 {
     struct encoder *encoder = listing->page.encoder;
+    struct version last;
+    bool has_last = read_key(after, actor_type, &last);
     QVT_TRY(versions_read(&listing->versions, actor_type));
     for (size_t i = 0; i < listing->versions.count && !*is_full; i++) {
         const struct version *version = &listing->versions.list[i];
         qvt_slice key;
-        if (was_given(after, actor_type, version)) {
+        if ((has_last && versions_compare(version, &last) <= 0) ||
+            (listing->unserved_only && version->unserved == PLACEMENT_EMPTY_UNSPECIFIED)) {
             continue;
         }
         QVT_TRY(make_key(listing, actor_type, version, &key));
         size_t offset = encode_begin(encoder);
-        encode_version(encoder, actor_type, version);
+        encode_version(encoder, actor_type, version, listing->versions.wall_us);
         *is_full = !page_takes(&listing->page, offset, key);
     }
     return QVT_OK;
@@ -95,20 +114,31 @@ static int compare_types(const void *a, const void *b)
     return qvt_slice_compare(*(const qvt_slice *)a, *(const qvt_slice *)b);
 }
 
+static bool is_wanted(qvt_slice type, qvt_slice first, qvt_slice only)
+{
+    return qvt_slice_compare(type, first) >= 0 && (only.len == 0 || qvt_slice_equal(type, only));
+}
+
 /* The actor types from `first` on, sorted; `only`: this one alone. */
-static qvt_status sort_types(const struct registry *registry, qvt_slice first, qvt_slice only, qvt_slice **out,
+static qvt_status sort_types(const struct versions *versions, qvt_slice first, qvt_slice only, qvt_slice **out,
                              size_t *count)
 {
-    size_t cursor = 0;
+    const struct registry *registry = versions->registry;
+    const struct demand_type *asked;
     qvt_slice type;
     *count = 0;
-    *out = malloc((registry_counts(registry)->actor_types + (size_t)1) * sizeof(**out));
+    *out = malloc((registry_counts(registry)->actor_types + versions->demand->types.count + 1) * sizeof(**out));
     if (*out == NULL) {
         return QVT_NO_MEMORY;
     }
-    while (registry_next_type(registry, &cursor, &type)) {
-        if (qvt_slice_compare(type, first) >= 0 && (only.len == 0 || qvt_slice_equal(type, only))) {
+    for (size_t cursor = 0; registry_next_type(registry, &cursor, &type);) {
+        if (is_wanted(type, first, only)) {
             (*out)[(*count)++] = type;
+        }
+    }
+    for (size_t cursor = 0; (asked = demand_next(versions->demand, &cursor)) != NULL;) {
+        if (is_wanted(asked->name, first, only) && registry_candidate_count(registry, asked->name) == 0) {
+            (*out)[(*count)++] = asked->name;
         }
     }
     qsort(*out, *count, sizeof(**out), compare_types);
@@ -121,7 +151,7 @@ static qvt_status list_types(struct listing *listing, qvt_slice only)
     size_t count = 0;
     bool is_full = false;
     qvt_slice after = listing->page.after;
-    qvt_status status = sort_types(listing->versions.registry, type_of(after), only, &types, &count);
+    qvt_status status = sort_types(&listing->versions, type_of(after), only, &types, &count);
     for (size_t i = 0; i < count && status == QVT_OK && !is_full; i++) {
         status = list_type(listing, types[i], after, &is_full);
     }
@@ -134,14 +164,10 @@ static qvt_status list_types(struct listing *listing, qvt_slice only)
 static qvt_status answer_list(struct read *read, struct listing *listing, qvt_slice only, qvt_error *error)
 {
     struct demand *demand = finds_demand(read->cluster);
-    listing->versions = (struct versions){.registry = read->registry,
-                                          .demand = demand,
-                                          .questions = &listing->questions,
-                                          .wall_us = demand_now_us(demand)};
-    qvt_status status = questions_read(&listing->questions, demand);
-    status = status == QVT_OK ? list_types(listing, only) : status;
+    listing->versions =
+        (struct versions){.registry = read->registry, .demand = demand, .wall_us = demand_now_us(demand)};
+    qvt_status status = list_types(listing, only);
     versions_deinit(&listing->versions);
-    questions_deinit(&listing->questions);
     buf_deinit(&listing->keys[0]);
     buf_deinit(&listing->keys[1]);
     if (status != QVT_OK) {
@@ -154,9 +180,10 @@ static qvt_status answer_list(struct read *read, struct listing *listing, qvt_sl
 static qvt_status list_versions(struct read *read, const void *message, qvt_error *error)
 {
     const Quark__Version__V1__ListVersionsRequest *request = message;
-    struct listing listing = {.turn = 0};
+    struct listing listing = {.unserved_only = request->unserved_only};
     qvt_slice only = qvt_slice_text(request->actor_type);
-    uint64_t fingerprint = page_fingerprint(read, PAGE_VERSIONS) ^ table_hash(only, PAGE_VERSIONS);
+    uint64_t fingerprint =
+        page_fingerprint(read, PAGE_VERSIONS) ^ table_hash(only, PAGE_VERSIONS + (listing.unserved_only ? 1 : 0));
     if (only.len > 0) {
         QVT_TRY(validate_actor_type(only, "actor_type", error));
     }

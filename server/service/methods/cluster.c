@@ -7,6 +7,7 @@
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/identity/guard.h"
 #include "server/mirror/cluster_info.h"
+#include "server/service/find/demand.h"
 #include "server/service/handlers.h"
 #include "server/service/methods/rollout_warnings.h"
 #include "server/service/page.h"
@@ -177,6 +178,10 @@ static qvt_status get_status(struct read *read, const void *message, qvt_error *
     encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSED, counts->expiry_paused);
     encode_expiry_pause(read);
     rollout_warn_of_types(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_WARNINGS, read->registry);
+    if (read->cluster != NULL) {
+        rollout_warn_of_callers(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_WARNINGS, read->registry,
+                                finds_demand(read->cluster));
+    }
     return QVT_OK;
 }
 

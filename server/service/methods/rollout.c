@@ -272,16 +272,14 @@ static bool is_cut_off(const struct outlook *outlook, const struct demand_questi
 static qvt_status check_demand(const struct outlook *outlook, struct demand *demand, qvt_error *error)
 {
     int64_t now_us = demand_now_us(demand);
-    const struct demand_asked *asked;
-    size_t cursor = 0;
-    while ((asked = demand_next(demand, &cursor)) != NULL) {
-        const struct demand_question *question = &asked->question;
-        const struct demand_caller *caller = asked->callers;
+    const struct demand_type *asked = demand_about(demand, outlook->actor_type);
+    for (size_t i = 0; i < asked->count; i++) {
+        const struct demand_question *question = &asked->list[i]->question;
+        const struct demand_caller *caller = asked->list[i]->callers;
         while (caller != NULL && demand_finds(caller, now_us) == 0) {
             caller = caller->next;
         }
-        if (caller != NULL && qvt_slice_equal(question->actor_type, outlook->actor_type) &&
-            is_cut_off(outlook, question)) {
+        if (caller != NULL && is_cut_off(outlook, question)) {
             return qvt_error_set(
                 error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
                 "\"%s\" has homes, and %s asked for %s in the last 10 minutes, which the target cannot "
@@ -289,6 +287,12 @@ static qvt_status check_demand(const struct outlook *outlook, struct demand *dem
                 UTF8_SHORT(outlook->actor_type), caller->name.len == 0 ? "a caller" : UTF8_SHORT(caller->name),
                 UTF8_SHORT(question->range.len > 0 ? question->range : question->version));
         }
+    }
+    if (demand_has_rest(asked, now_us)) {
+        return qvt_error_set(error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
+                             "\"%s\" has homes, and callers asked more different questions in the last 10 minutes than "
+                             "the tracker keeps, so the target may not serve them all: stop that flood first",
+                             UTF8_SHORT(outlook->actor_type));
     }
     return QVT_OK;
 }

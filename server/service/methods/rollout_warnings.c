@@ -11,7 +11,7 @@
 #include "rules/range.h"
 #include "server/mirror/type_shares.h"
 #include "server/mirror/version_facts.h"
-#include "server/upgrade/questions.h"
+#include "server/upgrade/versions.h"
 
 /* A warning names at most CALLERS_NAMED callers, of the first CALLERS_READ that it finds. */
 #define CALLERS_NAMED 5u
@@ -76,35 +76,35 @@ static bool is_kept_out(const struct barrier *barrier, const struct demand_quest
 
 /* The questions of the last 10 minutes. */
 struct demanded {
-    struct questions questions;
+    const struct demand *demand;
     int64_t now_us;
 };
 
 /* Whether callers asked for the type, and each of them named a mode or a range. */
 static bool is_policy_unused(const struct barrier *barrier, const struct demanded *demanded)
 {
-    struct questions asked = questions_about(&demanded->questions, barrier->actor_type);
-    for (size_t i = 0; i < asked.count; i++) {
-        if (follows_policy(&asked.list[i]->question)) {
+    const struct demand_type *asked = demand_about(demanded->demand, barrier->actor_type);
+    for (size_t i = 0; i < asked->count; i++) {
+        if (follows_policy(&asked->list[i]->question)) {
             return false;
         }
     }
-    return asked.count > 0;
+    return asked->count > 0;
 }
 
 /* Collects the named callers that the policy keeps from the target, ranked by their finds. */
 static size_t read_callers(const struct barrier *barrier, const struct demanded *demanded,
                            struct question_caller callers[CALLERS_READ])
 {
-    struct questions asked = questions_about(&demanded->questions, barrier->actor_type);
+    const struct demand_type *asked = demand_about(demanded->demand, barrier->actor_type);
     size_t count = 0;
-    for (size_t i = 0; i < asked.count; i++) {
+    for (size_t i = 0; i < asked->count; i++) {
         const struct demand_caller *caller =
-            is_kept_out(barrier, &asked.list[i]->question) ? asked.list[i]->callers : NULL;
+            is_kept_out(barrier, &asked->list[i]->question) ? asked->list[i]->callers : NULL;
         for (; caller != NULL && count < CALLERS_READ; caller = caller->next) {
             uint64_t finds = caller->name.len == 0 ? 0 : demand_finds(caller, demanded->now_us);
             if (finds > 0) {
-                callers[count++] = (struct question_caller){caller->name, finds};
+                callers[count++] = (struct question_caller){.name = caller->name, .finds = finds};
             }
         }
     }
@@ -224,6 +224,38 @@ static void warn_of_target(struct encoder *encoder, uint32_t field, const struct
     }
 }
 
+/* ---- callers in trouble ---- */
+
+static void warn_of_unserved(struct encoder *encoder, uint32_t field, const struct caller_troubles *troubles)
+{
+    const struct demand_question *question = &troubles->last->asked->question;
+    qvt_slice version = question->version.len > 0 ? question->version : question->range;
+    uint32_t count = 0;
+    for (size_t i = 0; i < sizeof troubles->unserved / sizeof troubles->unserved[0]; i++) {
+        count += troubles->unserved[i];
+    }
+    WARN(encoder, field, "%" PRIu32 " %s no silo; last, %s asked for \"%s\"%s%s (%s); see qvtctl versions --unserved",
+         count, count == 1 ? "caller gets" : "callers get",
+         troubles->last->name.len == 0 ? "a caller without a name" : UTF8_SHORT(troubles->last->name),
+         UTF8_SHORT(question->actor_type), version.len == 0 ? "" : " ", UTF8_SHORT(version),
+         versions_reason_name(troubles->last_reason));
+}
+
+void rollout_warn_of_callers(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                             struct demand *demand)
+{
+    struct caller_troubles troubles;
+    encode_note(encoder, versions_count_troubles(&troubles, registry, demand, demand_now_us(demand)));
+    if (troubles.last != NULL) {
+        warn_of_unserved(encoder, field, &troubles);
+    }
+    if (troubles.rests > 0) {
+        WARN(encoder, field,
+             "callers ask more different questions than the tracker keeps; qvtctl versions names them in the rows "
+             "\"(rest)\"");
+    }
+}
+
 /* ---- commands ---- */
 
 static bool is_offered(const struct registry *registry, const type_message *type)
@@ -237,11 +269,7 @@ static bool is_offered(const struct registry *registry, const type_message *type
 void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
                            struct demand *demand, const rollout_message *rollout)
 {
-    struct demanded demanded = {.now_us = demand_now_us(demand)};
-    if (questions_read(&demanded.questions, demand) != QVT_OK) {
-        encode_note(encoder, QVT_NO_MEMORY);
-        return;
-    }
+    const struct demanded demanded = {demand, demand_now_us(demand)};
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const type_message *type = rollout->actor_types[i];
         warn_of_policy(encoder, field, registry, &demanded, rollout, type);
@@ -258,7 +286,6 @@ void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct
                  type->from_version, UTF8_SHORT_TEXT(type->actor_type));
         }
     }
-    questions_deinit(&demanded.questions);
 }
 
 void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct registry *registry,

@@ -13,6 +13,10 @@ void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct
 /* The same for all types of the cluster that still have silos. */
 void rollout_warn_of_types(struct encoder *encoder, uint32_t field, const struct registry *registry);
 
+/* Warns if callers get no silo, and if they ask more different questions than the tracker keeps. */
+void rollout_warn_of_callers(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                             struct demand *demand);
+
 /* Warns if the previous version has no silos, if calls cannot be compared, and if a policy keeps callers of the
  * previous version from the target. */
 void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,

@@ -68,6 +68,9 @@ void stop_ask_others(struct service *service, qvt_rpc_unary *unary, const char *
 
 /* ---- the check, and its parts in answers ---- */
 
+/* The rows of an answer take about ROWS_BYTES_MAX at most. The other two are estimates, without names and versions. */
+enum { ROWS_BYTES_MAX = 1 << 20, ROW_BYTES = 128, CALLER_BYTES = 8 };
+
 qvt_status stop_judge(struct stop_check *out, const struct cluster *cluster, struct stop_plan *plan, qvt_error *error)
 {
     struct demand *demand = finds_demand(cluster);
@@ -82,6 +85,7 @@ void stop_encode_caller(struct encoder *encoder, uint32_t field, const struct qu
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, CALLER_FIELD_NAME, caller->name);
     encode_uint(encoder, CALLER_FIELD_FINDS, caller->finds);
+    encode_uint(encoder, CALLER_FIELD_UNSERVED, caller->unserved);
     encode_end(encoder, field, offset);
 }
 
@@ -92,6 +96,9 @@ static const char *words_of(enum stop_cause cause)
     case STOP_CAUSE_TO_THIRD: return "would go to a version that the open rollout does not try";
     case STOP_CAUSE_TO_ROLLED_BACK: return "would go to a version that was rolled back";
     case STOP_CAUSE_LAST_OF_TARGET: return "would lose their last silo, so the rollout could not go on";
+    case STOP_CAUSE_REST:
+        return "would lose their last silo, and callers may need it: they asked more different questions than the "
+               "tracker keeps";
     default: return "would have no silo left";
     }
 }
@@ -126,9 +133,24 @@ static void encode_row(struct encoder *encoder, const struct stop_check *check, 
     }
 }
 
+/* Clients take answers of a limited size. The worst rows come first. */
+static size_t count_rows_shown(const struct stop_check *check)
+{
+    size_t shown = 0;
+    for (size_t bytes = 0; shown < check->row_count && bytes < ROWS_BYTES_MAX; shown++) {
+        const struct stop_row *row = &check->rows[shown];
+        bytes += ROW_BYTES + row->actor_type.len + row->version.len + row->range.len;
+        for (size_t i = 0; i < row->caller_count; i++) {
+            bytes += CALLER_BYTES + check->callers[row->first_caller + i].name.len;
+        }
+    }
+    return shown;
+}
+
 void stop_encode_rows(struct encoder *encoder, uint32_t field, const struct stop_check *check)
 {
-    for (size_t i = 0; i < check->row_count; i++) {
+    size_t shown = count_rows_shown(check);
+    for (size_t i = 0; i < shown; i++) {
         size_t offset = encode_begin(encoder);
         encode_row(encoder, check, &check->rows[i]);
         encode_end(encoder, field, offset);
@@ -137,6 +159,12 @@ void stop_encode_rows(struct encoder *encoder, uint32_t field, const struct stop
 
 void stop_encode_warnings(struct encoder *encoder, uint32_t field, const struct stop_check *check)
 {
+    size_t left_out = check->row_count - count_rows_shown(check);
+    if (left_out > 0) {
+        size_t offset = encode_begin(encoder);
+        encode_note(encoder, buf_printf(encoder->out, "%zu more rows are left out; none of them is worse", left_out));
+        encode_end(encoder, field, offset);
+    }
     for (size_t i = 0; i < check->rolled_back_count; i++) {
         size_t offset = encode_begin(encoder);
         encode_note(

@@ -6,6 +6,10 @@
 #include "rules/home.h"
 #include "server/record/silo_versions.h"
 
+/* Filters of about one size share their room, so the largest ones cannot keep the usual ones out. A small filter costs no
+ * more than its watch does anyway, and always fits. */
+enum { SMALL_BYTES = 4 << 10, LARGE_BYTES = 256 << 10, ROOM_BYTES = 32 << 20 };
+
 static uint32_t read_kinds(const struct watch_query *query)
 {
     uint32_t kinds = 0;
@@ -34,6 +38,7 @@ static struct watch_filter *make(const struct watch_query *query)
     qvt_slice *entry = (qvt_slice *)(void *)(filter + 1);
     uint8_t *text = (uint8_t *)(entry + count);
     filter->refs = 1;
+    filter->bytes = count * sizeof(qvt_slice) + bytes;
     filter->kinds = read_kinds(query);
     for (unsigned kind = 0; kind < WATCH_NAME_KINDS; kind++) {
         filter->names[kind] = (struct watch_names){entry, query->counts[kind]};
@@ -65,6 +70,16 @@ static bool is_equal(const struct watch_filter *a, const struct watch_filter *b)
     return true;
 }
 
+static bool has_room(const struct list *filters, const struct watch_filter *filter)
+{
+    size_t bytes = 0;
+    for (struct list *node = filters->next; filter->bytes > SMALL_BYTES && node != filters; node = node->next) {
+        size_t other = LIST_ENTRY(node, struct watch_filter, in_service)->bytes;
+        bytes += other > SMALL_BYTES && (other > LARGE_BYTES) == (filter->bytes > LARGE_BYTES) ? other : 0;
+    }
+    return bytes < ROOM_BYTES;
+}
+
 qvt_status watch_filter_get(struct watch_filter **out, struct list *filters, const struct watch_query *query,
                             qvt_error *error)
 {
@@ -88,6 +103,12 @@ qvt_status watch_filter_get(struct watch_filter **out, struct list *filters, con
             *out = known;
             return QVT_OK;
         }
+    }
+    if (!has_room(filters, filter)) {
+        free(filter);
+        return qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_FILTERS",
+                             "other watches with long lists of names take %d MiB already: name less, or use prefixes",
+                             ROOM_BYTES >> 20);
     }
     list_push_back(filters, &filter->in_service);
     *out = filter;

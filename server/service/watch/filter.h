@@ -24,6 +24,7 @@ struct watch_filter_message {
 struct watch_filter {
     struct list in_service;
     uint32_t refs;
+    size_t bytes;   /* of its names */
     uint32_t kinds; /* records of upgrades (record_is_for_upgrades) that the watchers know: 1 << kind */
     struct watch_names names[WATCH_NAME_KINDS];                 /* sorted; texts in the filter's own memory */
     struct watch_filter_message messages[WATCH_FILTER_FORMATS]; /* the change encoded last, a format each */
@@ -31,7 +32,7 @@ struct watch_filter {
 };
 
 /* The filter of these lists, shared with those in `filters`, with one reference more. INVALID_ARGUMENT: too many
- * entries, or one that is no actor type or silo id. NO_MEMORY. */
+ * entries, or one that is no actor type or silo id. RESOURCE_EXHAUSTED: other large filters take all room. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status watch_filter_get(struct watch_filter **out, struct list *filters,
                                            const struct watch_query *query, qvt_error *error);
 void watch_filter_unref(struct watch_filter *filter);

@@ -169,6 +169,76 @@ class StopCheck(harness.TestCase):
         harness.until(lambda: self.check("new") == ("BLOCKED", [("2.0.0", {"shop": 1}, 1, 0, False)]))
         watch.cancel()
 
+    def report(self, counts):
+        """Counts the finds as those of a watcher; each is a dictionary of fields."""
+        counts = [self.messages.DemandCount(finds=1, **fields) for fields in counts]
+        watch = self.stub.Watch(iter([self.messages.WatchRequest(counts=counts)]), timeout=harness.PATIENCE_S)
+        next(watch)
+        watch.cancel()
+
+    def entries(self, **filters):
+        """All entries of the list of versions, read in pages of two."""
+        found, token = [], ""
+        while True:
+            page = self.stub.ListVersions(self.messages.ListVersionsRequest(page_size=2, page_token=token, **filters), timeout=30)
+            found += page.versions
+            token = page.next_page_token
+            if not token:
+                return found
+
+    def test_callers_that_get_no_silo_or_name_no_version_are_shown(self):
+        self.register("a", Order="2.0.0")
+        self.find("2.0.0", "fine")
+        self.find("", "any")
+        self.find("", "ranged", range=">=2.0.0")
+        self.report([dict(actor_type="Order", range="<2.0.0", caller="old"), dict(actor_type="Typo", caller="lost")])
+        self.server.curl("GET", "/v1/actor-types/Order/compatible-silos?version=1.0.0&caller=web")
+        messages = self.messages
+        shown = [(one.actor_type, one.version or one.range, one.callers[0].name, one.unserved) for one in self.entries()]
+        expected = [
+            ("Order", "2.0.0", "fine", 0),
+            ("Order", "1.0.0", "web", messages.EMPTY_REASON_NO_COMPATIBLE_VERSION),
+            ("Order", "", "any", 0),
+            ("Order", "<2.0.0", "old", messages.EMPTY_REASON_NO_COMPATIBLE_VERSION),
+            ("Order", ">=2.0.0", "ranged", 0),
+            ("Typo", "", "lost", messages.EMPTY_REASON_UNKNOWN_TYPE),
+        ]
+        self.assertEqual(shown, expected)
+        self.assertEqual([one.callers[0].name for one in self.entries(unserved_only=True)], ["web", "old", "lost"])
+        warning, = self.server.curl("GET", "/v1/status").json["warnings"]
+        self.assertIn('3 callers get no silo; last, web asked for "Order" 1.0.0 (NO_COMPATIBLE_VERSION)', warning)
+        metrics = self.server.curl("GET", "/metrics").body.splitlines()
+        self.assertIn('qvt_unserved_callers{cluster="default",reason="NO_COMPATIBLE_VERSION"} 2', metrics)
+        self.assertIn("qvt_finds_total 4", metrics)
+
+    def test_a_flood_is_shown_and_the_answers_stay_small(self):
+        name = "T" * 4000
+        self.register("old", Order="1.2.0", **{name: "1.0.0"})
+        self.register("new", Order="2.0.0")
+        self.report(dict(actor_type="Order", version=f"1.0.{n}", mode="COMPATIBILITY_MODE_MINOR", caller=f"{n:0250}") for n in range(6000))
+        self.report(dict(actor_type=name, version=f"1.0.0+{n}") for n in range(500))
+        answer = self.stub.CheckStop(self.messages.CheckStopRequest(silo_ids=["old"]), timeout=30)
+        self.assertEqual(answer.result, self.messages.STOP_RESULT_BLOCKED)
+        self.assertLess(answer.ByteSize(), 1100000)
+        self.assertRegex(answer.warnings[0], r"^\d+ more rows are left out")
+        self.assertTrue(self.entries(actor_type=name)[-1].rest)
+        self.assertIn("more different questions", self.server.curl("GET", "/v1/status").json["warnings"][-1])
+        self.assertIn('qvt_flooded_actor_types{cluster="default"} 2', self.server.curl("GET", "/metrics").body)
+
+    def test_huge_filters_of_watches_leave_room_for_usual_ones(self):
+        import grpc
+
+        def watch(names):
+            stream = self.stub.Watch(iter([self.messages.WatchRequest(actor_types=names)]), timeout=harness.PATIENCE_S)
+            self.addCleanup(stream.cancel)
+            next(stream)
+
+        with self.assertRaises(grpc.RpcError) as raised:
+            for number in range(12):
+                watch([f"{number}-{each}".ljust(60000, "x") for each in range(60)])
+        self.assertEqual(raised.exception.code(), grpc.StatusCode.RESOURCE_EXHAUSTED)
+        watch([f"Acme.Shop.Actor{each}" for each in range(1000)])
+
 
 if __name__ == "__main__":
     harness.main()

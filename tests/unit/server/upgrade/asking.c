@@ -9,7 +9,7 @@
 #include "server/record/change_fields.h"
 #include "server/store/memory.h"
 
-enum { TEXT_MAX = 256 };
+enum { TEXT_MAX = 512 };
 
 void asking_open(struct asking *asking)
 {
@@ -121,6 +121,19 @@ void asking_ask(struct asking *asking, const char *questions)
             .mode = mode_of(parts[3]),
         };
         qvt_slice caller = qvt_slice_text(strcmp(parts[0], "?") == 0 ? "" : parts[0]);
-        demand_note(&asking->demand, &asked, caller, 1, demand_now_us(&asking->demand));
+        demand_note(&asking->demand, asking->scene.registry, &asked, caller, 1, demand_now_us(&asking->demand));
+    }
+}
+
+void asking_flood(struct asking *asking, const char *question, int count)
+{
+    char text[TEXT_MAX];
+    for (int number = 0; number < count; number++) {
+        size_t len = 0;
+        for (const char *at = question; *at != '\0'; at++) {
+            len += (size_t)(*at == '#' ? snprintf(text + len, sizeof text - len, "%d", number)
+                                       : snprintf(text + len, sizeof text - len, "%c", *at));
+        }
+        asking_ask(asking, text);
     }
 }

@@ -31,4 +31,7 @@ void asking_overflow(struct asking *asking, uint32_t size);
 /* Counts finds: "web Order 1.0.0; ? Order 1.0.0 MINOR; web Order". The caller `?` does not say who it is. */
 void asking_ask(struct asking *asking, const char *questions);
 
+/* Counts `count` different finds. `question` is as for asking_ask, and each # in it becomes the find's number. */
+void asking_flood(struct asking *asking, const char *question, int count);
+
 #endif

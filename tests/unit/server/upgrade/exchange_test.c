@@ -81,11 +81,12 @@ static void demand_decodes_by_the_schema(void)
     world_init(&world);
     demand_init(&demand, world.replica, world.store, "one");
     demand_begin_anew(&demand);
-    demand_note(&demand, &question, qvt_slice_text("web"), 3, demand_now_us(&demand));
+    world_advance_ms(&world, 250);
+    demand_note(&demand, replica_registry(world.replica), &question, qvt_slice_text("web"), 3, demand_now_us(&demand));
     expect_told(&demand.exchange, "Demand",
                 "since_us: 1769731200000000 lost_us: 1769731200000000 questions { actor_type: \"Order\" "
                 "version: \"1.0.0\" range: \"^1\" mode: COMPATIBILITY_MODE_MINOR fingerprint: 42 no_older: false "
-                "callers { name: \"web\" window: 176973120 finds: 3 } }");
+                "callers { name: \"web\" window: 176973120 finds: 3 window_ms: 250 } } gap_us: 1769731200000000");
     demand_deinit(&demand);
     world_deinit(&world);
 }

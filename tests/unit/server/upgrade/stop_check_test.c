@@ -18,7 +18,8 @@ static struct asking asking;
 /* ---- a check as text ---- */
 
 static const char *const RESULTS[] = {"", "SAFE", "DEGRADED", "BLOCKED"};
-static const char *const CAUSES[] = {"", " to-target", " to-third", " to-rolled-back", " nowhere", " last", " half"};
+static const char *const CAUSES[] = {"",         " to-target", " to-third", " to-rolled-back",
+                                     " nowhere", " last",      " half",     " rest"};
 
 static void add(struct buf *out, const char *before, qvt_slice text)
 {
@@ -76,6 +77,11 @@ static const char *judge(struct stop_plan plan, const char *stops)
     buf_deinit(&shown);
     stop_check_deinit(&check);
     return text;
+}
+
+static const char *stop(const char *silo_ids)
+{
+    return judge((struct stop_plan){.silo_count = 0}, silo_ids);
 }
 
 struct example {
@@ -186,9 +192,36 @@ static void callers_that_died_do_not_count(void)
     asking_register(&asking, "a Order=1.0.0; b Order=2.0.0; web Cart=1.0.0");
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
-    EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"), "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
+    EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
+    asking.scene.now_us = demand_now_us(&asking.demand);
     CU_ASSERT_EQUAL(scene_unregister(&asking.scene, "web"), QVT_OK);
-    EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"), "SAFE");
+    EXPECT_TEXT(stop("a"), "SAFE");
+
+    /* The last report of the dead process comes late. */
+    virtual_clock_advance_ms(&asking.clock, 10000);
+    asking_ask(&asking, "web Order 1.0.0");
+    EXPECT_TEXT(stop("a"), "SAFE");
+
+    /* Whoever asks now only has its name. */
+    virtual_clock_advance_ms(&asking.clock, 1);
+    asking_ask(&asking, "web Order 1.0.0");
+    EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
+    EXPECT_TEXT(stop("a web"), "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
+    asking_close(&asking);
+}
+
+static void finds_that_found_no_room_keep_the_last_silo_of_each_version(void)
+{
+    asking_open(&asking);
+    asking_register(&asking, "a Order=1.2.0; b Order=2.0.0; c Order=2.0.0; d Order=2.0.0; e Cart=1.0.0; f Cart=2.0.0");
+    asking_wait(&asking);
+    asking_flood(&asking, "? Order 7.0.#", 2000);
+    asking_ask(&asking, "? Order 1.0.0 MINOR");
+    EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.2.0 1>0 assumed rest");
+    EXPECT_TEXT(stop("b"), "SAFE");
+    EXPECT_TEXT(stop("e"), "SAFE");
+    asking_wait(&asking);
+    EXPECT_TEXT(stop("a"), "SAFE");
     asking_close(&asking);
 }
 
@@ -231,11 +264,6 @@ static void other_policies_and_more_silos_are_taken_into_account(void)
 }
 
 /* ---- rollouts ---- */
-
-static const char *stop(const char *silo_ids)
-{
-    return judge((struct stop_plan){.silo_count = 0}, silo_ids);
-}
 
 /* Six silos `old1`... of Order 1.0.0, and a rollout to 2.0.0 at this share with so many silos `new1`... Nobody calls. */
 static void begin_rollout(uint32_t basis_points, int new_silos)
@@ -385,6 +413,7 @@ SUITE_MAIN("server/upgrade/stop_check", SUITE_CASE(a_question_that_keeps_too_few
            SUITE_CASE(callers_that_stop_too_do_not_count), SUITE_CASE(a_type_that_nobody_called_may_keep_one_silo),
            SUITE_CASE(an_unknown_demand_makes_every_version_count),
            SUITE_CASE(silos_that_take_no_calls_do_not_count_as_left), SUITE_CASE(callers_that_died_do_not_count),
+           SUITE_CASE(finds_that_found_no_room_keep_the_last_silo_of_each_version),
            SUITE_CASE(questions_of_more_than_10_minutes_ago_do_not_count),
            SUITE_CASE(other_policies_and_more_silos_are_taken_into_account),
            SUITE_CASE(a_canary_does_not_get_the_actors_of_the_current_version),

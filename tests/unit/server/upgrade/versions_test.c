@@ -10,33 +10,29 @@
 
 static struct asking asking;
 
-/* "2.0.0 CURRENT 2; 1.0.0 IN_USE 1 web": version, state, silos, callers. */
+/* "2.0.0 CURRENT 2; 1.0.0 IN_USE 1 web*2": version, state, silos, callers. "!" marks a caller that gets no silo. */
 static const char *show(const char *actor_type)
 {
-    static const char *const STATES[] = {"", "CURRENT", "RAMPING", "IN_USE", "RETIRABLE", "UNKNOWN"};
+    static const char *const STATES[] = {"any", "CURRENT", "RAMPING", "IN_USE", "RETIRABLE", "UNKNOWN"};
     static char out[1024];
-    struct questions questions;
-    CU_ASSERT_EQUAL_FATAL(questions_read(&questions, &asking.demand), QVT_OK);
-    struct versions versions = {.registry = asking.scene.registry,
-                                .demand = &asking.demand,
-                                .questions = &questions,
-                                .wall_us = demand_now_us(&asking.demand)};
+    struct versions versions = {
+        .registry = asking.scene.registry, .demand = &asking.demand, .wall_us = demand_now_us(&asking.demand)};
     CU_ASSERT_EQUAL_FATAL(versions_read(&versions, qvt_slice_text(actor_type)), QVT_OK);
     size_t len = 0;
     out[0] = '\0';
     for (size_t i = 0; i < versions.count; i++) {
         const struct version *version = &versions.list[i];
-        len +=
-            (size_t)snprintf(out + len, sizeof(out) - len, "%s%.*s %s %u", i == 0 ? "" : "; ", (int)version->text.len,
-                             (const char *)version->text.data, STATES[version->state], version->silos);
+        qvt_slice text = version->text.len > 0 ? version->text : qvt_slice_text("-");
+        len += (size_t)snprintf(out + len, sizeof(out) - len, "%s%.*s %s %u", i == 0 ? "" : "; ", (int)text.len,
+                                (const char *)text.data, STATES[version->state], version->silos);
         for (size_t k = 0; k < version->caller_count; k++) {
             qvt_slice name = version->callers[k].name;
-            len += (size_t)snprintf(out + len, sizeof(out) - len, " %.*s*%d", (int)name.len, (const char *)name.data,
-                                    (int)version->callers[k].finds);
+            len += (size_t)snprintf(out + len, sizeof(out) - len, " %.*s*%d%s", (int)name.len, (const char *)name.data,
+                                    (int)version->callers[k].finds,
+                                    version->callers[k].unserved == PLACEMENT_EMPTY_UNSPECIFIED ? "" : "!");
         }
     }
     versions_deinit(&versions);
-    questions_deinit(&questions);
     return out;
 }
 
@@ -61,7 +57,13 @@ static void a_version_is_retirable_only_when_nobody_needs_it(void)
         {"a Order=1.2.0; b Order=1.1.0; c Order=2.0.0", "web Order 1.0.0 MINOR",
          "2.0.0 CURRENT 1; 1.2.0 IN_USE 1; 1.1.0 RETIRABLE 1; 1.0.0 IN_USE 0 web*1"},
         /* a find without a version can use any */
-        {"a Order=1.0.0; b Order=2.0.0", "web Order", "2.0.0 CURRENT 1; 1.0.0 RETIRABLE 1"},
+        {"a Order=1.0.0; b Order=2.0.0", "web Order", "2.0.0 CURRENT 1; 1.0.0 RETIRABLE 1; - any 0 web*1"},
+        /* callers that get no silo come first */
+        {"a Order=1.2.0", "web Order 1.0.0 MINOR; web Order 1.0.0 MINOR; app Order 1.0.0",
+         "1.2.0 CURRENT 1; 1.0.0 IN_USE 0 app*1! web*2"},
+        {"a Cart=1.0.0", "web Order 1.0.0; app Order", "1.0.0 IN_USE 0 web*1!; - any 0 app*1!"},
+        /* a version is spelled as its silos spell it */
+        {"a Order=1.0.0", "web Order 1; app Order 1.0.0+b7", "1.0.0 CURRENT 1 app*1 web*1"},
     };
     for (size_t i = 0; i < sizeof(EXAMPLES) / sizeof(EXAMPLES[0]); i++) {
         asking_open(&asking);
@@ -94,6 +96,42 @@ static void the_version_that_takes_an_overflow_is_in_use(void)
     asking_close(&asking);
 }
 
+static void no_version_is_retirable_while_finds_found_no_room(void)
+{
+    asking_open(&asking);
+    asking_register(&asking, "a Order=1.0.0; b Order=2.0.0");
+    asking_wait(&asking);
+    asking_flood(&asking, "? Order 1.0.0+#", 2000);
+    asking_register(&asking, "c Order=0.9.0");
+    CU_ASSERT_PTR_NOT_NULL(strstr(show("Order"), "; 0.9.0 UNKNOWN 1; - any 0 *"));
+    asking_close(&asking);
+}
+
+static uint32_t count_unserved(enum placement_empty reason)
+{
+    struct caller_troubles troubles;
+    CU_ASSERT_EQUAL(
+        versions_count_troubles(&troubles, asking.scene.registry, &asking.demand, demand_now_us(&asking.demand)),
+        QVT_OK);
+    return troubles.unserved[reason];
+}
+
+static void a_caller_is_in_trouble_until_it_gets_a_silo_dies_or_stops_asking(void)
+{
+    asking_open(&asking);
+    asking_register(&asking, "a Order=2.0.0; web Cart=1.0.0");
+    asking_ask(&asking, "web Order 1.0.0; app Order 1.0.0; job Order 1.1.0; fine Order 2.0.0; app Typo");
+    CU_ASSERT_EQUAL(count_unserved(PLACEMENT_NO_COMPATIBLE_VERSION), 3);
+    CU_ASSERT_EQUAL(count_unserved(PLACEMENT_UNKNOWN_TYPE), 1);
+    asking_register(&asking, "b Order=1.1.0");
+    CU_ASSERT_EQUAL(count_unserved(PLACEMENT_NO_COMPATIBLE_VERSION), 2);
+    CU_ASSERT_EQUAL(scene_unregister(&asking.scene, "web"), QVT_OK);
+    CU_ASSERT_EQUAL(count_unserved(PLACEMENT_NO_COMPATIBLE_VERSION), 1);
+    virtual_clock_advance_ms(&asking.clock, 60000);
+    CU_ASSERT_EQUAL(count_unserved(PLACEMENT_NO_COMPATIBLE_VERSION), 0);
+    asking_close(&asking);
+}
+
 static void of_many_callers_those_who_ask_most_are_shown(void)
 {
     enum { MANY = 1000 };
@@ -103,7 +141,7 @@ static void of_many_callers_those_who_ask_most_are_shown(void)
         for (size_t i = 0; i < MANY; i++) {
             size_t number = orders == 0 ? i : orders == 1 ? MANY - 1 - i : i * 389 % MANY;
             (void)snprintf(names[number], sizeof(names[0]), "c%03zu", number);
-            callers[i] = (struct question_caller){qvt_slice_text(names[number]), 1 + number / 300};
+            callers[i] = (struct question_caller){.name = qvt_slice_text(names[number]), .finds = 1 + number / 300};
         }
         CU_ASSERT_EQUAL(question_callers_rank(callers, MANY), QUESTION_CALLERS_SHOWN);
         for (size_t i = 0; i < QUESTION_CALLERS_SHOWN; i++) {
@@ -113,6 +151,8 @@ static void of_many_callers_those_who_ask_most_are_shown(void)
 }
 
 SUITE_MAIN("server/upgrade/versions", SUITE_CASE(of_many_callers_those_who_ask_most_are_shown),
+           SUITE_CASE(no_version_is_retirable_while_finds_found_no_room),
+           SUITE_CASE(a_caller_is_in_trouble_until_it_gets_a_silo_dies_or_stops_asking),
            SUITE_CASE(the_version_that_takes_an_overflow_is_in_use),
            SUITE_CASE(a_version_is_retirable_only_when_nobody_needs_it),
            SUITE_CASE(a_version_is_unknown_until_finds_were_counted_for_10_minutes))
