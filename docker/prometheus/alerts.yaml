@@ -118,6 +118,20 @@ groups:
         annotations:
           summary: "{{ $value }} silos of {{ $labels.cluster }} wait for their drain, and none gets its turn"
           description: qvtctl drain status SILO-ID says what a silo waits for.
+      # A caller counts for a minute after its last find, so a single find cannot fire.
+      - alert: QvtCallersUnserved
+        expr: max by (cluster, reason) (qvt_unserved_callers) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} callers of {{ $labels.cluster }} get no silo: {{ $labels.reason }}"
+          description: qvtctl versions --unserved names them.
+      - alert: QvtCallersFlood
+        expr: max by (cluster) (qvt_flooded_actor_types) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "callers of {{ $labels.cluster }} ask more different questions than the tracker keeps"
+          description: qvtctl versions names them in the rows (rest). The last silo of each version of these types cannot drain.
       - alert: QvtMovesOverdue
         expr: max by (cluster) (qvt_moves_overdue) > 0
         labels: {severity: warning}

@@ -120,9 +120,10 @@ export const status = () => askFor('status');
 /** @returns {Answer<Message<'ActorTypeVersion'>[]>} */
 export const versions = () => askList('versions');
 
-/** The versions of each actor type, the newest first. */
+/** The versions of each actor type that silos have, the newest first. */
 export const versionsByType = derived(
-  () => new Map([...groupBy(versions().value ?? [], version => version.actorType)].sort(([a], [b]) => byName(a, b))),
+  () => new Map([...groupBy((versions().value ?? []).filter(one => one.version && one.unserved !== 'EMPTY_REASON_UNKNOWN_TYPE'), one => one.actorType)]
+    .sort(([a], [b]) => byName(a, b))),
   () => versions().value);
 
 /** @param {string} type */

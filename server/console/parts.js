@@ -2,7 +2,7 @@
 import { clusterName } from './api.js';
 import { identity, statesOf, versionsByType } from './cluster.js';
 import { h } from './dom.js';
-import { number, shellWord, versionKey } from './format.js';
+import { number, shellWord, versionKey, words } from './format.js';
 import { boundTo, parameter, setParameters, to } from './route.js';
 
 const ROWS_AT_ONCE = 100;
@@ -14,7 +14,7 @@ const TONES = {
   announced: 'busy', unreachable: 'busy', emptying: 'busy', moving: 'busy', overdue: 'bad', 'target of a rollout': 'busy',
   unhealthy: 'warn', cordoned: 'warn', paused: 'warn', degraded: 'warn', 'rolled back': 'warn', forced: 'warn', 'other build': 'bad',
   suspect: 'bad', frozen: 'bad', blocked: 'bad', 'timed out': 'bad', 'fails more': 'bad', slower: 'bad', lost: 'bad',
-  crashes: 'bad', stalled: 'warn', 'under suspicion': 'warn',
+  'gets no silo': 'bad', crashes: 'bad', stalled: 'warn', 'under suspicion': 'warn',
 };
 
 /** @param {string} state */
@@ -83,7 +83,11 @@ export const facts = values => h('dl', {},
   Object.entries(values).map(([name, value]) => value && [h('dt', {}, name), h('dd', {}, value)]));
 
 /** @param {Message<'Caller'>[]} callers */
-export const callerList = callers => callers.map(({ name, finds }) => `${name ?? 'unnamed'} (${number(finds)})`).join(', ');
+export const callerList = callers => callers
+  .map(({ name, finds, unserved }) => `${name ?? 'unnamed'} (${number(finds)}${unserved ? `, ${words(unserved)}` : ''})`).join(', ');
+
+/** What the callers of this entry asked for beside the type. @param {Message<'ActorTypeVersion'>} entry */
+export const askedFor = ({ version, range, rest }) => version ?? range ?? (rest ? 'too many to keep apart' : 'any version');
 
 /** @template T @param {Answer<T>} answer @param {(value: T) => Content} show */
 export function whenAnswered({ value, error }, show) {

@@ -21,33 +21,57 @@ static enum style style_of_state(int state)
                                                                                  : STYLE_PLAIN;
 }
 
+/* Adds the cells VERSION, STATE, SILOS and ELIGIBLE. */
+static void add_version(struct table *table, const Quark__Version__V1__ActorTypeVersion *version)
+{
+    char room[12];
+    if (version->version[0] == '\0') {
+        table_add(table, version->rest ? "(rest)" : version->range[0] != '\0' ? version->range : "(any)");
+        for (int i = 0; i < 3; i++) {
+            table_add(table, "");
+        }
+        return;
+    }
+    bool is_served = version->unserved == QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED;
+    table_add(table, version->version);
+    table_add_styled(table, is_served ? style_of_state((int)version->state) : STYLE_BAD, "%s",
+                     show_enum(&quark__version__v1__version_state__descriptor, (int)version->state, room));
+    table_add_format(table, "%u", (unsigned)version->silos);
+    table_add_format(table, "%u", (unsigned)version->eligible_silos);
+}
+
 static enum exit_code show_versions_of_types(const void *message)
 {
     static const char *const header[] = {"TYPE", "VERSION", "STATE", "SILOS", "ELIGIBLE", "FINDS", "ASKED-BY"};
     const Quark__Version__V1__ListVersionsResponse *answer = message;
     struct table table = TABLE_INIT(7);
-    char room[12], since[SHOW_TIME_MAX];
+    char since[SHOW_TIME_MAX];
     bool is_unknown = false;
+    bool has_rest = false;
     table_add_header(&table, header);
     for (size_t i = 0; i < answer->n_versions; i++) {
         const Quark__Version__V1__ActorTypeVersion *version = answer->versions[i];
         table_add(&table, version->actor_type);
-        table_add(&table, version->version);
-        table_add_styled(&table, style_of_state((int)version->state), "%s",
-                         show_enum(&quark__version__v1__version_state__descriptor, (int)version->state, room));
-        table_add_format(&table, "%u", (unsigned)version->silos);
-        table_add_format(&table, "%u", (unsigned)version->eligible_silos);
+        add_version(&table, version);
+        has_rest = has_rest || version->rest;
         table_add_format(&table, "%" PRIu64, version->finds);
         show_callers(&table, version->callers, version->n_callers);
         is_unknown = is_unknown || version->state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_UNKNOWN;
     }
     enum exit_code code = table_show(&table);
-    if (is_unknown && answer->counted_since != NULL && !table_has_names_only()) {
+    if (has_rest && !table_has_names_only()) {
+        fputs("(rest): these callers asked more different questions than the tracker keeps\n", output());
+    } else if (is_unknown && answer->counted_since != NULL && !table_has_names_only()) {
         fprintf(output(), "UNKNOWN: the tracker has counted finds since %s, and needs 10 minutes\n",
                 show_time(answer->counted_since, since));
     }
     return code;
 }
+
+static const struct flag versions_flags[] = {
+    {"--unserved", NULL, "only rows with callers that get no silo", .field = "unserved_only"},
+    {.name = NULL},
+};
 
 const struct command command_versions = {
     .words = "versions",
@@ -57,7 +81,9 @@ const struct command command_versions = {
                "  RAMPING    the target of an open rollout\n"
                "  IN_USE     somebody asked for it in the last 10 minutes, or it takes an overflow\n"
                "  RETIRABLE  nobody did\n"
-               "  UNKNOWN    the tracker has not counted for 10 minutes yet\n",
+               "  UNKNOWN    the tracker has not counted for 10 minutes yet, or the type has a row (rest)\n"
+               "Callers that named no version have a row with their range, or with (any).\n",
+    .flags = versions_flags,
     .question = {QUESTION(LIST_VERSIONS, list_versions), "versions", show_versions_of_types},
     .argument_field = "actor_type",
 };

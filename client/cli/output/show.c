@@ -152,12 +152,16 @@ const char *show_time(const Google__Protobuf__Timestamp *time, char *room)
 
 void show_callers(struct table *table, Quark__Version__V1__Caller *const *callers, size_t count)
 {
-    char text[CALLERS_SHOWN * (sizeof(struct utf8_short) + 32)] = "";
+    char text[CALLERS_SHOWN * (sizeof(struct utf8_short) + 80)] = "";
+    char room[12];
     size_t len = 0;
     for (size_t i = 0; i < count && i < CALLERS_SHOWN; i++) {
         const char *name = callers[i]->name[0] != '\0' ? callers[i]->name : "unnamed";
-        int added = snprintf(text + len, sizeof text - len, "%s%s (%" PRIu64 ")", i > 0 ? ", " : "",
-                             UTF8_SHORT_TEXT(name), callers[i]->finds);
+        bool is_served = callers[i]->unserved == QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED;
+        int added = snprintf(
+            text + len, sizeof text - len, "%s%s (%" PRIu64 "%s%s)", i > 0 ? ", " : "", UTF8_SHORT_TEXT(name),
+            callers[i]->finds, is_served ? "" : ", gets no silo: ",
+            is_served ? "" : show_enum(&quark__version__v1__empty_reason__descriptor, (int)callers[i]->unserved, room));
         len += (size_t)added;
     }
     if (count > CALLERS_SHOWN) {

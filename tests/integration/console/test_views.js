@@ -123,6 +123,18 @@ scenes({
     await inspect(page, 'callers');
   },
 
+  async 'callers that get no silo need attention, and those without a version are listed'({ start, open }) {
+    const tracker = await start();
+    await tracker.register('one', { Order: '2.0.0' });
+    await tracker.call('GET', 'actor-types/Order/compatible-silos?version=1.0.0&caller=old');
+    await tracker.call('GET', 'actor-types/Order/compatible-silos?caller=any');
+    const page = await open(tracker);
+    await see(page, 'Callers get no silo');
+    await follow(page, 'Callers');
+    await see(page.getByRole('row', { name: 'Order 1.0.0' }), 'old (1, no compatible version)');
+    await see(page.getByRole('row', { name: 'Order any version' }), 'any (1)');
+  },
+
   async 'of 1,000 silos only those in sight are drawn, and the keyboard reaches the others'({ start, open }) {
     const tracker = await start({ 'max-page-size': 30 });
     await tracker.fillLarge();

@@ -272,6 +272,27 @@ tests:
           - {labels: 'ALERTS{alertname="QvtDrainTimedOut", alertstate="firing", cluster="default", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="QvtDrainsWait", alertstate="firing", cluster="blue", severity="warning"}', value: 1}
 
+  - name: a caller gets no silo, another one asked only once, and a third one floods
+    interval: 10s
+    input_series:
+      - series: up{job="qvt", instance="a"}
+        values: 1x60
+      - series: qvt_unserved_callers{instance="a", cluster="default", reason="NO_COMPATIBLE_VERSION"}
+        values: 1x60
+      - series: qvt_unserved_callers{instance="a", cluster="default", reason="UNKNOWN_TYPE"}
+        values: 0x12 1x6 0x42
+      - series: qvt_flooded_actor_types{instance="a", cluster="blue"}
+        values: 0x12 1x48
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtCallersUnserved", alertstate="firing", cluster="default", reason="NO_COMPATIBLE_VERSION", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="QvtCallersFlood", alertstate="firing", cluster="blue", severity="warning"}', value: 1}
+
   - name: a move is stuck, and in another cluster slots stay without a holder
     interval: 10s
     input_series:
