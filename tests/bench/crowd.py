@@ -226,6 +226,61 @@ def loads_among(bench: Any, one: tracker.Tracker, work: Path) -> Iterator[tuple[
     yield "delete the cluster", calls(bench, one, work, "DeleteCluster", [deletion])
 
 
+# ---- floods of questions ----
+
+FLOOD = 40000
+
+# The fields of the find with this number. Each silo has TYPE at 1.0.0.
+FLOODS: dict[str, Callable[[int], dict[str, Any]]] = {
+    "versions": lambda number: {"actor_type": TYPE, "version": f"1.0.{number}", "caller": "flood"},
+    "versions, callers": lambda number: {"actor_type": TYPE, "version": f"1.0.{number}", "caller": f"flood-{number}"},
+    "ranges": lambda number: {"actor_type": TYPE, "range": f">=1.0.0 <2.0.{number}", "caller": f"flood-{number}"},
+    "fingerprints": lambda number: {
+        "actor_type": TYPE, "version": "1.0.0", "contract_fingerprint": number, "caller": f"flood-{number}",
+    },
+    "long names": lambda number: {"actor_type": TYPE, "version": "1.0.0", "caller": f"{number:0256}"},
+    "long unknown types": lambda number: {"actor_type": f"{number:04000}", "caller": f"flood-{number}"},
+}
+
+
+def flood_row(bench: Any, work: Path, name: str, columns: list[str]) -> None:
+    """What the tracker keeps of the flood, and what it then costs to read that."""
+    messages = bench.messages
+    one = start(bench, work, "--find-cache-bytes", "1MiB")
+    try:
+        body = messages.quark_dot_version_dot_v1_dot_silo__pb2.SiloInfo(port=5000)
+        body.lease_ttl.FromSeconds(tracker.LEASE_SECONDS)
+        body.actor_type_versions[TYPE].version = "1.0.0"
+        one.register(tracker.named("only", body.SerializeToString()))
+        policy = messages.quark_dot_version_dot_v1_dot_policy__pb2.Policy(mode="COMPATIBILITY_MODE_MAJOR")
+        one.call("SetPolicy", messages.SetPolicyRequest(policy=policy), messages.SetPolicyResponse)
+        count = FLOOD // 10 if bench.quick else FLOOD
+        flood = [messages.FindCompatibleSilosRequest(**FLOODS[name](number)) for number in range(count)]
+        before_mib = one.server.rss_mib()
+        calls(bench, one, work, "FindCompatibleSilos", flood)()
+        figures = [one.server.rss_mib() - before_mib]
+        for load in (
+            calls(bench, one, work, "ListVersions", [messages.ListVersionsRequest()] * TIMES),
+            calls(bench, one, work, "CheckStop", [messages.CheckStopRequest(silo_ids=["only"])] * TIMES),
+            gets(one, "/v1/status"),
+            gets(one, "/metrics"),
+        ):
+            before_us = one.server.cpu_us()
+            load()
+            figures.append((one.server.cpu_us() - before_us) / TIMES / 1000)
+        note = table.at_most(WAIT_GOAL_MS, max(figures[1:]), "ms of CPU")
+        table.print_row(name, columns, *(f"{figure:.1f}" for figure in figures), note=note)
+    finally:
+        one.stop()
+
+
+def flood_rows(bench: Any, work: Path) -> None:
+    columns = ["MiB kept", "versions ms", "stop check ms", "status ms", "metrics ms"]
+    table.print_title("after a flood of finds with different", *columns)
+    for name in FLOODS:
+        flood_row(bench, work, name, columns)
+
+
 # ---- growth ----
 
 
@@ -275,6 +330,7 @@ def run(bench: Any) -> list[str]:
     by_http, by_grpc = large_costs(bench, work)
     counts = (1000, 10000) if bench.quick else (10000, 100000)
     wait_rows(bench, work, counts[-1], columns)
+    flood_rows(bench, work)
     for count in counts:
         silo_rows(bench, work, count, rows)
     for count in (100, 1000) if bench.quick else (100, 10000):
