@@ -2,6 +2,7 @@ qvt_require(gnutls)
 
 qvt_library(qvt_credentials
     SOURCES
+        caller.c
         credentials.c
         pattern.c
         token.c

@@ -12,6 +12,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/utf8.h"
 #include "credentials/pattern.h"
 #include "rules/validate.h"
 
@@ -90,28 +91,34 @@ bool grant_covers(const struct grant *grant, const char *cluster)
     return covers;
 }
 
-static bool any_fits(const char *patterns, const char *text)
+static bool any_fits(const char *patterns, qvt_slice text)
 {
     qvt_slice word;
     while (credentials_next_word(&patterns, &word)) {
-        if (pattern_fits(word, qvt_slice_text(text))) {
+        if (pattern_fits(word, text)) {
             return true;
         }
     }
     return false;
 }
 
-bool grant_fits(const struct grant *grant, const char *silo_id)
+bool grant_fits(const struct grant *grant, qvt_slice silo_id)
 {
     return any_fits(grant->silos, silo_id);
 }
 
-bool grant_fits_type(const struct grant *grant, const char *actor_type)
+bool grant_fits_type(const struct grant *grant, qvt_slice actor_type)
 {
     return any_fits(grant->types, actor_type);
 }
 
-static const char *const ROLE_NAMES[] = {"none", "reader", "silo", "admin"};
+qvt_status credential_refuse_rollout(const char *name, qvt_slice actor_type, qvt_error *error)
+{
+    return qvt_error_set(error, QVT_PERMISSION_DENIED, "ACTOR_TYPE_NOT_ALLOWED",
+                         "\"%s\" may not start or control a rollout that has actor type \"%s\"", name, UTF8_SHORT(actor_type));
+}
+
+static const char *const ROLE_NAMES[] = {"none", "reader", "silo", "deployer", "admin"};
 
 enum role role_parse(qvt_slice text)
 {
@@ -182,7 +189,7 @@ static qvt_status read_role(struct parsing *parsing, const char *word)
 {
     parsing->grant.role = role_parse(qvt_slice_text(word));
     if (parsing->grant.role == ROLE_NONE) {
-        return FAIL(parsing, "\"%.*s\": a role is reader, silo or admin", SHOWN_MAX, word);
+        return FAIL(parsing, "\"%.*s\": a role is reader, silo, deployer or admin", SHOWN_MAX, word);
     }
     return QVT_OK;
 }
@@ -299,8 +306,8 @@ static qvt_status end_line(struct parsing *parsing)
     if (grant->role == ROLE_SILO && grant->silos == NULL) {
         return FAIL(parsing, "%s", "silos= is missing: the role silo needs patterns of silo ids such as orders-*");
     }
-    if (grant->role != ROLE_SILO && (grant->silos != NULL || grant->types != NULL)) {
-        return FAIL(parsing, "%s= is for the role silo only, not %s", grant->silos != NULL ? "silos" : "types",
+    if (!role_has_patterns(grant->role) && (grant->silos != NULL || grant->types != NULL)) {
+        return FAIL(parsing, "%s= is for the roles silo and deployer only, not %s", grant->silos != NULL ? "silos" : "types",
                     role_name(grant->role));
     }
     if (grant->types == NULL) {

@@ -11,15 +11,22 @@
 
 enum { CREDENTIAL_NAME_MAX = 64, CREDENTIALS_FILE_MAX = 4 << 20 };
 
-/* Each role includes the rights of the one before it. */
-enum role { ROLE_NONE, ROLE_READER, ROLE_SILO, ROLE_ADMIN };
+/* Each role includes the rights of those before it, with one exception: of what a silo may do, a deployer may only
+ * drain. */
+enum role { ROLE_NONE, ROLE_READER, ROLE_SILO, ROLE_DEPLOYER, ROLE_ADMIN };
+
+/* Whether the role holds only for some silo ids and actor types. */
+static inline bool role_has_patterns(enum role role)
+{
+    return role == ROLE_SILO || role == ROLE_DEPLOYER;
+}
 
 /* A role in some clusters; lists are texts with commas. */
 struct grant {
     enum role role;
     bool all_clusters;
     const char *clusters;
-    const char *silos; /* patterns; NULL for roles other than ROLE_SILO */
+    const char *silos; /* patterns of silo ids; NULL: none */
     const char *types; /* patterns of actor types; "*": any, also when the line does not say */
 };
 
@@ -66,10 +73,13 @@ struct proof *credentials_certificate(const struct credentials *credentials, con
 /* Whether a grant covers the cluster, which has a name; whether one of its patterns fits the silo id, or the actor
  * type. */
 bool grant_covers(const struct grant *grant, const char *cluster);
-bool grant_fits(const struct grant *grant, const char *silo_id);
-bool grant_fits_type(const struct grant *grant, const char *actor_type);
+bool grant_fits(const struct grant *grant, qvt_slice silo_id);
+bool grant_fits_type(const struct grant *grant, qvt_slice actor_type);
 
-/* "reader", "silo", "admin"; ROLE_NONE for another text. */
+/* Returns PERMISSION_DENIED, reason ACTOR_TYPE_NOT_ALLOWED: the credential with this name may not roll the type out. */
+qvt_status credential_refuse_rollout(const char *name, qvt_slice actor_type, qvt_error *error);
+
+/* "reader", "silo", "deployer", "admin"; ROLE_NONE for another text. */
 enum role role_parse(qvt_slice text);
 const char *role_name(enum role role);
 

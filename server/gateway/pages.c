@@ -171,6 +171,25 @@ static void write_port(struct json_writer *writer, const char *quoted, const cha
     }
 }
 
+/* The patterns of a deployer, as the lines of its credential have them. The console shows only the buttons that fit. */
+static void write_deploys(struct json_writer *writer, const struct credential *credential, const char *cluster)
+{
+    json_writer_name(writer, "\"deploys\"");
+    json_writer_begin_array(writer);
+    for (size_t i = 0; i < credential->grant_count; i++) {
+        const struct grant *grant = &credential->grants[i];
+        if (grant->role == ROLE_DEPLOYER && grant_covers(grant, cluster)) {
+            json_writer_begin_object(writer);
+            json_writer_name(writer, "\"silos\"");
+            json_writer_string(writer, grant->silos == NULL ? "" : grant->silos);
+            json_writer_name(writer, "\"types\"");
+            json_writer_string(writer, grant->types);
+            json_writer_end_object(writer);
+        }
+    }
+    json_writer_end_array(writer);
+}
+
 /* Tells callers their name, and their role in the `cluster` of the query. The answer has no `name` if the caller has
  * no credential, and no `role` if the caller may not read the cluster. An answer with a role also has the tracker's
  * ports. */
@@ -197,6 +216,9 @@ static void serve_whoami(struct request *request)
     if (role != ROLE_NONE) {
         json_writer_name(&writer, "\"role\"");
         json_writer_string(&writer, role_name(role));
+        if (role == ROLE_DEPLOYER) {
+            write_deploys(&writer, guard_credential(guard, request->unary.caller), cluster);
+        }
         write_port(&writer, "\"grpcPort\"", qvt_rpc_server_address(request->gateway->options.grpc));
         write_port(&writer, "\"httpPort\"", gateway_address(request->gateway));
     }

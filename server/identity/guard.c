@@ -160,10 +160,16 @@ static const struct proof *proof_of(const struct guard *guard, uint64_t caller)
     return found == NULL ? NULL : *found;
 }
 
-const char *guard_name(const struct guard *guard, uint64_t caller)
+const struct credential *guard_credential(const struct guard *guard, uint64_t caller)
 {
     const struct proof *proof = proof_of(guard, caller);
-    return proof == NULL ? NULL : proof->credential->name;
+    return proof == NULL ? NULL : proof->credential;
+}
+
+const char *guard_name(const struct guard *guard, uint64_t caller)
+{
+    const struct credential *credential = guard_credential(guard, caller);
+    return credential == NULL ? NULL : credential->name;
 }
 
 /* The proof in the old credentials with the same token and secret, or the same certificate name. */
@@ -337,17 +343,24 @@ struct action {
     const char *cluster; /* NULL: all of them */
     const char *silo_id; /* NULL: none of its own */
     enum role least;
+    bool only_drains;
 };
+
+static bool has_role(const struct grant *grant, const struct action *action)
+{
+    bool is_for_silos = action->least == ROLE_SILO && !action->only_drains;
+    return grant->role >= action->least && !(grant->role == ROLE_DEPLOYER && is_for_silos);
+}
 
 static bool covers(const struct grant *grant, const struct action *action)
 {
     return action->cluster == NULL ? grant->all_clusters : grant_covers(grant, action->cluster);
 }
 
-/* An admin may act for every silo, a silo for those that its patterns fit. */
+/* An admin may act for every silo, other roles for those that their patterns fit. */
 static bool may_act_for(const struct grant *grant, const struct action *action)
 {
-    return action->silo_id == NULL || grant->role == ROLE_ADMIN || grant_fits(grant, action->silo_id);
+    return action->silo_id == NULL || grant->role == ROLE_ADMIN || grant_fits(grant, qvt_slice_text(action->silo_id));
 }
 
 /* The highest grant that allows the action. NULL: none does, and *reason says what is missing. */
@@ -361,7 +374,7 @@ static const struct grant *find_grant(const struct credential *credential, const
         if (!covers(grant, action)) {
             continue;
         }
-        if (grant->role < action->least) {
+        if (!has_role(grant, action)) {
             *reason = *reason == GUARD_CLUSTER_NOT_ALLOWED ? GUARD_ROLE_TOO_LOW : *reason;
         } else if (!may_act_for(grant, action)) {
             *reason = GUARD_SILO_NOT_ALLOWED;
@@ -381,8 +394,8 @@ static const char *find_foreign_type(const struct credential *credential, const 
         bool fits = false;
         for (size_t j = 0; j < credential->grant_count && !fits; j++) {
             const struct grant *grant = &credential->grants[j];
-            fits = covers(grant, action) && grant->role >= action->least && may_act_for(grant, action) &&
-                   (grant->role == ROLE_ADMIN || grant_fits_type(grant, type));
+            fits = covers(grant, action) && has_role(grant, action) && may_act_for(grant, action) &&
+                   (grant->role == ROLE_ADMIN || grant_fits_type(grant, qvt_slice_text(type)));
         }
         if (!fits) {
             return type;
@@ -407,6 +420,9 @@ static qvt_status deny(struct guard *guard, const struct credential *credential,
         return qvt_error_set(error, QVT_PERMISSION_DENIED, name, "\"%s\" may not act for silo \"%s\"", credential->name,
                              UTF8_SHORT_TEXT(action->silo_id));
     case GUARD_ACTOR_TYPE_NOT_ALLOWED:
+        if (action->silo_id == NULL) {
+            return credential_refuse_rollout(credential->name, qvt_slice_text(what), error);
+        }
         return qvt_error_set(error, QVT_PERMISSION_DENIED, name,
                              "\"%s\" may not serve actor type \"%s\" with silo \"%s\"", credential->name,
                              UTF8_SHORT_TEXT(what), UTF8_SHORT_TEXT(action->silo_id));
@@ -452,7 +468,12 @@ static qvt_status admit_action(struct guard *guard, uint64_t caller, const struc
 
 static enum role least_role(enum permission_kind kind)
 {
-    return kind == PERMISSION_READ ? ROLE_READER : kind == PERMISSION_OWN_SILO ? ROLE_SILO : ROLE_ADMIN;
+    switch (kind) {
+    case PERMISSION_READ: return ROLE_READER;
+    case PERMISSION_OWN_SILO: return ROLE_SILO;
+    case PERMISSION_DEPLOY: return ROLE_DEPLOYER;
+    default: return ROLE_ADMIN;
+    }
 }
 
 qvt_status guard_admit(struct guard *guard, uint64_t caller, const qvt_rpc_method *method, ProtobufCMessage *request,
@@ -476,6 +497,7 @@ qvt_status guard_admit(struct guard *guard, uint64_t caller, const qvt_rpc_metho
         .cluster = cluster_named(*permission_text_field(request, "cluster")),
         .silo_id = permission->kind == PERMISSION_OWN_SILO ? permission_silo_id(request) : NULL,
         .least = least_role(permission->kind),
+        .only_drains = permission->only_drains != NULL && permission->only_drains(request),
     };
     QVT_TRY(admit_action(guard, caller, &action, &grant, &credential, error));
     const char *type = find_foreign_type(credential, &action, permission, request);
@@ -491,7 +513,7 @@ qvt_status guard_admit(struct guard *guard, uint64_t caller, const qvt_rpc_metho
 qvt_status guard_admit_read(struct guard *guard, uint64_t caller, const char *what, const char *cluster,
                             qvt_error *error)
 {
-    const struct action action = {what, cluster_named(cluster), NULL, ROLE_READER};
+    const struct action action = {.method = what, .cluster = cluster_named(cluster), .least = ROLE_READER};
     const struct credential *credential = NULL;
     const struct grant *grant = NULL;
     return admit_action(guard, caller, &action, &grant, &credential, error);
@@ -509,7 +531,7 @@ bool guard_reads(const struct guard *guard, uint64_t caller, const char *cluster
 
 enum role guard_role(const struct guard *guard, uint64_t caller, const char *cluster)
 {
-    const struct action action = {NULL, cluster, NULL, ROLE_READER};
+    const struct action action = {.cluster = cluster, .least = ROLE_READER};
     const struct proof *proof = proof_of(guard, caller);
     enum guard_reason reason;
     const struct grant *grant = proof == NULL ? NULL : find_grant(proof->credential, &action, &reason);

@@ -70,7 +70,8 @@ bool guard_reads(const struct guard *guard, uint64_t caller, const char *cluster
 /* The caller's highest role in the cluster, likewise. */
 enum role guard_role(const struct guard *guard, uint64_t caller, const char *cluster);
 
-/* The credential's name; NULL: nobody, or revoked. Valid until guard_use. */
+/* The caller's credential, and its name; NULL: nobody, or revoked. Valid until guard_use. */
+const struct credential *guard_credential(const struct guard *guard, uint64_t caller);
 const char *guard_name(const struct guard *guard, uint64_t caller);
 
 /* ---- numbers since start ---- */

@@ -1,6 +1,5 @@
 #include "server/identity/permission.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -50,6 +49,18 @@ static const char *register_silo_versions_type(const ProtobufCMessage *request, 
     return index >= typed->n_actor_type_versions ? NULL : typed->actor_type_versions[index]->key;
 }
 
+static const char *start_rollout_type(const ProtobufCMessage *request, size_t index)
+{
+    const Quark__Version__V1__Rollout *rollout = ((REQUEST(StartRollout))request)->rollout;
+    return rollout == NULL || index >= rollout->n_actor_types ? NULL : rollout->actor_types[index]->actor_type;
+}
+
+/* The command checks the other types of the rollout. */
+static const char *control_rollout_type(const ProtobufCMessage *request, size_t index)
+{
+    return index == 0 ? ((REQUEST(ControlRollout))request)->actor_type : NULL;
+}
+
 /* Only operators may register a silo as staged or cordoned. */
 static const char *registered_scheduling(const ProtobufCMessage *request)
 {
@@ -83,19 +94,38 @@ static const char *operators_scheduling(const ProtobufCMessage *request)
     return "silo.scheduling";
 }
 
+static bool update_only_drains(const ProtobufCMessage *request)
+{
+    REQUEST(UpdateSilo) update = (REQUEST(UpdateSilo))request;
+    const Quark__Version__V1__SiloInfo *silo = update->silo;
+    if (silo == NULL || silo->scheduling != QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING) {
+        return false;
+    }
+    if (update->update_mask != NULL && update->update_mask->n_paths > 0) {
+        return update->update_mask->n_paths == 1 && masks(update, "scheduling");
+    }
+    return silo->status == 0 && silo->n_labels == 0 && silo->address[0] == '\0' && silo->port == 0;
+}
+
+static bool always(const ProtobufCMessage *request)
+{
+    (void)request;
+    return true;
+}
+
 #define METHOD(name) [QUARK_VERSION_V1_VERSION_TRACKER_##name]
 
 static const struct permission TRACKER[QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT] = {
-    METHOD(REGISTER_SILO) = {PERMISSION_OWN_SILO, register_silo_type, registered_scheduling},
+    METHOD(REGISTER_SILO) = {PERMISSION_OWN_SILO, register_silo_type, registered_scheduling, NULL},
     METHOD(GET_SILO) = {.kind = PERMISSION_READ},
     METHOD(LIST_SILOS) = {.kind = PERMISSION_READ},
-    METHOD(UPDATE_SILO) = {PERMISSION_OWN_SILO, update_silo_type, operators_scheduling},
+    METHOD(UPDATE_SILO) = {PERMISSION_OWN_SILO, update_silo_type, operators_scheduling, update_only_drains},
     METHOD(UNREGISTER_SILO) = {.kind = PERMISSION_OWN_SILO},
     /* A silo that is registered keeps its actor types, so it may count the calls of types that it may not offer any
      * more. */
     METHOD(HEARTBEAT) = {.kind = PERMISSION_OWN_SILO},
     METHOD(HEARTBEAT_STREAM) = {.kind = PERMISSION_OWN_SILO},
-    METHOD(REGISTER_SILO_VERSIONS) = {PERMISSION_OWN_SILO, register_silo_versions_type, NULL},
+    METHOD(REGISTER_SILO_VERSIONS) = {PERMISSION_OWN_SILO, register_silo_versions_type, NULL, NULL},
     METHOD(GET_SILO_CAPABILITIES) = {.kind = PERMISSION_READ},
     METHOD(LIST_SILO_CAPABILITIES) = {.kind = PERMISSION_READ},
     METHOD(GET_ACTOR_TYPE_VERSION) = {.kind = PERMISSION_READ},
@@ -120,11 +150,11 @@ static const struct permission TRACKER[QUARK_VERSION_V1_VERSION_TRACKER_METHOD_C
     METHOD(LIST_DRAINS) = {.kind = PERMISSION_READ},
     METHOD(GET_ACTOR_TYPE_STATE) = {.kind = PERMISSION_READ},
     METHOD(LIST_AUDIT_ENTRIES) = {.kind = PERMISSION_READ},
-    METHOD(START_ROLLOUT) = {.kind = PERMISSION_OPERATE},
-    METHOD(CONTROL_ROLLOUT) = {.kind = PERMISSION_OPERATE},
+    METHOD(START_ROLLOUT) = {.kind = PERMISSION_DEPLOY, .actor_type = start_rollout_type},
+    METHOD(CONTROL_ROLLOUT) = {.kind = PERMISSION_DEPLOY, .actor_type = control_rollout_type},
     METHOD(CANCEL_DRAIN) = {.kind = PERMISSION_OPERATE},
     METHOD(SET_STATE_FLOOR) = {.kind = PERMISSION_OPERATE},
-    METHOD(DRAIN_SILO) = {.kind = PERMISSION_OWN_SILO},
+    METHOD(DRAIN_SILO) = {.kind = PERMISSION_OWN_SILO, .only_drains = always},
     METHOD(END_MOVES) = {.kind = PERMISSION_OWN_SILO},
     METHOD(GET_HOMES) = {.kind = PERMISSION_READ},
     METHOD(MOVE_ACTOR) = {.kind = PERMISSION_OPERATE},

@@ -2,6 +2,8 @@
 #ifndef QVT_SERVER_IDENTITY_PERMISSION_H
 #define QVT_SERVER_IDENTITY_PERMISSION_H
 
+#include <stdbool.h>
+
 #include <protobuf-c/protobuf-c.h>
 
 #include "qvt/rpc/method.h"
@@ -10,19 +12,23 @@ enum permission_kind {
     PERMISSION_MISSING,
     PERMISSION_OPEN,     /* anybody, also without a credential */
     PERMISSION_ANYONE,   /* any credential */
-    PERMISSION_READ,     /* reader, silo and admin of the cluster */
+    PERMISSION_READ,     /* every role in the cluster */
     PERMISSION_OWN_SILO, /* admin of the cluster, silo for the ids its patterns fit */
+    PERMISSION_DEPLOY,   /* admin of the cluster, deployer for the actor types that its patterns fit */
     PERMISSION_OPERATE   /* admin of the cluster */
 };
 
 struct permission {
     enum permission_kind kind;
-    /* Returns the actor type at `index` among those that the request offers, or NULL behind the last. The member is
-     * NULL if the method offers none. */
+    /* Returns the actor type at `index` among those that the request offers or rolls out, or NULL behind the last.
+     * The member is NULL if the method has none. */
     const char *(*actor_type)(const ProtobufCMessage *request, size_t index);
     /* Returns the path of a field that the request sets although only operators may, or NULL. The member is NULL if
      * the method has no such field. */
     const char *(*operators_field)(const ProtobufCMessage *request);
+    /* Returns whether the request only drains its silo. A deployer may send such a request for the ids that its patterns
+     * fit. The member is NULL if the method does not drain. */
+    bool (*only_drains)(const ProtobufCMessage *request);
 };
 
 /* Never NULL; static storage. */

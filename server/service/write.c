@@ -11,6 +11,9 @@
 
 #include <stdio.h>
 
+#include "base/check.h"
+#include "credentials/caller.h"
+#include "server/identity/guard.h"
 #include "server/propose/propose.h"
 
 /* How long writes wait after a new cluster could not be loaded. */
@@ -173,18 +176,39 @@ static bool creates_cluster(struct service *service, qvt_rpc_unary *unary, const
     return creates;
 }
 
-void write_serve(struct service *service, qvt_rpc_unary *unary, const struct write_plan *plan)
+/* Copies the caller's credential into the call's memory, because the guard may forget it before the command is
+ * proposed. The credential may have been removed already, if the write has waited for other trackers. */
+static qvt_status add_caller(struct service *service, qvt_rpc_unary *unary, const char *cluster,
+                             struct command *command, qvt_error *error)
+{
+    struct guard *guard = service->options.guard;
+    if (guard == NULL) {
+        return QVT_OK;
+    }
+    QVT_TRY(guard_admit_read(guard, unary->caller, "a write", cluster, error));
+    const struct credential *credential = guard_credential(guard, unary->caller);
+    void *room = qvt_rpc_unary_alloc(unary, caller_size(credential, cluster));
+    if (room == NULL) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the request");
+    }
+    command->caller = caller_make(room, credential, cluster);
+    return QVT_OK;
+}
+
+void write_serve(struct service *service, qvt_rpc_unary *unary, const struct write_plan *asked)
 {
     qvt_error error;
     const char *name = NULL;
     struct cluster *cluster = NULL;
-    if (cluster_look_up(service, plan->cluster, &name, &cluster, &error) != QVT_OK) {
+    struct write_plan plan = *asked;
+    if (cluster_look_up(service, plan.cluster, &name, &cluster, &error) != QVT_OK ||
+        add_caller(service, unary, name, &plan.command, &error) != QVT_OK) {
         answer_fail(unary, &error);
         return;
     }
     /* If others write the store too, only the store knows who created the cluster. */
     bool ours = !store_is_shared(service->options.store);
-    if (cluster == NULL && ours && !creates_cluster(service, unary, plan)) {
+    if (cluster == NULL && ours && !creates_cluster(service, unary, &plan)) {
         return;
     }
     if (cluster_open(service, name, CLUSTER_WRITE, &cluster, &error) != QVT_OK) {
@@ -196,7 +220,7 @@ void write_serve(struct service *service, qvt_rpc_unary *unary, const struct wri
         answer_fail_without_memory(unary);
         return;
     }
-    *write = (struct write){.cluster = cluster, .unary = unary, .plan = *plan};
+    *write = (struct write){.cluster = cluster, .unary = unary, .plan = plan};
     list_init(&write->in_cluster);
     describe_caller(service, unary, &write->caller);
     write->plan.command.traceparent = write->caller.trace.parent;

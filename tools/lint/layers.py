@@ -33,7 +33,7 @@ MAY_INCLUDE = {
     "tools/generator": ["common/base", "generated"],
     "server/record": CORE + ["generated"],
     "server/mirror": CORE + ["generated", "server/record"],
-    "server/propose": CORE + ["generated", "server/record", "server/mirror"],
+    "server/propose": CORE + ["common/credentials", "generated", "server/record", "server/mirror"],
     # The store speaks TLS to Redis, with the sessions and credentials of the gRPC runtime.
     "server/store": CORE + REGISTRY + ["generated", "common/rpc/include", "common/rpc/net"],
     "server/identity": CORE + RPC + REGISTRY + ["common/credentials", "generated"],

@@ -20,10 +20,10 @@ struct options {
 
 static const struct flag flags[] = {
     {"--name", "NAME", "the name of the credential, which the history shows", OPTION(STRING, struct options, name)},
-    {"--role", "ROLE", "what the token allows: reader, silo or admin", OPTION(STRING, struct options, role)},
-    {"--silos", "PATTERNS", "patterns of the silo ids it may use, such as orders-*, with commas",
+    {"--role", "ROLE", "what the token allows: reader, silo, deployer or admin", OPTION(STRING, struct options, role)},
+    {"--silos", "PATTERNS", "patterns of the silo ids it may use or drain, such as orders-*, with commas",
      OPTION(STRING, struct options, silos)},
-    {"--types", "PATTERNS", "patterns of the actor types it may offer (all), such as Order*, with commas",
+    {"--types", "PATTERNS", "patterns of the actor types it may offer or roll out (all), such as Order*, with commas",
      OPTION(STRING, struct options, types)},
     {.name = NULL},
 };

@@ -15,54 +15,55 @@ import grpc
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness  # noqa: E402
 
-# What a method answers to a caller whose credential is for the cluster a, and of a silo for silos=orders-* types=Order*.
+# What a method answers to a caller whose credential is for the cluster a, and of a silo or deployer for
+# silos=orders-* types=Order*.
 # Four answers each: to a request for
 #   1. his cluster, a silo of his and a type of his   2. another silo   3. another actor type   4. another cluster
 # .: he gets in. Letters: why he does not, see REFUSALS.
 #
 # A new method of the contract needs a row here, written by somebody who has thought about it, not copied from the program.
 TABLE = """
-method                  nobody  old   reader  silo  admin
-RegisterSilo            MMMM    UUUU  RRRC    .STC  ...C
-RegisterSiloVersions    MMMM    UUUU  RRRC    .STC  ...C
-UpdateSilo              MMMM    UUUU  RRRC    .STC  ...C
-UnregisterSilo          MMMM    UUUU  RRRC    .S.C  ...C
-Heartbeat               MMMM    UUUU  RRRC    .S.C  ...C
-HeartbeatStream         MMMM    UUUU  RRRC    .S.C  ...C
-SetPolicy               MMMM    UUUU  RRRC    RRRC  ...C
-DeletePolicy            MMMM    UUUU  RRRC    RRRC  ...C
-GetSilo                 MMMM    UUUU  ...C    ...C  ...C
-ListSilos               MMMM    UUUU  ...C    ...C  ...C
-GetSiloCapabilities     MMMM    UUUU  ...C    ...C  ...C
-ListSiloCapabilities    MMMM    UUUU  ...C    ...C  ...C
-GetActorTypeVersion     MMMM    UUUU  ...C    ...C  ...C
-FindCompatibleSilos     MMMM    UUUU  ...C    ...C  ...C
-GetPolicy               MMMM    UUUU  ...C    ...C  ...C
-ListPolicies            MMMM    UUUU  ...C    ...C  ...C
-GetClusterStatus        MMMM    UUUU  ...C    ...C  ...C
-ResumeExpiry            MMMM    UUUU  RRRC    RRRC  ...C
-Watch                   MMMM    UUUU  ...C    ...C  ...C
-GetSnapshot             MMMM    UUUU  ...C    ...C  ...C
-RestoreSnapshot         MMMM    UUUU  RRRC    RRRC  ...C
-DeleteCluster           MMMM    UUUU  RRRC    RRRC  ...C
-GetRollout              MMMM    UUUU  ...C    ...C  ...C
-ListRollouts            MMMM    UUUU  ...C    ...C  ...C
-CheckSiloReady          MMMM    UUUU  ...C    ...C  ...C
-ListVersions            MMMM    UUUU  ...C    ...C  ...C
-CheckStop               MMMM    UUUU  ...C    ...C  ...C
-GetDrain                MMMM    UUUU  ...C    ...C  ...C
-ListDrains              MMMM    UUUU  ...C    ...C  ...C
-GetActorTypeState       MMMM    UUUU  ...C    ...C  ...C
-ListAuditEntries        MMMM    UUUU  ...C    ...C  ...C
-StartRollout            MMMM    UUUU  RRRC    RRRC  ...C
-ControlRollout          MMMM    UUUU  RRRC    RRRC  ...C
-CancelDrain             MMMM    UUUU  RRRC    RRRC  ...C
-SetStateFloor           MMMM    UUUU  RRRC    RRRC  ...C
-DrainSilo               MMMM    UUUU  RRRC    .S.C  ...C
-EndMoves                MMMM    UUUU  RRRC    .S.C  ...C
-GetHomes                MMMM    UUUU  ...C    ...C  ...C
-MoveActor               MMMM    UUUU  RRRC    RRRC  ...C
-ListClusters            MMMM    UUUU  ....    ....  ....
+method                  nobody  old   reader  silo  deployer  admin
+RegisterSilo            MMMM    UUUU  RRRC    .STC  RRRC      ...C
+RegisterSiloVersions    MMMM    UUUU  RRRC    .STC  RRRC      ...C
+UpdateSilo              MMMM    UUUU  RRRC    .STC  RRRC      ...C
+UnregisterSilo          MMMM    UUUU  RRRC    .S.C  RRRC      ...C
+Heartbeat               MMMM    UUUU  RRRC    .S.C  RRRC      ...C
+HeartbeatStream         MMMM    UUUU  RRRC    .S.C  RRRC      ...C
+SetPolicy               MMMM    UUUU  RRRC    RRRC  RRRC      ...C
+DeletePolicy            MMMM    UUUU  RRRC    RRRC  RRRC      ...C
+GetSilo                 MMMM    UUUU  ...C    ...C  ...C      ...C
+ListSilos               MMMM    UUUU  ...C    ...C  ...C      ...C
+GetSiloCapabilities     MMMM    UUUU  ...C    ...C  ...C      ...C
+ListSiloCapabilities    MMMM    UUUU  ...C    ...C  ...C      ...C
+GetActorTypeVersion     MMMM    UUUU  ...C    ...C  ...C      ...C
+FindCompatibleSilos     MMMM    UUUU  ...C    ...C  ...C      ...C
+GetPolicy               MMMM    UUUU  ...C    ...C  ...C      ...C
+ListPolicies            MMMM    UUUU  ...C    ...C  ...C      ...C
+GetClusterStatus        MMMM    UUUU  ...C    ...C  ...C      ...C
+ResumeExpiry            MMMM    UUUU  RRRC    RRRC  RRRC      ...C
+Watch                   MMMM    UUUU  ...C    ...C  ...C      ...C
+GetSnapshot             MMMM    UUUU  ...C    ...C  ...C      ...C
+RestoreSnapshot         MMMM    UUUU  RRRC    RRRC  RRRC      ...C
+DeleteCluster           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
+GetRollout              MMMM    UUUU  ...C    ...C  ...C      ...C
+ListRollouts            MMMM    UUUU  ...C    ...C  ...C      ...C
+CheckSiloReady          MMMM    UUUU  ...C    ...C  ...C      ...C
+ListVersions            MMMM    UUUU  ...C    ...C  ...C      ...C
+CheckStop               MMMM    UUUU  ...C    ...C  ...C      ...C
+GetDrain                MMMM    UUUU  ...C    ...C  ...C      ...C
+ListDrains              MMMM    UUUU  ...C    ...C  ...C      ...C
+GetActorTypeState       MMMM    UUUU  ...C    ...C  ...C      ...C
+ListAuditEntries        MMMM    UUUU  ...C    ...C  ...C      ...C
+StartRollout            MMMM    UUUU  RRRC    RRRC  ..TC      ...C
+ControlRollout          MMMM    UUUU  RRRC    RRRC  ..TC      ...C
+CancelDrain             MMMM    UUUU  RRRC    RRRC  RRRC      ...C
+SetStateFloor           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
+DrainSilo               MMMM    UUUU  RRRC    .S.C  .S.C      ...C
+EndMoves                MMMM    UUUU  RRRC    .S.C  RRRC      ...C
+GetHomes                MMMM    UUUU  ...C    ...C  ...C      ...C
+MoveActor               MMMM    UUUU  RRRC    RRRC  RRRC      ...C
+ListClusters            MMMM    UUUU  ....    ....  ....      ....
 """
 REFUSALS = {
     "M": ("UNAUTHENTICATED", "TOKEN_MISSING"),
@@ -161,6 +162,8 @@ def make_request(case: Case) -> Any:
         request.actor_type_versions[question.actor_type].version = "1.0.0"
     if "calls" in fields:
         request.calls.add(actor_type=question.actor_type, version="1.0.0")
+    if "rollout" in fields and fields["rollout"].message_type:
+        request.rollout.actor_types.add(actor_type=question.actor_type)
     if "actor_type" in fields:
         request.actor_type = question.actor_type
     return request

@@ -75,12 +75,12 @@ static void a_grant_covers_its_clusters_and_fits_its_silos(void)
     CU_ASSERT_FALSE(grant_covers(grant, "b"));
     CU_ASSERT_FALSE(grant_covers(grant, "a,bc"));
     CU_ASSERT_FALSE(grant_covers(grant, ""));
-    CU_ASSERT_TRUE(grant_fits(grant, "orders-7"));
-    CU_ASSERT_TRUE(grant_fits(grant, "carts-1"));
-    CU_ASSERT_FALSE(grant_fits(grant, "carts-11"));
-    CU_ASSERT_FALSE(grant_fits(grant, ""));
+    CU_ASSERT_TRUE(grant_fits(grant, qvt_slice_text("orders-7")));
+    CU_ASSERT_TRUE(grant_fits(grant, qvt_slice_text("carts-1")));
+    CU_ASSERT_FALSE(grant_fits(grant, qvt_slice_text("carts-11")));
+    CU_ASSERT_FALSE(grant_fits(grant, qvt_slice_text("")));
     CU_ASSERT_TRUE(grant_covers(read->list[1].grants, "whatever"));
-    CU_ASSERT_FALSE(grant_fits(read->list[1].grants, "orders-7"));
+    CU_ASSERT_FALSE(grant_fits(read->list[1].grants, qvt_slice_text("orders-7")));
     credentials_free(read);
 }
 
@@ -91,12 +91,12 @@ static void a_silo_may_serve_any_type_unless_its_line_names_some(void)
                                                                         "y silo clusters=a silos=*" TOKEN("02"));
     CU_ASSERT_PTR_NOT_NULL_FATAL(read);
     const struct grant *some = read->list[0].grants;
-    CU_ASSERT_TRUE(grant_fits_type(some, "Order"));
-    CU_ASSERT_TRUE(grant_fits_type(some, "OrderLine"));
-    CU_ASSERT_TRUE(grant_fits_type(some, "Cart"));
-    CU_ASSERT_FALSE(grant_fits_type(some, "Carts"));
-    CU_ASSERT_FALSE(grant_fits_type(some, "order"));
-    CU_ASSERT_TRUE(grant_fits_type(read->list[1].grants, "Payment, by card"));
+    CU_ASSERT_TRUE(grant_fits_type(some, qvt_slice_text("Order")));
+    CU_ASSERT_TRUE(grant_fits_type(some, qvt_slice_text("OrderLine")));
+    CU_ASSERT_TRUE(grant_fits_type(some, qvt_slice_text("Cart")));
+    CU_ASSERT_FALSE(grant_fits_type(some, qvt_slice_text("Carts")));
+    CU_ASSERT_FALSE(grant_fits_type(some, qvt_slice_text("order")));
+    CU_ASSERT_TRUE(grant_fits_type(read->list[1].grants, qvt_slice_text("Payment, by card")));
     credentials_free(read);
 }
 
@@ -115,7 +115,7 @@ static void what_is_wrong_is_told_with_line_and_rule(void)
     refused("# nothing\n\n", "F:1: there is no credential in it");
     refused("\na/b admin clusters=*" TOKEN("01"), "F:2: \"a/b\": a name is 1 to 64 of A-Z a-z 0-9 . _ @ -");
     refused("a", "F:1: a line is NAME ROLE clusters=LIST …: the role is missing");
-    refused("a root clusters=*", "F:1: \"root\": a role is reader, silo or admin");
+    refused("a root clusters=*", "F:1: \"root\": a role is reader, silo, deployer or admin");
     refused("a admin" TOKEN("01"), "F:1: clusters= is missing: a list of names, or * for every cluster");
     refused("a admin clusters=" TOKEN("01"),
             "F:1: clusters: \"\": a cluster's name is 1 to 64 of A-Z a-z 0-9 . _ -, or * for every cluster");
@@ -125,11 +125,11 @@ static void what_is_wrong_is_told_with_line_and_rule(void)
     refused("a silo clusters=x" TOKEN("01"),
             "F:1: silos= is missing: the role silo needs patterns of silo ids such as orders-*");
     refused("a silo clusters=x silos=a,", "F:1: silos: \"\": a pattern of silo ids is 1 to 128 bytes such as orders-*");
-    refused("a admin clusters=x silos=a" TOKEN("01"), "F:1: silos= is for the role silo only, not admin");
+    refused("a admin clusters=x silos=a" TOKEN("01"), "F:1: silos= is for the roles silo and deployer only, not admin");
     refused("a silo clusters=x silos=a types=T types=U" TOKEN("01"), "F:1: types= stands twice");
     refused("a silo clusters=x silos=a types=T,,U" TOKEN("01"),
             "F:1: types: \"\": a pattern of actor types is 1 to 4096 bytes such as Order*");
-    refused("a reader clusters=x types=T" TOKEN("01"), "F:1: types= is for the role silo only, not reader");
+    refused("a reader clusters=x types=T" TOKEN("01"), "F:1: types= is for the roles silo and deployer only, not reader");
     refused("a admin clusters=x password=1", "F:1: unknown word \"password\": clusters=, silos=, types=, token= and "
                                              "certificate= are known");
     refused("a admin clusters=x token=sha256:1",

@@ -1,0 +1,71 @@
+#include "credentials/caller.h"
+
+#include <string.h>
+
+static bool is_copied(const struct grant *grant, const char *cluster)
+{
+    return role_has_patterns(grant->role) && grant_covers(grant, cluster);
+}
+
+static size_t text_size(const char *text)
+{
+    return text == NULL ? 0 : strlen(text) + 1;
+}
+
+size_t caller_size(const struct credential *credential, const char *cluster)
+{
+    size_t size = sizeof(struct caller);
+    for (size_t i = 0; i < credential->grant_count; i++) {
+        const struct grant *grant = &credential->grants[i];
+        size += is_copied(grant, cluster) ? sizeof *grant + text_size(grant->silos) + text_size(grant->types) : 0;
+    }
+    return size;
+}
+
+/* Copies the text to the bytes before *end, and moves *end to its start. */
+static const char *copy_before(char **end, const char *text)
+{
+    *end -= text_size(text);
+    return text == NULL ? NULL : memcpy(*end, text, text_size(text));
+}
+
+const struct caller *caller_make(void *room, const struct credential *credential, const char *cluster)
+{
+    struct caller *caller = room;
+    char *end = (char *)room + caller_size(credential, cluster);
+    memcpy(caller->name, credential->name, text_size(credential->name));
+    caller->role = ROLE_NONE;
+    caller->grant_count = 0;
+    for (size_t i = 0; i < credential->grant_count; i++) {
+        const struct grant *grant = &credential->grants[i];
+        if (grant->role > caller->role && grant_covers(grant, cluster)) {
+            caller->role = grant->role;
+        }
+        if (is_copied(grant, cluster)) {
+            const char *silos = copy_before(&end, grant->silos);
+            const char *types = copy_before(&end, grant->types);
+            caller->grants[caller->grant_count++] = (struct grant){.role = grant->role, .silos = silos, .types = types};
+        }
+    }
+    return caller;
+}
+
+static bool any_grant_fits(const struct caller *caller, enum role role, bool (*fits)(const struct grant *, qvt_slice),
+                           qvt_slice name)
+{
+    bool found = !caller_is_limited(caller);
+    for (size_t i = 0; !found && i < caller->grant_count; i++) {
+        found = caller->grants[i].role == role && fits(&caller->grants[i], name);
+    }
+    return found;
+}
+
+bool caller_fits_silo(const struct caller *caller, enum role role, qvt_slice silo_id)
+{
+    return any_grant_fits(caller, role, grant_fits, silo_id);
+}
+
+bool caller_fits_type(const struct caller *caller, enum role role, qvt_slice actor_type)
+{
+    return any_grant_fits(caller, role, grant_fits_type, actor_type);
+}
