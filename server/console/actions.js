@@ -25,6 +25,7 @@ const stage = silo => schedule(silo, 'Stage', 'SCHEDULING_STAGED',
 /** @param {Silo} silo @returns {Action} */
 export const drain = ({ siloId }) => ({
   label: 'Drain', title: `Drain ${siloId}`, begun: `${siloId} is asked to drain. Drains shows when it is empty.`,
+  deploys: { silos: [siloId] },
   effect: 'New calls go elsewhere, and the silo empties itself. If many silos drain, it waits for its turn. Stop its process when it is empty. '
     + 'Drains shows how long it may take.',
   fields: () => [h('h3', {}, 'May it stop?'), stopCheck([siloId]), checkbox('force', 'Drain it even if callers have no silo left')],
@@ -69,6 +70,7 @@ export function rolloutActions(rollout) {
   /** @param {string} label @param {Sent<'RolloutAction'>} action @param {string} effect @returns {Action} */
   const control = (label, action, effect) => ({
     label, title: `${label} ${typesOf(rollout)} ${rollout.targetVersion}`, effect, dangerous: action === 'ROLLOUT_ACTION_ROLL_BACK',
+    deploys: { types: rollout.actorTypes.map(type => type.actorType) },
     write() {
       if (lastRollout(actorType)?.number !== rollout.number) throw new Error('Another rollout of this type has begun. Close this dialog, and look at it.');
       // The etag keeps an action from meeting another state than the dialog names. A step must not get in the way of a stop.

@@ -39,9 +39,21 @@ export function settleDialog() {
   readForm();
 }
 
-/** Only callers who may write get the buttons. @param {Action[]} actions */
-export const buttons = (actions = []) => identity().value?.role === 'admin' && actions.length > 0 && h('div.row.actions', {},
-  actions.map(action => h(action.dangerous ? 'button.danger' : 'button',
+/** @param {string} patterns with commas between them; `*` stands for any characters @param {string} name */
+const fits = (patterns, name) => patterns.split(',').some(pattern => new RegExp(
+  `^${pattern.split('*').map(part => part.replace(/[\\^$.+?()[\]{}|]/g, '\\$&')).join('.*')}$`, 's').test(name));
+
+/** @param {Action} action */
+function isAllowed({ deploys }) {
+  const { role, deploys: grants = [] } = identity().value ?? {};
+  /** @param {'silos' | 'types'} kind */
+  const fitAll = kind => (deploys?.[kind] ?? []).every(name => grants.some(grant => fits(grant[kind], name)));
+  return role === 'admin' || (role === 'deployer' && deploys !== undefined && fitAll('silos') && fitAll('types'));
+}
+
+/** Callers get only the buttons that their credential allows. @param {Action[]} actions */
+export const buttons = (actions = []) => actions.some(isAllowed) && h('div.row.actions', {},
+  actions.filter(isAllowed).map(action => h(action.dangerous ? 'button.danger' : 'button',
     { key: action.title, 'aria-label': action.title, onclick: () => begin(action) }, action.label)));
 
 /** @param {Outcome | undefined} shown */

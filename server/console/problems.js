@@ -184,6 +184,8 @@ function* ofContents() {
 const SILO_PROBLEMS = [
   { tone: 'bad', what: 'suspect', has: silo => silo.suspect && !silo.displacedBy && !isExpiryPaused(), actions: [unregister],
     advice: 'Heartbeats are missing, so callers go elsewhere if they can. Check the process and its network. If it is gone, unregister the silo.' },
+  { tone: 'bad', what: 'run by two processes', has: silo => status().value?.contestedSiloIds?.includes(silo.siloId), actions: [],
+    advice: 'Two processes use one silo id and end each other. Stop one of them, or give each an id of its own.' },
   { tone: 'warn', what: 'displaced', has: silo => silo.displacedBy, actions: [unregister],
     advice: 'Another silo has registered the same address. Give each silo a port of its own, or unregister the old one.' },
   { tone: 'warn', what: 'unhealthy', has: silo => silo.unhealthy && isOffered(silo), actions: [cordon, drain],

@@ -73,7 +73,7 @@ function fields(form, steps, compares) {
 
 /** @param {string} label @param {string} steps @param {boolean} compares @param {string} effect @returns {Action} */
 const start = (label, steps, compares, effect) => (
-  { label, title: label, effect, begun: 'The rollout has started.', write: writeRollout, fields: form => fields(form, steps, compares) });
+  { label, title: label, effect, deploys: {}, begun: 'The rollout has started.', write: writeRollout, fields: form => fields(form, steps, compares) });
 
 export const startActions = [
   start('Start canary', '5%:24h,25%:1h,100%', true,

@@ -21,7 +21,14 @@ declare global {
   type Query = Record<string, string | string[] | undefined>;
 
   /** The answer of /whoami. */
-  interface Identity { name?: string, role?: 'reader' | 'silo' | 'admin', grpcPort?: string, httpPort?: string }
+  interface Identity {
+    name?: string,
+    role?: 'reader' | 'silo' | 'deployer' | 'admin',
+    /** Of a deployer: the patterns of each line of its credential, with commas between them. */
+    deploys?: { silos: string, types: string }[],
+    grpcPort?: string,
+    httpPort?: string,
+  }
 
   /** Neither member is there while the first answer is on its way. */
   interface Answer<T> { value?: T, error?: Error }
@@ -47,6 +54,8 @@ declare global {
     /** What to say afterwards, if the action only begins something. */
     begun?: string,
     dangerous?: boolean,
+    /** A deployer may do this if its patterns fit all these names. Left out: only admins may. */
+    deploys?: { silos?: string[], types?: string[] },
     fields?: (form: FormData) => Content,
     /** Throws if the form is not filled in correctly. */
     write: (form: FormData) => Write,
