@@ -115,7 +115,8 @@ bool grant_fits_type(const struct grant *grant, qvt_slice actor_type)
 qvt_status credential_refuse_rollout(const char *name, qvt_slice actor_type, qvt_error *error)
 {
     return qvt_error_set(error, QVT_PERMISSION_DENIED, "ACTOR_TYPE_NOT_ALLOWED",
-                         "\"%s\" may not start or control a rollout that has actor type \"%s\"", name, UTF8_SHORT(actor_type));
+                         "\"%s\" may not start or control a rollout that has actor type \"%s\"", name,
+                         UTF8_SHORT(actor_type));
 }
 
 static const char *const ROLE_NAMES[] = {"none", "reader", "silo", "deployer", "admin"};
@@ -307,8 +308,8 @@ static qvt_status end_line(struct parsing *parsing)
         return FAIL(parsing, "%s", "silos= is missing: the role silo needs patterns of silo ids such as orders-*");
     }
     if (!role_has_patterns(grant->role) && (grant->silos != NULL || grant->types != NULL)) {
-        return FAIL(parsing, "%s= is for the roles silo and deployer only, not %s", grant->silos != NULL ? "silos" : "types",
-                    role_name(grant->role));
+        return FAIL(parsing, "%s= is for the roles silo and deployer only, not %s",
+                    grant->silos != NULL ? "silos" : "types", role_name(grant->role));
     }
     if (grant->types == NULL) {
         grant->types = "*";

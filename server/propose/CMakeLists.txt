@@ -18,4 +18,4 @@ qvt_library(qvt_propose
         snapshot.c
         type_state.c
         validate.c
-    LINK qvt_mirror)
+    LINK qvt_mirror qvt_credentials)

@@ -3,6 +3,7 @@
 #define QVT_SERVER_PROPOSE_BATCH_STATE_H
 
 #include "base/arena.h"
+#include "credentials/caller.h"
 #include "server/mirror/drain.h"
 #include "server/mirror/homes.h"
 #include "server/mirror/state.h"
@@ -94,6 +95,7 @@ struct draft {
     size_t bytes;                          /* of the images so far */
     uint64_t deleted_term;                 /* the highest term in the records of homes that it deletes */
     const struct rollout_witness *witness; /* of the command */
+    const struct caller *caller;           /* of the command */
     const char *if_match;
     bool repeats; /* the same write was made before */
     int audit;    /* enum audit_scope (audit.h): set it if the change is administrative */

@@ -63,6 +63,7 @@ qvt_status batch_propose(struct batch *batch, const struct command *command, int
     draft_init(&draft, batch, now_us, entropy, error);
     draft.change.traceparent = qvt_slice_text(command->traceparent);
     draft.witness = command->witness;
+    draft.caller = command->caller;
     qvt_status status = row_of(command->kind)->propose(&draft, command, out);
     draft_deinit(&draft);
     if (status == QVT_NO_MEMORY) {

@@ -127,7 +127,8 @@ static inline uint32_t command_moved_slot(const Quark__Version__V1__MoveActorReq
 /* Requests are borrowed and never changed; strings in them are valid UTF-8 without NUL (checked before decoding). */
 struct command {
     enum command_kind kind;
-    const char *traceparent; /* of the call, for the change; NULL or "": none */
+    const struct caller *caller; /* credentials/caller.h; NULL: the tracker itself, or nobody is authenticated */
+    const char *traceparent;     /* of the call, for the change; NULL or "": none */
     const struct rollout_witness
         *witness; /* for the commands of rollouts (rollout_view.h); NULL: nothing was measured */
     union {

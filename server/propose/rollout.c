@@ -538,6 +538,7 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
     if (image == NULL) {
         return rollout_refuse_unknown(request->actor_type, draft->error);
     }
+    QVT_TRY(rollout_check_caller(draft, image_message(image)));
     if (command->ends_freeze != NULL) {
         *command->ends_freeze =
             (action == ACTION(ADVANCE) || action == ACTION(RESUME)) && rollout_state_of(image) == ROLLOUT_FROZEN;

@@ -609,3 +609,14 @@ qvt_status draft_follow_crashes(struct draft *draft, uint32_t event)
     }
     return QVT_OK;
 }
+
+qvt_status rollout_check_caller(const struct draft *draft, const rollout_message *rollout)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
+        if (!caller_fits_type(draft->caller, ROLE_DEPLOYER, actor_type)) {
+            return credential_refuse_rollout(draft->caller->name, actor_type, draft->error);
+        }
+    }
+    return QVT_OK;
+}

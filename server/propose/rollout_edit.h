@@ -68,4 +68,7 @@ QVT_MUST_CHECK qvt_status rollout_note_suspicions(struct rollout_edit *edit, con
 QVT_MUST_CHECK qvt_status rollout_note_finding(struct rollout_edit *edit, size_t type,
                                                const struct comparison *finding);
 
+/* PERMISSION_DENIED, reason ACTOR_TYPE_NOT_ALLOWED, unless the caller may start and control a rollout of all these types. */
+QVT_MUST_CHECK qvt_status rollout_check_caller(const struct draft *draft, const rollout_message *rollout);
+
 #endif
