@@ -19,9 +19,6 @@ qvt_script_test(simulation_releases COMMAND simulation --releases --count 40)
 #       The simulation with one fault planted in a copy of the file, in the place of the original: a rule must not hold within
 #       so many seeds. No object of a product knows of it.
 function(qvt_mutant name file seeds from to)
-    if(NOT QVT_MUTANTS)
-        return()
-    endif()
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${CMAKE_SOURCE_DIR}/${file}")
     file(READ "${CMAKE_SOURCE_DIR}/${file}" code)
     string(FIND "${code}" "${from}" found)
@@ -73,7 +70,7 @@ qvt_mutant(release_of_any_move server/propose/homes.c 1000
 qvt_mutant(no_hold server/replica/homes.c 1000
     "(int64_t)longest_ms * 1000"
     "(int64_t)longest_ms" --homes --from 57)
-qvt_mutant(claims_ignored server/propose/draft_homes.c 1000
+qvt_mutant(claims_ignored server/propose/homes.c 1000
     "registration->n_homes > 0"
     "registration->n_homes > 1" --homes --from 143)
 qvt_mutant(lapsed_silo_keeps_actors client/host/homes/host.c 1000
@@ -93,7 +90,7 @@ qvt_mutant(time_of_step_before server/upgrade/rollout.c 1000
 qvt_mutant(silence_passes common/rules/rollout_plan.c 1000
     "find_marked(question, ROLLOUT_SILENT, plan)"
     "find_marked(question, 0, plan)" --releases --from 31)
-qvt_mutant(crashes_unseen server/propose/draft_crashes.c 1000
+qvt_mutant(crashes_unseen server/propose/rollout_edit.c 1000
     "!has_crashed(draft, before, now)"
     "!has_crashed(draft, NULL, now)" --releases --from 10)
 qvt_mutant(one_crash_stops common/rules/crashes.c 1000
@@ -102,7 +99,7 @@ qvt_mutant(one_crash_stops common/rules/crashes.c 1000
 qvt_mutant(share_without_silos common/rules/rollout_plan.c 1000
     "carried < share ? carried : share"
     "carried > share ? carried : share" --releases)
-qvt_mutant(crash_shrinks_share server/propose/draft_crashes.c 1000
+qvt_mutant(crash_shrinks_share server/propose/rollout_edit.c 1000
     "rollout->step_state->passed = false"
     "rollout->step_state = NULL" --releases --from 20)
 qvt_mutant(always_ready server/propose/ready.c 1000
@@ -115,7 +112,7 @@ qvt_mutant(stop_stays_lost server/propose/decisions.c 1000
     "return stored == ROLLOUT_ROLLED_BACK ||"
     "return !went_on ||" --releases --from 95)
 qvt_mutant(cordon_stays_lost server/propose/decisions.c 1000
-    "lost->has_mark ? put_dead_silo(draft, edit.known)"
+    "lost->has_scheduling ? put_dead_silo(draft, edit.known)"
     "lost->has_drain ? put_dead_silo(draft, edit.known)" --releases --from 73)
 
 # The mass of the seeds, in shares that run beside each other.
