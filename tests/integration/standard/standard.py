@@ -18,8 +18,8 @@ UNKNOWN, SERVING, NOT_SERVING, SERVICE_UNKNOWN = range(4)
 
 @functools.lru_cache(maxsize=None)
 def pool():
-    wire = subprocess.run(["protoc", f"-I{ROOT}/proto", "-I/usr/include", "-I/usr/share/grpc-proto", "-o/dev/stdout", *FILES],
-                          check=True, capture_output=True).stdout
+    wire = subprocess.run(["protoc", f"-I{ROOT}/proto", "-I/usr/include", f"-I{ROOT}/tools/generator/standard",
+                           "-o/dev/stdout", *FILES], check=True, capture_output=True).stdout
     made = descriptor_pool.DescriptorPool()
     for file in descriptor_pb2.FileDescriptorSet.FromString(wire).file:
         made.Add(file)
