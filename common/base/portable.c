@@ -1,0 +1,81 @@
+#define _GNU_SOURCE /* sem_clockwait */
+#include "base/portable.h"
+
+#include <errno.h>
+#include <malloc.h>
+#include <stdint.h>
+
+enum { STACK_BYTES_MIN = 2 * 1024 * 1024, SECOND_NS = 1000000000 };
+
+#ifdef QVT_HAVE_SEM_CLOCKWAIT
+
+bool portable_sem_wait_until(sem_t *semaphore, const struct timespec *until)
+{
+    int failed;
+    do {
+        failed = sem_clockwait(semaphore, CLOCK_MONOTONIC, until);
+    } while (failed != 0 && errno == EINTR);
+    return failed == 0;
+}
+
+#else
+
+static int64_t ns_of(const struct timespec *moment)
+{
+    return (int64_t)moment->tv_sec * SECOND_NS + moment->tv_nsec;
+}
+
+/* sem_timedwait takes a moment of the wall clock. musl turns that moment into a duration at once, so a later step of the
+ * clock does not lengthen the wait. If a step shortens the wait, the loop waits for the rest. */
+bool portable_sem_wait_until(sem_t *semaphore, const struct timespec *until)
+{
+    for (;;) {
+        struct timespec now;
+        clock_gettime(CLOCK_MONOTONIC, &now);
+        int64_t left_ns = ns_of(until) - ns_of(&now);
+        if (left_ns <= 0) {
+            return sem_trywait(semaphore) == 0;
+        }
+        clock_gettime(CLOCK_REALTIME, &now);
+        int64_t end_ns = ns_of(&now) + left_ns;
+        const struct timespec end = {(time_t)(end_ns / SECOND_NS), (long)(end_ns % SECOND_NS)};
+        if (sem_timedwait(semaphore, &end) == 0) {
+            return true;
+        }
+    }
+}
+
+#endif
+
+bool portable_thread_start(pthread_t *thread, void *(*run)(void *data), void *data)
+{
+    pthread_attr_t attributes;
+    size_t stack_bytes = 0;
+    if (pthread_attr_init(&attributes) != 0) {
+        return false;
+    }
+    (void)pthread_attr_getstacksize(&attributes, &stack_bytes);
+    if (stack_bytes < STACK_BYTES_MIN) {
+        (void)pthread_attr_setstacksize(&attributes, STACK_BYTES_MIN);
+    }
+    bool has_started = pthread_create(thread, &attributes, run, data) == 0;
+    pthread_attr_destroy(&attributes);
+    return has_started;
+}
+
+void portable_heap_trim(void)
+{
+#ifdef QVT_HAVE_MALLOC_TRIM
+    (void)malloc_trim(0);
+#endif
+}
+
+void portable_heap_tune(void)
+{
+#ifdef QVT_HAVE_MALLOPT
+    /* Each arena keeps the most memory that it ever had. Two are enough: one for the loop, and one for the helper. */
+    (void)mallopt(M_ARENA_MAX, 2);
+    /* The heap would collect small blocks that were freed, and merge all of them at once while requests wait. */
+    (void)mallopt(M_MXFAST, 0);
+#endif
+}
