@@ -87,8 +87,15 @@ target_link_libraries(server qvtrpc::qvtrpc)
 add_executable(whole_server ../qvtrpc.c)
 target_link_libraries(whole_server qvtrpc::qvtrpc_static)
 CMAKE
-cmake -G Ninja -S "$work/consumer" -B "$work/consumer/build" -DCMAKE_PREFIX_PATH="$work/usr" >"$work/cmake.log" ||
+# The package uses a protobuf-c that is outside the compiler's path.
+mkdir -p "$work"/other/{include,lib}
+cp -r "$(pkg-config --variable=includedir libprotobuf-c)/protobuf-c" "$work/other/include"
+cp "$(pkg-config --variable=libdir libprotobuf-c)/libprotobuf-c.a" "$work/other/lib"
+cmake -G Ninja -S "$work/consumer" -B "$work/consumer/build" -DCMAKE_PREFIX_PATH="$work/usr;$work/other" >"$work/cmake.log" ||
     fail "the CMake package does not configure"
+for used in include lib/libprotobuf-c.a; do
+    grep -qF "$work/other/$used" "$work/consumer/build/build.ninja" || fail "the CMake package does not use $work/other/$used"
+done
 cmake --build "$work/consumer/build" >"$work/cmake.log" || fail "the CMake package does not link"
 "$work/consumer/build/client"
 "$work/consumer/build/server"

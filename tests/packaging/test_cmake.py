@@ -2,6 +2,7 @@
 """Other projects take libqvt into their CMake build in every usual way, and get nothing but what they asked for."""
 
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -144,6 +145,16 @@ class CMake(unittest.TestCase):
         config = next(prefix.rglob("qvt.pc"))
         said = run("pkg-config", "--variable=includedir", config, env={**os.environ, "PKG_CONFIG_PATH": str(config.parent)})
         self.assertEqual((prefix / "include").resolve(), Path(said.strip()).resolve())
+
+    def test_cross_build_runs_new_programs_only_in_an_emulator(self):
+        def commands(*options):
+            build = tempfile.mkdtemp(dir=self.work)
+            run("cmake", "-G", "Ninja", "-S", ROOT, "-B", build, "-DCMAKE_SYSTEM_NAME=Linux", *options)
+            return re.findall(r".*(?:make\.sh|qvtctl completion).*", run("ninja", "-C", build, "-t", "commands"))
+
+        self.assertEqual([], commands())
+        emulated = commands("-DCMAKE_CROSSCOMPILING_EMULATOR=/usr/bin/env")
+        self.assertEqual([True] * 5, ["/usr/bin/env " in line for line in emulated])
 
     def test_external_project(self):
         folder = Path(tempfile.mkdtemp(dir=self.work))

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What `./dev package` makes works in a new Debian 12, which systemd runs in namespaces of its own.
+"""What `./dev package` makes works in a new Debian of this machine's release, which systemd runs in namespaces of its own.
 
 usage: test_packages.py FOLDER-WITH-PACKAGES; exit code 77 and a reason: this machine can run no such Debian
 """
@@ -7,6 +7,8 @@ usage: test_packages.py FOLDER-WITH-PACKAGES; exit code 77 and a reason: this ma
 import contextlib
 import json
 import os
+import platform
+import re
 import shutil
 import subprocess
 import sys
@@ -88,7 +90,8 @@ class Packages(unittest.TestCase):
         mirror = os.environ.get("QVT_DEBIAN_MIRROR")
         options = ["--variant=apt", "--include=systemd-sysv", "--skip=cleanup/apt"]
         # In a namespace, so that nothing stays mounted in the folder, which is deleted at the end.
-        run("unshare", "--mount", "mmdebstrap", *options, "bookworm", cls.root, *([mirror] if mirror else []))
+        release = platform.freedesktop_os_release()["VERSION_CODENAME"]
+        run("unshare", "--mount", "mmdebstrap", *options, release, cls.root, *([mirror] if mirror else []))
         (cls.root / "new").mkdir()
         for file in FOLDER.iterdir():
             shutil.copy(file, cls.root / "new")
@@ -97,12 +100,12 @@ class Packages(unittest.TestCase):
         cls.machine = Machine(cls.root)
         cls.addClassCleanup(cls.machine.stop)
 
-    def silo(self, prefix):
+    def silo(self, prefix, *more_flags):
         """The example of a silo, compiled with the libqvt below prefix; its path inside."""
         config = next(prefix.rglob("qvt.pc")).parent
         flags = run("pkg-config", "--cflags", "--libs", "qvt", env={**os.environ, "PKG_CONFIG_PATH": str(config)}).split()
         stamp = ['-DQVT_ASSEMBLY_VERSION="2.1.0"', '-DQVT_ASSEMBLY_NAME="shop"']
-        run("gcc", *stamp, SOURCE / "examples/silo/silo.c", "-o", self.root / "new/silo", *flags)
+        run("gcc", *stamp, SOURCE / "examples/silo/silo.c", "-o", self.root / "new/silo", *flags, *more_flags)
         return "/new/silo"
 
     def wait_for_silo(self, qvtctl):
@@ -120,12 +123,16 @@ class Packages(unittest.TestCase):
             needed = [line.split() for line in machine.run("ldd", folder / "bin" / program).splitlines() if "=> " in line]
             others = [words[0] for words in needed if not words[2].startswith(str(folder))]
             self.assertLessEqual(set(others), {"libc.so.6", "libm.so.6", "libdl.so.2", "libpthread.so.0"})
-        self.assertTrue(list((self.root / str(folder)[1:] / "share/doc/qvt/licences").glob("libgnutls30")))
-        silo = self.silo(self.root / str(folder)[1:])
-        with machine.service("tracker", folder / "bin/qvtd", "--store", "memory"):
-            variables = {"QVT_ENDPOINTS": TRACKER, "LD_LIBRARY_PATH": folder / "lib"}
-            with machine.service("silo", silo, "shop-1", "11111", **variables):
-                self.wait_for_silo(folder / "bin/qvtctl")
+        self.assertTrue(list((self.root / str(folder)[1:] / "share/doc/qvt/licences").glob("libgnutls30*")))
+
+        # The README's commands for the service, which copy the folder to /opt/qvt.
+        readme = (self.root / str(folder)[1:] / "README.md").read_text()
+        install, remove = re.findall(r"^```sh\n(.*?)^```$", readme.split("## As a service")[1], re.M | re.S)[:2]
+        silo = self.silo(self.root / str(folder)[1:], "-Wl,-rpath,/opt/qvt/lib")
+        machine.run("sh", "-ec", f"cd {folder}\n" + install.replace("sudo ", ""))
+        self.addCleanup(machine.run, "sh", "-ec", remove.replace("sudo ", ""))
+        with machine.service("silo", silo, "shop-1", "11111", QVT_ENDPOINTS=TRACKER):
+            self.wait_for_silo("/opt/qvt/bin/qvtctl")
 
     def store_id(self):
         return json.loads(self.machine.run("qvtctl", "status", "-o", "json"))["position"]["storeId"]

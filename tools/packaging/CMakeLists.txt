@@ -5,12 +5,12 @@ include(CMakePackageConfigHelpers)
 file(RELATIVE_PATH QVT_PREFIX_FROM_PKGCONFIG "/${CMAKE_INSTALL_LIBDIR}/pkgconfig" "/")
 string(REGEX REPLACE "/$" "" QVT_PREFIX_FROM_PKGCONFIG "${QVT_PREFIX_FROM_PKGCONFIG}")
 
-set(qvt_needs "gnutls;nghttp2;uv;z;pthread")
-set(qvtrpc_needs "protobuf-c;${qvt_needs}")
+set(qvt_needs gnutls nghttp2 uv z)
+set(qvtrpc_needs protobuf-c ${qvt_needs})
 foreach(name IN ITEMS qvtrpc qvt)
-    set(archive_needs "${${name}_needs}")
+    list(JOIN ${name}_needs " " archive_needs)
     if(TARGET ${name}_shared)
-        target_link_libraries(${name}_static INTERFACE ${archive_needs})
+        target_link_libraries(${name}_static INTERFACE dep::gnutls dep::nghttp2 dep::uv dep::zlib Threads::Threads)
         configure_file(${name}.pc.in ${name}.pc @ONLY)
         install(FILES "${CMAKE_CURRENT_BINARY_DIR}/${name}.pc" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig")
         configure_package_config_file(package.cmake.in ${name}-config.cmake
@@ -22,6 +22,9 @@ foreach(name IN ITEMS qvtrpc qvt)
             DESTINATION "${CMAKE_INSTALL_LIBDIR}/cmake/${name}")
     endif()
 endforeach()
+
+target_link_libraries(qvtrpc_static INTERFACE dep::protobuf_c)
+target_link_libraries(qvtrpc_shared INTERFACE dep::protobuf_c_headers)
 
 if(TARGET qvt_shared)
     install(FILES QvtSilo.cmake QvtSiloCheck.cmake DESTINATION "${CMAKE_INSTALL_LIBDIR}/cmake/qvt")
@@ -36,35 +39,24 @@ if(NOT QVT_PROGRAMS)
     return()
 endif()
 
-set(pages)
-foreach(page IN ITEMS qvtd.8 qvtctl.1)
-    cmake_path(GET page STEM program)
-    cmake_path(GET page EXTENSION section)
-    string(REPLACE "." "man" section "${section}")
-    add_custom_command(OUTPUT ${page}
-        COMMAND man/make.sh "$<TARGET_FILE:${program}>" > "${CMAKE_CURRENT_BINARY_DIR}/${page}"
-        WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}"
-        DEPENDS ${program} man/make.sh man/flags.awk man/${program}.mdoc
-        VERBATIM)
-    list(APPEND pages "${CMAKE_CURRENT_BINARY_DIR}/${page}")
-    install(FILES "${CMAKE_CURRENT_BINARY_DIR}/${page}" DESTINATION "${CMAKE_INSTALL_MANDIR}/${section}")
-endforeach()
-add_custom_target(manual ALL DEPENDS ${pages})
+if(CMAKE_CROSSCOMPILING AND NOT CMAKE_CROSSCOMPILING_EMULATOR)
+    set(QVT_PROGRAMS_RUN_HERE OFF)
+else()
+    # CMake does not know of a cross build if it was only given another compiler.
+    include(CheckCSourceRuns)
+    check_c_source_runs("int main(void) { return 0; }" QVT_PROGRAMS_RUN_HERE)
+endif()
+if(QVT_PROGRAMS_RUN_HERE)
+    include(manual.cmake)
+else()
+    message(STATUS "The man pages and completions are left out, because this machine cannot run the new programs. "
+        "Set CMAKE_CROSSCOMPILING_EMULATOR to get them.")
+endif()
 
-# Where each shell looks for them.
-set(bash_completion bash-completion/completions/qvtctl)
-set(zsh_completion zsh/site-functions/_qvtctl)
-set(fish_completion fish/vendor_completions.d/qvtctl.fish)
-set(completions)
-foreach(shell IN ITEMS bash zsh fish)
-    set(file "${CMAKE_CURRENT_BINARY_DIR}/completion.${shell}")
-    add_custom_command(OUTPUT "${file}" COMMAND qvtctl completion ${shell} > "${file}" DEPENDS qvtctl VERBATIM)
-    list(APPEND completions "${file}")
-    cmake_path(GET ${shell}_completion PARENT_PATH folder)
-    cmake_path(GET ${shell}_completion FILENAME name)
-    install(FILES "${file}" DESTINATION "${CMAKE_INSTALL_DATADIR}/${folder}" RENAME "${name}")
-endforeach()
-add_custom_target(completions ALL DEPENDS ${completions})
+install(FILES "${PROJECT_SOURCE_DIR}/docker/prometheus/alerts.yaml" DESTINATION "${CMAKE_INSTALL_DATADIR}/qvt/prometheus")
+install(FILES "${PROJECT_SOURCE_DIR}/docker/grafana/dashboards/qvt.json" DESTINATION "${CMAKE_INSTALL_DATADIR}/qvt/grafana")
+install(FILES "${PROJECT_SOURCE_DIR}/examples/silo/silo.c" "${PROJECT_SOURCE_DIR}/examples/silo/CMakeLists.txt"
+    DESTINATION "${CMAKE_INSTALL_DATADIR}/qvt/examples/silo")
 
 # The unit names the program, whose place is known when --prefix is.
 install(CODE "
@@ -81,8 +73,8 @@ if(QVT_TESTS)
         COMMAND tests/packaging/run_packages.sh "$<TARGET_FILE:qvtd>" "$<TARGET_FILE:qvtctl>")
     qvt_script_test(packaging_cmake COMMAND /usr/bin/python3 -B tests/packaging/test_cmake.py LABELS slow)
     qvt_script_test(packaging_dev_failures COMMAND tests/packaging/dev_failures.sh)
+    qvt_script_test(packaging_dev_without_dpkg COMMAND tests/packaging/dev_without_dpkg.sh)
     qvt_script_test(packaging_docker_skip COMMAND tests/packaging/docker_skip.sh)
-    qvt_script_test(packaging_manual COMMAND tests/packaging/manual.sh ${pages})
     qvt_script_test(packaging_systemd
         COMMAND tests/packaging/systemd.sh tools/packaging/systemd/qvtd.service.in tools/packaging/systemd/qvtd.sysusers)
 endif()

@@ -49,12 +49,34 @@ make_debs() {
     mv "$work"/*.deb "$out"
 }
 
+# A silo that is linked against the archive remembers where the libraries are. It needs no development files of others.
+point_silos_at_archive() {
+    local lib=$1/lib name
+    for name in qvt qvtrpc; do
+        # shellcheck disable=SC2016 # ${libdir} is pkg-config's
+        sed -i 's/^Libs: -L${libdir}/& -Wl,-rpath,${libdir}/' "$lib/pkgconfig/$name.pc"
+        cat >>"$lib/cmake/$name/$name-config.cmake" <<CMAKE
+set_property(TARGET $name::$name PROPERTY INTERFACE_LINK_OPTIONS "LINKER:-rpath,\${PACKAGE_PREFIX_DIR}/lib")
+CMAKE
+    done
+    sed -i -e '/^Requires.private:/d' -e 's/^Libs.private:/& -lnghttp2 -luv -lz/' "$lib/pkgconfig/qvt.pc"
+}
+
+# The newest version of glibc that a program or library below $1 asks for.
+glibc_of() {
+    readelf --version-info "$1"/bin/{qvtd,qvtctl,protoc-gen-qvt} "$1"/lib/lib*.so "$1"/lib/qvt/* |
+        sed -n -e 's/.*Name: GLIBC_\([0-9.]*\) .*/\1/p' -e 's/.*Name: GLIBC_ABI_DT_RELR .*/2.36/p' | sort -V | tail -n 1
+}
+
 # Programs find the libraries that come along in lib/qvt, where no other program looks for them.
 make_archive() {
     local name tree file
     name=qvt-$version-linux-$(uname -m)
     tree=$work/$name
-    cmake --install "$build" --prefix "$tree" --strip >/dev/null
+    # Only the systemd unit depends on the prefix.
+    DESTDIR=$work cmake --install "$build" --prefix /opt/qvt --strip >/dev/null
+    mv "$work/opt/qvt" "$tree"
+    point_silos_at_archive "$tree"
     strip --strip-debug "$tree"/lib/*.a
     mkdir -p "$tree/lib/qvt" "$tree/share/doc/qvt/licences"
     cp "$here/../../LICENSE" "$tree/share/doc/qvt"
@@ -73,6 +95,7 @@ make_archive() {
         patchelf --force-rpath --set-rpath '$ORIGIN/qvt' "$tree"/lib/lib*.so.*.*
         patchelf --force-rpath --set-rpath '$ORIGIN' "$tree"/lib/qvt/*
     }
+    sed -e "s/@VERSION@/$version/" -e "s/@GLIBC@/$(glibc_of "$tree")/" "$here/archive-readme.md.in" >"$tree/README.md"
     rm -f "$out"/*.tar.gz
     tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner -czf "$out/$name.tar.gz" "$name"
 }

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Prints the man page of a program: what its .mdoc file says, with the flags, and of qvtctl the commands, as --help has them.
-# usage: make.sh FOLDER/qvtd|FOLDER/qvtctl
+# usage: make.sh [EMULATOR [ARG...]] FOLDER/qvtd|FOLDER/qvtctl
 set -euo pipefail
 
-program=$1
-name=$(basename "$program")
+program=("$@")
+name=$(basename "${program[-1]}")
 here=$(dirname "${BASH_SOURCE[0]}")
 
 # $1: the first line of a block of flags; only that block
@@ -23,7 +23,7 @@ command_of() {
     completion*) words=completion ;;
     esac
     # shellcheck disable=SC2086 # two words, as a user types them
-    help=$("$program" $words --help)
+    help=$("${program[@]}" $words --help)
     usage=$(sed -n 's/^usage: qvtctl //p' <<<"$help")
     echo ".Ss ${usage//\\/\\e}"
     awk 'NR <= 2 { next } /^(Flags|$)/ { exit } { print }' <<<"$help" | escape |
@@ -35,10 +35,10 @@ command_of() {
 
 while IFS= read -r line; do
     case $line in
-    @FLAGS@) "$program" --help | flags_of '^Flags( of every command)?:' ;;
-    @LIST_FLAGS@) "$program" silo list --help | flags_of '^Flags of every list:' ;;
+    @FLAGS@) "${program[@]}" --help | flags_of '^Flags( of every command)?:' ;;
+    @LIST_FLAGS@) "${program[@]}" silo list --help | flags_of '^Flags of every list:' ;;
     @COMMANDS@)
-        "$program" --help | sed -n '/^Commands/,/^$/s/^  \([a-z].*[^ ]\)   *[A-Z].*/\1/p' | sed 's/   .*//' |
+        "${program[@]}" --help | sed -n '/^Commands/,/^$/s/^  \([a-z].*[^ ]\)   *[A-Z].*/\1/p' | sed 's/   .*//' |
             while IFS= read -r command; do
                 command_of "$command"
             done
