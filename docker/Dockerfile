@@ -1,14 +1,13 @@
 # qvtd and qvtctl on Debian 12. From the top folder: docker build -f docker/Dockerfile -t qvt .
-# BASE may be any Debian 12 image. Behind a proxy: --build-arg http_proxy=...
+# BASE may be any image of Debian 12 or 13. Behind a proxy: --build-arg http_proxy=...
 ARG BASE=debian:bookworm-slim
 
 FROM ${BASE} AS build
 ENV DEBIAN_FRONTEND=noninteractive
 WORKDIR /source
-COPY tools/packaging/debian-packages.txt tools/packaging/
+COPY tools/packaging/debian-packages.txt tools/packaging/packages.sh tools/packaging/
 RUN apt-get update \
-    && awk '/^\[/ { on = ($1 == "[build]"); next } on && /^[a-z]/ { print $1 }' tools/packaging/debian-packages.txt \
-    | xargs apt-get install -y -q --no-install-recommends
+    && tools/packaging/packages.sh build | xargs apt-get install -y -q --no-install-recommends
 COPY . .
 RUN cmake -G Ninja -S . -B /build -DQVT_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr \
     && cmake --build /build --target qvtd qvtctl hello_silo example_silo \
@@ -22,12 +21,11 @@ RUN cmake -G Ninja -S . -B /build -DQVT_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr \
 # What every image of qvt has: the libraries, a user without rights, no package lists.
 FROM ${BASE} AS run
 ENV DEBIAN_FRONTEND=noninteractive
-COPY tools/packaging/debian-packages.txt /tmp/
+COPY tools/packaging/debian-packages.txt tools/packaging/packages.sh /tmp/
 RUN apt-get update \
-    && awk '/^\[/ { on = ($1 == "[run]"); next } on && /^[a-z]/ { print $1 }' /tmp/debian-packages.txt \
-    | xargs apt-get install -y -q --no-install-recommends \
+    && /tmp/packages.sh run | xargs apt-get install -y -q --no-install-recommends \
     && apt-get clean \
-    && rm -rf /var/lib/apt/lists/* /var/log/* /var/cache/* /tmp/debian-packages.txt \
+    && rm -rf /var/lib/apt/lists/* /var/log/* /var/cache/* /tmp/debian-packages.txt /tmp/packages.sh \
     && useradd --system --uid 10070 --user-group --no-create-home --home-dir /var/lib/qvt --shell /usr/sbin/nologin qvt \
     && install -d -o qvt -g qvt -m 0700 /var/lib/qvt
 ARG VERSION=0.2.0

@@ -4,10 +4,6 @@
 # usage: run_packages.sh PROGRAM...
 set -euo pipefail
 
-listed() {
-    awk '/^\[/ { on = ($1 == "[run]"); next } on && /^[a-z]/ { print $1 }' tools/packaging/debian-packages.txt | sort -u
-}
-
 # Packages merged into /usr are registered with or without it.
 package_of() {
     local path=$1
@@ -33,11 +29,11 @@ found=$(needed "$@" | grep -Ev "$of_every_system")
     echo "run_packages: no libraries found in $*"
     exit 1
 }
-diff <(listed) <(echo "$found") || {
+diff <(tools/packaging/packages.sh run) <(echo "$found") || {
     echo "run_packages: above, < is listed in [run], > is what $* load"
     exit 1
 }
-grep -q '"\[run\]"' docker/Dockerfile || {
+grep -q 'packages.sh run ' docker/Dockerfile || {
     echo "run_packages: docker/Dockerfile does not install [run]"
     exit 1
 }

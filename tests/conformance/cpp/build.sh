@@ -10,12 +10,13 @@ cd "$1"
 version=$(dpkg-query -W -f='${source:Version}' libgrpc++-dev)
 [ "$(cat interop_client.version 2>/dev/null)" = "$version" ] && exit 0
 
+release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
 keys=/usr/share/keyrings/debian-archive-keyring.gpg
 mkdir -p apt/lists/partial apt/cache/archives/partial
 {
     apt-get indextargets --format "deb-src [signed-by=$keys] \$(REPO_URI) \$(RELEASE) \$(COMPONENT)" \
         'Created-By: Packages' 'Origin: Debian' | sort -u
-    echo "deb-src [signed-by=$keys] http://deb.debian.org/debian bookworm main"
+    echo "deb-src [signed-by=$keys] http://deb.debian.org/debian $release main"
 } | awk '{ line = $0; sub("/ ", " ", line) } !seen[line]++' >apt/sources.list
 private=(-o "Dir::Etc::sourcelist=$PWD/apt/sources.list" -o Dir::Etc::sourceparts=/dev/null
     -o "Dir::State::lists=$PWD/apt/lists" -o "Dir::Cache=$PWD/apt/cache" -o APT::Sandbox::User=root
