@@ -86,9 +86,10 @@ def googleapis_files():
     """google/api/http.proto and annotations.proto, as the googleapis project compiled them into its Go package."""
     for source in ("http.pb.go", "annotations.pb.go"):
         text = (GOOGLEAPIS / source).read_text()
-        array = re.search(r"^var fileDescriptor_\w+ = \[\]byte\{(.*?)^\}", text, re.MULTILINE | re.DOTALL)[1]
+        array = re.search(r"^var (?:fileDescriptor_\w+|\w+_rawDesc) = \[\]byte\{(.*?)^\}", text, re.MULTILINE | re.DOTALL)[1]
         packed = bytes(int(byte, 16) for byte in re.findall(r"0x([0-9a-f]{2})", array))
-        yield descriptor_pb2.FileDescriptorProto.FromString(gzip.decompress(packed))
+        # Debian 12's package has them compressed, and Debian 13's has not.
+        yield descriptor_pb2.FileDescriptorProto.FromString(gzip.decompress(packed) if packed[:2] == b"\x1f\x8b" else packed)
 
 
 class Stock(harness.TestCase):
