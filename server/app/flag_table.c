@@ -242,8 +242,8 @@ const struct flag flag_table[] = {
 
     COUNT("preserve-silos", service.limits.preserve_silos, 1, 1000000,
           "expiry pauses if at least this many silos fall silent at once"),
-    COUNT("preserve-percent", service.limits.preserve_percent, 0, 100,
-          "and if they are more than this share of all silos, in percent"),
+    FLAG("preserve-percent", FLAG_PERCENT, service.limits.preserve_percent, "N",
+         "and if they are more than this share of all silos, in percent", 0, 100, NULL),
     DURATION_US("preserve-time", service.limits.preserve_max_us, SECOND, DAY, "how long expiry may pause"),
 
     COUNT("history-changes", service.limits.history_changes, 1, 10000000,

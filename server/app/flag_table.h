@@ -18,7 +18,8 @@ enum flag_kind {
     FLAG_ADDRESS,     /* "127.0.0.1:7070" */
     FLAG_STORE,       /* as open_store_check allows */
     FLAG_COUNT,       /* "1000" */
-    FLAG_DURATION,    /* milliseconds: "500ms", "10s", "5m", "1h", "7d" */
+    FLAG_PERCENT,     /* "15", "15%" */
+    FLAG_DURATION,    /* milliseconds: "500ms", "1.5h", "1h30m", "7d" */
     FLAG_DURATION_US, /* the same in microseconds */
     FLAG_SIZE,        /* bytes: "512", "64KiB", "4MiB", "1GiB" */
     FLAG_CHOICE,      /* the index into choices */

@@ -27,6 +27,7 @@ static const struct unit DURATIONS_US[] = {{"ms", 1000},      {"s", 1000000},   
                                            {"h", 3600000000}, {"d", 86400000000}, {NULL, 0}};
 static const struct unit SIZES[] = {{"", 1}, {"KiB", 1u << 10}, {"MiB", 1u << 20}, {"GiB", 1u << 30}, {NULL, 0}};
 static const struct unit COUNTS[] = {{"", 1}, {NULL, 0}};
+static const struct unit PERCENTS[] = {{"", 1}, {"%", 1}, {NULL, 0}};
 
 static const struct unit *units_of(enum flag_kind kind)
 {
@@ -34,6 +35,7 @@ static const struct unit *units_of(enum flag_kind kind)
     case FLAG_DURATION: return DURATIONS;
     case FLAG_DURATION_US: return DURATIONS_US;
     case FLAG_SIZE: return SIZES;
+    case FLAG_PERCENT: return PERCENTS;
     default: return COUNTS;
     }
 }
@@ -44,6 +46,7 @@ static const char *shape_of(enum flag_kind kind)
     case FLAG_DURATION:
     case FLAG_DURATION_US: return AMOUNT_DURATION;
     case FLAG_SIZE: return "a size such as 512, 64KiB or 4MiB";
+    case FLAG_PERCENT: return "a whole number of percent, such as 15%";
     default: return "a whole number";
     }
 }
@@ -62,7 +65,7 @@ static bool parse_number(const char *text, const struct unit *units, uint64_t *o
         return false;
     }
     for (const struct unit *unit = units; unit->name != NULL; unit++) {
-        if (strcmp(at, unit->name) == 0) {
+        if (strcmp(at + strspn(at, " "), unit->name) == 0) {
             *out = number * unit->factor;
             return number <= UINT64_MAX / unit->factor;
         }
@@ -85,7 +88,7 @@ static void print_number(enum flag_kind kind, uint64_t number, char *out, size_t
 {
     const struct unit *best = units_of(kind);
     for (const struct unit *unit = best; unit->name != NULL; unit++) {
-        if (number > 0 && number % unit->factor == 0) {
+        if (number > 0 && number % unit->factor == 0 && unit->factor > best->factor) {
             best = unit;
         }
     }

@@ -89,7 +89,7 @@ static qvt_status read_line(struct config *config, char *line)
 {
     cut_comment(line);
     char *key = trim_value(line);
-    if (*key == '\0') {
+    if (*key == '\0' || *key == ';') {
         return QVT_OK;
     }
     char *equals = strchr(key, '=');
@@ -122,7 +122,7 @@ static qvt_status read_lines(struct config *config, char *text)
 }
 
 /* Reads the file's `key = value` lines into settings, which keeps the text that the values point into. A # begins a
- * comment at the start of a line and after a space, but not in quotes.
+ * comment at the start of a line and after a space, but not in quotes. So does a ; at the start of a line.
  *   INVALID_ARGUMENT  unknown key, key set twice, bad value, no UTF-8, too long: the message begins with FILE:LINE:
  *   UNAVAILABLE       the file cannot be read
  *   NO_MEMORY */

@@ -6,10 +6,13 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/secret_file.h"
 #include "base/secrets.h"
+#include "base/trim.h"
+#include "base/utf8.h"
 #include "server/app/standstill.h"
 #include "server/store/memory.h"
 #include "server/store/redis/redis.h"
@@ -50,15 +53,89 @@ static qvt_status make_directories(char *path, qvt_error *error)
     return QVT_OK;
 }
 
+/* Copies the path without the blanks and quotes around it. If something exists under the very name that was given, the name
+ * stays, because the data may be there. False: the path is too long. */
+static bool copy_path(char out[PATH_CAP], const char *given)
+{
+    if (!utf8_format(out, PATH_CAP, "%s", given)) {
+        return false;
+    }
+    if (access(given, F_OK) != 0) {
+        const char *trimmed = trim_value(out);
+        memmove(out, trimmed, strlen(trimmed) + 1);
+    }
+    return true;
+}
+
+/* A # or ; belongs to the name only if the name goes on to its extension, as in "a#b.db". */
+static bool has_comment(const char *name)
+{
+    const char *mark = strpbrk(name, "#;");
+    const char *dot = strchr(name, '.');
+    return mark != NULL && (dot == NULL || dot < mark || strchr(mark, ' ') != NULL);
+}
+
+static bool has_quote_at_an_end(const char *name)
+{
+    static const char *const QUOTES[] = {"\"", "'", "`", "“", "”", "„", "‘", "’"};
+    size_t name_len = strlen(name);
+    for (size_t i = 0; i < sizeof QUOTES / sizeof QUOTES[0]; i++) {
+        size_t len = strlen(QUOTES[i]);
+        if (len <= name_len && (memcmp(name, QUOTES[i], len) == 0 || strcmp(name + name_len - len, QUOTES[i]) == 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Why the user probably means another file, or NULL. Only the last part of the path counts, because qvtd creates no
+ * directory for it. */
+static const char *find_slip(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    const char *name = slash == NULL ? path : slash + 1;
+    if (!utf8_is_printable(qvt_slice_text(name))) {
+        return "has a control character";
+    }
+    if (has_comment(name)) {
+        return "seems to end with a comment";
+    }
+    if (has_quote_at_an_end(name)) {
+        return "has a quote at one end";
+    }
+    bool has_host = strncmp(path, "//", 2) == 0 && name == path + 2; /* sqlite://qvt.db would be /qvt.db */
+    if (has_host || strpbrk(name, "?$") != NULL || strncmp(path, "file:", 5) == 0 || path[0] == ':') {
+        return "looks like a URI or a variable, and qvtd takes only a plain path";
+    }
+    return NULL;
+}
+
+/* A slip in the path must not create an empty database, because all data would seem to be gone. */
+static qvt_status open_sqlite(struct store **out, uv_loop_t *loop, const char *given, qvt_error *error)
+{
+    char path[PATH_CAP];
+    if (!copy_path(path, given) || path[0] == '\0') {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "--store: the path is empty or too long");
+    }
+    const char *slip = access(path, F_OK) == 0 ? NULL : find_slip(path);
+    if (slip != NULL) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
+                             "--store: the path \"%s\" %s; if you mean this very name, create an empty file with it",
+                             UTF8_SHORT_TEXT(path), slip);
+    }
+    return store_sqlite_new(out, loop, path, standstill_clock(), error);
+}
+
 qvt_status open_store_default_path(char *path, size_t cap, char *(*environment)(const char *name), qvt_error *error)
 {
     const char *state = environment("XDG_STATE_HOME");
     const char *home = environment("HOME");
+    char base[PATH_CAP];
     int len = -1;
     if (state != NULL && state[0] == '/') {
-        len = snprintf(path, cap, "%s/qvt/qvt.db", state);
+        len = copy_path(base, state) ? snprintf(path, cap, "%s/qvt/qvt.db", base) : -1;
     } else if (home != NULL && home[0] == '/') {
-        len = snprintf(path, cap, "%s/.local/state/qvt/qvt.db", home);
+        len = copy_path(base, home) ? snprintf(path, cap, "%s/.local/state/qvt/qvt.db", base) : -1;
     } else {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL,
                              "no state directory: set HOME or XDG_STATE_HOME, or give --store");
@@ -155,5 +232,5 @@ qvt_status open_store(struct store **out, uv_loop_t *loop, const struct settings
                    : qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
     return redis_url_matches(name) ? open_redis(out, loop, settings, entropy, log, error)
-                                   : store_sqlite_new(out, loop, name + sizeof(SQLITE) - 1, standstill_clock(), error);
+                                   : open_sqlite(out, loop, name + sizeof(SQLITE) - 1, error);
 }

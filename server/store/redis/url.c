@@ -51,7 +51,7 @@ static qvt_status wrong(qvt_error *error, const char *rule)
     return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s", rule);
 }
 
-static qvt_status copy(char *out, size_t cap, qvt_slice text, const char *what, qvt_error *error)
+static qvt_status copy_name(char *out, size_t cap, qvt_slice text, const char *what, qvt_error *error)
 {
     if (text.len == 0) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "the %s is empty", what);
@@ -61,6 +61,9 @@ static qvt_status copy(char *out, size_t cap, qvt_slice text, const char *what, 
     }
     memcpy(out, text.data, text.len);
     out[text.len] = '\0';
+    if (strpbrk(out, " \t\r\n\"'") != NULL) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "the %s has a blank, a quote or a comment", what);
+    }
     return QVT_OK;
 }
 
@@ -135,7 +138,7 @@ static qvt_status parse_address(struct redis_address *out, qvt_slice text, uint1
         return wrong(error, "a port is a number from 1 to 65535");
     }
     out->port = (uint16_t)number;
-    return copy(out->host, sizeof(out->host), host, "host", error);
+    return copy_name(out->host, sizeof(out->host), host, "host", error);
 }
 
 static qvt_status parse_addresses(struct redis_url *out, qvt_slice text, uint16_t port, qvt_error *error)
@@ -186,7 +189,7 @@ static qvt_status parse_path(struct redis_url *out, qvt_slice path, bool has_pat
     if (!has_path) {
         return wrong(error, "redis+sentinel:// ends with /MASTER, the name that the Sentinels know");
     }
-    QVT_TRY(copy(out->master, sizeof(out->master), cut(&path, '/', &more), "name of the master", error));
+    QVT_TRY(copy_name(out->master, sizeof(out->master), cut(&path, '/', &more), "name of the master", error));
     return more ? parse_database(out, path, error) : QVT_OK;
 }
 

@@ -67,6 +67,32 @@ class Configuration(harness.TestCase):
         self.assertEqual("5s", self.cache_ttl("--config", path, environment=variable))
         self.assertEqual("7s", self.cache_ttl("--config", path, "--cache-ttl", "7s", environment=variable))
 
+    def test_durations_and_shares_are_as_people_type_them(self):
+        path = self.file("; a comment\ncache-ttl = 0.5m\npreserve-percent = 15 %\nkeep-dead = 1h30m\nkeepalive = 0\n")
+        self.assertEqual("30s", self.cache_ttl("--config", path))
+        self.assertEqual("0s", self.cache_ttl(environment={"QVT_CACHE_TTL": "0"}))
+
+    def test_quotes_and_blanks_around_a_path_open_the_same_database(self):
+        ids = set()
+        for path in ("{}", '"{}"', " '{}'\r"):
+            with harness.Server("sqlite:" + path.format(f"{self.folder}/qvt.db")) as server:
+                server.curl("PUT", "/v1/actor-types/Order/state-floor", {"stateFloor": 2})
+                ids.add(server.curl("GET", "/v1/status").json["position"]["storeId"])
+        self.assertEqual(1, len(ids - {""}), ids)
+
+    def test_a_slip_in_the_path_creates_no_database(self):
+        for name in ("qvt.db ; the data", "qvt.db #old", "qvt.db;", 'qvt.db"', "“qvt.db”", "qvt.db?mode=rwc", "${DB}"):
+            done = run("--grpc-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0", "--store", f"sqlite:{self.folder}/{name}")
+            self.assertEqual(78, done.returncode, done)
+            self.assertIn("--store: the path", done.stderr)
+        self.assertEqual([], list(Path(self.folder).iterdir()))
+        self.refused("store = redis://127.0.0.1 ; ours\n", "1: store: the host has a blank, a quote or a comment")
+
+    def test_a_database_that_has_a_strange_name_already_is_opened(self):
+        path = self.file("", "qvt.db ; the data")
+        with harness.Server(f"sqlite:{path}"):
+            self.assertGreater(sum(file.stat().st_size for file in Path(self.folder).glob("qvt.db ;*")), 0)
+
     def test_the_flag_names_another_file_than_the_variable(self):
         first, second = self.file("cache-ttl = 3s", "first"), self.file("cache-ttl = 4s", "second")
         self.assertEqual("4s", self.cache_ttl("--config", second, environment={"QVT_CONFIG": first}))
