@@ -6,13 +6,18 @@ import { count, versionKey } from './format.js';
 import { checkbox, command, field, note, options } from './parts.js';
 
 /** @type {Record<string, number>} */
-const SECONDS = { s: 1, m: 60, h: 3600 };
+const SECONDS = { w: 604800, d: 86400, h: 3600, min: 60, ms: 0.001, m: 60, sec: 1, s: 1 };
+const NUMBER = String.raw`\d+|\d*\.\d+`;
+const TIME_PART = `(${NUMBER})(${Object.keys(SECONDS).join('|')})`;
+const STEP = new RegExp(String.raw`^(\d+|\d*\.\d\d?)%(?::(0|(?:${TIME_PART})+))?$`);
 
-/** @param {string} text such as `5%:10m` @returns {Sent<'RolloutStep'>} */
+/** @param {string} text such as `5%:10m` or `.5%:1h30m` @returns {Sent<'RolloutStep'>} */
 function parseStep(text) {
-  const [, share, amount, unit] = /^(\d+(?:\.\d\d?)?)%(?::(\d+)([smh]))?$/.exec(text) ?? [];
+  const [, share, time] = STEP.exec(text) ?? [];
   if (!share) throw new Error(`"${text}" is no step. Write a share such as 5%, or a share and a time such as 5%:10m.`);
-  return { basisPoints: Math.round(Number(share) * 100), time: amount && `${Number(amount) * SECONDS[unit]}s` };
+  const parts = [...(time ?? '').matchAll(new RegExp(TIME_PART, 'g'))];
+  const seconds = parts.reduce((sum, [, amount, unit]) => sum + Number(amount) * SECONDS[unit], 0);
+  return { basisPoints: Math.round(Number(share) * 100), time: time && `${Number(seconds.toFixed(3))}s` };
 }
 
 /** @param {FormData} form @returns {Write} */

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/amount.h"
 #include "base/check.h"
 #include "base/utf8.h"
 #include "rules/range.h"
@@ -40,8 +41,8 @@ static qvt_status validate_ramp(const Quark__Version__V1__Ramp *ramp, qvt_error 
         return QVT_OK;
     }
     if (ramp->basis_points > BASIS_POINTS_MAX) {
-        return qvt_error_field(error, "policy.ramp.basis_points", "%" PRIu32 ": 0 to %u", ramp->basis_points,
-                               BASIS_POINTS_MAX);
+        return qvt_error_field(error, "policy.ramp.basis_points", "%s: a share is at most 100%%",
+                               AMOUNT_PERCENT(ramp->basis_points));
     }
     if (semver_parse(&target, qvt_slice_text(ramp->target_version), &why) != QVT_OK) {
         return qvt_error_field(error, "policy.ramp.target_version", "\"%s\" is no version: %s",

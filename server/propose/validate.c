@@ -91,7 +91,7 @@ qvt_status validate_peer(const Quark__Version__V1__SiloInfo *silo, bool is_homed
 qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct registry_limits *limits,
                           const char *field, uint32_t *lease_ms, qvt_error *error)
 {
-    if (asked == NULL || (asked->seconds == 0 && asked->nanos == 0)) {
+    if (asked == NULL) {
         *lease_ms = limits->lease_default_ms;
         return QVT_OK;
     }

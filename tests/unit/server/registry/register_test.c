@@ -354,7 +354,7 @@ static void lease_is_clamped_and_fifteen_seconds_by_default(void)
     static const struct {
         int64_t asked_ms;
         uint32_t given_ms;
-    } rows[] = {{0, 15000},
+    } rows[] = {{0, 2000},
                 {1, 2000},
                 {2000, 2000},
                 {2500, 2500},
