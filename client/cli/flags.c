@@ -37,12 +37,16 @@ static bool read_number(struct flag_parse *parse, const struct flag *flag, const
            flags_fail(parse, "%s: '%s' is not a number from 0 to %" PRIu64, flag->name, UTF8_SHORT_TEXT(text), max);
 }
 
-/* How much of the text is "12" or "12.5"; no sign, no exponent. */
-static size_t decimal_len(const char *text)
+/* "12", "12.5" or ".5", without a sign or an exponent. A flag whose value is a PERCENT also takes "12%" and "12 %". */
+static bool read_decimal(struct flag_parse *parse, const struct flag *flag, const char *text, double *out)
 {
     size_t whole = strspn(text, digits);
-    size_t fraction = whole > 0 && text[whole] == '.' ? strspn(text + whole + 1, digits) : 0;
-    return whole + (fraction > 0 ? fraction + 1 : 0);
+    size_t fraction = text[whole] == '.' ? strspn(text + whole + 1, digits) : 0;
+    const char *rest = text + whole + (fraction > 0 ? fraction + 1 : 0);
+    bool is_percent = strcmp(flag->value, "PERCENT") == 0 && strcmp(rest + strspn(rest, " "), "%") == 0;
+    *out = strtod(text, NULL);
+    return (rest > text && (*rest == '\0' || is_percent)) ||
+           flags_fail(parse, "%s: '%s' is not a number such as 12 or 12.5", flag->name, UTF8_SHORT_TEXT(text));
 }
 
 static bool read_duration(struct flag_parse *parse, const struct flag *flag, const char *text,
@@ -149,6 +153,10 @@ bool value_read(struct flag_parse *parse, const struct flag *flag, struct reques
     uint64_t number = 0;
     switch (field.type) {
     case PROTOBUF_C_TYPE_STRING:
+        /* The tracker would write without a condition, for example if a script's variable is not set. */
+        if (*text == '\0' && strcmp(flag->value, "ETAG") == 0) {
+            return flags_fail(parse, "%s is empty; leave it out to write without a condition", flag->name);
+        }
         /* A find stores nothing, so it need not keep how the version was typed. */
         *(char **)field.member =
             flag->field != NULL && strcmp(flag->field, "version") == 0 ? plain_version(parse->memory, text) : text;
@@ -162,10 +170,7 @@ bool value_read(struct flag_parse *parse, const struct flag *flag, struct reques
         }
         *(uint32_t *)field.member = (uint32_t)number;
         return true;
-    case PROTOBUF_C_TYPE_DOUBLE:
-        *(double *)field.member = strtod(text, NULL);
-        return (*text != '\0' && text[decimal_len(text)] == '\0') ||
-               flags_fail(parse, "%s: '%s' is not a number such as 12 or 12.5", flag->name, UTF8_SHORT_TEXT(text));
+    case PROTOBUF_C_TYPE_DOUBLE: return read_decimal(parse, flag, text, field.member);
     case PROTOBUF_C_TYPE_MESSAGE:
         return field.descriptor == &google__protobuf__duration__descriptor
                    ? read_duration(parse, flag, text, field.member)
@@ -195,9 +200,7 @@ bool flags_fail(struct flag_parse *parse, const char *format, ...)
 {
     va_list list;
     va_start(list, format);
-    char text[2 * sizeof parse->error];
-    vsnprintf(text, sizeof text, format, list);
-    utf8_show(qvt_slice_text(text), UTF8_ONE_LINE, parse->error, sizeof parse->error);
+    utf8_vformat(parse->error, sizeof parse->error, format, list);
     va_end(list);
     return false;
 }

@@ -26,7 +26,7 @@ static void warn_of_unknown(void)
 {
     qvt_slice name;
     for (size_t cursor = 0; environment_next_misspelt(&cursor, &name);) {
-        fprintf(stderr, "qvtctl: warning: unknown variable %.*s is ignored\n", (int)name.len, (const char *)name.data);
+        (void)report(EXIT_DONE, "warning: unknown variable %s is ignored", UTF8_SHORT(name));
     }
 }
 
@@ -107,7 +107,6 @@ static const char *find_conflict(const struct command *command, const struct set
            : settings->watch && command == &command_find
                ? "find has no --watch: each find counts as a caller's, and the silos would seem to be needed"
            : settings->watch && settings->fail_empty ? "--watch does not end by itself, so --fail-empty cannot be met"
-           : settings->timeout == NULL               ? "--timeout is 0; it must be more"
                                                      : NULL;
 }
 

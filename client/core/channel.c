@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/utf8.h"
 #include "client/core/client.h"
 #include "client/core/tracker_error.h"
 #include "client/core/watch.h"
@@ -159,7 +160,7 @@ static void forward_log(void *data, qvt_rpc_log_level level, qvt_slice line)
 {
     qvt_client *client = data;
     char text[1024];
-    snprintf(text, sizeof text, "%.*s", (int)line.len, (const char *)line.data);
+    utf8_format(text, sizeof text, "%.*s", (int)line.len, (const char *)line.data);
     if (client->options.on_log != NULL || level >= QVT_RPC_WARN) {
         log_line(client, (qvt_log_level)level, text);
     }

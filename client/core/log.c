@@ -85,11 +85,9 @@ struct log log_of(qvt_client *client)
 void log_misspelt_variables(qvt_client *client)
 {
     const struct log log = log_of(client);
-    char shown[64];
     qvt_slice name;
     for (size_t cursor = 0; environment_next_misspelt(&cursor, &name);) {
-        snprintf(shown, sizeof shown, "%.*s", (int)name.len, (const char *)name.data);
-        log_write(&log, LOG_WARN, "unknown variable is ignored", log_text("name", shown),
+        log_write(&log, LOG_WARN, "unknown variable is ignored", log_slice("name", name),
                   log_text("message", "libqvt reads QVT_ENDPOINTS, QVT_TOKEN, QVT_TOKEN_FILE and QVT_CLIENT_TLS*"));
     }
 }

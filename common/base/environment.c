@@ -9,6 +9,7 @@
 #include "base/secret_file.h"
 #include "base/secrets.h"
 #include "base/trim.h"
+#include "base/utf8.h"
 
 extern char **environ;
 
@@ -149,7 +150,7 @@ static qvt_status write_header_of_file(char out[AUTHORIZATION_MAX], const char *
     if (secret_file_read(line, sizeof line, file) == QVT_UNAVAILABLE) {
         return qvt_error_field(error, "token", "cannot read %s: %s", file, strerror(errno));
     }
-    snprintf(source, sizeof source, "the first line of %s", file);
+    utf8_format(source, sizeof source, "the first line of %s", file);
     qvt_status status = write_header(out, trim_value(line), source, error);
     secrets_wipe(line, sizeof line);
     return status;

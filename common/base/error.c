@@ -1,7 +1,6 @@
 #include "qvt/error.h"
 
 #include <stdarg.h>
-#include <stdio.h>
 
 #include "base/secrets.h"
 #include "base/utf8.h"
@@ -18,14 +17,10 @@ void qvt_error_clear(qvt_error *error)
 
 static void format_into(char *out, size_t size, const char *format, va_list arguments) QVT_PRINTF(3, 0);
 
-/* `raw` has room for one character more than any `out`. If vsnprintf cuts a character, that character is therefore
- * never copied. */
 static void format_into(char *out, size_t size, const char *format, va_list arguments)
 {
-    char raw[QVT_ERROR_MESSAGE_MAX + 4];
-    if (vsnprintf(raw, sizeof(raw), format, arguments) < 0) {
-        raw[0] = '\0';
-    }
+    char raw[QVT_ERROR_MESSAGE_MAX];
+    (void)utf8_vformat(raw, sizeof(raw), format, arguments);
     secrets_mask(raw);
     utf8_show(qvt_slice_text(raw), UTF8_ONE_LINE, out, size);
 }

@@ -4,9 +4,12 @@
  * how much of the text is valid, and escaping writes each other byte as \xNN. */
 #include "base/utf8.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/hex.h"
+
+static const char ellipsis[] = "…";
 
 static bool is_continuation(uint8_t byte)
 {
@@ -190,7 +193,6 @@ size_t utf8_escape(qvt_slice text, char *out, size_t cap)
 
 void utf8_show(qvt_slice text, enum utf8_lines lines, char *out, size_t size)
 {
-    static const char ellipsis[] = "…";
     qvt_slice rest = text;
     size_t len = escape(&rest, lines, out, size - 1);
     if (rest.len == 0) {
@@ -199,6 +201,42 @@ void utf8_show(qvt_slice text, enum utf8_lines lines, char *out, size_t size)
     }
     len = escape(&text, lines, out, size - sizeof(ellipsis));
     memcpy(out + len, ellipsis, sizeof(ellipsis));
+}
+
+static bool format_at(char *out, size_t size, size_t at, const char *format, va_list arguments) QVT_PRINTF(4, 0);
+
+static bool format_at(char *out, size_t size, size_t at, const char *format, va_list arguments)
+{
+    int added = vsnprintf(out + at, size - at, format, arguments);
+    if (added >= 0 && (size_t)added < size - at) {
+        return true;
+    }
+    size_t len = utf8_cut(qvt_slice_make(out, added < 0 ? at : size - 1), size - sizeof(ellipsis));
+    memcpy(out + len, ellipsis, sizeof(ellipsis));
+    return false;
+}
+
+bool utf8_vformat(char *out, size_t size, const char *format, va_list arguments)
+{
+    return format_at(out, size, 0, format, arguments);
+}
+
+bool utf8_format(char *out, size_t size, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    bool fits = format_at(out, size, 0, format, arguments);
+    va_end(arguments);
+    return fits;
+}
+
+bool utf8_append(char *out, size_t size, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    bool fits = format_at(out, size, strlen(out), format, arguments);
+    va_end(arguments);
+    return fits;
 }
 
 const char *utf8_shorten(qvt_slice text, struct utf8_short *room)

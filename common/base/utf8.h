@@ -2,9 +2,11 @@
 #ifndef QVT_BASE_UTF8_H
 #define QVT_BASE_UTF8_H
 
+#include <stdarg.h>
 #include <stdbool.h>
 
 #include "qvt/slice.h"
+#include "qvt/status.h"
 #include "base/word.h"
 
 bool utf8_is_valid(qvt_slice text);
@@ -44,6 +46,14 @@ enum utf8_lines { UTF8_ONE_LINE, UTF8_LINES };
 
 /* As utf8_escape, with a NUL, in at most `size` bytes. A text that does not fit ends with "…". */
 void utf8_show(qvt_slice text, enum utf8_lines lines, char *out, size_t size);
+
+/* Use these instead of snprintf to write a message into a fixed buffer. A message that does not fit is cut between two
+ * characters, and ends with "…". They return whether it fitted. `size` is at least 4. */
+bool utf8_format(char *out, size_t size, const char *format, ...) QVT_PRINTF(3, 4);
+bool utf8_vformat(char *out, size_t size, const char *format, va_list arguments) QVT_PRINTF(3, 0);
+
+/* The same, behind the text that `out` has. */
+bool utf8_append(char *out, size_t size, const char *format, ...) QVT_PRINTF(3, 4);
 
 /* A text as messages show it: in one line of at most 160 bytes, and a longer text ends with "…". Use it for every text of a
  * user that may be long. The result lives as long as the block around the call. */

@@ -79,19 +79,17 @@ void json_reader_leave(struct json_reader *reader)
 /* "silo.labels[\"a\"]", as much as fits. */
 static void format_path(const struct json_reader *reader, char *out, size_t cap)
 {
-    size_t len = 0;
+    bool fits = true;
     out[0] = '\0';
-    for (size_t i = 0; i < reader->step_count && i < JSON_STEP_MAX && len < cap; i++) {
+    for (size_t i = 0; i < reader->step_count && i < JSON_STEP_MAX && fits; i++) {
         const struct json_step *step = &reader->steps[i];
-        int width;
         if (step->name != NULL) {
-            width = snprintf(out + len, cap - len, "%s%s", i == 0 ? "" : ".", step->name);
+            fits = utf8_append(out, cap, "%s%s", i == 0 ? "" : ".", step->name);
         } else if (step->key != NULL) {
-            width = snprintf(out + len, cap - len, "[\"%s\"]", step->key);
+            fits = utf8_append(out, cap, "[\"%s\"]", step->key);
         } else {
-            width = snprintf(out + len, cap - len, "[%zu]", step->index);
+            fits = utf8_append(out, cap, "[%zu]", step->index);
         }
-        len += width < 0 ? 0 : (size_t)width;
     }
 }
 
@@ -101,7 +99,7 @@ qvt_status json_reader_refuse(struct json_reader *reader, const char *format, ..
     char message[QVT_ERROR_MESSAGE_MAX];
     va_list list;
     va_start(list, format);
-    (void)vsnprintf(message, sizeof(message), format, list);
+    (void)utf8_vformat(message, sizeof(message), format, list);
     va_end(list);
     format_path(reader, path, sizeof(path));
     if (path[0] == '\0') {
@@ -144,7 +142,7 @@ static bool json_parser_fail(struct json_parser *parser, const char *format, ...
 {
     va_list list;
     va_start(list, format);
-    (void)vsnprintf(parser->fault, sizeof(parser->fault), format, list);
+    (void)utf8_vformat(parser->fault, sizeof(parser->fault), format, list);
     va_end(list);
     return false;
 }

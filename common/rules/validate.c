@@ -193,7 +193,7 @@ static qvt_status refuse_version(const char *actor_type, qvt_slice text, const c
 {
     char path[QVT_ERROR_FIELD_MAX], type[64];
     utf8_show(qvt_slice_text(actor_type), UTF8_ONE_LINE, type, sizeof type);
-    snprintf(path, sizeof path, "%s[%s].version", field, type);
+    utf8_format(path, sizeof path, "%s[%s].version", field, type);
     if (text.len == 0) {
         return qvt_error_field(error, path, "missing: every actor type needs a version");
     }

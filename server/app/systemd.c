@@ -1,3 +1,4 @@
+#include "base/utf8.h"
 #include "server/app/systemd.h"
 
 #include <inttypes.h>
@@ -49,7 +50,7 @@ void systemd_notify(const char *state, const char *status_format, ...)
         return;
     }
     va_start(arguments, status_format);
-    (void)vsnprintf(status, sizeof(status), status_format, arguments);
+    (void)utf8_vformat(status, sizeof(status), status_format, arguments);
     va_end(arguments);
     (void)snprintf(text, sizeof(text), "%s%sSTATUS=%s", state, state[0] == '\0' ? "" : "\n", status);
     send_state(&address, address_len, text);

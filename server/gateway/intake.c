@@ -17,6 +17,7 @@
 #include <strings.h>
 
 #include "base/secrets.h"
+#include "base/utf8.h"
 #include "server/gateway/browser.h"
 #include "server/gateway/pages.h"
 #include "server/gateway/watch.h"
@@ -68,7 +69,7 @@ void gateway_describe_caller(const qvt_rpc_unary *unary, struct service_caller *
     static_assert(sizeof(out->peer) >= NET_ADDRESS_TEXT_MAX, "an address has room");
     request_peer(request, out->peer);
     out->trace = trace_read(qvt_slice_text(request_header(request, TRACE_HEADER)));
-    snprintf(out->certificate, sizeof(out->certificate), "%s", request_peer_names(request)->common_name);
+    utf8_format(out->certificate, sizeof(out->certificate), "%s", request_peer_names(request)->common_name);
 }
 
 /* ---- headers and body ---- */

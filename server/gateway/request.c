@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "quark/version/v1/version_tracker.bindings.h"
 #include "quark/version/v1/version_tracker.methods.h"
 #include "rpc/net/address.h"
@@ -204,11 +205,11 @@ void request_fail(struct request *request, const qvt_error *error)
 void request_refuse(struct request *request, unsigned http_status, qvt_status status, const char *reason,
                     const char *format, ...)
 {
-    char message[QVT_ERROR_MESSAGE_MAX + 4]; /* qvt_error_set cuts it between two characters */
+    char message[QVT_ERROR_MESSAGE_MAX];
     qvt_error error;
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(message, sizeof(message), format, arguments);
+    (void)utf8_vformat(message, sizeof(message), format, arguments);
     va_end(arguments);
     (void)qvt_error_set(&error, status, reason, "%s", message);
     answer_error(request, &error, http_status, NULL);

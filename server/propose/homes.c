@@ -531,8 +531,8 @@ static qvt_status commit_ends(struct home_edit *edit, const end_request *request
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         kept += edit->slots[i].term == HOME_TERM_NEW;
     }
-    (void)snprintf(why, sizeof why, "silo \"%s\" keeps %" PRIu32 " of its moving slots; its log says why",
-                   request->silo_id, kept);
+    (void)utf8_format(why, sizeof why, "silo \"%s\" keeps %" PRIu32 " of its moving slots; its log says why",
+                      request->silo_id, kept);
     edit->draft->change.why = qvt_slice_text(kept > 0 ? why : "");
     QVT_TRY(home_edit_put(edit));
     return draft_commit(edit->draft, kept > 0 ? CHANGE_MOVE_GIVEN_UP : CHANGE_HOMES_CHANGED, out);
@@ -681,8 +681,8 @@ qvt_status propose_move_actor(struct draft *draft, const struct command *command
         return QVT_OK;
     }
     char why[WHY_MAX];
-    (void)snprintf(why, sizeof why, "%s%s(slot %" PRIu32 " %s%s)", request->why, request->why[0] == '\0' ? "" : " ",
-                   index, request->cancel ? "cancelled" : "to ", request->to_silo_id);
+    (void)utf8_format(why, sizeof why, "%s%s(slot %" PRIu32 " %s%s)", request->why, request->why[0] == '\0' ? "" : " ",
+                      index, request->cancel ? "cancelled" : "to ", request->to_silo_id);
     draft->change.why = qvt_slice_text(why);
     draft->audit = AUDIT_FIRST;
     return draft_commit(draft, CHANGE_MOVE_ORDERED, out);

@@ -6,6 +6,7 @@
  * The tracker's commands are skipped without an error if the state has changed since. The others are refused if a
  * value is invalid or the etag does not match. */
 #include "base/check.h"
+#include "base/utf8.h"
 #include "server/mirror/type_state.h"
 #include "server/mirror/version_facts.h"
 #include "server/propose/audit.h"
@@ -146,7 +147,7 @@ static qvt_status check_version(const char *text, const char *field, qvt_error *
     struct semver version;
     const char *why;
     if (semver_parse(&version, qvt_slice_text(text), &why) != QVT_OK) {
-        return qvt_error_field(error, field, "\"%.128s\" is no version: %s", text, why);
+        return qvt_error_field(error, field, "\"%s\" is no version: %s", UTF8_SHORT_TEXT(text), why);
     }
     return QVT_OK;
 }

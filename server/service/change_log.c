@@ -117,15 +117,13 @@ static void add_field(struct line *line, struct log_field field)
 static void list_types(char out[TYPES_MAX], const struct registry_silo *silo)
 {
     struct silo_versions versions = silo_versions_of(silo);
-    char text[TYPES_MAX + 4] = ""; /* so that a character cut by snprintf is never reached */
     struct silo_view_version version;
-    size_t len = 0;
-    while (len + 1 < sizeof text && silo_versions_next(&versions, &version)) {
-        int added = snprintf(text + len, sizeof text - len, "%s%.*s", len == 0 ? "" : ",", (int)version.actor_type.len,
-                             (const char *)version.actor_type.data);
-        len += (size_t)added;
+    bool fits = true;
+    out[0] = '\0';
+    while (fits && silo_versions_next(&versions, &version)) {
+        fits = utf8_append(out, TYPES_MAX, "%s%.*s", out[0] == '\0' ? "" : ",", (int)version.actor_type.len,
+                           (const char *)version.actor_type.data);
     }
-    utf8_show(qvt_slice_text(text), UTF8_ONE_LINE, out, TYPES_MAX);
 }
 
 static void add_silo(struct line *line, struct image *image, char types[TYPES_MAX])

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/utf8.h"
 #include "credentials/caller.h"
 #include "server/identity/guard.h"
 #include "server/propose/propose.h"
@@ -64,7 +65,8 @@ static void describe_caller(const struct service *service, qvt_rpc_unary *unary,
     if (call != NULL) {
         out->trace = trace_read(qvt_rpc_metadata_find(qvt_rpc_server_call_metadata(call), TRACE_HEADER));
         snprintf(out->peer, sizeof(out->peer), "%s", qvt_rpc_server_call_peer(call));
-        snprintf(out->certificate, sizeof(out->certificate), "%s", qvt_rpc_server_call_peer_names(call)->common_name);
+        utf8_format(out->certificate, sizeof(out->certificate), "%s",
+                    qvt_rpc_server_call_peer_names(call)->common_name);
     } else if (service->options.describe_caller != NULL) {
         service->options.describe_caller(unary, out);
     }

@@ -109,8 +109,8 @@ static enum exit_code show_floor(const void *message)
     if (answer->state == NULL || answer->state->state_floor == 0) {
         puts("every silo of the type is offered, whatever states it can read");
     } else {
-        printf("silos of %s must read states of schema %u\n", answer->state->actor_type,
-               (unsigned)answer->state->state_floor);
+        output_format("silos of %s must read states of schema %u\n", answer->state->actor_type,
+                      (unsigned)answer->state->state_floor);
     }
     return EXIT_DONE;
 }

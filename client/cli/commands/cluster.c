@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/ask.h"
+#include "client/cli/output/output.h"
 #include "client/cli/output/report.h"
 #include "client/cli/output/show.h"
 #include "quark/version/v1/version_tracker.fields.h"
@@ -50,8 +51,8 @@ static enum exit_code show_deleted(const void *message)
     if (deleted == NULL) {
         puts("nothing to do: there is no such cluster");
     } else {
-        printf("deleted cluster %s with %u silos and %u policies\n", deleted->cluster,
-               (unsigned)(deleted->silos + deleted->dead_silos), (unsigned)deleted->policies);
+        output_format("deleted cluster %s with %u silos and %u policies\n", deleted->cluster,
+                      (unsigned)(deleted->silos + deleted->dead_silos), (unsigned)deleted->policies);
     }
     return EXIT_DONE;
 }

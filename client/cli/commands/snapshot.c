@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "client/cli/commands/snapshot_file.h"
 #include "client/cli/output/json.h"
+#include "client/cli/output/output.h"
 #include "client/cli/output/report.h"
 #include "client/cli/output/show.h"
 #include "client/cli/output/table.h"
@@ -297,8 +298,8 @@ static enum exit_code show_snapshot(const Quark__Version__V1__Snapshot *snapshot
             table_add(&table, item->why);
         }
     }
-    printf("cluster %s at revision %" PRIu64 ", saved %s\n", snapshot->cluster,
-           snapshot->position != NULL ? snapshot->position->revision : 0, show_time(snapshot->time, time));
+    output_format("cluster %s at revision %" PRIu64 ", saved %s\n", snapshot->cluster,
+                  snapshot->position != NULL ? snapshot->position->revision : 0, show_time(snapshot->time, time));
     return table_show(&table);
 }
 
@@ -400,8 +401,8 @@ static enum exit_code show_report(const restore_response *answer)
             table_add(&table, describe(record->outcome));
         }
     }
-    printf("cluster %s: %zu of %zu records are as in the snapshot\n", report->cluster,
-           count(report, QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_UNCHANGED), report->n_records);
+    output_format("cluster %s: %zu of %zu records are as in the snapshot\n", report->cluster,
+                  count(report, QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_UNCHANGED), report->n_records);
     return table_show(&table);
 }
 
@@ -439,8 +440,8 @@ static enum exit_code apply(struct restore *restore)
         if (restore->invocation->settings->json) {
             (void)json_output(&quark_version_v1_restore_snapshot_response_json_type, &answer->base);
         } else {
-            printf("restored cluster %s, now at revision %" PRIu64 "\n", answer->report->cluster,
-                   answer->position->revision);
+            output_format("restored cluster %s, now at revision %" PRIu64 "\n", answer->report->cluster,
+                          answer->position->revision);
         }
     }
     return EXIT_DONE;

@@ -13,6 +13,7 @@
 #include "base/secrets.h"
 #include "client/cli/command.h"
 #include "client/cli/output/json.h"
+#include "client/cli/output/output.h"
 #include "client/cli/output/report.h"
 #include "client/cli/output/table.h"
 #include "client/cli/redis_link.h"
@@ -379,7 +380,7 @@ static enum exit_code reset(const struct invocation *invocation, struct redis_li
         const char *pairs[] = {"storeId", store_id, NULL};
         code = json_output_texts(pairs);
     } else if (code == EXIT_DONE) {
-        printf("emptied %s, store_id %s\n", keys[0], store_id);
+        output_format("emptied %s, store_id %s\n", keys[0], store_id);
     }
     freeReplyObject(reply);
     return code;
@@ -449,9 +450,9 @@ static enum exit_code tell(const struct settings *settings, const redisReply *re
         return json_output_texts(pairs);
     }
     if (strcmp(outcome, "same") == 0) {
-        printf("format %s, the newest there is\n", format);
+        output_format("format %s, the newest there is\n", format);
     } else {
-        printf("format raised from %s to " STORE_REDIS_FORMAT "\n", format);
+        output_format("format raised from %s to " STORE_REDIS_FORMAT "\n", format);
     }
     return EXIT_DONE;
 }

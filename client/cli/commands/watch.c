@@ -9,7 +9,6 @@
 
 #include <uv.h>
 
-#include "base/utf8.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/output.h"
 #include "client/cli/output/report.h"
@@ -24,9 +23,7 @@
 
 static void print_text(const char *before, const char *text)
 {
-    char line[1024];
-    size_t len = utf8_escape(qvt_slice_text(text), line, sizeof line);
-    printf("%s%.*s", before, (int)len, line);
+    output_format("%s%s", before, text);
 }
 
 static const char *kind_name(int kind, char *room)

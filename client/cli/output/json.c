@@ -9,9 +9,30 @@
 #include <strings.h>
 
 #include "base/buf.h"
+#include "base/utf8.h"
 #include "client/cli/output/report.h"
 #include "json/message.h"
 #include "qvt/slice.h"
+
+/* JSON allows some characters in a text that YAML forbids, and that a terminal obeys, such as the control characters from
+ * U+0080 on. Prints these as \uNNNN. */
+static void print_tokens(qvt_slice json, FILE *out)
+{
+    for (size_t at = 0, len; at < json.len; at += len) {
+        const uint8_t *bytes = json.data + at;
+        qvt_slice rest = qvt_slice_make(bytes, json.len - at);
+        len = qvt_slice_starts_with(rest, qvt_slice_text("\xef\xbb\xbf")) ? 0 : utf8_printable_len(rest);
+        if (len > 0) {
+            fwrite(bytes, 1, len, out);
+        } else if (bytes[0] < 0xe0) {
+            len = bytes[0] < 0x80 ? 1 : 2;
+            fprintf(out, "\\u%04x", bytes[len - 1]);
+        } else {
+            len = 3;
+            fprintf(out, "\\u%04x", (bytes[0] & 0x0fu) << 12 | (bytes[1] & 0x3fu) << 6 | (bytes[2] & 0x3fu));
+        }
+    }
+}
 
 /* ---- YAML ---- */
 
@@ -22,41 +43,16 @@ struct reader {
 
 static void print_value(struct reader *reader, int indent);
 
-/* The length of a character that JSON may have in a text and YAML may not; *code: its number. 0: YAML may have it. */
-static size_t find_forbidden(const char *at, unsigned *code)
-{
-    const unsigned char *bytes = (const unsigned char *)at;
-    size_t len = bytes[0] == 0x7f ? 1 : bytes[0] == 0xc2 && bytes[1] < 0xa0 ? 2 : 0;
-    *code = len == 2 ? bytes[1] : bytes[0];
-    if (memcmp(at, "\xe2\x80\xa8", 3) == 0 || memcmp(at, "\xe2\x80\xa9", 3) == 0) {
-        *code = 0x2028u + bytes[2] - 0xa8u; /* the end of a line or paragraph */
-        len = 3;
-    } else if (memcmp(at, "\xef\xbb\xbf", 3) == 0) {
-        *code = 0xfeff;
-        len = 3;
-    }
-    return len;
-}
-
 /* Copies up to the end of the token. Texts keep their quotes and escapes, which mean the same in YAML. */
 static void print_token(struct reader *reader)
 {
     bool is_text = *reader->at == '"';
     const char *at = reader->at;
     do {
-        unsigned code;
-        size_t len = is_text ? find_forbidden(at, &code) : 0;
-        if (len > 0) {
-            fprintf(reader->out, "\\u%04x", code);
-        } else {
-            len = *at == '\\' ? 2 : 1;
-            fwrite(at, 1, len, reader->out);
-        }
-        at += len;
+        at += *at == '\\' ? 2 : 1;
     } while (is_text ? *at != '"' : strchr(",]}", *at) == NULL);
-    if (is_text) {
-        fputc(*at++, reader->out);
-    }
+    at += is_text ? 1 : 0;
+    print_tokens(qvt_slice_make(reader->at, (size_t)(at - reader->at)), reader->out);
     reader->at = at;
 }
 
@@ -172,7 +168,7 @@ static void print_text(qvt_slice json)
         yaml_print(json, stdout);
         follows = true;
     } else {
-        fwrite(json.data, 1, json.len, stdout);
+        print_tokens(json, stdout);
         fputc('\n', stdout);
     }
 }

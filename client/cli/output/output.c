@@ -4,10 +4,13 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#include "base/utf8.h"
 
 /* ---- stdout ---- */
 
@@ -26,6 +29,43 @@ FILE *output(void)
 bool output_is_terminal(void)
 {
     return caught == NULL && isatty(STDOUT_FILENO) == 1;
+}
+
+char *output_make_text(const char *format, va_list arguments)
+{
+    va_list again;
+    va_copy(again, arguments);
+    int len = vsnprintf(NULL, 0, format, arguments);
+    char *text = len < 0 ? NULL : malloc((size_t)len + 1);
+    if (text == NULL) {
+        command_end_without_memory();
+    }
+    vsnprintf(text, (size_t)len + 1, format, again);
+    va_end(again);
+    return text;
+}
+
+void output_escaped(FILE *out, qvt_slice text)
+{
+    enum { PART = 1024 };
+    char escaped[4 * PART];
+    while (text.len > 0) {
+        size_t len = utf8_cut(text, PART);
+        fwrite(escaped, 1, utf8_escape(qvt_slice_make(text.data, len), escaped, sizeof escaped), out);
+        text = qvt_slice_make(text.data + len, text.len - len);
+    }
+}
+
+void output_format(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    char *text = output_make_text(format, arguments);
+    va_end(arguments);
+    bool ends_line = format[strlen(format) - 1] == '\n';
+    output_escaped(output(), qvt_slice_make(text, strlen(text) - (ends_line ? 1 : 0)));
+    fputs(ends_line ? "\n" : "", output());
+    free(text);
 }
 
 void output_clear(void)

@@ -2,10 +2,12 @@
 #ifndef QVT_CLIENT_CLI_OUTPUT_OUTPUT_H
 #define QVT_CLIENT_CLI_OUTPUT_OUTPUT_H
 
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
 
 #include "client/cli/command.h"
+#include "qvt/slice.h"
 
 /* Lets a write to a closed pipe or connection fail, instead of ending the process. Before anything is printed. */
 void output_begin(void);
@@ -15,6 +17,16 @@ FILE *output(void);
 
 /* Whether lists are printed on a terminal, so that a person reads them. */
 bool output_is_terminal(void);
+
+/* Use this instead of printf for every text that comes from outside qvtctl. It prints on output(), and shows control
+ * characters as \xNN. Only a line end at the end of the format stays. */
+void output_format(const char *format, ...) QVT_PRINTF(1, 2);
+
+/* Prints the whole text, and shows control characters and bytes that are not UTF-8 as \xNN. */
+void output_escaped(FILE *out, qvt_slice text);
+
+/* Formats a text of any length. The caller frees it. */
+char *output_make_text(const char *format, va_list arguments) QVT_PRINTF(1, 0);
 
 /* Clears the terminal. */
 void output_clear(void);

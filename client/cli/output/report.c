@@ -2,10 +2,10 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/secrets.h"
-#include "base/utf8.h"
 #include "client/cli/output/output.h"
 
 static enum exit_code code_of(qvt_status status)
@@ -21,17 +21,9 @@ static enum exit_code code_of(qvt_status status)
 
 static void print_escaped(const char *before, const char *text, const char *after)
 {
-    char line[1024];
-    size_t len = utf8_escape(qvt_slice_text(text), line, sizeof line);
-    fprintf(stderr, "%s%.*s%s", before, (int)len, line, after);
-}
-
-/* Escapes the text, but keeps its line breaks. */
-static void print_message(const char *text)
-{
-    char lines[1024];
-    utf8_show(qvt_slice_text(text), UTF8_LINES, lines, sizeof lines);
-    fprintf(stderr, ": %s", lines);
+    fputs(before, stderr);
+    output_escaped(stderr, qvt_slice_text(text));
+    fputs(after, stderr);
 }
 
 /* The tracker does not know the flags of qvtctl. */
@@ -55,7 +47,7 @@ enum exit_code report_error(const qvt_error *error)
     if (error->reason != NULL) {
         print_escaped(" ", error->reason, "");
     }
-    print_message(error->message[0] != '\0' ? error->message : qvt_status_text(error->status));
+    print_escaped(": ", error->message[0] != '\0' ? error->message : qvt_status_text(error->status), "");
     if (error->field[0] != '\0') {
         print_escaped(" (field ", error->field, ")");
     }
@@ -69,13 +61,13 @@ enum exit_code report_error(const qvt_error *error)
 
 enum exit_code report(enum exit_code code, const char *format, ...)
 {
-    char line[1024];
     va_list list;
     va_start(list, format);
-    vsnprintf(line, sizeof line, format, list);
+    char *line = output_make_text(format, list);
     va_end(list);
     secrets_mask(line);
-    fprintf(stderr, "qvtctl: %s\n", line);
+    print_escaped("qvtctl: ", line, "\n");
+    free(line);
     return code;
 }
 

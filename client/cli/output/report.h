@@ -5,7 +5,8 @@
 #include "qvt/error.h"
 #include "client/cli/command.h"
 
-/* Prints one line on stderr, without the secrets that somebody may have typed, and returns the code. */
+/* Prints one line on stderr, without the secrets that somebody may have typed, and returns the code. This and the
+ * functions below show control characters as \xNN. */
 enum exit_code report(enum exit_code code, const char *format, ...) QVT_PRINTF(2, 3);
 
 /* Prints one line on stderr, code, reason, message and field, and returns the exit code for it. */

@@ -53,15 +53,7 @@ static void add_format(struct table *table, enum style style, const char *format
 
 static void add_format(struct table *table, enum style style, const char *format, va_list list)
 {
-    va_list again;
-    va_copy(again, list);
-    int len = vsnprintf(NULL, 0, format, list);
-    char *text = len < 0 ? NULL : malloc((size_t)len + 1);
-    if (text == NULL) {
-        command_end_without_memory();
-    }
-    vsnprintf(text, (size_t)len + 1, format, again);
-    va_end(again);
+    char *text = output_make_text(format, list);
     add(table, style, text, "");
     free(text);
 }
@@ -369,10 +361,8 @@ static bool find_column(const struct table *table, const char *name, size_t *col
 {
     struct cell *cells = list_cells(table);
     char names[256] = "";
-    size_t len = 0;
     for (*column = 0; *column < table->columns && strcasecmp(cells[*column].text, name) != 0; (*column)++) {
-        len += (size_t)snprintf(names + len, sizeof names - len, " %s", cells[*column].text);
-        len = len < sizeof names ? len : sizeof names - 1;
+        utf8_append(names, sizeof names, " %s", cells[*column].text);
     }
     free(cells);
     if (*column == table->columns) {

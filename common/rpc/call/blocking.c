@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/utf8.h"
 #include "rpc/call/channel.h"
 #include "rpc/wire/details.h"
 
@@ -37,11 +38,11 @@ static void keep_error(struct wait *wait, const qvt_error *error)
         return;
     }
     if (error->reason != NULL) {
-        (void)snprintf(kept->reason, sizeof(kept->reason), "%s", error->reason);
+        (void)utf8_format(kept->reason, sizeof(kept->reason), "%s", error->reason);
         wait->error.reason = kept->reason;
     }
     for (size_t i = 0; i < error->fact_count; i++) {
-        (void)snprintf(kept->fact_names[i], sizeof(kept->fact_names[i]), "%s", error->facts[i].name);
+        (void)utf8_format(kept->fact_names[i], sizeof(kept->fact_names[i]), "%s", error->facts[i].name);
         wait->error.facts[i].name = kept->fact_names[i];
     }
 }

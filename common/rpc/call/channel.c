@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/entropy.h"
+#include "base/utf8.h"
 #include "rpc/call/client_call.h"
 #include "rpc/net/address.h"
 #include "rpc/net/tls_credentials.h"
@@ -401,8 +402,8 @@ static void channel_step_soon(qvt_rpc_channel *channel)
 /* The attempt has failed, and channel->current is NULL. Keeps the reason; a step follows. */
 static void channel_attempt_failed(qvt_rpc_channel *channel, const char *why)
 {
-    (void)snprintf(channel->failure, sizeof(channel->failure), "cannot connect to %s: %s",
-                   channel->endpoints[channel->endpoint].text, why);
+    (void)utf8_format(channel->failure, sizeof(channel->failure), "cannot connect to %s: %s",
+                      channel->endpoints[channel->endpoint].text, why);
     /* A server often listens on only one address of its name, such as localhost without IPv6. */
     const bool is_ordinary = channel->round.address < channel->round.address_count && strcmp(why, CHANNEL_REFUSED) == 0;
     log_write(&channel->runtime->log, is_ordinary ? LOG_DEBUG : LOG_WARN, "connection attempt failed",

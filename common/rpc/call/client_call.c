@@ -110,7 +110,7 @@ void client_call_fail(qvt_rpc_client_call *call, qvt_status status, const char *
         return;
     }
     va_start(arguments, format);
-    (void)vsnprintf(text, sizeof(text), format, arguments);
+    (void)utf8_vformat(text, sizeof(text), format, arguments);
     va_end(arguments);
     client_ending_set(&call->response.ending, status, "%s", text);
     client_call_set_over(call);

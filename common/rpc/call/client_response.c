@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/utf8.h"
 #include "qvt/error.h"
 #include "base/base64.h"
 #include "base/percent.h"
@@ -12,13 +13,12 @@ void client_ending_set(struct client_ending *ending, qvt_status status, const ch
     char text[QVT_ERROR_MESSAGE_MAX];
     va_list arguments;
     va_start(arguments, format);
-    int len = vsnprintf(text, sizeof(text), format, arguments);
+    (void)utf8_vformat(text, sizeof(text), format, arguments);
     va_end(arguments);
     ending->status = status;
     buf_clear(&ending->details);
     buf_clear(&ending->text);
-    size_t kept = len < 0 ? 0 : (size_t)len < sizeof(text) ? (size_t)len : sizeof(text) - 1;
-    if (buf_append(&ending->text, text, kept) != QVT_OK) {
+    if (buf_append(&ending->text, text, strlen(text)) != QVT_OK) {
         buf_clear(&ending->text);
     }
 }

@@ -15,6 +15,7 @@
 #include "base/base64.h"
 #include "base/check.h"
 #include "base/percent.h"
+#include "base/utf8.h"
 #include "rpc/call/server_private.h"
 #include "rpc/net/tls_names.h"
 #include "rpc/wire/details.h"
@@ -394,7 +395,7 @@ void server_respond_abort(qvt_rpc_server_call *call, qvt_status status, const ch
     qvt_error error;
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(text, sizeof(text), format, arguments);
+    (void)utf8_vformat(text, sizeof(text), format, arguments);
     va_end(arguments);
     (void)qvt_error_set(&error, status, NULL, "%s", text);
     server_respond_refuse(call, &error);

@@ -13,6 +13,7 @@
 #include <gnutls/x509.h>
 
 #include "base/buf.h"
+#include "base/utf8.h"
 #include "rpc/net/tls_names.h"
 #include "rpc/net/tls_session.h"
 
@@ -30,7 +31,7 @@ static int refuse(struct tls_session *session, gnutls_alert_description_t alert,
                        session->credentials->is_server ? "client" : "server");
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(session->failure + len, sizeof(session->failure) - (size_t)len, format, arguments);
+    (void)utf8_vformat(session->failure + len, sizeof(session->failure) - (size_t)len, format, arguments);
     va_end(arguments);
     session->alert = alert;
     return GNUTLS_E_CERTIFICATE_ERROR;
@@ -84,7 +85,8 @@ static int refuse_name(struct tls_session *session, gnutls_x509_crt_t certificat
 {
     char names[NAME_BYTES_MAX];
     list_names(names, sizeof(names), certificate);
-    return refuse(session, GNUTLS_A_BAD_CERTIFICATE, "is not for \"%.150s\" (it is for %.150s)", session->host, names);
+    return refuse(session, GNUTLS_A_BAD_CERTIFICATE, "is not for \"%s\" (it is for %s)", UTF8_SHORT_TEXT(session->host),
+                  UTF8_SHORT_TEXT(names));
 }
 
 static int refuse_other(struct tls_session *session, unsigned verdict)
@@ -184,7 +186,7 @@ static void say(struct tls_session *session, const char *format, ...)
                        session->credentials->is_server ? "client" : "server");
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(session->failure + len, sizeof(session->failure) - (size_t)len, format, arguments);
+    (void)utf8_vformat(session->failure + len, sizeof(session->failure) - (size_t)len, format, arguments);
     va_end(arguments);
 }
 

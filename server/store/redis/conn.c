@@ -16,6 +16,7 @@
 #include "base/secret_file.h"
 #include "base/secrets.h"
 #include "base/trim.h"
+#include "base/utf8.h"
 #include "server/store/redis/stream.h"
 
 #define REDIS_SHA_LEN 40
@@ -454,8 +455,8 @@ static void on_logged_in(void *data, const redisReply *reply)
         on_greeted(conn, reply);
         return;
     }
-    snprintf(why, sizeof why, "the first line of --redis-%spassword-file %s, and Redis says: %.100s",
-             conn->asks_sentinel ? "sentinel-" : "", conn->doubt, reply->str);
+    utf8_format(why, sizeof why, "the first line of --redis-%spassword-file %s, and Redis says: %s",
+                conn->asks_sentinel ? "sentinel-" : "", conn->doubt, reply->str);
     conn->trims_password = !conn->trims_password;
     conn_fail(conn, why);
 }

@@ -7,6 +7,9 @@ qvt_script_test(integration_qvtctl_unregister
 qvt_script_test(integration_qvtctl_upgrades
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_upgrades.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_text
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_text.py"
+    LABELS integration)
 qvt_script_test(integration_qvtctl_people
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_people.py"
     LABELS integration)

@@ -425,8 +425,8 @@ class Refusing(grpc.GenericRpcHandler):
 
 
 class ForeignErrors(unittest.TestCase):
-    def test_lines_of_a_message_stay_lines_and_a_cut_is_marked(self):
-        for message, shown in (("first\nsecond\x1b[1m", "first\nsecond\\x1b[1m\n"), ("x" * 2000, "x…\n")):
+    def test_a_message_stays_in_one_line_and_a_cut_is_marked(self):
+        for message, shown in (("first\nsecond\x1b[1m", "first\\x0asecond\\x1b[1m\n"), ("x" * 2000, "x…\n")):
             server = grpc.server(futures.ThreadPoolExecutor(1), handlers=[Refusing(message)])
             port = server.add_insecure_port("127.0.0.1:0")
             server.start()

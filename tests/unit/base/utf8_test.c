@@ -140,7 +140,21 @@ static void a_byte_beyond_ascii_is_found_at_every_place_and_length(void)
     }
 }
 
-SUITE_MAIN("base/utf8", SUITE_CASE(a_byte_beyond_ascii_is_found_at_every_place_and_length),
+static void formatted_text_is_cut_between_characters(void)
+{
+    char out[9];
+    CU_ASSERT(utf8_format(out, sizeof(out), "%s", "ЖЖЖЖ"));
+    EXPECT_TEXT(out, "ЖЖЖЖ");
+    CU_ASSERT_FALSE(utf8_append(out, sizeof(out), "%d", 1));
+    EXPECT_TEXT(out, "ЖЖ…");
+    CU_ASSERT_FALSE(utf8_format(out, sizeof(out), "x%s", "ЖЖЖЖ"));
+    EXPECT_TEXT(out, "xЖЖ…");
+    CU_ASSERT_FALSE(utf8_format(out, sizeof(out), "xx%s", "😀😀"));
+    EXPECT_TEXT(out, "xx…");
+}
+
+SUITE_MAIN("base/utf8", SUITE_CASE(formatted_text_is_cut_between_characters),
+           SUITE_CASE(a_byte_beyond_ascii_is_found_at_every_place_and_length),
            SUITE_CASE(one_byte_that_does_not_show_is_found_at_every_place),
            SUITE_CASE(every_length_is_valid_at_its_bounds), SUITE_CASE(overlong_forms_are_invalid),
            SUITE_CASE(surrogates_and_beyond_10ffff_are_invalid),
