@@ -2,10 +2,11 @@
 import { cancelDrain, cancelMove, cordon, drain, resumeExpiry, rolloutActions, unregister } from './actions.js';
 import {
   derived, drainOf, isAlive, isDrained, isOpen, lastRollout, livingSilos, overflows, progressOf, rolledBackTypes, rollouts, silos,
-  slotGroups, status, typesOf, typeState, typeStates, versionsByType, warningsOf, wasRolledBack,
+  slotGroups, status, typesOf, typeState, typeStates, versions, versionsByType, warningsOf, wasRolledBack,
 } from './cluster.js';
 import { h } from './dom.js';
 import { count, duration, fingerprint, getOrAdd, groupBy, number, percent, sentence, time, versionKey } from './format.js';
+import { askedFor, callerList } from './parts.js';
 import { to } from './route.js';
 
 /** @type {Tone[]} */
@@ -122,6 +123,22 @@ function* ofTypes() {
   }
 }
 
+/** A type without any eligible silo has a problem of its own. Callers that stopped asking were probably replaced. @returns {Generator<Problem>} */
+function* ofCallers() {
+  const all = versions().value ?? [];
+  const link = h('a', { href: to('callers') }, 'See all callers');
+  const unserved = all.filter(one => one.unserved && parseFloat(one.unservedAgo ?? '0s') < 60
+    && (versionsByType().get(one.actorType)?.some(version => version.eligibleSilos) ?? one.unserved === 'EMPTY_REASON_UNKNOWN_TYPE'));
+  if (unserved.length > 0) {
+    const examples = unserved.slice(0, 3).map(one => `${callerList(one.callers.slice(0, 1))} asks for ${one.actorType ?? 'other types'}, ${askedFor(one)}. `);
+    yield { tone: 'bad', title: 'Callers get no silo', advice: [...examples, 'Start silos that can serve them, or change the policy. ', link, '.'] };
+  }
+  if (all.some(one => one.rest)) {
+    yield { tone: 'warn', title: 'Callers ask more different questions than the tracker keeps',
+      advice: 'The last silo of each version of their types cannot drain until this has ended for 10 minutes. The view Callers names them.' };
+  }
+}
+
 /** Types whose silos are all dead. After an hour, such a type was probably retired on purpose. @returns {Generator<Problem>} */
 function* ofLostTypes() {
   for (const [type, died] of lastDeaths()) {
@@ -234,8 +251,8 @@ function* ofMoves() {
 }
 
 /** The most urgent first. */
-export const problems = () => [...ofTracker(), ...ofRollouts(), ...ofShares(), ...ofTypes(), ...ofLostTypes(), ...ofContents(), ...ofMoves(),
-  ...ofSilos(), ...ofZones()].sort((a, b) => URGENCY.indexOf(a.tone) - URGENCY.indexOf(b.tone));
+export const problems = () => [...ofTracker(), ...ofRollouts(), ...ofShares(), ...ofTypes(), ...ofCallers(), ...ofLostTypes(),
+  ...ofContents(), ...ofMoves(), ...ofSilos(), ...ofZones()].sort((a, b) => URGENCY.indexOf(a.tone) - URGENCY.indexOf(b.tone));
 
 /** @param {Problem} problem */
 export const needsAttention = problem => problem.tone !== 'plain';

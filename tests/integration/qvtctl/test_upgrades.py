@@ -334,6 +334,14 @@ class Records(UpgradeCase):
         self.register("newer", "Order=3.0.0", port="2")
         self.assertRegex(self.run_ok("versions").splitlines()[-1], r"^UNKNOWN: the tracker has counted finds since 20\d\d-")
 
+    def test_versions_and_status_name_callers_that_get_no_silo(self):
+        self.run_ok("find", "Order", "--caller", "any")
+        self.server.curl("GET", "/v1/actor-types/Order/compatible-silos?version=7.0.0&caller=web")
+        self.assertRegex(self.run_ok("versions"), r"(?m)^Order +\(any\) .* any \(1\)$")
+        row, = self.rows(self.run_ok("versions", "--unserved"))
+        self.assertEqual(("7.0.0", "web (1, gets no silo: NO_COMPATIBLE_VERSION)"), (row["VERSION"], row["ASKED-BY"]))
+        self.assertIn("1 caller gets no silo", self.run_ok("status"))
+
     def test_audit_lists_who_did_what_and_why(self):
         self.run_ok("silo", "cordon", "a", "--who", "ann", "--why", "disk")
         self.ends(DONE, "rollout", "start", "Order", "2.0.0", "--who", "bob")
