@@ -192,7 +192,7 @@ static struct stop_shares judge_type_shares(const struct type_silos *silos, qvt_
     if (state == NULL || state->placement.current == NULL) {
         return out;
     }
-    const struct stop_share *share = type_silos_share(silos, actor_type);
+    const struct stop_share *share = silos->share;
     struct judged type = {silos, state, registry_type_size(silos->plan->registry, state), 0, share != NULL};
     bool has_rollout = placement_has_rollout(silos->state);
     type_silos_ask_all(silos, actor_type, rules);

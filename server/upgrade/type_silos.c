@@ -32,9 +32,32 @@ static size_t drop_doubles(const struct registry_silo **silos, size_t count)
     return kept;
 }
 
+static int compare_added(const void *a, const void *b)
+{
+    const struct stop_added *left = *(const struct stop_added *const *)a;
+    const struct stop_added *right = *(const struct stop_added *const *)b;
+    int order = qvt_slice_compare(left->actor_type, right->actor_type);
+    return order != 0 ? order : (left > right) - (left < right);
+}
+
+static qvt_status sort_added(struct type_silos *silos)
+{
+    const struct stop_plan *plan = silos->plan;
+    silos->added_by_type = malloc(plan->added_count * sizeof(*silos->added_by_type));
+    if (silos->added_by_type == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    for (size_t i = 0; i < plan->added_count; i++) {
+        silos->added_by_type[i] = &plan->added[i];
+    }
+    qsort(silos->added_by_type, plan->added_count, sizeof(*silos->added_by_type), compare_added);
+    return QVT_OK;
+}
+
 qvt_status type_silos_init(struct type_silos *silos, const struct stop_plan *plan)
 {
     *silos = (struct type_silos){.plan = plan};
+    QVT_TRY(plan->added_count == 0 ? QVT_OK : sort_added(silos));
     if (plan->silo_count == 0) {
         return QVT_OK;
     }
@@ -66,6 +89,7 @@ void type_silos_deinit(struct type_silos *silos)
 {
     free_arrays(silos);
     free(silos->gone);
+    free(silos->added_by_type);
 }
 
 bool type_silos_stops(const struct type_silos *silos, const struct registry_silo *silo)
@@ -169,14 +193,32 @@ static void swap_groups(struct type_silos *silos, uint32_t a, uint32_t b)
 
 static void add_silos(struct type_silos *silos, qvt_slice actor_type)
 {
+    const struct stop_added **added = silos->added_by_type;
     uint32_t count = silos->stopping + silos->staying;
-    silos->added = 0;
-    for (size_t i = 0; i < silos->plan->added_count; i++) {
-        if (qvt_slice_equal(silos->plan->added[i].actor_type, actor_type)) {
-            silos->candidates[count + silos->added] = silos->plan->added[i].candidate;
-            silos->groups[count + silos->added++] = (struct type_group){.silos = 1};
+    size_t first = 0;
+    for (size_t end = silos->plan->added_count; first < end;) {
+        size_t middle = first + (end - first) / 2;
+        if (qvt_slice_compare(added[middle]->actor_type, actor_type) < 0) {
+            first = middle + 1;
+        } else {
+            end = middle;
         }
     }
+    silos->added = 0;
+    for (size_t i = first; i < silos->plan->added_count && qvt_slice_equal(added[i]->actor_type, actor_type); i++) {
+        silos->candidates[count + silos->added] = added[i]->candidate;
+        silos->groups[count + silos->added++] = (struct type_group){.silos = 1};
+    }
+}
+
+static const struct stop_share *find_share(const struct stop_plan *plan, qvt_slice actor_type)
+{
+    for (size_t i = plan->share_count; i-- > 0;) {
+        if (qvt_slice_equal(plan->shares[i].actor_type, actor_type)) {
+            return &plan->shares[i];
+        }
+    }
+    return NULL;
 }
 
 qvt_status type_silos_read(struct type_silos *silos, qvt_slice actor_type)
@@ -185,6 +227,7 @@ qvt_status type_silos_read(struct type_silos *silos, qvt_slice actor_type)
     const struct registry_type_state *state = registry_type_state(registry, actor_type);
     uint32_t found = registry_group_count(registry, actor_type);
     silos->state = state == NULL ? NULL : &state->placement;
+    silos->share = placement_has_rollout(silos->state) ? find_share(silos->plan, actor_type) : NULL;
     QVT_TRY(make_room(silos, found + silos->gone_count + silos->plan->added_count + 1));
     registry_groups(registry, actor_type, silos->candidates, silos->found);
     uint32_t groups = part_stopping(silos, make_groups(silos, found), actor_type);
@@ -263,16 +306,6 @@ void type_silos_ask_all(const struct type_silos *silos, qvt_slice actor_type, co
     (void)ask(silos, &question, &under, 0, silos->stopping + silos->staying + silos->added);
 }
 
-const struct stop_share *type_silos_share(const struct type_silos *silos, qvt_slice actor_type)
-{
-    for (size_t i = silos->plan->share_count; i-- > 0;) {
-        if (qvt_slice_equal(silos->plan->shares[i].actor_type, actor_type)) {
-            return placement_has_rollout(silos->state) ? &silos->plan->shares[i] : NULL;
-        }
-    }
-    return NULL;
-}
-
 /* Asks for an actor of the rollout's target, and for one of the current version. The answer with fewer ready silos
  * counts. */
 static struct type_served ask_for_actors(const struct type_silos *silos, const struct demand_question *question,
@@ -294,7 +327,7 @@ static struct type_served ask_for_actors(const struct type_silos *silos, const s
 struct type_served type_silos_left(const struct type_silos *silos, const struct demand_question *question,
                                    const struct placement_rules *rules)
 {
-    const struct stop_share *share = type_silos_share(silos, question->actor_type);
+    const struct stop_share *share = silos->share;
     const struct asked_under under = {.rules = rules, .state = silos->state};
     return share != NULL ? ask_for_actors(silos, question, rules, share->basis_points)
                          : ask(silos, question, &under, silos->stopping, silos->staying + silos->added);

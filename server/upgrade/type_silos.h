@@ -19,6 +19,7 @@ struct type_silos {
     const struct stop_plan *plan;
     const struct registry_silo **gone; /* the silos that stop, by address, each once */
     size_t gone_count;
+    const struct stop_added **added_by_type; /* those of the plan, sorted */
     struct placement_candidate *candidates;
     struct type_group *groups;
     struct registry_group *found;
@@ -26,6 +27,7 @@ struct type_silos {
     enum placement_drop *drops;
     size_t capacity;                     /* of these arrays */
     const struct placement_state *state; /* of the type; NULL: it had no rollout */
+    const struct stop_share *share;      /* that the plan assumes for the open rollout of the type; NULL: none */
     uint32_t stopping;
     uint32_t staying;
     uint32_t added;
@@ -63,9 +65,6 @@ struct type_served type_silos_left(const struct type_silos *silos, const struct 
 
 /* Asks for any version of the type, of all groups: those that stop, stay and are added. type_silos_serves has the result. */
 void type_silos_ask_all(const struct type_silos *silos, qvt_slice actor_type, const struct placement_rules *rules);
-
-/* The share that the plan assumes for the open rollout of the type; NULL: none. */
-const struct stop_share *type_silos_share(const struct type_silos *silos, qvt_slice actor_type);
 
 /* Whether the group with this index, of those that were asked last, can serve the question. */
 bool type_silos_serves(const struct type_silos *silos, uint32_t index);

@@ -180,6 +180,9 @@ typedef Quark__Version__V1__CheckStopRequest stop_request;
 
 /* ---- CheckStop: the request ---- */
 
+/* A plan may assume so many silos, policies and shares of each. All are tried with every type or question. */
+enum { ASSUMED_MAX = 1000 };
+
 /* The arrays of a plan. */
 struct asked_plan {
     struct stop_plan plan;
@@ -313,11 +316,21 @@ static qvt_status read_share(struct asked_plan *asked, const Quark__Version__V1_
     return QVT_OK;
 }
 
+static qvt_status check_assumed(size_t count, const char *field, qvt_error *error)
+{
+    return count <= ASSUMED_MAX
+               ? QVT_OK
+               : qvt_error_field(error, field, "%s: %zu entries, at most %d", field, count, ASSUMED_MAX);
+}
+
 static qvt_status read_plan(struct asked_plan *asked, const stop_request *request, qvt_error *error)
 {
     if (request->n_silo_ids + request->n_added_silos + request->n_policies + request->n_shares == 0) {
         return qvt_error_field(error, "silo_ids", "silo_ids is missing: name the silos that would stop");
     }
+    QVT_TRY(check_assumed(request->n_added_silos, "added_silos", error));
+    QVT_TRY(check_assumed(request->n_policies, "policies", error));
+    QVT_TRY(check_assumed(request->n_shares, "shares", error));
     QVT_TRY(make_plan(asked, request, error));
     QVT_TRY(read_silo_ids(asked, request, error));
     for (size_t i = 0; i < request->n_added_silos; i++) {

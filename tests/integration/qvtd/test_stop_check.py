@@ -78,6 +78,14 @@ class StopCheck(harness.TestCase):
         self.assertEqual(self.check("old", added_silos=[added])[0], "SAFE")
         self.assertEqual(self.check("old")[0], "BLOCKED")
 
+    def test_it_assumes_at_most_1000_silos(self):
+        self.register("old", Order="1.0.0")
+        self.find("1.0.0", "web")
+        added = [{"actorTypeVersions": {name: {"version": "1.0.0"}}} for name in ["Zoo", "Order", "Cart"] * 334]
+        self.assertEqual(self.server.curl("POST", "/v1/stop-check", {"siloIds": ["old"], "addedSilos": added[:1000]}).json["result"], "STOP_RESULT_SAFE")
+        refused = self.server.curl("POST", "/v1/stop-check", {"addedSilos": added})
+        self.assertEqual((refused.status, "1002 entries, at most 1000" in refused.body), (400, True))
+
     def test_a_question_that_makes_no_sense_is_refused(self):
         import grpc
 
