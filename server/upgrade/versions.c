@@ -135,6 +135,7 @@ static qvt_status note_callers(const struct versions *versions, const struct dem
 {
     const struct version key = entry_of(&asked->question);
     struct version *version = find_entry(versions, &key);
+    QVT_ASSERT(version != NULL); /* make_entries made one for each question */
     version->questions++;
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         uint64_t finds = demand_finds(caller, versions->wall_us);
