@@ -10,6 +10,7 @@
 #include "base/utf8.h"
 #include "rules/limits.h"
 
+#define SILO_ID_MAX 128u
 #define ACTOR_ID_MAX 65536u
 
 enum { CLUSTER_NAME_MAX = 64 };

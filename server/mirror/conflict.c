@@ -1,7 +1,8 @@
 /* Finds three conflicts between silos. The service logs and counts them.
  *
  * Two processes may register one silo id by turns, and so end each other. A silo that is deployed anew takes over
- * from the old process only once. If the old process comes back, both are alive.
+ * from the old process only once. If the old process comes back, both are alive. A new process at the same address
+ * counts as a restart, until the old one shows that it lives.
  *
  * Two silos may have one address. A table has the open silos of each address and port (rules/address.h), and propose
  * also uses it to displace a silo.
@@ -26,12 +27,16 @@
 static void takeover_note(struct takeover *takeover, const struct takeover_side *before,
                           const struct takeover_side *now, int64_t now_us)
 {
-    bool comes_back = now->instance != 0 && now->instance == takeover->from.instance;
+    bool had_not_crashed = now->instance != 0 && now->instance == takeover->restarted.instance &&
+                           now_us - takeover->restarted_us < SHORT_TIME_US;
+    bool comes_back = had_not_crashed || (now->instance != 0 && now->instance == takeover->from.instance);
     if (now->address_hash == before->address_hash && !comes_back) {
-        /* A process that crashed was started again where it was. */
+        /* Most likely a process that crashed was started again where it was. */
+        takeover->restarted = *before;
+        takeover->restarted_us = now_us;
         return;
     }
-    bool is_soon = takeover->count > 0 && now_us - takeover->at_us < SHORT_TIME_US;
+    bool is_soon = had_not_crashed || (takeover->count > 0 && now_us - takeover->at_us < SHORT_TIME_US);
     comes_back = comes_back || now->address_hash == takeover->from.address_hash;
     takeover->count = is_soon ? takeover->count + 1 : 1;
     takeover->from = *before;
@@ -45,7 +50,13 @@ static void takeover_note(struct takeover *takeover, const struct takeover_side 
 static struct takeover_side side_of(const struct registry_silo *silo)
 {
     uint64_t instance = silo->instance_id.len == 0 ? 0 : table_hash(silo->instance_id, 0);
-    return (struct takeover_side){silo->address_hash, instance};
+    bool is_leaving = silo->status == PLACEMENT_SHUTTING_DOWN || silo->scheduling == PLACEMENT_DRAINING;
+    return (struct takeover_side){silo->address_hash, instance, is_leaving ? 0 : silo->incarnation};
+}
+
+bool registry_was_taken_for_crashed(const struct registry_silo *silo, uint64_t incarnation)
+{
+    return incarnation != 0 && incarnation == silo_entry(silo)->takeover.restarted.incarnation;
 }
 
 void conflict_note(struct silo *silo, const struct silo *old)
@@ -214,7 +225,7 @@ static bool is_not(const void *silo, const struct registry_silo *other)
 bool registry_other_contents(const struct registry_silo *silo, struct registry_other_contents *out)
 {
     const struct version_set *set = silo_entry(silo)->set;
-    if (set == NULL || set->member_count > 1 || silo->status == PLACEMENT_DEAD) {
+    if (set == NULL || set->living > 1 || silo->status == PLACEMENT_DEAD) {
         return false;
     }
     for (uint32_t i = 0; i < set->type_count; i++) {

@@ -18,6 +18,7 @@ struct registry_drain drain_view(struct image *image)
         .phase = (enum drain_phase)drain->phase,
         .forced = drain->forced != 0,
         .needed = drain->needed != 0,
+        .is_limited = drain->limited != 0,
         .started_at_us = timestamp_us(drain->started_at),
         .changed_at_us = timestamp_us(drain->changed_at),
         .announced_at_us = timestamp_us(drain->announced_at),
@@ -48,6 +49,24 @@ bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id)
     const struct registry_drain drain = registry_drain(registry, silo_id);
     return drain_is_open(drain.phase) ||
            (drain.image != NULL && registry_silo_drains(registry_silo(registry, silo_id)));
+}
+
+bool drain_is_stuck(const struct registry_drain *drain, const struct registry_silo *silo)
+{
+    return drain->phase == DRAIN_TIMED_OUT && registry_silo_drains(silo) && silo->incarnation == drain->incarnation;
+}
+
+bool drain_has_silo(const struct registry_drain *drain, const struct registry_silo *silo)
+{
+    return drain_is_open(drain->phase) && drain->awaited_until_us == 0 && silo_lives(silo) &&
+           silo->incarnation == drain->incarnation;
+}
+
+bool drain_delays(const struct registry_drain *drain, const struct registry_silo *silo,
+                  const struct registry_silo *waiting)
+{
+    return drain_has_silo(drain, silo) &&
+           (!drain->is_limited || (waiting != NULL && silo_view_share_type(silo, waiting)));
 }
 
 int64_t registry_awaited_until_us(const struct registry *registry)

@@ -13,6 +13,7 @@ struct registry_drain {
     enum drain_phase phase;
     bool forced;
     bool needed;
+    bool is_limited; /* a silo's or a deployer's credential asked for it */
     int64_t started_at_us;
     int64_t changed_at_us;
     int64_t announced_at_us; /* 0: the silo is not DRAINING yet */
@@ -36,6 +37,17 @@ bool registry_silo_drains(const struct registry_silo *silo);
 
 /* Whether the silo's last drain is open, or has left the silo DRAINING. */
 bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id);
+
+/* Whether the drain ended as TIMED_OUT, and its silo still runs and is DRAINING. silo: its record; NULL: it has none. */
+bool drain_is_stuck(const struct registry_drain *drain, const struct registry_silo *silo);
+
+/* Whether the drain is open, and its incarnation of the silo lives. Other drains never wait for one that is not. */
+bool drain_has_silo(const struct registry_drain *drain, const struct registry_silo *silo);
+
+/* Whether a careful drain of the silo `waiting` has to count this drain among those that run or wait. If `waiting` is
+ * NULL: whether every careful drain has to. */
+bool drain_delays(const struct registry_drain *drain, const struct registry_silo *silo,
+                  const struct registry_silo *waiting);
 
 /* The earliest awaited_until_us of all drains; 0: none waits for its silo. */
 int64_t registry_awaited_until_us(const struct registry *registry);

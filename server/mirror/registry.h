@@ -144,6 +144,10 @@ struct registry_conflict {
 /* Whether the last change of the silo's record shows a conflict. Borrowed until the next apply. */
 bool registry_conflict(const struct registry_silo *silo, struct registry_conflict *out);
 
+/* Whether this earlier incarnation of the silo was in service until another process came to its address. If it still sends
+ * heartbeats, two processes use the id. */
+bool registry_was_taken_for_crashed(const struct registry_silo *silo, uint64_t incarnation);
+
 /* Another silo offers the same version of an actor type with another contract fingerprint. Borrowed until the next
  * apply. */
 struct registry_other_contents {
@@ -259,6 +263,7 @@ struct registry_counts {
     uint32_t suspect;     /* not DEAD */
     uint32_t unhealthy;   /* not DEAD */
     uint32_t dead_marked; /* DEAD, and operators had cordoned or staged them */
+    uint32_t living_by_team[SILO_TEAMS];
     uint32_t actor_types;
     uint32_t policies;
     bool expiry_paused;

@@ -61,6 +61,7 @@ static void count_silo(struct registry *registry, const struct silo *silo, bool 
     bool dead = silo->view.status == PLACEMENT_DEAD;
     counts->silos += one;
     counts->silos_by_status[silo->view.status] += one;
+    counts->living_by_team[silo->view.team] += dead ? 0 : one;
     counts->suspect += silo->view.suspect && !dead ? one : 0;
     counts->unhealthy += silo->view.unhealthy && !dead ? one : 0;
     counts->dead_marked += silo->view.mark != 0 && dead ? one : 0;

@@ -39,16 +39,19 @@ struct record;
 struct takeover_side {
     uint64_t address_hash;
     uint64_t instance;
+    uint64_t incarnation; /* 0: the process was leaving */
 };
 
 /* The takeovers of one silo id. Start from {0}. They are not in the log, so a tracker forgets them when it restarts. */
 struct takeover {
-    struct takeover_side from; /* the process that was superseded last while it lived */
-    int64_t at_us;             /* when: wall clock */
-    int64_t told_us;           /* when is_news was last true */
-    uint32_t count;            /* takeovers, each a short time after the one before */
-    bool is_contested;         /* the last takeover shows that two processes use the id */
-    bool is_news;              /* and the conflict was not logged a short time ago */
+    struct takeover_side from;      /* the process that was superseded last while it lived */
+    int64_t at_us;                  /* when: wall clock */
+    struct takeover_side restarted; /* the last process whose successor came to the same address */
+    int64_t restarted_us;           /* when: wall clock */
+    int64_t told_us;                /* when is_news was last true */
+    uint32_t count;                 /* takeovers, each a short time after the one before */
+    bool is_contested;              /* the last takeover shows that two processes use the id */
+    bool is_news;                   /* and the conflict was not logged a short time ago */
 };
 
 /* A silo's entry in the indexes. */

@@ -30,14 +30,19 @@ struct version_facts registry_version_facts(const struct registry *registry, qvt
                                             const struct semver *version)
 {
     struct version_facts facts = {.silos = {.living = 0}};
+    struct version_schema of_dead = {.is_known = false};
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         if (semver_compare(&type->sets[i].version->semver, version) == 0) {
             add_silos(&facts.silos, type->sets[i].set);
-            add_schema(&facts.schema, &type->sets[i]);
+            add_schema(type->sets[i].set->living > 0 ? &facts.schema : &of_dead, &type->sets[i]);
         } else {
             add_silos(&facts.others, type->sets[i].set);
         }
+    }
+    if (facts.silos.living == 0) {
+        facts.schema = of_dead;
+        facts.schema.writes = 0;
     }
     return facts;
 }

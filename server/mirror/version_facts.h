@@ -5,7 +5,8 @@
 #include "rules/shares.h"
 #include "server/mirror/registry.h"
 
-/* Which saved states all silos of the version can read, and the newest one that any of them writes. */
+/* Which saved states all living silos of the version can read, and the newest one that any of them writes. If none lives, the
+ * dead ones tell what the version can read, because a rollback would start them again. */
 struct version_schema {
     bool is_known; /* some silo has told it */
     uint32_t reads_min;

@@ -29,18 +29,19 @@ static uint64_t next_number(const struct draft *draft)
 }
 
 /* An entry keeps only the status and the scheduling of a silo, because the rest is large and changes often. */
-static qvt_status put_silo(struct buf *out, struct image *image)
+static qvt_status put_silo(struct buf *out, struct image *image, enum audit_scope scope)
 {
     const struct registry_silo *silo = image_silo(image);
     if (silo == NULL) {
         return QVT_DATA_LOSS;
     }
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_STATUS, (uint64_t)silo->status));
-    return wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING, (uint64_t)silo->scheduling);
+    /* After a loss of data, trackers take the scheduling in an entry for the last word of the operators. */
+    return scope == AUDIT_DETAIL ? QVT_OK : wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING, (uint64_t)silo->scheduling);
 }
 
 /* An AuditedRecord: its fields have the numbers of those of Record. */
-static qvt_status put_record(struct buf *out, uint32_t field, struct image *image)
+static qvt_status put_record(struct buf *out, uint32_t field, struct image *image, enum audit_scope scope)
 {
     size_t record = 0, value = 0;
     if (image == NULL) {
@@ -48,7 +49,7 @@ static qvt_status put_record(struct buf *out, uint32_t field, struct image *imag
     }
     QVT_TRY(wire_open(out, field, &record));
     QVT_TRY(wire_open(out, image_field(image), &value));
-    QVT_TRY(image_kind(image) == RECORD_SILO ? put_silo(out, image) : buf_append_slice(out, image_value(image)));
+    QVT_TRY(image_kind(image) == RECORD_SILO ? put_silo(out, image, scope) : buf_append_slice(out, image_value(image)));
     QVT_TRY(wire_close(out, value));
     return wire_close(out, record);
 }
@@ -74,8 +75,8 @@ static qvt_status put_entry(struct draft *draft, uint32_t event, struct change_k
     QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_EVENT, event));
     QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_KIND, name.kind));
     QVT_TRY(wire_put_text(out, AUDIT_ENTRY_FIELD_KEY, name.key));
-    QVT_TRY(put_record(out, AUDIT_ENTRY_FIELD_BEFORE, batch_image(draft->batch, name.kind, name.key)));
-    QVT_TRY(put_record(out, AUDIT_ENTRY_FIELD_AFTER, after));
+    QVT_TRY(put_record(out, AUDIT_ENTRY_FIELD_BEFORE, batch_image(draft->batch, name.kind, name.key), draft->audit));
+    QVT_TRY(put_record(out, AUDIT_ENTRY_FIELD_AFTER, after, draft->audit));
     QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_FORCED, draft->forced ? 1 : 0));
     QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_REVISION, change->position.revision));
     return put_value(draft, number);
@@ -119,7 +120,7 @@ qvt_status audit_put(struct draft *draft, uint32_t event)
     if (draft->audit == AUDIT_NOTHING || !draft_may_put_upgrades(draft)) {
         return QVT_OK;
     }
-    if (draft->audit == AUDIT_FIRST) {
+    if (draft->audit != AUDIT_ALL) {
         puts = puts > 0 ? 1 : 0;
         deletes = puts == 0 ? 1 : 0;
     }
@@ -133,7 +134,21 @@ qvt_status audit_put(struct draft *draft, uint32_t event)
     return forget_old(draft, FORGET_MAX * (puts + deletes));
 }
 
-bool audit_is_by_silo(const struct write_meta *meta, uint64_t incarnation)
+static bool is_by_silo(const struct caller *caller, const struct write_meta *meta, qvt_slice silo_id,
+                       uint64_t incarnation)
 {
-    return incarnation != 0 && meta->if_match[0] == '\0' && meta->why[0] == '\0';
+    if (caller == NULL) {
+        /* Without credentials, only the request can tell. libqvt names the incarnation and nothing else. */
+        return incarnation != 0 && meta->if_match[0] == '\0' && meta->why[0] == '\0';
+    }
+    return caller_is_limited(caller) && caller_fits_silo(caller, ROLE_SILO, silo_id);
+}
+
+enum audit_scope audit_scope_for_silo(const struct draft *draft, const struct write_meta *meta, qvt_slice silo_id,
+                                      uint64_t incarnation, bool is_decision)
+{
+    if (is_by_silo(draft->caller, meta, silo_id, incarnation)) {
+        return AUDIT_NOTHING;
+    }
+    return is_decision ? AUDIT_FIRST : draft->caller != NULL ? AUDIT_DETAIL : AUDIT_NOTHING;
 }

@@ -8,7 +8,8 @@
 /* Which records of a draft get an audit entry. */
 enum audit_scope {
     AUDIT_NOTHING,
-    AUDIT_FIRST, /* the first that it puts, or deletes if it puts none: what the command was about */
+    AUDIT_FIRST,  /* the first that it puts, or deletes if it puts none: what the command was about */
+    AUDIT_DETAIL, /* the same, for a write to a silo that leaves its scheduling alone */
     AUDIT_ALL
 };
 
@@ -23,8 +24,11 @@ QVT_MUST_CHECK qvt_status audit_put_again(struct draft *draft, const struct imag
 /* The number of an entry, from its record's key. */
 uint64_t audit_number(const struct image *entry);
 
-/* Whether the silo itself asks to leave or to be drained, and not an operator. libqvt names the incarnation and nothing
- * else. */
-bool audit_is_by_silo(const struct write_meta *meta, uint64_t incarnation);
+/* The audit entry for a write to a silo or its drain. incarnation: as the request names it. is_decision: the write sets the
+ * scheduling, drains the silo or ends it.
+ *
+ * What a silo does for itself gets no entry, because silos could otherwise push the operators' entries out of the log. */
+enum audit_scope audit_scope_for_silo(const struct draft *draft, const struct write_meta *meta, qvt_slice silo_id,
+                                      uint64_t incarnation, bool is_decision);
 
 #endif

@@ -113,21 +113,29 @@ static bool may_have_address(const struct batch *batch, uint64_t address_hash)
     return address_hash != 0 && (batch->address_filter[address_hash >> 6 & 63] >> (address_hash & 63) & 1) != 0;
 }
 
-size_t batch_neighbours(const struct batch *batch, const struct registry_silo *at, const struct registry_silo **first)
+static bool is_other_of_caller(const struct registry_silo *silo, const struct registry_silo *at,
+                               const struct caller *caller)
+{
+    return !qvt_slice_equal(silo->id, at->id) && caller_fits_silo(caller, ROLE_SILO, silo->id);
+}
+
+size_t batch_neighbours(const struct batch *batch, const struct caller *caller, const struct registry_silo *at,
+                        const struct registry_silo **first)
 {
     const struct silo *begin = addresses_first(batch->registry, at);
     const struct overlay *overlay;
     size_t count = 0, cursor = 0;
     *first = NULL;
     for (const struct silo *silo = begin; silo != NULL && count < 2; silo = addresses_next(begin, silo)) {
-        if (!qvt_slice_equal(silo->view.id, at->id) && !batch_has_overlay(batch, RECORD_SILO, silo->view.id)) {
+        if (is_other_of_caller(&silo->view, at, caller) && !batch_has_overlay(batch, RECORD_SILO, silo->view.id)) {
             *first = count++ == 0 ? &silo->view : *first;
         }
     }
     while (count < 2 && may_have_address(batch, at->address_hash) &&
            (overlay = table_next(&batch->overlays, &cursor)) != NULL) {
         const struct registry_silo *silo = overlay_silo(overlay);
-        if (silo != NULL && silo_is_open(silo) && silos_share_address(silo, at) && !qvt_slice_equal(silo->id, at->id)) {
+        if (silo != NULL && silo_is_open(silo) && silos_share_address(silo, at) &&
+            is_other_of_caller(silo, at, caller)) {
             *first = count++ == 0 ? silo : *first;
         }
     }

@@ -62,8 +62,9 @@ bool batch_has_overlay(const struct batch *batch, uint32_t kind, qvt_slice key);
 bool batch_another_has(const struct batch *batch, uint64_t incarnation, qvt_slice silo_id);
 
 /* How many other silos are open at the address and port of `at` (rules/address.h), but at most 2. *first is one of
- * them. `at` needs its id, address, port and address_hash. */
-size_t batch_neighbours(const struct batch *batch, const struct registry_silo *at, const struct registry_silo **first);
+ * them. `at` needs its id, address, port and address_hash. Only silos count for which the caller may act. */
+size_t batch_neighbours(const struct batch *batch, const struct caller *caller, const struct registry_silo *at,
+                        const struct registry_silo **first);
 
 /* Appends the change, takes a reference to it, and makes it the batch's head. Takes over the overlays: one for each
  * put and each deletion, newest first. NO_MEMORY: the batch is as before. */

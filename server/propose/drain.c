@@ -49,6 +49,7 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
     message.timeout = &timeout;
     message.forced = drain->forced;
     message.needed = drain->needed;
+    message.limited = drain->is_limited;
     message.announced_revision = drain->announced_revision;
     message.announced_at = drain->announced_at_us == 0 ? NULL : &announced_at;
     message.put_back = drain->was_put_back;
@@ -116,6 +117,7 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *n
             .incarnation = now->incarnation,
             .started_at_us = draft->now_us,
             .timeout_us = DRAIN_TIMEOUT_US,
+            .is_limited = caller_is_limited(draft->caller),
         };
         phase = DRAIN_ANNOUNCED;
     }
@@ -188,18 +190,20 @@ static qvt_status read_timeout(const Google__Protobuf__Duration *asked, int64_t 
 struct tally {
     uint32_t running;
     uint32_t queued;
-    bool begins; /* one of them begins by the present change */
 };
 
-static void count_drain(struct tally *tally, struct image *image)
+static void count_drain(struct tally *tally, const struct batch *batch, struct image *image,
+                        const struct registry_silo *waiting)
 {
-    const enum drain_phase phase = drain_view(image).phase;
-    tally->running += drain_runs(phase) ? 1 : 0;
-    tally->queued += phase == DRAIN_QUEUED ? 1 : 0;
+    const struct registry_drain drain = drain_view(image);
+    if (drain_is_open(drain.phase) && drain_delays(&drain, batch_silo(batch, drain.silo_id), waiting)) {
+        tally->running += drain_runs(drain.phase) ? 1 : 0;
+        tally->queued += drain.phase == DRAIN_QUEUED ? 1 : 0;
+    }
 }
 
-/* O(silos that ever drained): only for drains that can wait. */
-static struct tally count_drains(const struct batch *batch)
+/* The drains that a careful drain of the silo waits for. This reads the record of every silo that ever drained. */
+static struct tally count_drains(const struct batch *batch, const struct registry_silo *waiting)
 {
     struct tally tally = {.running = 0};
     size_t cursor = 0;
@@ -207,28 +211,28 @@ static struct tally count_drains(const struct batch *batch)
     const struct record *record = records_after(batch->registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
     for (; record != NULL && image_kind(record->image) == RECORD_DRAIN; record = record->next[0]) {
         if (!batch_has_overlay(batch, RECORD_DRAIN, image_key(record->image))) {
-            count_drain(&tally, record->image);
+            count_drain(&tally, batch, record->image, waiting);
         }
     }
     while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
         if (overlay->name.kind == RECORD_DRAIN && overlay->image != NULL) {
-            count_drain(&tally, overlay->image);
+            count_drain(&tally, batch, overlay->image, waiting);
         }
     }
     return tally;
 }
 
-static bool has_room(const struct draft *draft, struct tally tally)
+static bool has_room(const struct draft *draft, uint32_t running)
 {
-    return tally.running < drain_most_at_once(draft->batch->living_silos);
+    return running < drain_most_at_once(draft->batch->living_silos);
 }
 
 /* Whether the drain has to wait for others, or for another stop check. */
-static bool must_wait(const struct draft *draft, const struct drain_command *command)
+static bool must_wait(const struct draft *draft, const struct registry_silo *silo, const struct drain_command *command)
 {
     bool is_outdated = command->offers_revision != draft->batch->offers_revision && !command->request->force;
-    struct tally tally = is_outdated ? (struct tally){.running = 0} : count_drains(draft->batch);
-    return is_outdated || tally.queued > 0 || !has_room(draft, tally);
+    struct tally tally = is_outdated ? (struct tally){.running = 0} : count_drains(draft->batch, silo);
+    return is_outdated || tally.queued > 0 || !has_room(draft, tally.running);
 }
 
 /* ---- one silo ---- */
@@ -272,10 +276,11 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
         drain = (struct registry_drain){
             .silo_id = silo->id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};
     }
-    bool waits = command->request->careful && (is_queued || must_wait(draft, command));
+    bool waits = command->request->careful && (is_queued || must_wait(draft, silo, command));
     drain.forced = drain.forced || command->forced || (waits && command->request->force);
     draft->forced = drain.forced;
     drain.timeout_us = timeout_us;
+    drain.is_limited = caller_is_limited(draft->caller);
     if (waits) {
         draft_enter_phase(draft, &drain, DRAIN_QUEUED);
         QVT_TRY(draft_put_drain(draft, &drain));
@@ -299,7 +304,7 @@ qvt_status propose_drain(struct draft *draft, const struct command *command, str
     }
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, true, draft->error));
-    draft->audit = audit_is_by_silo(&meta, request->incarnation) ? AUDIT_NOTHING : AUDIT_FIRST;
+    draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, true);
     return drain_silo(draft, silo, &command->drain_silo, timeout_us, out);
 }
 
@@ -341,8 +346,8 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
 
 /* ---- steps ---- */
 
-/* tally: of the drains that run, with those that begin by this change. */
-static qvt_status take_step(struct draft *draft, const struct drain_step *step, struct tally *tally)
+/* begun: how many drains begin by this change. */
+static qvt_status take_step(struct draft *draft, const struct drain_step *step, uint32_t *begun)
 {
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, step->silo_id));
     if (drain.incarnation != step->incarnation || drain.announced_revision != step->announced_revision ||
@@ -359,28 +364,22 @@ static qvt_status take_step(struct draft *draft, const struct drain_step *step, 
         return draft_put_drain(draft, &drain);
     }
     const struct registry_silo *silo = batch_silo(draft->batch, step->silo_id);
-    bool is_outdated = step->offers_revision != draft->batch->offers_revision || tally->begins;
-    if (silo == NULL || silo->incarnation != step->incarnation || silo->status == PLACEMENT_DEAD ||
-        !has_room(draft, *tally) || (is_outdated && !drain.forced)) {
+    bool is_outdated = step->offers_revision != draft->batch->offers_revision || *begun > 0;
+    if (!drain_has_silo(&drain, silo) || (is_outdated && !drain.forced) ||
+        !has_room(draft, count_drains(draft->batch, silo).running + *begun)) {
         return QVT_OK;
     }
-    tally->running++;
-    tally->begins = true;
+    ++*begun;
     return announce(draft, silo, &drain);
 }
 
 qvt_status propose_drain_steps(struct draft *draft, const struct command *command, struct proposal *out)
 {
     const struct drain_steps *steps = &command->drain_steps;
-    struct tally tally = {.running = 0};
-    bool is_counted = false;
+    uint32_t begun = 0;
     draft->change.who = qvt_slice_text("qvtd");
     for (size_t i = 0; i < steps->count; i++) {
-        if (steps->steps[i].to == DRAIN_ANNOUNCED && !is_counted) {
-            tally = count_drains(draft->batch);
-            is_counted = true;
-        }
-        QVT_TRY(take_step(draft, &steps->steps[i], &tally));
+        QVT_TRY(take_step(draft, &steps->steps[i], &begun));
     }
     return draft_commit(draft, CHANGE_DRAIN_CHANGED, out);
 }

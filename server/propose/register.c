@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "rules/address.h"
-#include "server/propose/batch_state.h"
+#include "server/propose/audit.h"
 
 #define INSTANCE_ID_LEN 16u
 
@@ -127,7 +127,26 @@ static qvt_status decide(const struct registration *registration, const struct d
     return incarnation_decide(out, &claim, before, draft->error);
 }
 
-static qvt_status check_room(const struct draft *draft, const struct registry_silo *silo)
+/* A team may have nine silos for each place that is still free. So it cannot take the last places from other teams. */
+static qvt_status check_room_of_team(const struct draft *draft, const char *team)
+{
+    const struct batch *batch = draft->batch;
+    const struct registry_counts *counts = &batch->registry->counts;
+    uint32_t free_places = batch->registry->limits.silos - batch->living_silos;
+    uint32_t living = counts->silos - counts->silos_by_status[PLACEMENT_DEAD];
+    uint32_t of_others = living - counts->living_by_team[silo_view_team(qvt_slice_text(team))];
+    /* The new silos of the batch count as the team's. */
+    uint32_t of_team = batch->living_silos > of_others ? batch->living_silos - of_others : 0;
+    if (of_team / 9 < free_places - 1 || of_team == 0) {
+        return QVT_OK;
+    }
+    return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_SILOS",
+                         "\"%s\" has %" PRIu32 " silos that are not DEAD, and the last %" PRIu32
+                         " places of the cluster are kept for other credentials",
+                         team, of_team, free_places);
+}
+
+static qvt_status check_room(const struct draft *draft, const struct registry_silo *silo, const char *team)
 {
     const struct registry_limits *limits = &draft->batch->registry->limits;
     size_t bytes = image_value(draft->change.puts[0]).len;
@@ -137,13 +156,18 @@ static qvt_status check_room(const struct draft *draft, const struct registry_si
         return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_SILOS",
                              "the cluster has %" PRIu32 " silos that are not DEAD, which is the limit", limits->silos);
     }
-    return QVT_OK;
+    return lives || team == NULL ? QVT_OK : check_room_of_team(draft, team);
 }
 
 /* Whether the silo comes to its address with this registration. */
 static bool arrives(const struct registry_silo *before, const struct registry_silo *now)
 {
     return before == NULL || before->incarnation != now->incarnation || before->address_hash != now->address_hash;
+}
+
+static bool asks_to_be_kept_back(const Quark__Version__V1__SiloInfo *asked)
+{
+    return (int)asked->scheduling == PLACEMENT_STAGED || (int)asked->scheduling == PLACEMENT_CORDONED;
 }
 
 static qvt_status commit(struct draft *draft, const struct registration *registration, const struct registry_silo *silo,
@@ -159,15 +183,21 @@ static qvt_status commit(struct draft *draft, const struct registration *registr
         draft_keep(draft, silo->image, out);
         return QVT_OK;
     }
-    QVT_TRY(check_room(draft, silo));
+    QVT_TRY(check_room(draft, silo, next->team));
     QVT_TRY(contents_check(draft, silo, why, sizeof why));
     const struct registry_silo *now = image_silo(draft->change.puts[0]); /* contents_check may have replaced it */
     QVT_TRY(draft_follow_homes(draft, silo, registration->request));
     if (silo != NULL && !qvt_slice_equal(now->versions, silo->versions)) {
         QVT_TRY(draft_note_types(draft, silo));
     }
+    size_t puts = draft->change.put_count;
     if (arrives(silo, now)) {
         QVT_TRY(draft_displace(draft, now));
+    }
+    /* After a loss of data all silos register again, which would fill the audit log if they have an admin's token. */
+    bool only_adds = !silo_lives(silo) && draft->change.put_count == puts && !asks_to_be_kept_back(next->asked);
+    if (draft->caller != NULL && next->team == NULL && !only_adds) {
+        draft->audit = AUDIT_DETAIL;
     }
     return draft_commit(draft, CHANGE_SILO_REGISTERED, out);
 }
@@ -216,6 +246,7 @@ static qvt_status propose(struct draft *draft, struct registration *registration
     registration->silo.was_ready = silo != NULL && stays_ready(silo, &registration->silo);
     registration->silo.mod_revision = draft->change.position.revision;
     registration->silo.etag = draft->etag;
+    registration->silo.team = caller_is_limited(draft->caller) ? draft->caller->name : NULL;
     QVT_TRY(draft_match(draft, silo == NULL ? qvt_slice_make(NULL, 0) : silo->etag));
     return commit(draft, registration, silo, out);
 }

@@ -32,7 +32,7 @@ qvt_status draft_displace(struct draft *draft, const struct registry_silo *arriv
         .displaced_by = arrival->id,
     };
     const struct registry_silo *silo;
-    size_t open = batch_neighbours(draft->batch, arrival, &silo);
+    size_t open = batch_neighbours(draft->batch, draft->caller, arrival, &silo);
     return address_displaces(open) ? draft_patch_silo(draft, silo, &patch) : QVT_OK;
 }
 
@@ -429,7 +429,7 @@ static qvt_status update(struct draft *draft, const update_request *request, str
     bool leaves = (patch->fields & SILO_PATCH_STATUS) != 0 && patch->status == PLACEMENT_DEAD;
     struct registry_silo arrival;
     bool is_decision = leaves || (patch->fields & SILO_PATCH_SCHEDULING) != 0;
-    draft->audit = is_decision && !audit_is_by_silo(&meta, request->incarnation) ? AUDIT_FIRST : AUDIT_NOTHING;
+    draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, is_decision);
     bool is_moved = moves(silo, patch, &arrival);
     silo_end_displacement(silo, patch, is_moved);
     return draft_commit_patch(draft, silo, patch, is_moved && !leaves ? &arrival : NULL,
@@ -476,7 +476,7 @@ qvt_status propose_unregister(struct draft *draft, const struct command *command
         QVT_TRY(draft_match(draft, silo->etag));
         patch.fields |= SILO_PATCH_STATUS;
     }
-    draft->audit = audit_is_by_silo(&meta, request->incarnation) ? AUDIT_NOTHING : AUDIT_FIRST;
+    draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, true);
     return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_SILO_LEFT, out);
 }
 
@@ -513,6 +513,7 @@ static qvt_status replace_versions(struct draft *draft, const versions_request *
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, true, draft->error));
     QVT_TRY(draft_match(draft, silo->etag));
     QVT_TRY(check_homed(draft, silo, versions));
+    draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, false);
     struct silo_patch patch = {.fields = SILO_PATCH_VERSIONS, .versions = *versions};
     return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_SILO_VERSIONS_REGISTERED, out);
 }

@@ -188,6 +188,7 @@ qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
     record.mod_revision = silo->mod_revision;
     record.etag = writable(silo->etag);
     record.was_ready = silo->was_ready;
+    record.team = writable(silo->team);
     return silo_info_encode(out, &record, &maps);
 }
 

@@ -40,6 +40,7 @@ struct new_silo {
     bool was_ready;
     uint64_t mod_revision;
     const char *etag;
+    const char *team; /* NULL: none */
 };
 
 /* Appends the encoded SiloInfo. Equal silos give equal bytes. The versions must be valid. NO_MEMORY. */

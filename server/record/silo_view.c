@@ -33,6 +33,11 @@ static qvt_slice extend(qvt_slice entries, qvt_slice entry)
     return qvt_slice_make(begin, (size_t)(entry.data - begin) + entry.len);
 }
 
+uint8_t silo_view_team(qvt_slice name)
+{
+    return name.len == 0 ? 0 : (uint8_t)(1 + table_hash(name, 0) % (SILO_TEAMS - 1));
+}
+
 static void read_bytes(struct registry_silo *out, const struct wire_field *field)
 {
     switch (field->number) {
@@ -47,6 +52,7 @@ static void read_bytes(struct registry_silo *out, const struct wire_field *field
     case SILO_INFO_FIELD_REGISTERED_AT: out->registered_at_us = wire_read_time_us(field->bytes); break;
     case SILO_INFO_FIELD_ETAG: out->etag = field->bytes; break;
     case SILO_INFO_FIELD_DISPLACED_BY: out->displaced_by = field->bytes; break;
+    case SILO_INFO_FIELD_TEAM: out->team = silo_view_team(field->bytes); break;
     case SILO_INFO_FIELD_DEAD_SINCE: out->dead_since_us = wire_read_time_us(field->bytes); break;
     default: break;
     }
@@ -213,4 +219,20 @@ qvt_status silo_view_parse(struct registry_silo *out, struct image *image)
     complete(out);
     bool known = out->status >= PLACEMENT_JOINING && out->status <= PLACEMENT_DEAD;
     return rest.len == 0 && known ? QVT_OK : QVT_DATA_LOSS;
+}
+
+/* A record has its types in byte order. */
+bool silo_view_share_type(const struct registry_silo *a, const struct registry_silo *b)
+{
+    qvt_slice rest_a = a->versions, rest_b = b->versions;
+    qvt_slice type_a, type_b;
+    bool has_more = silo_view_next_type(&rest_a, &type_a) && silo_view_next_type(&rest_b, &type_b);
+    while (has_more) {
+        int order = qvt_slice_compare(type_a, type_b);
+        if (order == 0) {
+            return true;
+        }
+        has_more = order < 0 ? silo_view_next_type(&rest_a, &type_a) : silo_view_next_type(&rest_b, &type_b);
+    }
+    return false;
 }

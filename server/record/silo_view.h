@@ -21,6 +21,12 @@ enum proto_homed { HOMED_UNSPECIFIED, HOMED_STOP, HOMED_CONTINUE };
 /* The actors of the type have no homes. */
 #define HOMED_NOT HOMED_UNSPECIFIED
 
+/* Teams are counted under so many numbers. Two teams that get the same number count as one. */
+enum { SILO_TEAMS = 256 };
+
+/* The number for the name in SiloInfo.team. 0: the name is empty. */
+uint8_t silo_view_team(qvt_slice name);
+
 /* What a silo's record says. Slices borrow from `image`. */
 struct registry_silo {
     struct image *image; /* value: SiloInfo, ready to be copied into an answer */
@@ -43,6 +49,7 @@ struct registry_silo {
     enum placement_scheduling scheduling;
     enum placement_scheduling mark; /* what operators set for the id, also while it drains: STAGED, CORDONED, or 0 */
     enum proto_homed homed; /* HOMED_STOP if any of its types stops without a lease; HOMED_NOT if none has homes */
+    uint8_t team;           /* silo_view_team of the team's name */
     bool suspect;
     bool unhealthy;
     bool was_ready;      /* a readiness check succeeded for this id with these versions */
@@ -89,6 +96,9 @@ bool silo_view_next_type(qvt_slice *rest, qvt_slice *actor_type);
 
 /* Whether both silos have the same actor types at the same versions. */
 bool silo_view_same_versions(const struct registry_silo *a, const struct registry_silo *b);
+
+/* Whether some actor type is on both silos. */
+bool silo_view_share_type(const struct registry_silo *a, const struct registry_silo *b);
 
 /* Key and value of an encoded map entry. */
 void silo_view_entry(qvt_slice entry, qvt_slice *key, qvt_slice *value);

@@ -116,16 +116,21 @@ static void obey(struct replica *replica, enum lapse_verdict verdict, struct bul
 }
 
 /* Whether the silo expires even during a pause. Actors that stop without a lease run nowhere until their silo is
- * DEAD. Also, a pause must not hide the crashes of a rollout's target. */
-static bool cannot_wait(const struct registry *registry, const struct registry_silo *silo)
+ * DEAD. Also, a pause must not hide the crashes of a rollout's target, or the dead silos of other teams than the one
+ * that caused it. */
+static bool cannot_wait(const struct replica *replica, const struct live_silo *live)
 {
-    return registry_silo_homed(silo) == HOMED_STOP ||
+    const struct registry *registry = replica->registry;
+    const struct registry_silo *silo = replica_find_silo(replica, live);
+    uint8_t silent_team = replica->expiry_delay.silent_team;
+    return registry_silo_homed(silo) == HOMED_STOP || (silent_team != 0 && live->team != silent_team) ||
            (silo != NULL && registry_counts(registry)->expiry_paused && registry_target_is_to_blame(registry, silo));
 }
 
-static bool may_have_urgent(const struct registry *registry)
+static bool may_have_urgent(const struct replica *replica)
 {
-    return registry_has_homes(registry) || registry_has_type_states(registry);
+    return registry_has_homes(replica->registry) || registry_has_type_states(replica->registry) ||
+           replica->expiry_delay.silent_team != 0;
 }
 
 /* These silos expire while the others wait. */
@@ -135,7 +140,7 @@ static void expire_urgent(struct replica *replica, const uint64_t *incarnations,
     struct bulk_command *bulk = bulk_command_new(replica, &replica->expiring, most);
     for (size_t i = 0; bulk != NULL && i < count && bulk->count < most; i++) {
         const struct live_silo *live = replica_find_living(replica, incarnations[i]);
-        if (live != NULL && cannot_wait(replica->registry, replica_find_silo(replica, live))) {
+        if (live != NULL && cannot_wait(replica, live)) {
             bulk_command_add(bulk, live, true);
         }
     }
@@ -169,7 +174,7 @@ static void judge_lapsed(struct replica *replica, qvt_status status, const uint6
     }
     enum lapse_verdict verdict = replica_judge_lapsed(replica, incarnations, count, dropped);
     obey(replica, verdict, bulk);
-    if ((verdict == LAPSE_WAIT || verdict == LAPSE_HOLD) && may_have_urgent(replica->registry)) {
+    if ((verdict == LAPSE_WAIT || verdict == LAPSE_HOLD) && may_have_urgent(replica)) {
         expire_urgent(replica, incarnations, count);
     }
 }
@@ -218,7 +223,7 @@ static size_t lapsed_most(const struct replica *replica)
     if (judged > 0) {
         return judged < limits->bulk_silos ? judged : limits->bulk_silos;
     }
-    if (registry_counts(replica->registry)->expiry_paused && may_have_urgent(replica->registry)) {
+    if (registry_counts(replica->registry)->expiry_paused && may_have_urgent(replica)) {
         return replica->live_silos.table.count + limits->bulk_silos; /* expire_urgent needs all */
     }
     size_t telling = replica->live_silos.table.count * limits->preserve_percent / 100 + 1;

@@ -48,6 +48,7 @@ enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, con
 struct lapse {
     struct list link;
     int64_t lapsed_us;
+    uint8_t team;
     size_t id_len;
     char silo_id[];
 };
@@ -125,6 +126,7 @@ void replica_note_expired(struct replica *replica, const struct live_silo *live)
     struct lapse *lapse = counts ? malloc(sizeof *lapse + live->id_len) : NULL;
     if (lapse != NULL) {
         lapse->lapsed_us = live_silo_end_us(live);
+        lapse->team = live->team;
         lapse->id_len = live->id_len;
         memcpy(lapse->silo_id, live->silo_id, live->id_len);
         list_push_back(&delay->lapses, &lapse->link);
@@ -209,15 +211,41 @@ void replica_end_pause(struct replica *replica)
 
 /* ---- counting ---- */
 
+struct team_counts {
+    uint32_t expected;
+    uint32_t silent; /* lapsed or late */
+};
+
+/* The team without which not too many silos would be silent; 0: there is none. */
+static uint8_t find_silent_team(const struct registry_limits *limits, const struct team_counts teams[SILO_TEAMS])
+{
+    struct team_counts all = teams[0];
+    unsigned most = 1;
+    for (unsigned team = 1; team < SILO_TEAMS; team++) {
+        all.expected += teams[team].expected;
+        all.silent += teams[team].silent;
+        most = teams[team].silent > teams[most].silent ? team : most;
+    }
+    bool are_others_well = !is_too_many(limits, all.silent - teams[most].silent, all.expected - teams[most].expected);
+    return are_others_well && teams[most].silent >= limits->preserve_silos ? (uint8_t)most : 0;
+}
+
+/* Also sets silent_team. */
 static struct lapse_counts count_silos(struct replica *replica, bool paused)
 {
-    const struct expiry_delay *delay = &replica->expiry_delay;
+    struct team_counts teams[SILO_TEAMS] = {{0, 0}};
+    struct expiry_delay *delay = &replica->expiry_delay;
     int64_t now_us = replica_now_us(replica);
     int64_t began_us = window_began_us(replica);
     if (!paused) {
         replica_forget_old_lapses(replica);
     }
-    uint32_t expired = (uint32_t)list_count(&delay->lapses, UINT32_MAX);
+    uint32_t expired = 0;
+    for (struct list *node = delay->lapses.next; node != &delay->lapses; node = node->next, expired++) {
+        struct team_counts *team = &teams[LIST_ENTRY(node, struct lapse, link)->team];
+        team->expected++;
+        team->silent++;
+    }
     struct lapse_counts scene = {
         .expected = paused ? delay->members : expired,
         .lapsed = expired,
@@ -238,8 +266,11 @@ static struct lapse_counts count_silos(struct replica *replica, bool paused)
             scene.expected += paused ? 0u : 1u;
             scene.lapsed += lapsed ? 1u : 0u;
             scene.late += !lapsed && late ? 1u : 0u;
+            teams[live->team].expected++;
+            teams[live->team].silent += lapsed || late ? 1u : 0u;
         }
     }
+    delay->silent_team = find_silent_team(&replica->limits, teams);
     return scene;
 }
 

@@ -4,7 +4,10 @@
  * of them are back, or until the pause has lasted too long. The limits call this `preserve`.
  *
  * The rule counts the silos that were alive when the window began, even if they have expired since. The window is
- * twice the default lease. A pause keeps the set of silos with which it began. */
+ * twice the default lease. A pause keeps the set of silos with which it began.
+ *
+ * One team (SiloInfo.team) can let many silos lapse on purpose. So if there would be no pause without the team that has
+ * most silent silos, only the silos of that team wait. */
 #ifndef QVT_SERVER_REPLICA_EXPIRY_DELAY_H
 #define QVT_SERVER_REPLICA_EXPIRY_DELAY_H
 
@@ -43,6 +46,7 @@ struct expiry_delay {
     uint32_t members;       /* how many silos the pause waits for */
     int64_t paused_wall_us; /* the start of the pause as the log has it, which names the pause; 0: none */
     int64_t paused_us;      /* when it began */
+    uint8_t silent_team;    /* at the last count, only this team had too many silent silos; 0: no such team */
     int64_t waiting_us;     /* since when the verdict is LAPSE_WAIT; INT64_MAX: it is not */
 };
 

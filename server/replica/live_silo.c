@@ -245,6 +245,9 @@ static struct live_silo *ensure_live_silo(struct replica *replica, const struct 
                                        &live) == QVT_OK) {
         want_as_recorded(live, silo);
     }
+    if (live != NULL) {
+        live->team = silo->team;
+    }
     return live;
 }
 

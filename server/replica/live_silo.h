@@ -46,6 +46,7 @@ struct live_silo {
     struct report report;
     uint32_t in_time; /* how many heartbeats in a row came in time */
     uint32_t fit;     /* how many of those had a good score */
+    uint8_t team;     /* as registry_silo.team */
     bool leaving;     /* SHUTTING_DOWN: no longer expected */
     bool member;      /* one of the silos that the pause of expiry waits for */
     bool given_up;    /* it was silent when a pause ended: no longer expected, until it is heard */

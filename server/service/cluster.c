@@ -165,6 +165,7 @@ static void on_replica_closed(void *data)
     change_log_flush(&cluster->changes, service->options.log, cluster->name);
     rollout_log_forget(cluster);
     upgrade_free(cluster->upgrade);
+    free(cluster->contested);
     free(cluster);
     service_closed_one(service);
 }

@@ -38,6 +38,14 @@ void encode_message(struct encoder *encoder, uint32_t field, qvt_slice message);
 size_t encode_begin(const struct encoder *encoder);
 void encode_end(struct encoder *encoder, uint32_t field, size_t offset);
 
+/* A warning for people: a text field that is formatted as by printf. */
+#define WARN(encoder, field, ...)                                                                                      \
+    do {                                                                                                               \
+        size_t offset_ = encode_begin(encoder);                                                                        \
+        encode_note(encoder, buf_printf((encoder)->out, __VA_ARGS__));                                                 \
+        encode_end(encoder, field, offset_);                                                                           \
+    } while (0)
+
 /* As encode_end, with the image's value in front of what is encoded since the offset. A long value is shared. */
 void encode_end_with(struct encoder *encoder, uint32_t field, size_t offset, const struct image *image);
 

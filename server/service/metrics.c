@@ -130,8 +130,8 @@ static void count_drains(const struct registry *registry, struct service_cluster
          image = registry_record_after(registry, RECORD_DRAIN, image_key(image))) {
         const struct registry_silo *silo = registry_silo(registry, image_key(image));
         const struct registry_drain drain = drain_view(image);
-        bool is_there = silo != NULL && silo->status != PLACEMENT_DEAD;
-        if (is_there && (drain_is_open(drain.phase) || registry_silo_drains(silo))) {
+        bool is_drained = drain.phase == DRAIN_EMPTY && registry_silo_drains(silo);
+        if (drain_has_silo(&drain, silo) || drain_is_stuck(&drain, silo) || is_drained) {
             out->drains[drain.phase]++;
         }
     }
@@ -157,6 +157,9 @@ void service_cluster_at(const struct service *service, size_t index, struct serv
     };
     count_rollouts(registry, out);
     count_drains(registry, out);
+    for (size_t cursor = 0; conflicts_next_contested(cluster, &cursor) != NULL;) {
+        out->contested_ids++;
+    }
     out->ready = replica_ready(cluster->replica, &out->fault) == QVT_OK;
 }
 

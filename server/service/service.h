@@ -108,7 +108,7 @@ struct service_metrics {
     uint64_t watches_stalled;
     uint64_t histories_lost;       /* a cluster got another store_id */
     uint64_t decisions_maybe_lost; /* a store was found empty, and a silo came from another history */
-    uint64_t contested_ids;        /* registrations that show that two processes use one silo id */
+    uint64_t contested_ids;        /* registrations and heartbeats that show that two processes use one silo id */
 };
 
 /* Borrowed, valid as long as the service. */
@@ -148,6 +148,7 @@ struct service_cluster {
     struct replica_rest rest;
     struct registry_home_counts slots;
     uint32_t rollouts[ROLLOUT_ROLLED_BACK + 1]; /* by enum rollout_state */
+    uint32_t contested_ids;                     /* that two processes have used in the last 10 minutes */
     uint32_t drains[DRAIN_CANCELLED + 1]; /* by enum drain_phase; an ended one counts while its silo is DRAINING */
     bool ready;
     qvt_error fault; /* unless ready: why not */

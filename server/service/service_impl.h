@@ -20,6 +20,12 @@ struct outage {
     bool told;
 };
 
+/* A silo id that two processes use. */
+struct contested_id {
+    int64_t until_us; /* monotonic: it counts until then */
+    char silo_id[SILO_ID_MAX + 1];
+};
+
 /* A cluster with a replica. Invariant: in service->clusters, sorted by name. */
 struct cluster {
     struct service *service;
@@ -47,6 +53,9 @@ struct cluster {
     struct change_log changes;
     struct table logged;    /* struct image: the records that rollout_log_note compares changes with */
     uint64_t silos_expired; /* since this tracker started */
+
+    struct contested_id *contested; /* silo_conflicts.c */
+    size_t contested_count;
 
     struct list watchers; /* struct watcher.in_cluster */
     int64_t left_us;      /* when a watcher that answers finds last left, monotonic; INT64_MIN: never */
@@ -166,6 +175,12 @@ int64_t clusters_deadline_us(const struct service *service);
 
 /* Warns of silos that share an id or an address, and counts them. The change has just been applied to the mirror. */
 void conflicts_note(struct cluster *cluster, const struct change *change);
+
+/* A heartbeat of this incarnation was refused. That may show that two processes at one address use the id. */
+void conflicts_note_heartbeat(struct cluster *cluster, qvt_slice silo_id, uint64_t incarnation);
+
+/* The next living silo whose id two processes have used in the last 10 minutes, or NULL. *cursor is 0 at first. */
+const struct registry_silo *conflicts_next_contested(const struct cluster *cluster, size_t *cursor);
 
 /* ---- change_log.c ---- */
 

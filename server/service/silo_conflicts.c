@@ -1,7 +1,9 @@
 /* Notices silos that share an id or an address, or that offer one version with different contents.
  * docs/reference/silos.md says what operators do then. */
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "rules/address.h"
 #include "server/propose/propose.h"
 #include "server/service/service_impl.h"
@@ -21,6 +23,72 @@ static void warn(const struct cluster *cluster, const struct registry_conflict *
                   log_uint("port", silo->port));
     }
 }
+
+/* ---- the ids that two processes use ---- */
+
+#define CONTESTED_US INT64_C(600000000)
+#define CONTESTED_MAX 100u
+
+/* The entry of the id, or one that is out of date, or a new one. NULL: there is no room. */
+static struct contested_id *find_entry(struct cluster *cluster, qvt_slice silo_id, int64_t now_us)
+{
+    struct contested_id *unused = NULL;
+    for (size_t i = 0; i < cluster->contested_count; i++) {
+        if (qvt_slice_equal(qvt_slice_text(cluster->contested[i].silo_id), silo_id)) {
+            return &cluster->contested[i];
+        }
+        unused = cluster->contested[i].until_us <= now_us ? &cluster->contested[i] : unused;
+    }
+    if (unused != NULL || cluster->contested_count == CONTESTED_MAX) {
+        return unused;
+    }
+    struct contested_id *grown = array_grow(cluster->contested, cluster->contested_count, sizeof *grown);
+    if (grown == NULL) {
+        return NULL;
+    }
+    cluster->contested = grown;
+    grown[cluster->contested_count].until_us = INT64_MIN;
+    return &grown[cluster->contested_count++];
+}
+
+/* Returns whether the id has become contested just now. */
+static bool contest(struct cluster *cluster, qvt_slice silo_id)
+{
+    int64_t now_us = store_monotonic_us(cluster->service->options.store);
+    struct contested_id *entry = find_entry(cluster, silo_id, now_us);
+    cluster->service->metrics.contested_ids++;
+    if (entry == NULL) {
+        return false;
+    }
+    bool is_news = entry->until_us <= now_us;
+    entry->until_us = now_us + CONTESTED_US;
+    (void)snprintf(entry->silo_id, sizeof entry->silo_id, "%.*s", (int)silo_id.len, (const char *)silo_id.data);
+    return is_news;
+}
+
+const struct registry_silo *conflicts_next_contested(const struct cluster *cluster, size_t *cursor)
+{
+    int64_t now_us = store_monotonic_us(cluster->service->options.store);
+    while (*cursor < cluster->contested_count) {
+        const struct contested_id *entry = &cluster->contested[(*cursor)++];
+        const struct registry_silo *silo =
+            registry_silo(replica_registry(cluster->replica), qvt_slice_text(entry->silo_id));
+        if (entry->until_us > now_us && silo_lives(silo)) {
+            return silo;
+        }
+    }
+    return NULL;
+}
+
+void conflicts_note_heartbeat(struct cluster *cluster, qvt_slice silo_id, uint64_t incarnation)
+{
+    const struct registry_silo *silo = registry_silo(replica_registry(cluster->replica), silo_id);
+    if (silo_lives(silo) && registry_was_taken_for_crashed(silo, incarnation) && contest(cluster, silo_id)) {
+        warn(cluster, &(struct registry_conflict){.kind = REGISTRY_CONFLICT_ID, .silo = silo, .other = *silo});
+    }
+}
+
+/* ---- what a change shows ---- */
 
 /* A command that outlives the change that led to it. */
 struct offer {
@@ -58,7 +126,9 @@ static void note_silo(struct cluster *cluster, const struct registry_silo *silo)
     if (!registry_conflict(silo, &conflict)) {
         return;
     }
-    cluster->service->metrics.contested_ids += conflict.kind == REGISTRY_CONFLICT_ID ? 1 : 0;
+    if (conflict.kind == REGISTRY_CONFLICT_ID) {
+        (void)contest(cluster, silo->id);
+    }
     if (conflict.is_news) {
         warn(cluster, &conflict);
     }

@@ -176,11 +176,17 @@ static void add_step(struct drains_steps *steps, const struct open_drain *open, 
     }
 }
 
+/* NULL: it has no record. */
+static const struct registry_silo *silo_of(const struct drains *drains, const struct open_drain *open)
+{
+    return registry_silo(replica_registry(drains->replica), open->drain.silo_id);
+}
+
 /* Adds the step that the facts ask for. Returns when to look again. */
 static int64_t judge(const struct drains *drains, struct open_drain *open, int64_t now_us, struct drains_steps *steps)
 {
     const struct registry_drain *drain = &open->drain;
-    const struct registry_silo *silo = registry_silo(replica_registry(drains->replica), drain->silo_id);
+    const struct registry_silo *silo = silo_of(drains, open);
     int64_t cached_us = open->announced_us + (int64_t)drains->acks.source.cache_ttl_ms * 1000;
     int64_t held_us = cached_us;
     int64_t late_us = open->announced_us + drain->timeout_us;
@@ -198,7 +204,7 @@ static int64_t judge(const struct drains *drains, struct open_drain *open, int64
     }
     const struct drain_facts facts = {
         .phase = drain->phase,
-        .lives = silo != NULL && silo->incarnation == drain->incarnation && silo->status != PLACEMENT_DEAD,
+        .lives = drain_has_silo(drain, silo),
         .is_draining = registry_silo_drains(silo),
         .is_unreachable = held_us <= now_us,
         .is_told = open->is_told,
@@ -221,19 +227,22 @@ static bool is_before(const struct open_drain *one, const struct open_drain *oth
     return one_us != other_us ? one_us < other_us : qvt_slice_compare(one->drain.silo_id, other->drain.silo_id) < 0;
 }
 
-/* The drain that follows `last` in the queue; last NULL: the first one. */
-static struct open_drain *next_queued(const struct drains *drains, const struct open_drain *last)
+static uint32_t most_at_once(const struct drains *drains)
+{
+    const struct registry_counts *counts = registry_counts(replica_registry(drains->replica));
+    return drain_most_at_once(counts->silos - counts->silos_by_status[PLACEMENT_DEAD]);
+}
+
+/* How many drains run that a careful drain of the silo has to wait for. waiting: as for drain_delays. */
+static uint32_t count_running(const struct drains *drains, const struct registry_silo *waiting)
 {
     size_t cursor = 0;
-    struct open_drain *open;
-    struct open_drain *next = NULL;
+    uint32_t running = 0;
+    const struct open_drain *open;
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
-        if (open->drain.phase == DRAIN_QUEUED && open->drain.awaited_until_us == 0 &&
-            (last == NULL || is_before(last, open)) && (next == NULL || is_before(open, next))) {
-            next = open;
-        }
+        running += drain_runs(open->drain.phase) && drain_delays(&open->drain, silo_of(drains, open), waiting) ? 1 : 0;
     }
-    return next;
+    return running;
 }
 
 /* The pause between two checks of a silo is longer in a long queue. */
@@ -251,25 +260,44 @@ static bool check(const struct drains *drains, struct open_drain *open, int64_t 
     }
     ++*checks;
     open->checked_us = now_us;
+    open->lacks_room = drains->is_crowded && count_running(drains, silo_of(drains, open)) >= most_at_once(drains);
     drains->gate.check(drains->gate.data, open);
     return true;
 }
 
-/* A refusal is reused until the next check is due. A permission is valid only in this turn. */
+static bool was_refused(const struct drains *drains, const struct open_drain *open)
+{
+    return (open->why[0] != '\0' && !open->drain.forced) || (open->lacks_room && drains->is_crowded);
+}
+
+static bool needs_check(const struct drains *drains, const struct open_drain *open)
+{
+    return !open->drain.forced || drains->is_crowded;
+}
+
+/* The first drain of the queue that may be able to begin in this turn, or NULL. A refusal is reused until the next check
+ * is due. */
+static struct open_drain *first_to_try(const struct drains *drains, int64_t now_us, unsigned checks)
+{
+    size_t cursor = 0;
+    struct open_drain *open;
+    struct open_drain *first = NULL;
+    while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
+        bool is_held = (was_refused(drains, open) && !is_check_due(drains, open, now_us)) ||
+                       (needs_check(drains, open) && checks == CHECKS_MAX);
+        if (open->drain.phase == DRAIN_QUEUED && !is_held && (first == NULL || is_before(open, first)) &&
+            drain_has_silo(&open->drain, silo_of(drains, open))) {
+            first = open;
+        }
+    }
+    return first;
+}
+
+/* A permission is valid only in this turn. */
 static bool may_begin(const struct drains *drains, struct open_drain *open, int64_t now_us, unsigned *checks)
 {
     open->offers_revision = registry_offers_revision(replica_registry(drains->replica));
-    if (open->drain.forced) {
-        return true;
-    }
-    bool is_held = open->why[0] != '\0' && !is_check_due(drains, open, now_us);
-    return !is_held && check(drains, open, now_us, checks) && open->why[0] == '\0';
-}
-
-static uint32_t most_at_once(const struct drains *drains)
-{
-    const struct registry_counts *counts = registry_counts(replica_registry(drains->replica));
-    return drain_most_at_once(counts->silos - counts->silos_by_status[PLACEMENT_DEAD]);
+    return !needs_check(drains, open) || (check(drains, open, now_us, checks) && !was_refused(drains, open));
 }
 
 static void on_heard(void *data, qvt_status status)
@@ -285,9 +313,9 @@ static void on_heard(void *data, qvt_status status)
  * are asked for their callers first, and the next turn checks again. */
 static struct open_drain *choose_next(struct drains *drains, bool has_heard, int64_t now_us, unsigned *checks)
 {
-    struct open_drain *open = next_queued(drains, NULL);
+    struct open_drain *open = first_to_try(drains, now_us, *checks);
     while (open != NULL && !may_begin(drains, open, now_us, checks)) {
-        open = next_queued(drains, open);
+        open = first_to_try(drains, now_us, *checks);
     }
     if (open == NULL || open->drain.forced || has_heard) {
         return open;
@@ -307,7 +335,7 @@ static void note_needs(const struct drains *drains, const struct open_drain *beg
     struct open_drain *open;
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
         if (open == begins || open->drain.phase != DRAIN_QUEUED || open->drain.forced ||
-            open->drain.awaited_until_us != 0) {
+            !drain_has_silo(&open->drain, silo_of(drains, open))) {
             continue;
         }
         if (is_check_due(drains, open, now_us)) {
@@ -326,7 +354,8 @@ static void call_next(struct drains *drains, uint32_t running, bool has_heard, i
 {
     unsigned checks = 0;
     bool may_step = replica_may_step(drains->replica);
-    bool has_turn = may_step && running < most_at_once(drains);
+    bool has_turn = may_step && count_running(drains, NULL) < most_at_once(drains);
+    drains->is_crowded = running >= most_at_once(drains);
     struct open_drain *begins = has_turn ? choose_next(drains, has_heard, now_us, &checks) : NULL;
     if (begins != NULL) {
         add_step(steps, begins, DRAIN_ANNOUNCED);
@@ -381,6 +410,8 @@ static void collect_steps(struct drains *drains, bool has_heard, int64_t now_us,
             running++;
             drains->is_waiting = drains->is_waiting || open->drain.phase == DRAIN_ANNOUNCED;
             drains->next_us = earlier(drains->next_us, judge(drains, open, now_us, steps));
+        } else if (open->drain.awaited_until_us == 0 && !drain_has_silo(&open->drain, silo_of(drains, open))) {
+            add_step(steps, open, DRAIN_LOST); /* a tracker that knows no drains has ended the silo */
         }
     }
     if (running < drains->open.table.count) {
@@ -469,12 +500,13 @@ struct drains_place drains_place(const struct drains *drains, qvt_slice silo_id)
     if (asked == NULL || asked->drain.phase != DRAIN_QUEUED) {
         return place;
     }
+    const struct registry_silo *silo = silo_of(drains, asked);
+    place.running = count_running(drains, silo);
     place.position = 1;
     place.why = why_held(drains, asked);
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
-        bool is_queued = open->drain.phase == DRAIN_QUEUED;
-        place.running += is_queued ? 0 : 1;
-        place.position += is_queued && is_before(open, asked) ? 1 : 0;
+        bool is_ahead = open->drain.phase == DRAIN_QUEUED && is_before(open, asked);
+        place.position += is_ahead && drain_delays(&open->drain, silo_of(drains, open), silo) ? 1 : 0;
     }
     return place;
 }

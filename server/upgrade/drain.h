@@ -22,6 +22,7 @@ struct open_drain {
     int64_t checked_us;           /* when the gate was last asked; INT64_MIN: never */
     uint64_t offers_revision;     /* registry_offers_revision then */
     bool is_needed;               /* the gate saw callers that need the silo's version */
+    bool lacks_room;              /* at that check, too many drains ran that it has to wait for */
     char why[OPEN_DRAIN_WHY_MAX]; /* what the gate said */
 };
 
@@ -48,6 +49,7 @@ struct drains {
     struct acks acks;
     struct open_drains open;
     struct drains_steps *steps; /* room for those of one command; NULL: none yet */
+    bool is_crowded;            /* in this turn, so many drains run that some of the queue may have to wait */
     bool is_waiting;            /* a drain waits for callers */
     bool is_stepping;           /* a command waits for its outcome */
     bool is_asking;             /* the other trackers are being asked for their callers */
@@ -78,7 +80,7 @@ struct drains_answer drains_hear(struct drains *drains, const struct registry_si
 /* A silo in the queue. */
 struct drains_place {
     uint32_t position; /* from 1 on; 0: it does not wait */
-    uint32_t running;  /* silos that drain */
+    uint32_t running;  /* silos that drain, and that it has to wait for */
     uint32_t most;     /* that may do so at once */
     const char *why;   /* what holds it beside other drains; "": nothing. Borrowed until the next turn */
 };

@@ -18,6 +18,7 @@ struct gauge {
     }
 READ(suspect_of, cluster->counts->suspect)
 READ(unhealthy_of, cluster->counts->unhealthy)
+READ(contested_of, cluster->contested_ids)
 READ(actor_types_of, cluster->counts->actor_types)
 READ(policies_of, cluster->counts->policies)
 READ(paused_of, cluster->counts->expiry_paused ? 1 : 0)
@@ -31,6 +32,7 @@ READ(ready_of, cluster->ready ? 1 : 0)
 static const struct gauge GAUGES[] = {
     {"qvt_silos_suspect", "Silos that missed heartbeats and are not dead.", suspect_of},
     {"qvt_silos_unhealthy", "Silos with a bad health score that are not dead.", unhealthy_of},
+    {"qvt_silos_contested", "Silos whose id two processes have used in the last 10 minutes.", contested_of},
     {"qvt_leases", "Leases of silos.", leases_of},
     {"qvt_expiry_paused", "1 while self-preservation keeps lapsed silos from expiring.", paused_of},
     {"qvt_actor_types", "Actor types that silos have.", actor_types_of},

@@ -10,6 +10,7 @@
 #include "server/service/find/demand.h"
 #include "server/service/handlers.h"
 #include "server/service/methods/rollout_warnings.h"
+#include "server/service/methods/trouble.h"
 #include "server/service/page.h"
 #include "server/service/read.h"
 #include "server/service/write.h"
@@ -177,6 +178,9 @@ static qvt_status get_status(struct read *read, const void *message, qvt_error *
     encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_POLICIES, counts->policies);
     encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSED, counts->expiry_paused);
     encode_expiry_pause(read);
+    if (read->cluster != NULL) {
+        trouble_encode(encoder, read->cluster);
+    }
     rollout_warn_of_types(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_WARNINGS, read->registry);
     if (read->cluster != NULL) {
         rollout_warn_of_callers(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_WARNINGS, read->registry,

@@ -21,8 +21,6 @@
 #include "server/service/page.h"
 #include "server/service/write.h"
 
-enum { SILO_ID_MAX = 128 };
-
 /* ---- the stop check of a silo that is to drain ---- */
 
 enum { ROWS_NAMED = 3, CALLERS_NAMED = 3 };
@@ -180,7 +178,7 @@ static int compare(const void *a, const void *b)
     return qvt_slice_compare(key_of(a), key_of(b));
 }
 
-/* Fills in the open drains that follow `after`, unless `out` is NULL. Returns how many there are. */
+/* Fills in the open and stuck drains that follow `after`, unless `out` is NULL. Returns how many there are. */
 static size_t collect(const struct registry *registry, qvt_slice after, struct listed *out)
 {
     size_t count = 0;
@@ -189,7 +187,7 @@ static size_t collect(const struct registry *registry, qvt_slice after, struct l
          image = registry_record_after(registry, RECORD_DRAIN, image_key(image))) {
         const struct registry_drain drain = drain_view(image);
         struct listed listed = {.image = image};
-        if (!drain_is_open(drain.phase)) {
+        if (!drain_is_open(drain.phase) && !drain_is_stuck(&drain, registry_silo(registry, drain.silo_id))) {
             continue;
         }
         int len = snprintf(listed.key, sizeof listed.key, "%020" PRId64 "%.*s", drain.started_at_us,

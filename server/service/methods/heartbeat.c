@@ -73,6 +73,13 @@ static struct encoder encode(const struct beat *beat, const struct replica_heart
     return encoder;
 }
 
+static void note_refusal(const struct beat *beat, const struct replica_heartbeat *heartbeat)
+{
+    if (heartbeat->status == QVT_ABORTED) {
+        conflicts_note_heartbeat(beat->cluster, qvt_slice_text(beat->request->silo_id), beat->request->incarnation);
+    }
+}
+
 static void on_answer(void *data, const struct replica_heartbeat *heartbeat)
 {
     struct beat *beat = data;
@@ -80,6 +87,7 @@ static void on_answer(void *data, const struct replica_heartbeat *heartbeat)
         const struct encoder encoder = encode(beat, heartbeat);
         answer_end(&encoder, beat->unary);
     } else {
+        note_refusal(beat, heartbeat);
         answer_fail(beat->unary, heartbeat->error);
     }
 }
@@ -127,6 +135,7 @@ static void on_stream_answer(void *data, const struct replica_heartbeat *heartbe
     struct stream *stream = data;
     stream->asked = false;
     if (heartbeat->status != QVT_OK) {
+        note_refusal(&stream->beat, heartbeat);
         free(stream->copy);
         answer_fail(stream->beat.unary, heartbeat->error);
         return;

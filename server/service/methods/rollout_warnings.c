@@ -22,13 +22,6 @@
 
 typedef Quark__Version__V1__RolloutType type_message;
 
-#define WARN(encoder, field, ...)                                                                                      \
-    do {                                                                                                               \
-        size_t offset_ = encode_begin(encoder);                                                                        \
-        encode_note(encoder, buf_printf((encoder)->out, __VA_ARGS__));                                                 \
-        encode_end(encoder, field, offset_);                                                                           \
-    } while (0)
-
 /* ---- callers that cannot get the target ---- */
 
 /* A type's policy, which may keep callers from the target. */

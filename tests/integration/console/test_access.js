@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs';
 import { act, follow, inspect, press, scenes, see, seeNo } from './browser.js';
 import { shell, temporaryFolder, until } from './tracker.js';
 
-function credential(name, role) {
-  const [, token, line] = /^token +(.*)\nline +(.*)/.exec(shell(`qvtctl token new --name ${name} --role ${role} --cluster shop`));
+function credential(name, role, patterns = '') {
+  const [, token, line] = /^token +(.*)\nline +(.*)/.exec(shell(`qvtctl token new --name ${name} --role ${role} --cluster shop ${patterns}`));
   return { token, line };
 }
 
@@ -63,6 +63,23 @@ scenes({
     await see(page, 'The tracker refused the token');
     await seeNo(page, 'staged');
     assert.equal(await page.evaluate(() => sessionStorage.length + localStorage.length), 0);
+  },
+
+  async 'a deployer gets the buttons that its patterns fit'({ start, open, allow }) {
+    const [admin, deployer] = [credential('ops', 'admin'), credential('ci', 'deployer', "--silos 'orders.*'")];
+    const file = `${temporaryFolder()}/credentials`;
+    writeFileSync(file, `${admin.line}\n${deployer.line}\n`);
+    const tracker = Object.assign(await start({ 'auth-file': file }), { token: admin.token });
+    for (const id of ['orders.1', 'orders-1']) await tracker.register(id, { Order: '1.0.0' }, { cluster: 'shop' });
+    allow(/status of 401/);
+    const page = await open(tracker, '#silo?id=orders.1');
+    await signIn(page, deployer.token);
+    await see(page, 'ci (deployer)');
+    const labels = async () => (await page.locator('main button').allTextContents()).filter(label => label !== 'Copy').join();
+    await until(async () => await labels() === 'Drain');
+    await page.evaluate(() => { location.hash = '#silo?id=orders-1'; });
+    await see(page.getByRole('heading').first(), 'orders-1');
+    assert.equal(await labels(), '');
   },
 
   async 'a client certificate needs no token'({ start, open }) {

@@ -73,6 +73,27 @@ REFUSALS = {
     "S": ("PERMISSION_DENIED", "SILO_NOT_ALLOWED"),
     "T": ("PERMISSION_DENIED", "ACTOR_TYPE_NOT_ALLOWED"),
 }
+
+# What a call that gets in does beyond the silo or type that it names. test_side_effects.py has a function for each row.
+# The other silo has an id and a type that do not fit the patterns. -: the caller does not get in.
+SIDE_EFFECTS = """
+effect                                  silo  deployer  admin
+registration_displaces_own_silo         yes   -         yes
+registration_displaces_other_silo       no    -         yes
+update_displaces_other_silo             no    -         yes
+registrations_take_last_places          no    -         yes
+drain_delays_other_silo                 no    no        yes
+update_to_draining_delays_other_silo    no    no        yes
+queued_drain_delays_other_silo          no    no        yes
+drain_delays_silo_with_same_type        yes   yes       yes
+drain_with_reason_is_audited            no    yes       yes
+drain_of_incarnation_is_audited         no    yes       yes
+unregister_of_incarnation_is_audited    no    -         yes
+new_labels_are_audited                  no    -         yes
+new_versions_are_audited                no    -         yes
+takeover_is_audited                     no    -         yes
+control_reaches_other_type_of_rollout   -     no        yes
+"""
 NOT_OVER_HTTP = ["HeartbeatStream"]
 
 Refusal = Optional[tuple[str, Optional[str]]]
@@ -123,8 +144,8 @@ def service() -> Any:
     return importlib.import_module("quark.version.v1.version_tracker_pb2").DESCRIPTOR.services_by_name["VersionTracker"]
 
 
-def table() -> dict[str, dict[str, str]]:
-    head, *rows = [line.split() for line in TABLE.strip().split("\n")]
+def table(text: str = TABLE) -> dict[str, dict[str, str]]:
+    head, *rows = [line.split() for line in text.strip().split("\n")]
     return {row[0]: dict(zip(head[1:], row[1:])) for row in rows}
 
 
@@ -200,7 +221,7 @@ def http_requests(case: Case) -> Iterator[tuple[str, str, Optional[str]]]:
             continue
         path = getattr(binding, verb)
         fields = to_dict(make_request(case), preserving_proto_field_name=True)
-        captured = {name: urllib.parse.quote(fields.pop(name), safe="") for name in re.findall(r"{(\w+)}", path)}
+        captured = {name: urllib.parse.quote(fields.pop(name, "1"), safe="") for name in re.findall(r"{(\w+)}", path)}
         target = path.format(**captured)
         if binding.body:
             yield verb.upper(), target, json.dumps(fields)

@@ -438,6 +438,23 @@ static void a_drain_also_holds_if_the_silo_has_registered_first(void)
     }
 }
 
+static void a_drain_whose_silo_has_not_come_back_delays_no_other(void)
+{
+    for (int is_queued = 0; is_queued <= 1; is_queued++) {
+        struct scene store;
+        Quark__Version__V1__DrainSiloRequest request;
+        lose_drain(&store, is_queued != 0);
+        CU_ASSERT_EQUAL(scene_register(&store, "other", 2, "Order=1.0.0"), QVT_OK);
+        quark__version__v1__drain_silo_request__init(&request);
+        request.silo_id = text("other");
+        request.careful = request.force = true;
+        const struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {.request = &request}};
+        CU_ASSERT_EQUAL(scene_run(&store, &command), QVT_OK);
+        CU_ASSERT_EQUAL(registry_drain(store.registry, qvt_slice_text("other")).phase, DRAIN_ANNOUNCED);
+        scene_deinit(&store);
+    }
+}
+
 static void a_drain_is_lost_after_a_lease_time_and_not_before(void)
 {
     struct scene store;
@@ -568,6 +585,7 @@ SUITE_MAIN("server/registry/decisions", SUITE_CASE(a_stop_comes_back_although_th
            SUITE_CASE(a_cancel_wins_whichever_tracker_comes_first),
            SUITE_CASE(a_drain_holds_for_the_next_registration_unless_it_names_another_instance),
            SUITE_CASE(a_drain_also_holds_if_the_silo_has_registered_first),
+           SUITE_CASE(a_drain_whose_silo_has_not_come_back_delays_no_other),
            SUITE_CASE(a_drain_is_lost_after_a_lease_time_and_not_before),
            SUITE_CASE(a_drain_that_waits_for_its_silo_can_be_cancelled_or_lost_again),
            SUITE_CASE(a_silo_is_ready_again_only_with_the_same_versions),

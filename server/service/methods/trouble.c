@@ -1,0 +1,71 @@
+#include "server/service/methods/trouble.h"
+
+#include <inttypes.h>
+
+#include "base/utf8.h"
+#include "quark/version/v1/version_tracker.fields.h"
+
+/* The status names at most so many things of each kind. */
+#define NAMED_MAX 100u
+
+#define WARNINGS GET_CLUSTER_STATUS_RESPONSE_FIELD_WARNINGS
+
+static bool is_stalled(struct encoder *encoder, const struct cluster *cluster, const rollout_message *rollout)
+{
+    struct rollout_status status;
+    qvt_status result = rollouts_status(upgrade_rollouts(cluster->upgrade), rollout, &status);
+    rollout_view_deinit(&status.view);
+    encode_note(encoder, result == QVT_NO_MEMORY ? result : QVT_OK);
+    return result == QVT_OK && status.is_stalled;
+}
+
+static void warn_of_rollouts(struct encoder *encoder, const struct cluster *cluster, const struct registry *registry)
+{
+    const struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
+    for (unsigned named = 0; named < NAMED_MAX && image != NULL && image_kind(image) == RECORD_ROLLOUT;
+         image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image))) {
+        const rollout_message *rollout = image_message(image);
+        enum rollout_state state = rollout_state_of(image);
+        if (state == ROLLOUT_FROZEN || (state == ROLLOUT_RUNNING && is_stalled(encoder, cluster, rollout))) {
+            WARN(encoder, WARNINGS,
+                 "rollout %" PRIu64 " of \"%s\" to version %s is %s; `qvtctl rollout status` says why", rollout->number,
+                 UTF8_SHORT_TEXT(rollout->actor_types[0]->actor_type), rollout->target_version,
+                 state == ROLLOUT_FROZEN ? "frozen" : "stalled");
+            named++;
+        }
+    }
+}
+
+static void warn_of_drains(struct encoder *encoder, const struct registry *registry)
+{
+    struct image *image = registry_record_after(registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
+    for (unsigned named = 0; named < NAMED_MAX && image != NULL && image_kind(image) == RECORD_DRAIN;
+         image = registry_record_after(registry, RECORD_DRAIN, image_key(image))) {
+        const struct registry_drain drain = drain_view(image);
+        if (drain_is_stuck(&drain, registry_silo(registry, drain.silo_id))) {
+            WARN(encoder, WARNINGS,
+                 "the drain of silo \"%s\" is stuck (TIMED_OUT): stop its process, or cancel the drain",
+                 UTF8_SHORT(drain.silo_id));
+            named++;
+        }
+    }
+}
+
+static void warn_of_ids(struct encoder *encoder, const struct cluster *cluster)
+{
+    size_t cursor = 0;
+    const struct registry_silo *silo;
+    while ((silo = conflicts_next_contested(cluster, &cursor)) != NULL) {
+        encode_bytes(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_CONTESTED_SILO_IDS, silo->id);
+        WARN(encoder, WARNINGS, "two processes use the silo id \"%s\" and end each other: give each an id of its own",
+             UTF8_SHORT(silo->id));
+    }
+}
+
+void trouble_encode(struct encoder *encoder, const struct cluster *cluster)
+{
+    const struct registry *registry = replica_registry(cluster->replica);
+    warn_of_rollouts(encoder, cluster, registry);
+    warn_of_drains(encoder, registry);
+    warn_of_ids(encoder, cluster);
+}

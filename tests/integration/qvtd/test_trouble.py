@@ -1,0 +1,103 @@
+#!/usr/bin/python3
+"""Trouble that needs an operator shows in the status, in qvtctl and in the metrics. Dead silos cause none."""
+
+import base64
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import harness  # noqa: E402
+
+
+def instance():
+    return base64.b64encode(os.urandom(16)).decode()
+
+
+class Trouble(harness.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.server = self.serve(harness.LONG_LEASES, "--stalled-after", "100ms")
+
+    def ok(self, method, path, body=None):
+        answer = self.server.curl(method, f"/v1/{path}", body)
+        self.assertEqual(200, answer.status, answer)
+        return answer.json
+
+    def register(self, silo_id, version="1.0.0", info=None, **fields):
+        types = {"Order": {"version": version, **(info or {})}}
+        silo = {"siloId": silo_id, "address": silo_id, "port": 1, "actorTypeVersions": types, **fields}
+        return self.ok("POST", "silos", {"silo": silo})["silo"]["incarnation"]
+
+    def ctl(self, *words):
+        command = [str(harness.BIN_DIR / "qvtctl"), "--endpoint", self.server.grpc, *words]
+        return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+    def expect_contested(self, *silo_ids):
+        self.assertEqual(list(silo_ids), self.ok("GET", "status").get("contestedSiloIds", []))
+        self.assertEqual(len(silo_ids), self.ctl("status").count("two processes use the silo id"))
+        self.assertEqual(len(silo_ids), self.server.log().count("two processes use one silo id"))
+        self.assertIn(f'qvt_silos_contested{{cluster="default"}} {len(silo_ids)}\n', self.server.curl("GET", "/metrics").body)
+
+    def test_a_stuck_drain_shows_until_its_silo_has_gone(self):
+        self.register("a")
+        self.ok("POST", "silos/a/drain", {"timeout": "0.001s"})
+        harness.until(lambda: "TIMED_OUT" in self.ctl("drain", "list"), what="the stuck drain in the list")
+        self.assertIn('the drain of silo "a" is stuck', self.ctl("status"))
+        self.ok("DELETE", "silos/a")
+        self.assertNotIn("TIMED_OUT", self.ctl("drain", "list") + self.ctl("status"))
+
+    def test_the_status_names_a_stalled_and_a_frozen_rollout(self):
+        self.register("old")
+        self.ctl("rollout", "start", "Order", "2.0.0")
+        harness.until(lambda: '"Order" to version 2.0.0 is stalled' in self.ctl("status"), what="the warning")
+        for _ in range(4):
+            self.register("new", "2.0.0", instanceId=instance())
+        harness.until(lambda: '"Order" to version 2.0.0 is frozen' in self.ctl("status"), what="the warning")
+        self.ctl("rollout", "rollback", "Order")
+        self.assertNotIn("frozen", self.ctl("status"))
+
+    def test_a_process_that_comes_back_to_its_address_contests_the_id(self):
+        first = instance()
+        for one in (first, instance(), first):
+            self.register("a", instanceId=one)
+        self.expect_contested("a")
+
+    def test_heartbeats_of_a_process_that_was_taken_for_crashed_contest_the_id(self):
+        first = self.register("a", instanceId=instance())
+        self.register("a", instanceId=instance())
+        for _ in range(2):
+            self.assertEqual(409, self.server.curl("POST", "/v1/silos/a/heartbeat", {"incarnation": first}).status)
+        self.expect_contested("a")
+
+    def test_restarts_contest_nothing(self):
+        for _ in range(5):
+            last = self.register("a", instanceId=instance())
+        self.ok("PATCH", "silos/a", {"silo": {"status": "SILO_STATUS_SHUTTING_DOWN"}})
+        self.register("a", instanceId=instance())
+        self.assertEqual(409, self.server.curl("POST", "/v1/silos/a/heartbeat", {"incarnation": last}).status)
+        self.expect_contested()
+
+    def test_a_dead_silo_neither_blocks_a_rollout_nor_raises_the_floor(self):
+        def schema(newest, writes):
+            return {"stateSchema": {"readsMin": 1, "readsMax": newest, "writes": writes}}
+
+        self.register("old", info=schema(2, 1))
+        self.register("wrong", "2.0.0", schema(3, 3))
+        self.ok("DELETE", "silos/wrong")
+        self.ctl("rollout", "start", "Order", "2.0.0", "--steps", "100%:1h")
+        self.register("new", "2.0.0", schema(2, 2))
+        self.ctl("rollout", "advance", "Order")
+        self.assertEqual(2, self.ok("GET", "actor-types/Order/state")["state"]["stateFloor"])
+
+    def test_a_dead_silo_does_not_silence_the_warning_of_other_contents(self):
+        self.register("wrong-1", info={"contractFingerprint": "2"})
+        self.ok("DELETE", "silos/wrong-1")
+        self.register("right", info={"contractFingerprint": "1"})
+        self.register("wrong-2", info={"contractFingerprint": "2"})
+        harness.until(lambda: "two silos offer one version with other contents" in self.server.log(), what="the warning")
+
+
+if __name__ == "__main__":
+    harness.main()
