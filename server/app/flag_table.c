@@ -43,7 +43,6 @@ const struct settings settings_default = {
     .http_listen = "127.0.0.1:7080",
     .redis_tls = QVT_RPC_TLS_CLIENT_OPTIONS_INIT,
     .redis_timeout_ms = 2 * SECOND,
-    .redis_format = REDIS_FORMAT,
     .log_level = LOG_INFO,
     .drain_grace_ms = 10 * SECOND,
     .reload_interval_ms = SECOND,
@@ -115,9 +114,9 @@ const struct flag flag_table[] = {
     COUNT("redis-wait", redis_wait, 0, 16,
           "how many Redis replicas must have a write before its caller is told OK; with fewer, the caller is told "
           "UNCERTAIN"),
-    COUNT("redis-format", redis_format, 1, REDIS_FORMAT,
-          "the format that new clusters get in Redis; give 1 while older trackers, which know only that one, share the "
-          "Redis"),
+    COUNT("redis-format", redis_format, 0, REDIS_FORMAT,
+          "the format that new clusters get in Redis; give 1 while trackers share the Redis that know only that one. "
+          "0: format 2, which becomes 3 when a write needs that, unless an older tracker has used the cluster"),
     CHOICE("log-level", log_level, "LEVEL", LOG_LEVELS, "what to log on stderr: debug, info, warn or error"),
     CHOICE("log-format", log_format, "FORMAT", LOG_FORMATS, "text (key=value) or json; one line an event"),
 

@@ -176,3 +176,25 @@ bool image_is_damaged(const struct image *image)
     return image->parsed == NULL &&
            (image->kind == RECORD_SILO || image->kind == RECORD_HOMES || message_type(image->kind) != NULL);
 }
+
+static bool rollout_is_for_builds(const Quark__Version__V1__Rollout *rollout)
+{
+    bool is_for_builds = rollout->whole_build || rollout->replaced_by != 0;
+    for (size_t i = 0; !is_for_builds && i < rollout->n_steps; i++) {
+        is_for_builds = rollout->steps[i]->approval;
+    }
+    for (size_t i = 0; !is_for_builds && i < rollout->n_actor_types; i++) {
+        const Quark__Version__V1__RolloutType *type = rollout->actor_types[i];
+        is_for_builds = type->target_version[0] != '\0' || type->from_version[0] == '\0';
+    }
+    return is_for_builds;
+}
+
+bool image_is_for_builds(const struct image *image)
+{
+    const void *message = image_message(image);
+    if (message != NULL && image_kind(image) == RECORD_KIND_POLICY) {
+        return ((const Quark__Version__V1__Policy *)message)->rollout != NULL;
+    }
+    return message != NULL && image_kind(image) == RECORD_KIND_ROLLOUT && rollout_is_for_builds(message);
+}

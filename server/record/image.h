@@ -85,4 +85,8 @@ qvt_blob *image_blob(const struct image *image);
 /* Its size in bytes as limits count it: without the parsed value. */
 size_t image_size_bytes(const struct image *image);
 
+/* Whether a tracker that knows only format 2 would misread the record: a policy with steps, or a rollout that takes a whole build, has an
+ * approval, has a new type or one with its own target, or was replaced. */
+bool image_is_for_builds(const struct image *image);
+
 #endif

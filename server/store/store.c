@@ -129,6 +129,11 @@ bool store_lacks_upgrades(const struct store_log *log)
     return log->lacks_upgrades;
 }
 
+bool store_lacks_builds(const struct store_log *log)
+{
+    return log->lacks_builds;
+}
+
 void store_renew(struct store_log *log, const struct store_lease *lease, store_on_renew on_renew, void *data)
 {
     log->store->ops->leases->renew(log, lease, on_renew, data);

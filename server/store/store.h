@@ -119,6 +119,9 @@ bool store_free_some(struct store_log *log, size_t count);
  * share the store. Can change with every answer of the store. */
 bool store_lacks_upgrades(const struct store_log *log);
 
+/* The same for the records of image_is_for_builds. */
+bool store_lacks_builds(const struct store_log *log);
+
 /* ---- leases: they never touch the log ---- */
 
 /* remaining_ms: what is left of the lease after the renewal; 0: there is no such lease. A lease that is over and that

@@ -22,7 +22,7 @@
 #include "rules/position.h"
 
 /* The newest format that qvtd writes (server/store/redis/redis.h). A test checks that both are equal. */
-#define STORE_REDIS_FORMAT "2"
+#define STORE_REDIS_FORMAT "3"
 
 /* The options of these commands. */
 struct store_redis {
@@ -481,7 +481,7 @@ const struct command command_store_upgrade = {
     .words = "store upgrade",
     .argument = "",
     .summary = "Raise the format of a cluster's records in Redis",
-    .details = "Only this command raises the format; a newer qvtd writes the format that it finds. Afterwards, a qvtd "
+    .details = "Only this command raises the format of a cluster that older trackers have used. Afterwards, a qvtd "
                "that cannot\n"
                "write the new format does not start, and refuses writes with reason FORMAT if it is already running. "
                "qvtctl writes to\n"

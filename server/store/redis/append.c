@@ -115,6 +115,19 @@ static void add_keep(struct redis_command *command, const struct store_append *a
     }
 }
 
+/* The format that the records need, if the cluster may have to be raised to it; else 0. */
+static uint32_t find_needed_format(const struct store_append *asked)
+{
+    for (size_t i = 0; i < asked->change_count; i++) {
+        for (size_t k = 0; k < asked->changes[i]->put_count; k++) {
+            if (image_is_for_builds(asked->changes[i]->puts[k])) {
+                return REDIS_FORMAT_BUILDS;
+            }
+        }
+    }
+    return 0;
+}
+
 /* The arguments of the script's append. */
 static void encode_append(struct redis_command *command, const struct redis_log *log, const struct store_append *asked)
 {
@@ -127,6 +140,8 @@ static void encode_append(struct redis_command *command, const struct redis_log 
     add_keep(command, asked);
     redis_command_name(command, log, "events");
     redis_command_uint(command, log->format);
+    redis_command_uint(command, log->format < REDIS_FORMAT_BUILDS && !log->base.lacks_builds);
+    redis_command_uint(command, find_needed_format(asked));
     redis_command_uint(command, asked->lapsed_count);
     for (size_t i = 0; i < asked->lapsed_count; i++) {
         redis_command_uint(command, asked->lapsed[i]);
@@ -457,6 +472,11 @@ static void on_answer(struct redis_log *log, const redisReply *reply)
         on_other_turn(log, reply);
     } else if (redis_answer_is(reply, "unmet")) {
         finish_append(log, STORE_UNMET, NULL);
+    } else if (redis_answer_is(reply, "shared")) {
+        log->base.lacks_builds = true;
+        (void)qvt_error_set(&error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE",
+                            "an older tracker has just begun to use cluster %s: try again", log->name);
+        finish_append(log, STORE_FAILED, &error);
     } else if (redis_answer_is(reply, "format") && reply->elements > ANSWER_MORE &&
                redis_check_format(log, reply->element[ANSWER_MORE], &error) != QVT_OK) {
         finish_append(log, STORE_FAILED, &error);

@@ -18,9 +18,10 @@
 #include "server/store/store_base.h"
 
 /* The oldest format that this program can read and write; REDIS_FORMAT is the newest. Every script call names both. Only
- * `qvtctl store upgrade` raises the format of a cluster that exists. */
+ * `qvtctl store upgrade` raises the format of a cluster that older trackers have used. */
 #define REDIS_FORMAT_OLDEST 1u
 #define REDIS_FORMAT_UPGRADES 2u /* the first that may have records of upgrades: record_is_for_upgrades */
+#define REDIS_FORMAT_BUILDS 3u   /* the same for image_is_for_builds */
 #define REDIS_CLUSTERS_KEY "qvt:clusters"
 #define REDIS_RETRY_DELAY_MS 200u
 #define REDIS_SPARE_BYTES (512u << 10)
@@ -140,7 +141,7 @@ int64_t redis_reply_int(const redisReply *reply);
 /* OK, or FAILED_PRECONDITION with reason FORMAT if this program cannot write the format. */
 QVT_MUST_CHECK qvt_status redis_check_format(const struct redis_log *log, const redisReply *format, qvt_error *error);
 /* Remembers the cluster's format. An empty reply means that there is no cluster, and changes nothing. */
-void redis_learn_format(struct redis_log *log, const redisReply *format);
+void redis_learn_format(struct redis_log *log, const redisReply *head_answer);
 
 /* ---- encoding.c: how positions, records and changes are written ---- */
 

@@ -37,12 +37,15 @@ qvt_status redis_check_format(const struct redis_log *log, const redisReply *for
                          newer ? "a newer qvtd is needed" : "qvtctl store upgrade raises it");
 }
 
-void redis_learn_format(struct redis_log *log, const redisReply *format)
+void redis_learn_format(struct redis_log *log, const redisReply *head_answer)
 {
-    int64_t number = redis_reply_int(format);
+    int64_t number = redis_reply_int(head_answer->element[ANSWER_MORE]);
+    bool is_unshared =
+        head_answer->elements > ANSWER_MORE + 2 && redis_reply_int(head_answer->element[ANSWER_MORE + 2]) != 0;
     if (number >= REDIS_FORMAT_OLDEST && number <= REDIS_FORMAT) {
         log->format = (uint32_t)number;
         log->base.lacks_upgrades = number < REDIS_FORMAT_UPGRADES;
+        log->base.lacks_builds = number < REDIS_FORMAT_BUILDS && !is_unshared;
     }
 }
 

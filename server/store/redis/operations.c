@@ -36,7 +36,7 @@ static void on_head_done(struct redis_call *call, enum redis_result result, cons
     qvt_status status = result == REDIS_ANSWERED ? redis_answer_head(reply, &position) : QVT_UNAVAILABLE;
     (void)why;
     if (result == REDIS_ANSWERED && reply->elements > ANSWER_MORE + 1) {
-        redis_learn_format(log, reply->element[ANSWER_MORE]);
+        redis_learn_format(log, reply);
         learn_renewed(log, redis_reply_int(reply->element[ANSWER_MORE + 1]));
     }
     head->on_head(head->data, status, status == QVT_OK ? &position : NULL);

@@ -11,7 +11,7 @@
 #include "server/store/redis/url.h"
 #include "server/store/store.h"
 
-#define REDIS_FORMAT 2u /* the newest format of a cluster's records that this program can read and write */
+#define REDIS_FORMAT 3u /* the newest format of a cluster's records that this program can read and write */
 
 struct store_redis_options {
     uv_loop_t *loop;
@@ -21,7 +21,7 @@ struct store_redis_options {
     struct redis_url url;
     struct redis_tls *tls; /* belongs to the store, also after an error; NULL: cleartext */
     uint32_t timeout_ms;   /* of connecting and of every answer; a write has twice as long */
-    uint32_t format;       /* that a new cluster gets; 1 to REDIS_FORMAT; 0: the newest */
+    uint32_t format;       /* that a new cluster gets; 1 to REDIS_FORMAT; 0: as --redis-format says */
     uint32_t replicas;     /* of Redis that must have a write before it counts as safe; 0: do not ask */
     bool test_time;        /* the scripts take the clock's wall time instead of Redis's own */
 };

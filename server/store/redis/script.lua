@@ -32,9 +32,20 @@ local function int(number)
   return string.format('%.0f', number)
 end
 
-local meta = redis.call('HMGET', records, 'head', 'format', 'tick', 'hold', 'turn', 'renewed')
+local meta = redis.call('HMGET', records, 'head', 'format', 'tick', 'hold', 'turn', 'renewed', 'unshared')
 local head = meta[1] or ''
 local renewed = meta[6] or ''
+
+-- A cluster is unshared while no tracker of format 2 has used it. Only then may an append raise its format. `unshared` repeats
+-- the tick and the head. Such a tracker writes these two without it, so the fields then differ for good.
+local ticked = meta[3] or ''
+local is_unshared = meta[7] == ticked .. ' ' .. head
+
+local function note_unshared()
+  if is_unshared then
+    redis.call('HSET', records, 'unshared', ticked .. ' ' .. head)
+  end
+end
 
 -- Nobody asked for a while, or Redis's clock was set: leases may have run out while no renewal could come. So each begins
 -- anew, and `renewed` says when.
@@ -58,7 +69,9 @@ local function tick()
     renew_all()
   end
   if now < last or now - last >= TICK_EVERY then
-    redis.call('HSET', records, 'tick', int(now))
+    ticked = int(now)
+    redis.call('HSET', records, 'tick', ticked)
+    note_unshared()
   end
 end
 
@@ -153,13 +166,19 @@ end
 
 function operations.append()
   local expected, me, losses, new_head, keep = take(), take(), tonumber(take()), take(), take()
-  local channel, new_format = take(), take()
+  local channel, new_format, begins_unshared, needed = take(), take(), take() == '1', tonumber(take())
   local format = tonumber(meta[2] or '0') or 0
   if head ~= '' and (format > tonumber(args[3]) or format < tonumber(args[4])) then
     return answer('format', int(format))
   end
   if head ~= expected then
     return conflict(me, losses)
+  end
+  if head == '' then
+    format, is_unshared = tonumber(new_format), begins_unshared
+  end
+  if needed > format and not is_unshared then
+    return answer('shared')
   end
   local owner, _, left = read_turn()
   if owner and owner ~= me then
@@ -184,11 +203,19 @@ function operations.append()
   local last = redis.call('XREVRANGE', changes, '+', '-', 'COUNT', 1)[1]
   if head == '' then
     redis.call('DEL', changes, leases, ttls)
-    redis.call('HSET', records, 'format', new_format, 'tick', int(now))
+    ticked = int(now)
+    redis.call('HSET', records, 'format', new_format, 'tick', ticked)
   elseif last and last[1] ~= string.match(head, ' (%d+) ') .. '-0' then
     return redis.error_reply('DAMAGED ' .. changes .. ' does not end at the head')
   end
-  redis.call('HSET', records, 'head', new_head)
+  head = new_head
+  redis.call('HSET', records, 'head', head)
+  if needed > format then
+    redis.call('HSET', records, 'format', int(needed))
+    redis.call('HDEL', records, 'unshared')
+  else
+    note_unshared()
+  end
   if owner then
     redis.call('HDEL', records, 'turn')
   end
@@ -206,7 +233,6 @@ function operations.append()
   if keep ~= '' then
     redis.call('XTRIM', changes, 'MINID', keep)
   end
-  head = new_head
   return answer('ok')
 end
 
@@ -240,7 +266,7 @@ end
 -- The tick: how things stand.
 function operations.head()
   tick()
-  return answer('ok', meta[2] or '', renewed)
+  return answer('ok', meta[2] or '', renewed, is_unshared and '1' or '')
 end
 
 -- When leases end. The caller knows silos that have them: where these are still the records, one that has none gets a
@@ -299,6 +325,7 @@ function operations.reset()
     close_history()
     redis.call('HSET', records, 'head', new_head)
     head = new_head
+    note_unshared()
   end
   return answer('ok')
 end

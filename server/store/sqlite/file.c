@@ -135,7 +135,8 @@ void sqlite_file_rollback(const struct sqlite_file *file)
 /* ---- opening it ---- */
 
 #define APPLICATION_ID 0x71767431 /* "qvt1" */
-#define FORMAT_VERSION 2
+#define FORMAT_VERSION 2          /* of a new file */
+#define FORMAT_BUILDS 3           /* from the first record on that older trackers would misread */
 #define IN_USE_RETRY_MS 50u
 #define TEXT_OF(number) TEXT_OF_VALUE(number)
 #define TEXT_OF_VALUE(number) #number
@@ -241,10 +242,10 @@ static qvt_status identify(const struct sqlite_file *file, bool *fresh, qvt_erro
     if (!*fresh && application != APPLICATION_ID) {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL, "%s is not a qvt store", file->path);
     }
-    if (!*fresh && version != FORMAT_VERSION) {
+    if (!*fresh && (version < FORMAT_VERSION || version > FORMAT_BUILDS)) {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL,
-                             "%s has format %d, written by %s version; this one reads format %d", file->path, version,
-                             version > FORMAT_VERSION ? "a newer" : "an older", FORMAT_VERSION);
+                             "%s has format %d, written by %s version; this one reads formats %d and %d", file->path,
+                             version, version > FORMAT_VERSION ? "a newer" : "an older", FORMAT_VERSION, FORMAT_BUILDS);
     }
     return QVT_OK;
 }
@@ -327,5 +328,17 @@ qvt_status sqlite_file_open(struct sqlite_file *file, const char *path, qvt_erro
     if (status != QVT_OK) {
         release_file(file);
     }
+    return status;
+}
+
+qvt_status sqlite_file_raise_format(const struct sqlite_file *file, qvt_error *error)
+{
+    sqlite3_stmt *statement = NULL;
+    if (sqlite3_prepare_v2(file->db, "PRAGMA user_version = " TEXT_OF(FORMAT_BUILDS), -1, &statement, NULL) !=
+        SQLITE_OK) {
+        return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "%s: %s", file->path, sqlite3_errmsg(file->db));
+    }
+    qvt_status status = sqlite_file_run(file, statement, error);
+    (void)sqlite3_finalize(statement);
     return status;
 }

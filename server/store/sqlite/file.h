@@ -55,6 +55,9 @@ QVT_MUST_CHECK qvt_status sqlite_file_open(struct sqlite_file *file, const char 
 /* Moves the write-ahead log into the file, as far as the disk allows, and closes it. */
 void sqlite_file_close(struct sqlite_file *file);
 
+/* Keeps older trackers from opening the file. Call it in the transaction that writes a record of image_is_for_builds. */
+QVT_MUST_CHECK qvt_status sqlite_file_raise_format(const struct sqlite_file *file, qvt_error *error);
+
 bool sqlite_file_wants_checkpoint(const struct sqlite_file *file);
 
 /* Moves the write-ahead log into the file. When that fails nothing is lost: it is due again after more pages. */

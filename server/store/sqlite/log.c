@@ -278,6 +278,7 @@ static qvt_status put_head(struct append_job *job, const struct sqlite_file *fil
 static qvt_status put_record(const struct append_job *job, const struct sqlite_file *file, const struct image *image,
                              qvt_error *error)
 {
+    QVT_TRY(image_is_for_builds(image) ? sqlite_file_raise_format(file, error) : QVT_OK);
     sqlite3_stmt *statement = sqlite_file_statement(file, STATEMENT_PUT_RECORD);
     (void)sqlite3_bind_int64(statement, 1, job->row.id);
     (void)sqlite3_bind_int64(statement, 2, image_kind(image));
