@@ -46,7 +46,8 @@ enum comparison_verdict {
     COMPARISON_NOT_WORSE = VERDICT_NOT_WORSE,
     COMPARISON_FAILS_MORE = VERDICT_FAILS_MORE,
     COMPARISON_SLOWER = VERDICT_SLOWER,
-    COMPARISON_CRASHES = VERDICT_CRASHES /* rules/crashes.h */
+    COMPARISON_CRASHES = VERDICT_CRASHES, /* rules/crashes.h */
+    COMPARISON_STOPPED = VERDICT_STOPPED  /* somebody froze the rollout */
 };
 
 /* A verdict, and the numbers that people are shown for it. */

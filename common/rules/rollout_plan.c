@@ -95,9 +95,11 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (find_marked(question, ROLLOUT_SILENT, plan)) {
         return ROLLOUT_WAITS_FOR_ANSWERS;
     }
-    bool needs_comparison = question->require_comparison && !question->has_passed;
-    return needs_comparison && find_marked(question, ROLLOUT_UNCOMPARED, plan) ? ROLLOUT_WAITS_FOR_COMPARISON
-                                                                               : ROLLOUT_WAITS_FOR_NOTHING;
+    if (question->require_comparison && !question->has_passed && find_marked(question, ROLLOUT_UNCOMPARED, plan)) {
+        return ROLLOUT_WAITS_FOR_COMPARISON;
+    }
+    /* The approval comes last, so that nobody is asked for it while the step still lacks evidence. */
+    return question->lacks_approval ? ROLLOUT_WAITS_FOR_APPROVAL : ROLLOUT_WAITS_FOR_NOTHING;
 }
 
 static void pass_step(const struct rollout_plan_question *question, struct rollout_plan *plan)

@@ -51,6 +51,7 @@ struct rollout_plan_question {
     bool has_passed;            /* this step needs nothing more, and the next one lacks silos */
     int64_t left_us;            /* the rest of this step's time; 0 or less: it is over */
     bool lacks_reports;         /* the tracker has just begun to count, and has not heard all silos of the target yet */
+    bool lacks_approval;        /* the step needs an approval, and nobody has given it */
     bool one_way;
     bool require_comparison;
     bool rolls_back; /* after a finding; else the rollout freezes */
@@ -75,6 +76,7 @@ enum rollout_wait {
     ROLLOUT_WAITS_FOR_FRESH_CALLS, /* there is a suspicion */
     ROLLOUT_WAITS_FOR_ANSWERS,     /* the target is silent */
     ROLLOUT_WAITS_FOR_COMPARISON,
+    ROLLOUT_WAITS_FOR_APPROVAL,
     ROLLOUT_WAITS_FOR_RESUME,  /* it is paused */
     ROLLOUT_WAITS_FOR_OPERATOR /* it is frozen */
 };

@@ -75,7 +75,8 @@ enum audit_effect audit_effect_on_rollout(const struct audit_view *entry)
         return AUDIT_LEAVES;
     }
     uint64_t after = field_of(entry->after, ROLLOUT_FIELD_STATE).value;
-    if (entry->event == CHANGE_ROLLOUT_STARTED || stands_still(after) || after == ROLLOUT_ROLLED_BACK) {
+    if (entry->event == CHANGE_ROLLOUT_STARTED || entry->event == CHANGE_ROLLOUT_APPROVED || stands_still(after) ||
+        after == ROLLOUT_ROLLED_BACK) {
         return AUDIT_DECIDES;
     }
     return stands_still(field_of(entry->before, ROLLOUT_FIELD_STATE).value) ? AUDIT_LIFTS : AUDIT_LEAVES;

@@ -28,7 +28,7 @@ const struct image *audit_index_find(const struct table *index, const struct aud
 
 enum audit_effect {
     AUDIT_LEAVES,  /* the entry is about something else, or about a step */
-    AUDIT_DECIDES, /* a start, pause, freeze, rollback, cordon, stage or drain */
+    AUDIT_DECIDES, /* a start, approval, pause, freeze, rollback, cordon, stage or drain */
     AUDIT_LIFTS    /* a rollout that stood still goes on, a silo is uncordoned, or a drain is cancelled */
 };
 

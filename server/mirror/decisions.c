@@ -160,7 +160,8 @@ static bool yield_rollout(struct lost_rollout *lost, const struct audit_view *en
     if (entry->event == CHANGE_STATE_FLOOR_SET) {
         lost->keeps_floor = lost->keeps_floor || rollout_has_type(lost->image, entry->key);
     }
-    if (entry->kind != RECORD_ROLLOUT) {
+    /* An approval overrides nothing, so a freeze that the store had lost still comes back. */
+    if (entry->kind != RECORD_ROLLOUT || entry->event == CHANGE_ROLLOUT_APPROVED) {
         return false;
     }
     enum audit_effect effect = audit_effect_on_rollout(entry);

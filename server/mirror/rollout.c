@@ -104,6 +104,21 @@ uint32_t rollout_next_basis_points(const rollout_message *rollout)
     return rollout->step + 1 < rollout->n_steps ? rollout->steps[rollout->step + 1]->basis_points : 0;
 }
 
+bool rollout_lacks_approval(const rollout_message *rollout)
+{
+    const step_state_message *step = rollout_step_state(rollout);
+    return rollout->steps[rollout->step]->approval && (step == NULL || !step->approved);
+}
+
+uint32_t rollout_count_approvals(const rollout_message *rollout)
+{
+    uint32_t count = 0;
+    for (size_t i = 0; i <= rollout->step; i++) {
+        count += rollout->steps[i]->approval ? 1 : 0;
+    }
+    return rollout_lacks_approval(rollout) ? count - 1 : count;
+}
+
 static bool is_finding(const comparison_message *finding, const char *actor_type, enum comparison_verdict verdict)
 {
     return finding != NULL && (int)finding->verdict == (int)verdict &&
@@ -273,6 +288,7 @@ static struct rollout_plan_question make_question(const rollout_message *rollout
         .has_passed = step != NULL && step->passed,
         .left_us = rollout_step_us(rollout) - (evidence != NULL ? evidence->time_us : rollout_noted_us(rollout)),
         .lacks_reports = evidence == NULL || evidence->lacks_reports,
+        .lacks_approval = rollout_lacks_approval(rollout),
         .one_way = rollout->one_way != 0,
         .require_comparison = rollout->require_comparison != 0,
         .rolls_back = rollout->on_bad_version == QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK,

@@ -23,6 +23,13 @@ qvt_slice rollout_key(char out[ROLLOUT_KEY_MAX], uint64_t number);
 
 /* NULL: the rollout does not have the actor type. */
 const rollout_type_message *rollout_find_type(const rollout_message *rollout, qvt_slice actor_type);
+
+/* The version that the rollout takes this one of its types to. */
+static inline char *rollout_target(const rollout_message *rollout, const rollout_type_message *type)
+{
+    return type->target_version[0] != '\0' ? type->target_version : rollout->target_version;
+}
+
 bool rollout_has_type(const struct image *image, qvt_slice actor_type);
 enum rollout_state rollout_state_of(const struct image *image);
 
@@ -49,6 +56,12 @@ int64_t rollout_noted_us(const rollout_message *rollout);
 
 /* The share of the target: that of the step, or more if it has grown since the step passed. */
 uint32_t rollout_basis_points(const rollout_message *rollout);
+
+/* Whether the step needs an approval that nobody has given. */
+bool rollout_lacks_approval(const rollout_message *rollout);
+
+/* How many steps with an approval the rollout has behind it. The step that runs counts once it is approved. */
+uint32_t rollout_count_approvals(const rollout_message *rollout);
 
 /* The share of the step that follows; 0: the last one runs. */
 uint32_t rollout_next_basis_points(const rollout_message *rollout);

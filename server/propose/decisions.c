@@ -247,11 +247,16 @@ static const struct image *find_stored(const struct registry *registry, uint64_t
     return found;
 }
 
-/* A rollback is final. A rollout that nobody stopped keeps the steps that it has taken since. */
-static bool is_rollout_settled(enum rollout_state known, enum rollout_state stored)
+/* A rollback is final. A rollout that nobody stopped keeps the steps that it has taken since, unless it lacks an approval. */
+static bool is_rollout_settled(const struct image *known_image, const struct image *stored_image)
 {
+    enum rollout_state known = rollout_state_of(known_image), stored = rollout_state_of(stored_image);
+    if (known == ROLLOUT_RUNNING && stored == ROLLOUT_RUNNING) {
+        return rollout_count_approvals(image_message(stored_image)) >=
+               rollout_count_approvals(image_message(known_image));
+    }
     bool went_on = known == ROLLOUT_RUNNING || known == ROLLOUT_COMPLETED;
-    return stored == ROLLOUT_ROLLED_BACK || (went_on && (stored == known || stored == ROLLOUT_COMPLETED));
+    return stored == ROLLOUT_ROLLED_BACK || (went_on && stored == ROLLOUT_COMPLETED);
 }
 
 /* A rollout keeps its numbers, unless the store has given them again. */
@@ -275,7 +280,7 @@ static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lo
     char key[ROLLOUT_KEY_MAX];
     enum rollout_state phase = rollout_state_of(lost->image);
     const struct image *stored = find_stored(draft->batch->registry, lost->identity, numbers);
-    if (stored != NULL && is_rollout_settled(phase, rollout_state_of(stored))) {
+    if (stored != NULL && is_rollout_settled(lost->image, stored)) {
         return QVT_OK;
     }
     rollout_message *rollout = message_clone(&draft->batch->memory, image_message(lost->image));

@@ -77,7 +77,8 @@ static qvt_status check_target(struct draft *draft, const struct registry_silo *
         rollout_view_init(&view, registry, rollout, witness == NULL ? NULL : witness->evidence(witness->data, rollout));
     hold = status == QVT_OK && hold == NULL ? find_wait(&view) : hold;
     if (status == QVT_OK && hold == NULL && !is_needed(registry, silo, rollout, &view, &offer->version)) {
-        hold = "has enough silos for now: wait until it needs more";
+        hold = view.plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL ? "waits for an approval before it needs more silos"
+                                                                 : "has enough silos for now: wait until it needs more";
     }
     rollout_view_deinit(&view);
     if (status != QVT_OK || hold == NULL) {

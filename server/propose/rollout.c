@@ -1,7 +1,7 @@
 /* The commands of rollouts: an operator starts and controls one, and a tracker moves it on.
  *
  * A start checks the request, finds the version that each type comes from, and begins the first step. An operator
- * can then pause, resume, advance or roll back. A tracker's command names the record that the tracker saw. It makes
+ * can then pause, resume, advance, approve, freeze or roll back. A tracker's command names the record that the tracker saw. It makes
  * the plan again and follows it: the share grows, the next step begins, or the rollout stops. rollout_edit.c writes
  * the records.
  *
@@ -142,7 +142,9 @@ static qvt_status rollout_refuse_unreadable(const rollout_message *rollout, size
 
 /* ---- the new rollout ---- */
 
-static step_message *make_step(struct rollout_edit *edit, uint32_t basis_points, Google__Protobuf__Duration *time)
+/* An approval stands in place of the time, so such a step has no usual time. */
+static step_message *make_step(struct rollout_edit *edit, uint32_t basis_points, Google__Protobuf__Duration *time,
+                               bool approval)
 {
     step_message *step = rollout_edit_alloc(edit, sizeof *step);
     Google__Protobuf__Duration *usual = time != NULL ? time : rollout_edit_alloc(edit, sizeof *usual);
@@ -151,11 +153,12 @@ static step_message *make_step(struct rollout_edit *edit, uint32_t basis_points,
     }
     if (time == NULL) {
         google__protobuf__duration__init(usual);
-        usual->seconds = STEP_SECONDS_DEFAULT;
+        usual->seconds = approval ? 0 : STEP_SECONDS_DEFAULT;
     }
     quark__version__v1__rollout_step__init(step);
     step->basis_points = basis_points;
     step->time = usual;
+    step->approval = approval;
     return step;
 }
 
@@ -168,8 +171,9 @@ static qvt_status set_steps(struct rollout_edit *edit, const rollout_message *as
         return QVT_NO_MEMORY;
     }
     for (size_t i = 0; i < count; i++) {
-        steps[i] = asked->n_steps == 0 ? make_step(edit, USUAL[i], NULL)
-                                       : make_step(edit, asked->steps[i]->basis_points, asked->steps[i]->time);
+        steps[i] = asked->n_steps == 0 ? make_step(edit, USUAL[i], NULL, false)
+                                       : make_step(edit, asked->steps[i]->basis_points, asked->steps[i]->time,
+                                                   asked->steps[i]->approval);
         if (steps[i] == NULL) {
             return QVT_NO_MEMORY;
         }
@@ -425,6 +429,15 @@ static qvt_status refuse_closed(const rollout_message *rollout, qvt_error *error
                          rollout->number, was_completed ? "is complete" : "was rolled back");
 }
 
+/* A finding stays in the record as accepted. A freeze by hand has nothing to accept. */
+static void forget_freeze(struct rollout_edit *edit)
+{
+    edit->rollout->reason = edit->nothing;
+    if (edit->rollout->decision != NULL && (int)edit->rollout->decision->verdict == COMPARISON_STOPPED) {
+        edit->rollout->decision = NULL;
+    }
+}
+
 /* Resumes or advances the rollout, unless a rollback would then strand actors. */
 static qvt_status go_on(struct rollout_edit *edit, int action, struct proposal *out)
 {
@@ -436,6 +449,7 @@ static qvt_status go_on(struct rollout_edit *edit, int action, struct proposal *
             return rollout_refuse_unreadable(rollout, i, edit->draft->error);
         }
     }
+    forget_freeze(edit);
     if (action == ACTION(ADVANCE)) {
         return take_next_step(edit, out);
     }
@@ -490,33 +504,102 @@ static qvt_status roll_back(struct rollout_edit *edit, struct proposal *out)
     return rollout_edit_commit(edit, CHANGE_ROLLOUT_ROLLED_BACK, out);
 }
 
-/* Whether the rollout is as the action would leave it. A frozen one stands still already. */
-static bool is_done(enum rollout_state state, int action)
+/* Stops the rollout as a finding against the type would. */
+static qvt_status freeze(struct rollout_edit *edit, size_t type, char *why, struct proposal *out)
 {
-    return (action == ACTION(PAUSE) && (state == ROLLOUT_PAUSED || state == ROLLOUT_FROZEN)) ||
-           (action == ACTION(RESUME) && state == ROLLOUT_RUNNING) ||
-           (action == ACTION(ROLL_BACK) && state == ROLLOUT_ROLLED_BACK);
+    QVT_TRY(rollout_note_finding(edit, type, &(const struct comparison){.verdict = COMPARISON_STOPPED}));
+    edit->rollout->reason = why;
+    if (edit->rollout->on_bad_version == QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK) {
+        return roll_back(edit, out);
+    }
+    rollout_edit_set_state(edit, ROLLOUT_FROZEN);
+    return rollout_edit_commit(edit, CHANGE_ROLLOUT_FROZEN, out);
 }
 
-static qvt_status control(struct rollout_edit *edit, int action, struct proposal *out)
+/* Only notes the approval. The trackers end the step when it has its evidence too. */
+static qvt_status approve(struct rollout_edit *edit, struct proposal *out)
 {
-    enum rollout_state state = (enum rollout_state)edit->rollout->state;
-    if (is_done(state, action)) {
+    const rollout_message *rollout = edit->rollout;
+    if ((enum rollout_state)rollout->state == ROLLOUT_FROZEN) {
+        return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_APPROVE",
+                             "rollout %" PRIu64
+                             " is frozen, and an approval does not override that: resume it first, or roll it back",
+                             rollout->number);
+    }
+    if (!rollout_lacks_approval(rollout)) {
+        return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_APPROVE",
+                             "rollout %" PRIu64 " is in step %" PRIu32 " of %zu, which needs no approval",
+                             rollout->number, rollout->step + 1, rollout->n_steps);
+    }
+    edit->step_state.approved = true;
+    return rollout_edit_commit(edit, CHANGE_ROLLOUT_APPROVED, out);
+}
+
+/* Whether the rollout is as the action would leave it. A frozen one stands still already. An approval is repeated also if its
+ * step has ended since. */
+static bool is_done(const rollout_message *rollout, int action)
+{
+    enum rollout_state state = (enum rollout_state)rollout->state;
+    switch (action) {
+    case ACTION(PAUSE): return state == ROLLOUT_PAUSED || state == ROLLOUT_FROZEN;
+    case ACTION(RESUME): return state == ROLLOUT_RUNNING;
+    case ACTION(ROLL_BACK): return state == ROLLOUT_ROLLED_BACK;
+    case ACTION(FREEZE): return state == ROLLOUT_FROZEN || state == ROLLOUT_ROLLED_BACK;
+    case ACTION(APPROVE):
+        return (state == ROLLOUT_RUNNING || state == ROLLOUT_PAUSED || state == ROLLOUT_COMPLETED) &&
+               !rollout_lacks_approval(rollout) && rollout_count_approvals(rollout) > 0;
+    default: return false;
+    }
+}
+
+static qvt_status control(struct rollout_edit *edit, const control_request *request, struct proposal *out)
+{
+    rollout_message *rollout = edit->rollout;
+    int action = (int)request->action;
+    size_t type = 0;
+    while (strcmp(rollout->actor_types[type]->actor_type, request->actor_type) != 0) {
+        type++;
+    }
+    const char *target = rollout_target(rollout, rollout->actor_types[type]);
+    if (request->version[0] != '\0' && !is_same_version(target, request->version)) {
+        return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "OTHER_TARGET",
+                             "the last rollout of actor type \"%s\" is number %" PRIu64
+                             ", and its target is %s, not %s",
+                             UTF8_SHORT_TEXT(request->actor_type), rollout->number, target, request->version);
+    }
+    if (is_done(rollout, action)) {
         draft_keep(edit->draft, edit->before, out);
         return QVT_OK;
     }
     QVT_TRY(rollout_note_step(edit, ask_witness(edit)));
     if (action == ACTION(ROLL_BACK)) {
+        rollout->reason = request->why[0] != '\0' ? request->why : rollout->reason;
         return roll_back(edit, out);
     }
-    if (!rollout_is_open(state)) {
-        return refuse_closed(edit->rollout, edit->draft->error);
+    if (!rollout_is_open((enum rollout_state)rollout->state)) {
+        return refuse_closed(rollout, edit->draft->error);
     }
-    if (action == ACTION(PAUSE)) {
+    switch (action) {
+    case ACTION(PAUSE):
         rollout_edit_set_state(edit, ROLLOUT_PAUSED);
         return rollout_edit_commit(edit, CHANGE_ROLLOUT_PAUSED, out);
+    case ACTION(APPROVE): return approve(edit, out);
+    case ACTION(FREEZE): return freeze(edit, type, request->why, out);
+    default: return go_on(edit, action, out);
     }
-    return go_on(edit, action, out);
+}
+
+static qvt_status check_control(const control_request *request, qvt_error *error)
+{
+    int action = (int)request->action;
+    QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
+    if (action < ACTION(PAUSE) || action > ACTION(FREEZE)) {
+        return qvt_error_field(error, "action", "%d: PAUSE, RESUME, ADVANCE, ROLL_BACK, APPROVE or FREEZE", action);
+    }
+    if (action == ACTION(FREEZE) && request->why[0] == '\0') {
+        return qvt_error_field(error, "why", "missing: a freeze needs a reason");
+    }
+    return request->version[0] == '\0' ? QVT_OK : check_version(request->version, "version", error);
 }
 
 qvt_status propose_control_rollout(struct draft *draft, const struct command *command, struct proposal *out)
@@ -526,10 +609,7 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     int action = (int)request->action;
     struct rollout_edit edit;
-    QVT_TRY(validate_actor_type(actor_type, "actor_type", draft->error));
-    if (action < ACTION(PAUSE) || action > ACTION(ROLL_BACK)) {
-        return qvt_error_field(draft->error, "action", "%d: PAUSE, RESUME, ADVANCE or ROLL_BACK", action);
-    }
+    QVT_TRY(check_control(request, draft->error));
     QVT_TRY(rollout_begin_write(draft, &meta, request->actor_type, out));
     if (draft->repeats) {
         return QVT_OK;
@@ -546,7 +626,7 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
     rollout_edit_init(&edit, draft);
     qvt_status status = rollout_edit_open(&edit, image);
     status = status == QVT_OK ? draft_match(draft, qvt_slice_text(edit.rollout->etag)) : status;
-    status = status == QVT_OK ? control(&edit, action, out) : status;
+    status = status == QVT_OK ? control(&edit, request, out) : status;
     rollout_edit_deinit(&edit);
     return status;
 }

@@ -89,10 +89,12 @@ static void advance_clock(struct measure *measure)
     }
 }
 
-/* The target gets actors that it did not have, so its caches are cold. */
+/* The target gets actors that it did not have, so its caches are cold. A step with an approval may last for any time. */
 static void cool_down(struct measure *measure)
 {
-    measure->step.warm_us = measure->ticked_us + verdict_cold_us(rollout_step_us(rollout_of(measure)));
+    const rollout_message *rollout = rollout_of(measure);
+    int64_t step_us = rollout->steps[rollout->step]->approval ? INT64_MAX : rollout_step_us(rollout);
+    measure->step.warm_us = measure->ticked_us + verdict_cold_us(step_us);
 }
 
 static qvt_status measure_view(struct measure *measure, struct rollout_view *view);

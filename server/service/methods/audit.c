@@ -1,31 +1,130 @@
-/* ListAuditEntries. */
+/* Reads of the audit log: ListAuditEntries with its filters, and the timeline of a rollout. */
+#include "server/service/methods/audit.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "rules/home.h"
+#include "rules/validate.h"
+#include "server/mirror/audit.h"
+#include "server/record/message_time.h"
 #include "server/service/handlers.h"
 #include "server/service/page.h"
 
+typedef Quark__Version__V1__ListAuditEntriesRequest list_request;
+
+/* The entry after this key; NULL: there is none. */
+static const struct image *entry_after(const struct registry *registry, qvt_slice key)
+{
+    const struct image *entry = registry_record_after(registry, RECORD_AUDIT, key);
+    return entry != NULL && image_kind(entry) == RECORD_AUDIT ? entry : NULL;
+}
+
+/* ---- the list ---- */
+
+struct filter {
+    qvt_slice actor_type; /* empty: any */
+    qvt_slice silo_id;    /* the same */
+    int64_t since_us;
+    int64_t until_us;
+};
+
+/* time NULL: *out_us stays as it is. */
+static qvt_status read_time(const Google__Protobuf__Timestamp *time, const char *field, int64_t *out_us,
+                            qvt_error *error)
+{
+    const int64_t first_s = -62135596800, last_s = 253402300799;
+    if (time == NULL) {
+        return QVT_OK;
+    }
+    if (time->seconds < first_s || time->seconds > last_s || time->nanos < 0 || time->nanos > 999999999) {
+        return qvt_error_field(error, field, "%" PRId64 " s %" PRId32 " ns: not a time of the years 1 to 9999",
+                               time->seconds, time->nanos);
+    }
+    *out_us = timestamp_us(time);
+    return QVT_OK;
+}
+
+static qvt_status read_filter(struct filter *filter, const list_request *request, qvt_error *error)
+{
+    *filter =
+        (struct filter){qvt_slice_text(request->actor_type), qvt_slice_text(request->silo_id), INT64_MIN, INT64_MAX};
+    QVT_TRY(filter->actor_type.len == 0 ? QVT_OK : validate_actor_type(filter->actor_type, "actor_type", error));
+    QVT_TRY(filter->silo_id.len == 0 ? QVT_OK : validate_silo_id(filter->silo_id, "silo_id", error));
+    if (filter->actor_type.len > 0 && filter->silo_id.len > 0) {
+        return qvt_error_field(error, "silo_id",
+                               "an entry is about a silo or about actor types: filter by only one of them");
+    }
+    QVT_TRY(read_time(request->since, "since", &filter->since_us, error));
+    QVT_TRY(read_time(request->until, "until", &filter->until_us, error));
+    return filter->since_us <= filter->until_us ? QVT_OK
+                                                : qvt_error_field(error, "until", "must not be before `since`");
+}
+
+/* Without filters this is 0, so that the page tokens of older trackers stay good. */
+static uint64_t hash_filter(const struct filter *filter)
+{
+    uint64_t times =
+        ((uint64_t)filter->since_us - (uint64_t)INT64_MIN) * 31 + ((uint64_t)INT64_MAX - (uint64_t)filter->until_us);
+    bool is_empty = filter->actor_type.len == 0 && filter->silo_id.len == 0 && times == 0;
+    return is_empty ? 0 : table_hash(filter->silo_id, table_hash(filter->actor_type, times));
+}
+
+static bool is_about_type(const struct audit_view *entry, qvt_slice actor_type)
+{
+    qvt_slice rest = entry->after, named;
+    uint32_t block;
+    while (entry->kind == RECORD_ROLLOUT && audit_next_rollout_type(&rest, &named)) {
+        if (qvt_slice_equal(named, actor_type)) {
+            return true;
+        }
+    }
+    if (entry->kind == RECORD_HOMES) {
+        return home_key_read(entry->key, &named, &block) && qvt_slice_equal(named, actor_type);
+    }
+    return (entry->kind == RECORD_POLICY || entry->kind == RECORD_ACTOR_TYPE) &&
+           qvt_slice_equal(entry->key, actor_type);
+}
+
+static bool is_about_silo(const struct audit_view *entry, qvt_slice silo_id)
+{
+    return (entry->kind == RECORD_SILO || entry->kind == RECORD_DRAIN) && qvt_slice_equal(entry->key, silo_id);
+}
+
+static bool passes(const struct filter *filter, const struct image *image)
+{
+    const struct audit_view entry = audit_view(image);
+    return entry.time_us >= filter->since_us && entry.time_us < filter->until_us &&
+           (filter->actor_type.len == 0 || is_about_type(&entry, filter->actor_type)) &&
+           (filter->silo_id.len == 0 || is_about_silo(&entry, filter->silo_id));
+}
+
 static qvt_status list_entries(struct read *read, const void *message, qvt_error *error)
 {
-    const Quark__Version__V1__ListAuditEntriesRequest *request = message;
+    const list_request *request = message;
+    struct filter filter;
     struct page page;
     char after[24];
-    uint64_t fingerprint = page_fingerprint(read, PAGE_AUDIT_ENTRIES) ^ request->after;
+    QVT_TRY(read_filter(&filter, request, error));
+    uint64_t fingerprint = page_fingerprint(read, PAGE_AUDIT_ENTRIES) ^ request->after ^ hash_filter(&filter);
     QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, fingerprint, error));
     if (request->page_token[0] == '\0') {
         (void)snprintf(after, sizeof after, "%020" PRIu64, request->after);
         page.after = qvt_slice_text(after);
     }
-    const struct image *entry = registry_record_after(read->registry, RECORD_AUDIT, page.after);
-    while (entry != NULL && image_kind(entry) == RECORD_AUDIT) {
+    const struct image *entry = entry_after(read->registry, page.after);
+    for (; entry != NULL; entry = entry_after(read->registry, image_key(entry))) {
+        if (!passes(&filter, entry)) {
+            continue;
+        }
         size_t offset = encode_begin(&read->encoder);
         encode_message(&read->encoder, LIST_AUDIT_ENTRIES_RESPONSE_FIELD_ENTRIES, image_value(entry));
         if (!page_takes(&page, offset, image_key(entry))) {
             break;
         }
-        entry = registry_record_after(read->registry, RECORD_AUDIT, image_key(entry));
     }
     return QVT_OK;
 }
@@ -33,4 +132,58 @@ static qvt_status list_entries(struct read *read, const void *message, qvt_error
 SERVICE_HANDLER(handle_list_audit_entries, ListAuditEntries)
 {
     read_serve(self, unary, &READ_PLAN(request, list_entries));
+}
+
+/* ---- the timeline of a rollout ---- */
+
+/* A rollout has at most 100 steps, but operators may pause and resume it without end. */
+enum { TIMELINE_MAX = 500 };
+
+/* The next entry about the rollout with this identity; NULL: there is none. */
+static const struct image *find_in_timeline(const struct registry *registry, qvt_slice after, uint64_t identity)
+{
+    const struct image *image = entry_after(registry, after);
+    for (; image != NULL; image = entry_after(registry, image_key(image))) {
+        const struct audit_view entry = audit_view(image);
+        if (entry.kind == RECORD_ROLLOUT && audit_rollout_identity(entry.after) == identity) {
+            break;
+        }
+    }
+    return image;
+}
+
+static void copy_except(struct encoder *encoder, qvt_slice message, uint32_t one, uint32_t other)
+{
+    struct wire_field field;
+    while (wire_next(&message, &field)) {
+        if (field.number != one && field.number != other) {
+            encode_note(encoder, buf_append_slice(encoder->out, field.raw));
+        }
+    }
+}
+
+static void encode_short_entry(struct encoder *encoder, uint32_t field, const struct image *image)
+{
+    size_t entry = encode_begin(encoder);
+    copy_except(encoder, image_value(image), AUDIT_ENTRY_FIELD_BEFORE, AUDIT_ENTRY_FIELD_AFTER);
+    size_t record = encode_begin(encoder);
+    size_t rollout = encode_begin(encoder);
+    copy_except(encoder, audit_view(image).after, ROLLOUT_FIELD_ACTOR_TYPES, ROLLOUT_FIELD_STEPS);
+    encode_end(encoder, AUDITED_RECORD_FIELD_ROLLOUT, rollout);
+    encode_end(encoder, AUDIT_ENTRY_FIELD_AFTER, record);
+    encode_end(encoder, field, entry);
+}
+
+void audit_encode_timeline(struct read *read, uint32_t field, const struct image *rollout)
+{
+    uint64_t identity = audit_rollout_identity(image_value(rollout));
+    const struct image *newest[TIMELINE_MAX];
+    size_t count = 0;
+    const struct image *entry = find_in_timeline(read->registry, qvt_slice_make(NULL, 0), identity);
+    for (; entry != NULL; entry = find_in_timeline(read->registry, image_key(entry), identity)) {
+        newest[count++ % TIMELINE_MAX] = entry;
+    }
+    for (size_t i = count > TIMELINE_MAX ? count - TIMELINE_MAX : 0; i < count; i++) {
+        encode_short_entry(&read->encoder, field, newest[i % TIMELINE_MAX]);
+    }
 }

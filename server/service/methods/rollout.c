@@ -1,9 +1,9 @@
 /* The methods about rollouts: start, control, get and list.
  *
  * GetRollout sends the stored record. For an open rollout it adds what this tracker measures, and a sentence on what
- * the rollout waits for. StartRollout first checks that no caller of a type with homes would be cut off. It then
- * gets the other trackers' counts of calls, and submits the command. rollout_warnings.c adds the warnings to the
- * answers.
+ * the rollout waits for. audit.c adds the timeline. StartRollout first checks that no caller of a type with homes
+ * would be cut off. It then gets the other trackers' counts of calls, and submits the command. rollout_warnings.c adds
+ * the warnings to the answers.
  *
  * StartRollout fails with CALLERS_CUT_OFF, and GetRollout fails for a type without a rollout. server/propose makes
  * all other refusals of writes. */
@@ -18,6 +18,7 @@
 #include "server/mirror/homes.h"
 #include "server/service/find/demand.h"
 #include "server/service/handlers.h"
+#include "server/service/methods/audit.h"
 #include "server/service/methods/rollout_warnings.h"
 #include "server/service/page.h"
 #include "server/service/write.h"
@@ -34,6 +35,10 @@ static const char *describe_calls(int verdict)
 static void describe_frozen(char out[WAIT_TEXT_MAX], const rollout_message *rollout, const struct rollout_view *view)
 {
     const comparison_message *decision = rollout->decision;
+    if (rollout->reason[0] != '\0') {
+        snprintf(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen: %s", UTF8_SHORT_TEXT(rollout->reason));
+        return;
+    }
     if (decision != NULL && (int)decision->verdict == COMPARISON_CRASHES) {
         snprintf(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen, because silos of version %s crash",
                  rollout->target_version);
@@ -112,6 +117,9 @@ static void describe_wait(char out[WAIT_TEXT_MAX], const rollout_message *rollou
     case ROLLOUT_WAITS_FOR_COMPARISON:
         snprintf(out, WAIT_TEXT_MAX, "calls: \"%s\" has too few of them in this step for a comparison",
                  UTF8_SHORT_TEXT(actor_type));
+        break;
+    case ROLLOUT_WAITS_FOR_APPROVAL:
+        snprintf(out, WAIT_TEXT_MAX, "approval: step %" PRIu32 " ends when somebody approves it", rollout->step + 1);
         break;
     case ROLLOUT_WAITS_FOR_RESUME: snprintf(out, WAIT_TEXT_MAX, "an operator: the rollout is paused"); break;
     case ROLLOUT_WAITS_FOR_OPERATOR:
@@ -192,20 +200,72 @@ static qvt_status add_progress(struct read *read, const rollout_message *rollout
     return result == QVT_NOT_FOUND ? QVT_OK : result;
 }
 
+typedef Quark__Version__V1__GetRolloutRequest get_request;
+
+/* Whether the rollout has the type that the request names, with the target that it names. version NULL: any. */
+static bool is_asked_for(const rollout_message *rollout, const get_request *request, const struct semver *version)
+{
+    const rollout_type_message *type = request->actor_type[0] == '\0'
+                                           ? rollout->actor_types[0]
+                                           : rollout_find_type(rollout, qvt_slice_text(request->actor_type));
+    struct semver target;
+    const char *why;
+    if (type == NULL || (request->number != 0 && request->number != rollout->number)) {
+        return false;
+    }
+    return version == NULL || (semver_parse(&target, qvt_slice_text(rollout_target(rollout, type)), &why) == QVT_OK &&
+                               semver_compare(&target, version) == 0);
+}
+
+static qvt_status refuse_missing(const get_request *request, qvt_error *error)
+{
+    if (request->number != 0) {
+        bool is_plain = request->actor_type[0] == '\0' && request->version[0] == '\0';
+        return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND", "there is no rollout %" PRIu64 "%s",
+                             request->number, is_plain ? "" : " with this actor type and version");
+    }
+    if (request->version[0] != '\0') {
+        return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND",
+                             "actor type \"%s\" has no rollout to version %s", UTF8_SHORT_TEXT(request->actor_type),
+                             request->version);
+    }
+    return rollout_refuse_unknown(request->actor_type, error);
+}
+
+/* The newest rollout that fits everything that the request names. */
+static qvt_status find_rollout(const struct registry *registry, const get_request *request, struct image **out,
+                               qvt_error *error)
+{
+    struct semver version;
+    const char *why;
+    bool has_version = request->version[0] != '\0';
+    if (request->number == 0 || request->actor_type[0] != '\0') {
+        QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
+    }
+    if (has_version && semver_parse(&version, qvt_slice_text(request->version), &why) != QVT_OK) {
+        return qvt_error_field(error, "version", "\"%s\" is no version: %s", UTF8_SHORT_TEXT(request->version), why);
+    }
+    struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
+    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
+         image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image))) {
+        *out = is_asked_for(image_message(image), request, has_version ? &version : NULL) ? image : *out;
+    }
+    return *out != NULL ? QVT_OK : refuse_missing(request, error);
+}
+
 static qvt_status get_rollout(struct read *read, const void *message, qvt_error *error)
 {
-    const Quark__Version__V1__GetRolloutRequest *request = message;
-    qvt_slice actor_type = qvt_slice_text(request->actor_type);
-    QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
-    struct image *image = registry_last_rollout(read->registry, actor_type);
-    if (image == NULL) {
-        return rollout_refuse_unknown(request->actor_type, error);
-    }
+    const get_request *request = message;
+    struct image *image = NULL;
+    QVT_TRY(find_rollout(read->registry, request, &image, error));
     encode_message(&read->encoder, ANSWER_BODY, image_value(image));
     if (rollout_is_open(rollout_state_of(image))) {
         encode_note(&read->encoder, add_progress(read, image_message(image)));
     }
     rollout_warn_of_silos(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->registry, image_message(image));
+    if (request->timeline) {
+        audit_encode_timeline(read, GET_ROLLOUT_RESPONSE_FIELD_TIMELINE, image);
+    }
     return QVT_OK;
 }
 

@@ -201,6 +201,54 @@ static void a_stop_comes_back_although_the_rollout_has_completed_since(void)
     }
 }
 
+/* Both steps need an approval. */
+static void begin_with_approvals(struct scene *scene)
+{
+    struct start request;
+    given_start(&request, "2.0.0", "Order");
+    given_step(&request, 1000, 60);
+    given_step(&request, 10000, 60);
+    request.step[0].approval = request.step[1].approval = true;
+    begin(scene);
+    CU_ASSERT_EQUAL(scene_start(later(scene), &request), QVT_OK);
+}
+
+static bool lacks_approval(const struct scene *store)
+{
+    return rollout_lacks_approval(image_message(registry_last_rollout(store->registry, qvt_slice_text("Order"))));
+}
+
+static void an_approval_comes_back_only_for_its_own_step(void)
+{
+    for (int went_on = 0; went_on < 2; went_on++) {
+        struct scene tracker, store;
+        begin_with_approvals(&tracker);
+        copy(&store, &tracker);
+        control(&tracker, ACTION(APPROVE));
+        if (went_on) {
+            control(&tracker, ACTION(ADVANCE));
+        }
+        meet(&tracker, &store, false);
+        scene_expect_rollout(&store, "Order",
+                             went_on ? "1 RUNNING 1 10000 1.0.0>2.0.0 0" : "1 RUNNING 0 1000 1.0.0>2.0.0 0");
+        CU_ASSERT_EQUAL(lacks_approval(&store), went_on);
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_ROLLOUT_APPROVED), 1);
+        scene_deinit(&store);
+    }
+}
+
+static void an_approval_does_not_undo_a_lost_pause(void)
+{
+    struct scene tracker, store;
+    begin_with_approvals(&tracker);
+    copy(&store, &tracker);
+    control(&tracker, ACTION(PAUSE));
+    control(&store, ACTION(APPROVE));
+    meet(&tracker, &store, false);
+    scene_expect_rollout(&store, "Order", "1 PAUSED 0 1000 1.0.0>2.0.0 0");
+    scene_deinit(&store);
+}
+
 static void the_rollback_of_a_completed_rollout_comes_back(void)
 {
     struct scene tracker, store;
@@ -572,6 +620,7 @@ static void a_comparison_without_memory_can_be_repeated(void)
 }
 
 SUITE_MAIN("server/registry/decisions", SUITE_CASE(a_stop_comes_back_although_the_rollout_has_completed_since),
+           SUITE_CASE(an_approval_comes_back_only_for_its_own_step), SUITE_CASE(an_approval_does_not_undo_a_lost_pause),
            SUITE_CASE(the_rollback_of_a_completed_rollout_comes_back),
            SUITE_CASE(a_resume_wins_whichever_tracker_comes_first),
            SUITE_CASE(a_new_start_wins_whichever_tracker_comes_first),

@@ -26,7 +26,9 @@ static void open_service(void)
     fixture_open(&fixture, &limits);
 }
 
-static void start_rollout(const char *target, const char *from)
+/* count 0: the usual steps. */
+static void start_with_steps(const char *target, const char *from, Quark__Version__V1__RolloutStep **steps,
+                             size_t count)
 {
     struct fake_call call;
     Quark__Version__V1__StartRolloutRequest request;
@@ -41,12 +43,19 @@ static void start_rollout(const char *target, const char *from)
     rollout.target_version = text(target);
     rollout.actor_types = types;
     rollout.n_actor_types = 1;
+    rollout.steps = steps;
+    rollout.n_steps = count;
     request.rollout = &rollout;
     fake_call_init(&call);
     service_handlers()->start_rollout(fixture.service, &call.unary, &request);
     fixture_settle(&fixture);
     CU_ASSERT_EQUAL(call.error.status, QVT_OK);
     fake_call_deinit(&call);
+}
+
+static void start_rollout(const char *target, const char *from)
+{
+    start_with_steps(target, from, NULL, 0);
 }
 
 #define CONTROL(action) control(QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##action)
@@ -58,6 +67,7 @@ static void control(Quark__Version__V1__RolloutAction action)
     quark__version__v1__control_rollout_request__init(&request);
     request.actor_type = text("Order");
     request.action = action;
+    request.why = text("a test");
     fake_call_init(&call);
     service_handlers()->control_rollout(fixture.service, &call.unary, &request);
     fixture_settle(&fixture);
@@ -373,6 +383,73 @@ static void only_a_later_good_version_takes_the_overflow(void)
     fixture_close(&fixture);
 }
 
+/* ---- approvals and freezes ---- */
+
+/* 10%:approval, 50%:approval, 100% */
+static void begin_with_approvals(void)
+{
+    static const uint32_t SHARES[] = {1000, 5000, 10000};
+    Quark__Version__V1__RolloutStep step[3], *steps[] = {&step[0], &step[1], &step[2]};
+    for (size_t i = 0; i < 3; i++) {
+        quark__version__v1__rollout_step__init(&step[i]);
+        step[i].basis_points = SHARES[i];
+        step[i].approval = i < 2;
+    }
+    open_service();
+    (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
+    (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
+    start_with_steps("2.0.0", "", steps, 3);
+}
+
+static void each_approval_ends_one_step_and_waiting_for_it_is_no_stall(void)
+{
+    begin_with_approvals();
+    for (uint32_t step = 0; step < 2; step++) {
+        fixture_advance_ms(&fixture, 16 * MINUTE_MS);
+        CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, step));
+        CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_APPROVAL);
+        CU_ASSERT_FALSE(status_now().is_stalled);
+        CONTROL(APPROVE);
+    }
+    fixture_advance_ms(&fixture, 1000);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 2));
+    fixture_close(&fixture);
+}
+
+static void approved_step_still_needs_its_evidence(void)
+{
+    begin_with_approvals();
+    serve(10, BUSY, IDLE);
+    CONTROL(APPROVE);
+    serve(10, BUSY, IDLE);
+    CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
+    serve(60, BUSY, FAILING);
+    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 0));
+    fixture_close(&fixture);
+}
+
+static void cold_caches_do_not_stop_a_step_that_has_only_an_approval(void)
+{
+    begin_with_approvals();
+    serve(25, BUSY, SLOW);
+    serve(60, BUSY, GOOD);
+    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 0));
+    fixture_close(&fixture);
+}
+
+static void freeze_keeps_the_share_and_its_resume_accepts_no_finding(void)
+{
+    begin_with_approvals();
+    CONTROL(FREEZE);
+    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 0));
+    CU_ASSERT_EQUAL(type_state()->placement.basis_points, 1000);
+    CONTROL(RESUME);
+    CU_ASSERT(last_rollout()->decision == NULL && last_rollout()->reason[0] == '\0');
+    serve(60, BUSY, FAILING);
+    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 0));
+    fixture_close(&fixture);
+}
+
 SUITE_MAIN("server/service/rollouts", SUITE_CASE(each_step_begins_when_the_one_before_is_over),
            SUITE_CASE(version_that_nobody_offers_for_10_minutes_is_no_longer_current),
            SUITE_CASE(tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one),
@@ -382,4 +459,8 @@ SUITE_MAIN("server/service/rollouts", SUITE_CASE(each_step_begins_when_the_one_b
            SUITE_CASE(silent_target_holds_the_step_unless_few_actors_are_called),
            SUITE_CASE(last_step_is_judged_by_the_baseline), SUITE_CASE(type_that_nobody_calls_goes_through_and_says_so),
            SUITE_CASE(repeated_report_counts_once), SUITE_CASE(share_follows_the_silos_between_two_steps),
-           SUITE_CASE(only_a_later_good_version_takes_the_overflow))
+           SUITE_CASE(only_a_later_good_version_takes_the_overflow),
+           SUITE_CASE(each_approval_ends_one_step_and_waiting_for_it_is_no_stall),
+           SUITE_CASE(approved_step_still_needs_its_evidence),
+           SUITE_CASE(cold_caches_do_not_stop_a_step_that_has_only_an_approval),
+           SUITE_CASE(freeze_keeps_the_share_and_its_resume_accepts_no_finding))
