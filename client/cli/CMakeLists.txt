@@ -21,6 +21,9 @@ qvt_library(qvtctl_commands
         commands/homes.c
         commands/policy.c
         commands/rollout.c
+        commands/rollout_follow.c
+        commands/rollout_show.c
+        commands/selection.c
         commands/silo.c
         commands/snapshot.c
         commands/snapshot_file.c

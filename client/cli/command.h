@@ -21,7 +21,11 @@ enum exit_code {
     EXIT_UNREACHABLE = 4, /* no answer in time, or no connection */
     /* of `silo can-stop` */
     EXIT_DEGRADED = 10,
-    EXIT_BLOCKED = 11
+    EXIT_BLOCKED = 11,
+    /* of `rollout wait` */
+    EXIT_FROZEN = 20,
+    EXIT_ROLLED_BACK = 21, /* or replaced */
+    EXIT_TIME_OVER = 22
 };
 
 /* Flags that every command has. */
@@ -85,9 +89,9 @@ struct command {
 
 extern const struct command command_actor_locate, command_actor_move, command_homes, command_audit_list,
     command_drain_cancel, command_drain_list, command_drain_status, command_floor_get, command_floor_set,
-    command_rollout_advance, command_rollout_list, command_rollout_pause, command_rollout_resume,
-    command_rollout_rollback, command_rollout_start, command_rollout_status, command_silo_can_stop, command_silo_ready,
-    command_versions;
+    command_rollout_advance, command_rollout_approve, command_rollout_freeze, command_rollout_list,
+    command_rollout_pause, command_rollout_resume, command_rollout_rollback, command_rollout_start,
+    command_rollout_status, command_rollout_wait, command_silo_can_stop, command_silo_ready, command_versions;
 extern const struct command command_capabilities, command_cluster_delete, command_cluster_list, command_completion,
     command_expiry_resume, command_find, command_health, command_heartbeat, command_policy_delete, command_policy_get,
     command_policy_list, command_policy_set, command_silo_cordon, command_silo_drain, command_silo_get,

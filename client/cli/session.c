@@ -13,7 +13,7 @@
 #include "qvt/rpc/blocking.h"
 #include "qvt/rpc/message.h"
 
-enum { ENDPOINTS_MAX = 16, PATIENCE_S = 60 };
+enum { ENDPOINTS_MAX = 16 };
 #define MESSAGE_BYTES_MAX (64u << 20) /* as much as --max-message-bytes lets a tracker send */
 /* A list of many silos needs much memory. MESSAGE_BYTES_MAX already bounds the bytes on the wire. */
 #define ANSWER_BUDGET_BYTES ((size_t)256 << 20)
@@ -127,14 +127,14 @@ static qvt_status call_once(struct session *session, const qvt_rpc_method *metho
     return status;
 }
 
-static time_t now_s(void)
+int64_t session_now_ms(void)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec;
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static bool is_away(qvt_status status)
+bool session_is_away(qvt_status status)
 {
     return status == QVT_UNAVAILABLE || status == QVT_DEADLINE_EXCEEDED;
 }
@@ -143,12 +143,12 @@ qvt_status session_call(struct session *session, const qvt_rpc_method *method, c
                         const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer, qvt_error *error)
 {
     const struct timespec pause = {.tv_nsec = 250000000};
-    time_t end_s = now_s() + (session->is_patient ? PATIENCE_S : 0);
+    int64_t end_ms = session_now_ms() + (session->is_patient ? SESSION_PATIENCE_S * 1000 : 0);
     qvt_status status = call_once(session, method, request, type, answer, error);
-    if (session->is_patient && is_away(status)) {
-        (void)report(EXIT_DONE, "warning: the tracker does not answer; trying again for %d s", PATIENCE_S);
+    if (session->is_patient && session_is_away(status)) {
+        (void)report(EXIT_DONE, "warning: the tracker does not answer; trying again for %d s", SESSION_PATIENCE_S);
     }
-    while (is_away(status) && now_s() < end_s) {
+    while (session_is_away(status) && session_now_ms() < end_ms) {
         (void)nanosleep(&pause, NULL);
         status = call_once(session, method, request, type, answer, error);
     }

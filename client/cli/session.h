@@ -6,6 +6,8 @@
 #include "qvt/rpc/client.h"
 #include "client/cli/command.h"
 
+enum { SESSION_PATIENCE_S = 60 };
+
 struct session {
     const struct settings *settings;
     qvt_rpc_runtime *runtime;
@@ -25,6 +27,12 @@ void session_close(struct session *session);
 QVT_MUST_CHECK qvt_status session_call(struct session *session, const qvt_rpc_method *method,
                                        const ProtobufCMessage *request, const ProtobufCMessageDescriptor *type,
                                        ProtobufCMessage **answer, qvt_error *error);
+
+/* Whether a call failed because no tracker answered, so that it may succeed later. */
+bool session_is_away(qvt_status status);
+
+/* The monotonic clock. */
+int64_t session_now_ms(void);
 
 /* Decodes a message of a stream. INTERNAL, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status session_decode(struct session *session, const ProtobufCMessageDescriptor *type,

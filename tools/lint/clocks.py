@@ -49,6 +49,7 @@ ALLOWED = {
     ("server/service/methods/cluster.c", "encode_cluster"): SHOWN,
     ("client/local/cluster.c", "local_cluster_put"): KEPT,
     ("client/local/write.c", "decide"): KEPT,
+    ("client/cli/commands/audit.c", "read_moment"): "people give an age, and entries keep a wall time",
     ("client/cli/commands/store.c", "make_first"): KEPT,
     ("client/cli/output/table.c", "table_add_age"): SHOWN,
     ("client/cli/commands/snapshot.c", "snapshot_from_lists"): KEPT,

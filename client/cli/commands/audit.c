@@ -2,20 +2,44 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
-#include "client/cli/command.h"
+#include "base/amount.h"
+#include "base/utf8.h"
+#include "client/cli/ask.h"
+#include "client/cli/commands/rollout_show.h"
+#include "client/cli/output/report.h"
 #include "client/cli/output/show.h"
+#include "json/time_text.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
+typedef Quark__Version__V1__AuditEntry entry_message;
+
+#define VALUE(name) QUARK__VERSION__V1__AUDITED_RECORD__VALUE_##name
+
+/* The actor types and versions that the record's key does not name. */
+static void add_versions(struct table *table, const entry_message *entry)
+{
+    const Quark__Version__V1__AuditedRecord *record = entry->after != NULL ? entry->after : entry->before;
+    if (record != NULL && record->value_case == VALUE(ROLLOUT)) {
+        rollout_add_targets(table, record->rollout);
+    } else if (record != NULL && record->value_case == VALUE(ACTOR_TYPE)) {
+        table_add_format(table, "%s %s", entry->key, record->actor_type->current_version);
+    } else {
+        table_add(table, "");
+    }
+}
+
+/* Scripts read the columns by their places, so VERSIONS is the last one. */
 static enum exit_code show_entries(const void *message)
 {
-    static const char *const header[] = {"NUMBER", "TIME", "WHO", "WHAT", "RECORD", "FORCED", "WHY"};
+    static const char *const header[] = {"NUMBER", "TIME", "WHO", "WHAT", "RECORD", "FORCED", "WHY", "VERSIONS"};
     const Quark__Version__V1__ListAuditEntriesResponse *answer = message;
-    struct table table = TABLE_INIT(7);
+    struct table table = TABLE_INIT(8);
     char event[12], kind[12], time[SHOW_TIME_MAX];
     table_add_header(&table, header);
     for (size_t i = 0; i < answer->n_entries; i++) {
-        const Quark__Version__V1__AuditEntry *entry = answer->entries[i];
+        const entry_message *entry = answer->entries[i];
         table_add_format(&table, "%" PRIu64, entry->number);
         table_add(&table, show_time(entry->time, time));
         table_add(&table, entry->who);
@@ -26,11 +50,65 @@ static enum exit_code show_entries(const void *message)
                          entry->key + (is_number ? strspn(entry->key, "0") : 0));
         table_add(&table, entry->forced ? "yes" : "");
         table_add(&table, entry->why);
+        add_versions(&table, entry);
     }
     return table_show(&table);
 }
 
+struct options {
+    char *since;
+    char *until;
+};
+
+/* Reads an age such as "2h", a time of RFC 3339, or a day, which begins at midnight UTC. */
+static bool read_moment(const char *text, Google__Protobuf__Timestamp *out)
+{
+    char midnight[TIME_TEXT_MAX];
+    struct timespec now;
+    uint64_t age_ms;
+    if (amount_read_duration(text, &age_ms)) {
+        clock_gettime(CLOCK_REALTIME, &now);
+        int64_t ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000 - (int64_t)age_ms;
+        out->seconds = ms > 0 ? ms / 1000 : 0;
+        out->nanos = ms > 0 ? (int32_t)(ms % 1000) * 1000000 : 0;
+        return true;
+    }
+    snprintf(midnight, sizeof midnight, "%.11sT00:00:00Z", text);
+    return time_text_read_timestamp(text, &out->seconds, &out->nanos) ||
+           time_text_read_timestamp(midnight, &out->seconds, &out->nanos);
+}
+
+/* text NULL: the flag was not given. */
+static enum exit_code set_moment(const struct invocation *invocation, const char *field, const char *text)
+{
+    if (text == NULL) {
+        return EXIT_DONE;
+    }
+    Google__Protobuf__Timestamp **time = request_field(invocation->memory, invocation->request, field).member;
+    *time = (Google__Protobuf__Timestamp *)request_new_message(invocation->memory,
+                                                               &google__protobuf__timestamp__descriptor);
+    return read_moment(text, *time) ? EXIT_DONE
+                                    : report(EXIT_USAGE,
+                                             "--%s: '%s' is neither an age such as 2h or 7d, nor a time such as "
+                                             "2026-01-31 or 2026-01-31T12:00:00Z",
+                                             field, UTF8_SHORT_TEXT(text));
+}
+
+static enum exit_code list_entries(const struct invocation *invocation)
+{
+    const struct options *options = invocation->options;
+    enum exit_code code = set_moment(invocation, "since", options->since);
+    code = code == EXIT_DONE ? set_moment(invocation, "until", options->until) : code;
+    return code == EXIT_DONE ? ask(invocation->settings, &invocation->command->question, invocation->request) : code;
+}
+
 static const struct flag list_flags[] = {
+    {"--type", "TYPE", "only entries about this actor type: its policy, state, homes and rollouts",
+     .field = "actor_type"},
+    {"--silo", "SILO-ID", "only entries about this silo and its drains", .field = "silo_id"},
+    {"--since", "AGE-OR-TIME", "only entries from then on: 2h, 7d, 2026-01-31 (UTC) or 2026-01-31T12:00:00Z",
+     OPTION(STRING, struct options, since)},
+    {"--until", "AGE-OR-TIME", "only entries before then", OPTION(STRING, struct options, until)},
     {"--after", "NUMBER", "only entries after this one", .field = "after"},
     {.name = NULL},
 };
@@ -39,7 +117,10 @@ const struct command command_audit_list = {
     .words = "audit",
     .argument = "",
     .summary = "List who made which administrative change, the oldest first",
-    .details = "`--output json` exports the entries with the records before and after each change.\n",
+    .details = "`--output json` exports the entries with the records before and after each change.\n"
+               "example: qvtctl audit --type OrderActor --since 1d\n",
     .flags = list_flags,
+    .options_size = sizeof(struct options),
     .question = {QUESTION(LIST_AUDIT_ENTRIES, list_audit_entries), "entries", show_entries},
+    .run = list_entries,
 };

@@ -1,8 +1,10 @@
 /* qvtctl silo drain, and drain list, status and cancel.
  *
- * Without --wait, `silo drain` sets the silo DRAINING at once, and only shows what the stop check says. With --wait,
- * it calls DrainSilo, which refuses if the check says BLOCKED. It then asks for the drain four times a second until
- * the drain has ended. The exit code is 1 if the drain timed out or was cancelled, or if the silo died. */
+ * Without --wait, `silo drain` sets the silos DRAINING at once, and only shows what the stop check says.
+ *
+ * With --wait, it calls DrainSilo for each silo, which refuses if the check says BLOCKED. Several silos first pass one check
+ * together. The command then asks for the drains four times a second until all have ended. The exit code is 1 if a drain timed
+ * out or was cancelled, or if its silo died meanwhile. A silo that is DEAD already has nothing to drain, which is no failure. */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -22,13 +24,10 @@ typedef Quark__Version__V1__Drain drain_message;
 typedef Quark__Version__V1__DrainPhase drain_phase;
 
 struct options {
+    struct selection_options selection;
     protobuf_c_boolean wait;
     protobuf_c_boolean force;
     Google__Protobuf__Duration *time;
-    char *who;
-    char *why;
-    char *if_match;
-    char *request_id;
 };
 
 static const char *show_phase(drain_phase phase, char *room)
@@ -108,174 +107,234 @@ const struct command command_drain_cancel = {
 
 /* ---- silo drain ---- */
 
-static const struct question UPDATE = {QUESTION(UPDATE_SILO, update_silo), NULL, NULL};
-static const struct question CAN_STOP = {QUESTION(CHECK_STOP, check_stop), NULL, NULL};
+typedef Quark__Version__V1__CheckStopResponse stop_answer;
 
-static qvt_status check_stop(struct session *session, const struct invocation *invocation,
-                             const Quark__Version__V1__CheckStopResponse **answer, qvt_error *error)
+static qvt_status check_stop(struct session *session, const struct selection *selection, const stop_answer **answer,
+                             qvt_error *error)
 {
-    Quark__Version__V1__CheckStopRequest request;
-    char *silo_id = invocation->argument;
-    quark__version__v1__check_stop_request__init(&request);
-    request.cluster = invocation->settings->cluster;
-    request.silo_ids = &silo_id;
-    request.n_silo_ids = 1;
-    return session_call(session, CAN_STOP.method, &request.base, CAN_STOP.answer->descriptor,
-                        (ProtobufCMessage **)(void *)answer, error);
+    Quark__Version__V1__CheckStopRequest plain;
+    quark__version__v1__check_stop_request__init(&plain);
+    return stop_ask(session, selection, plain, answer, error);
 }
 
-/* The silo drains, whatever the stop check says. Older trackers do not have the check. */
-static enum exit_code drain_at_once(struct session *session, const struct invocation *invocation)
+/* The silos drain, whatever the stop check says. Older trackers do not have the check. */
+static enum exit_code drain_at_once(struct session *session, const struct invocation *invocation,
+                                    const struct selection *selection)
 {
-    const struct options *options = invocation->options;
-    const Quark__Version__V1__CheckStopResponse *check = NULL;
-    Quark__Version__V1__UpdateSiloRequest *request = (Quark__Version__V1__UpdateSiloRequest *)invocation->request;
-    ProtobufCMessage *answer;
+    const stop_answer *check = NULL;
     qvt_error error;
-    bool is_checked = check_stop(session, invocation, &check, &error) == QVT_OK;
-    request->who = command_or_empty(options->who);
-    request->why = command_or_empty(options->why);
-    request->if_match = command_or_empty(options->if_match);
-    request->request_id = command_or_empty(options->request_id);
-    *(int *)request_field(invocation->memory, &request->base, "silo.scheduling").member =
-        QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
-    if (session_call(session, UPDATE.method, &request->base, UPDATE.answer->descriptor, &answer, &error) != QVT_OK) {
-        return report_error(&error);
+    bool is_checked = check_stop(session, selection, &check, &error) == QVT_OK;
+    enum exit_code code = silo_schedule(session, invocation, selection);
+    if (code != EXIT_DONE || !is_checked) {
+        return code;
     }
-    if (is_checked) {
-        report_warnings(check->warnings, check->n_warnings);
-    }
-    if (session->settings->json) {
-        return json_output(UPDATE.answer, answer);
-    }
-    enum exit_code code = silo_show(((const Quark__Version__V1__UpdateSiloResponse *)answer)->silo);
-    if (is_checked) {
+    report_warnings(check->warnings, check->n_warnings);
+    if (!session->settings->json) {
         fputs("may it stop? ", stdout);
         stop_show((int)check->result, check->rows, check->n_rows);
     }
-    return code;
+    return EXIT_DONE;
 }
+
+/* ---- silo drain --wait ---- */
+
+/* The drain of one silo, as it was last shown. */
+struct awaited {
+    char *silo_id;
+    const char *prefix; /* of its lines: the id, if the command has several silos */
+    bool was_gone;      /* the silo was DEAD before the command */
+    bool is_over;
+    drain_phase phase;
+    uint32_t queue_position;
+    uint32_t actors;
+};
 
 static bool has_ended(drain_phase phase)
 {
     return phase >= QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_EMPTY;
 }
 
-static void show_step(const drain_message *drain)
+static void show_news(const struct session *session, struct awaited *awaited, const drain_message *drain)
 {
+    struct table line = TABLE_INIT(1);
     char room[12];
-    printf("%s", show_phase(drain->phase, room));
-    if (drain->queue_position > 0) {
-        printf(": number %u in the queue, waits for %s", (unsigned)drain->queue_position, drain->waits_for);
-    } else if (!has_ended(drain->phase) && drain->actors > 0) {
-        printf(": %u actors left", (unsigned)drain->actors);
+    const char *phase = show_phase(drain->phase, room);
+    if (session->settings->json ||
+        (drain->phase == awaited->phase && drain->queue_position == awaited->queue_position &&
+         drain->actors == awaited->actors)) {
+        return;
     }
-    putchar('\n');
+    awaited->phase = drain->phase;
+    awaited->queue_position = drain->queue_position;
+    awaited->actors = drain->actors;
+    if (drain->queue_position > 0) {
+        table_add_format(&line, "%s%s: number %u in the queue, waits for %s", awaited->prefix, phase,
+                         (unsigned)drain->queue_position, drain->waits_for);
+    } else if (!has_ended(drain->phase) && drain->actors > 0) {
+        table_add_format(&line, "%s%s: %u actors left", awaited->prefix, phase, (unsigned)drain->actors);
+    } else {
+        table_add_format(&line, "%s%s", awaited->prefix, phase);
+    }
+    table_print(&line, stdout);
     (void)fflush(stdout);
 }
 
 /* Returns the exit code for a drain that has ended, and reports why if the silo is not empty. */
-static enum exit_code end_of(const drain_message *drain)
+static enum exit_code end_of(const struct awaited *awaited, const drain_message *drain)
 {
-    switch (drain->phase) {
+    drain_phase phase = drain != NULL ? drain->phase : QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED;
+    if (awaited->was_gone) {
+        bool has_died = phase == QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_LOST;
+        return report(EXIT_DONE, "%snothing to do: the silo %s", awaited->prefix,
+                      has_died ? "died before it was empty" : "is DEAD already");
+    }
+    switch (phase) {
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_EMPTY: return EXIT_DONE;
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_TIMED_OUT:
         return report(EXIT_REFUSED,
-                      "the silo was not empty in time. It stays DRAINING: stop it, or end this with `qvtctl drain "
-                      "cancel`. If its actors have homes, it still serves the slots that `qvtctl homes` shows");
+                      "%sthe silo was not empty in time. It stays DRAINING: stop it, or end this with `qvtctl drain "
+                      "cancel`. If its actors have homes, it still serves the slots that `qvtctl homes` shows",
+                      awaited->prefix);
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_LOST:
-        return report(EXIT_REFUSED, "the silo died before it was empty");
-    default: return report(EXIT_REFUSED, "somebody cancelled the drain");
+        return report(EXIT_REFUSED, "%sthe silo died before it was empty", awaited->prefix);
+    case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_CANCELLED:
+        return report(EXIT_REFUSED, "%ssomebody cancelled the drain", awaited->prefix);
+    default: return report(EXIT_REFUSED, "%sthe tracker has lost the drain", awaited->prefix);
     }
 }
 
-static enum exit_code wait_for_end(struct session *session, const struct invocation *invocation, drain_message drain)
+/* EXIT_DONE also while the drain goes on. */
+static enum exit_code look_at(struct session *session, struct awaited *awaited)
 {
     const struct question *question = &command_drain_status.question;
-    const struct timespec pause = {.tv_nsec = LOOK_EVERY_NS};
     Quark__Version__V1__GetDrainRequest request;
-    ProtobufCMessage *answer = NULL;
+    ProtobufCMessage *answer;
     qvt_error error;
     quark__version__v1__get_drain_request__init(&request);
-    request.cluster = invocation->settings->cluster;
-    request.silo_id = invocation->argument;
-    if (!session->settings->json) {
-        show_step(&drain);
+    request.cluster = session->settings->cluster;
+    request.silo_id = awaited->silo_id;
+    arena_reset(&session->memory);
+    if (session_call(session, question->method, &request.base, question->answer->descriptor, &answer, &error) !=
+        QVT_OK) {
+        awaited->is_over = true;
+        return report_error(&error);
     }
-    session->is_patient = true;
-    while (!has_ended(drain.phase) || answer == NULL) {
-        (void)nanosleep(&pause, NULL);
-        arena_reset(&session->memory);
-        if (session_call(session, question->method, &request.base, question->answer->descriptor, &answer, &error) !=
-            QVT_OK) {
-            return report_error(&error);
-        }
-        const drain_message *now = ((const Quark__Version__V1__GetDrainResponse *)answer)->drain;
-        bool is_news =
-            now->phase != drain.phase || now->queue_position != drain.queue_position || now->actors != drain.actors;
-        drain = *now;
-        if (is_news && !session->settings->json) {
-            show_step(&drain);
-        }
+    const drain_message *drain = ((const Quark__Version__V1__GetDrainResponse *)answer)->drain;
+    awaited->is_over = awaited->was_gone || drain == NULL || has_ended(drain->phase);
+    if (drain != NULL && !awaited->was_gone) {
+        show_news(session, awaited, drain);
     }
-    if (session->settings->json) {
+    if (awaited->is_over && session->settings->json) {
         (void)json_output(question->answer, answer);
     }
-    return end_of(&drain);
+    return awaited->is_over ? end_of(awaited, drain) : EXIT_DONE;
 }
 
-static enum exit_code refuse(struct session *session, const struct invocation *invocation, const qvt_error *refusal)
+/* A drain that fails does not end the wait for the others, but a tracker that stays away does. */
+static enum exit_code wait_for_ends(struct session *session, struct awaited *all, size_t count)
 {
-    const Quark__Version__V1__CheckStopResponse *check = NULL;
+    const struct timespec pause = {.tv_nsec = LOOK_EVERY_NS};
+    enum exit_code result = EXIT_DONE;
+    session->is_patient = true;
+    for (bool waits = true; waits;) {
+        waits = false;
+        (void)nanosleep(&pause, NULL);
+        for (size_t i = 0; i < count; i++) {
+            enum exit_code code = all[i].is_over ? EXIT_DONE : look_at(session, &all[i]);
+            if (code == EXIT_UNREACHABLE) {
+                return code;
+            }
+            result = result == EXIT_DONE ? code : result;
+            waits = waits || !all[i].is_over;
+        }
+    }
+    return result;
+}
+
+static enum exit_code refuse(struct session *session, struct awaited *awaited, const qvt_error *refusal)
+{
+    const struct selection one = {.silo_ids = &awaited->silo_id, .count = 1};
+    const stop_answer *check = NULL;
     bool is_blocked = refusal->reason != NULL && strcmp(refusal->reason, "BLOCKED") == 0;
     enum exit_code code = report_error(refusal);
     qvt_error error;
-    if (is_blocked && !session->settings->json && check_stop(session, invocation, &check, &error) == QVT_OK) {
+    if (is_blocked && !session->settings->json && check_stop(session, &one, &check, &error) == QVT_OK) {
         stop_show((int)check->result, check->rows, check->n_rows);
     }
     return is_blocked ? EXIT_BLOCKED : code;
 }
 
-static enum exit_code drain_and_wait(struct session *session, const struct invocation *invocation)
+static enum exit_code begin_drain(struct session *session, const struct options *options, struct awaited *awaited)
 {
-    const struct options *options = invocation->options;
     Quark__Version__V1__DrainSiloRequest request;
     ProtobufCMessage *answer;
     qvt_error error;
     quark__version__v1__drain_silo_request__init(&request);
-    request.cluster = invocation->settings->cluster;
-    request.silo_id = invocation->argument;
+    request.cluster = session->settings->cluster;
+    request.silo_id = awaited->silo_id;
     request.careful = true;
     request.force = options->force;
     request.timeout = options->time;
-    request.who = command_or_empty(options->who);
-    request.why = command_or_empty(options->why);
-    request.request_id = command_or_empty(options->request_id);
+    request.who = command_or_empty(options->selection.who);
+    request.why = command_or_empty(options->selection.why);
+    request.request_id = command_or_empty(options->selection.request_id);
     if (session_call(session, METHOD(DRAIN_SILO), &request.base, &quark__version__v1__drain_silo_response__descriptor,
                      &answer, &error) != QVT_OK) {
-        return refuse(session, invocation, &error);
+        awaited->was_gone = silo_is_gone(&error);
+        return awaited->was_gone ? EXIT_DONE : refuse(session, awaited, &error);
     }
     const Quark__Version__V1__DrainSiloResponse *begun = (const Quark__Version__V1__DrainSiloResponse *)answer;
     report_warnings(begun->warnings, begun->n_warnings);
-    return wait_for_end(session, invocation, *begun->drain);
+    if (begun->drain != NULL) {
+        show_news(session, awaited, begun->drain);
+    }
+    return EXIT_DONE;
+}
+
+/* The tracker checks each drain alone. It would let the first silos drain, and keep the last ones in its queue for ever. */
+static enum exit_code check_together(struct session *session, const struct selection *selection)
+{
+    const stop_answer *check = NULL;
+    qvt_error error;
+    if (check_stop(session, selection, &check, &error) != QVT_OK) {
+        return report_error(&error);
+    }
+    if (check->result != QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_BLOCKED) {
+        return EXIT_DONE;
+    }
+    if (!session->settings->json) {
+        stop_show((int)check->result, check->rows, check->n_rows);
+    }
+    return report(EXIT_BLOCKED, "no drain began, because the stop check of these %zu silos says BLOCKED",
+                  selection->count);
+}
+
+static enum exit_code drain_and_wait(struct session *session, const struct invocation *invocation,
+                                     const struct selection *selection)
+{
+    const struct options *options = invocation->options;
+    struct awaited *all = command_alloc(invocation->memory, selection->count * sizeof *all);
+    enum exit_code code = selection->count > 1 && !options->force ? check_together(session, selection) : EXIT_DONE;
+    for (size_t i = 0; i < selection->count && code == EXIT_DONE; i++) {
+        size_t size = strlen(selection->silo_ids[i]) + sizeof ": ";
+        char *prefix = command_alloc(invocation->memory, size);
+        (void)snprintf(prefix, size, "%s: ", selection->silo_ids[i]);
+        all[i] = (struct awaited){.silo_id = selection->silo_ids[i], .prefix = selection->is_one ? "" : prefix};
+        code = begin_drain(session, options, &all[i]);
+    }
+    return code == EXIT_DONE ? wait_for_ends(session, all, selection->count) : code;
 }
 
 static enum exit_code drain(const struct invocation *invocation)
 {
     const struct options *options = invocation->options;
-    struct session session;
     if (!options->wait && (options->force || options->time != NULL)) {
         return report(EXIT_USAGE, "--force and --drain-time need --wait: without it, the silo drains at once");
     }
-    if (options->wait && options->if_match != NULL) {
+    if (options->wait && options->selection.if_match != NULL) {
         return report(EXIT_USAGE, "--if-match does not go with --wait");
     }
-    enum exit_code code = session_open(&session, invocation->settings);
-    if (code == EXIT_DONE) {
-        code = options->wait ? drain_and_wait(&session, invocation) : drain_at_once(&session, invocation);
-        session_close(&session);
-    }
-    return code;
+    return selection_run(invocation, options->wait ? drain_and_wait : drain_at_once);
 }
 
 static const struct flag drain_flags[] = {
@@ -284,28 +343,27 @@ static const struct flag drain_flags[] = {
     {"--force", NULL, "with --wait: drain it even if the stop check says BLOCKED", OPTION(BOOL, struct options, force)},
     {"--drain-time", "DURATION", "with --wait: how long the silo may take (60s)",
      OPTION(MESSAGE, struct options, time)},
-    {"--who", "NAME", "who makes this change; kept in the audit log", OPTION(STRING, struct options, who)},
-    {"--why", "TEXT", "why; kept in the audit log", OPTION(STRING, struct options, why)},
-    {"--if-match", "ETAG", "write only if the record still has this etag, as get prints it",
-     OPTION(STRING, struct options, if_match)},
-    {"--request-id", "ID", "makes it safe to repeat the command with the same id",
-     OPTION(STRING, struct options, request_id)},
+    SELECTION_FLAGS,
+    SELECTION_AUDIT_FLAGS,
     {.name = NULL},
 };
 
 const struct command command_silo_drain = {
     .words = "silo drain",
-    .argument = "SILO-ID",
-    .summary = "Let a silo empty itself, and keep new actors away from it",
-    .details = "Without --wait, the silo drains at once, and qvtctl prints who will miss it.\n"
-               "With --wait, the tracker refuses if `silo can-stop` says BLOCKED (exit code 11), and few silos drain "
-               "at once: the\nothers wait in a queue. The exit code is 0 only if the silo is empty.\n"
-               "Ctrl-C ends the waiting, but not the drain; `qvtctl drain cancel SILO-ID` does.\n"
-               "The drain ends when the silo starts again. It is then as before: schedulable, cordoned or staged.\n"
-               "example: qvtctl silo drain orders-1 --wait --why 'new kernel'\n",
+    .argument = "[SILO-ID...]",
+    .takes_more = true,
+    .summary = "Let silos empty themselves, and keep new actors away from them",
+    .details =
+        "Without --wait, the silo drains at once, and qvtctl prints who will miss it.\n"
+        "With --wait, the tracker refuses if `silo can-stop` says BLOCKED (exit code 11), and few silos drain "
+        "at once: the\nothers wait in a queue. The exit code is 0 only if each silo is empty, or was DEAD already.\n"
+        "Several silos are checked together: if they may not all stop, none of them drains.\n"
+        "Ctrl-C ends the waiting, but not the drain; `qvtctl drain cancel SILO-ID` does.\n"
+        "The drain ends when the silo starts again. It is then as before: schedulable, cordoned or staged.\n"
+        "example: qvtctl silo drain orders-1 --wait --why 'new kernel'\n",
     .flags = drain_flags,
     .options_size = sizeof(struct options),
-    .question = {QUESTION(UPDATE_SILO, update_silo), NULL, NULL},
-    .argument_field = "silo_id",
+    .question = SELECTION_QUESTION,
+    .preset = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING,
     .run = drain,
 };

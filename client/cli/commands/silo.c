@@ -3,7 +3,7 @@
  *
  * Most of these commands send one request and show its answer. Two read first, and then write with the etag that
  * they read: an update of labels, and `silo unregister` with filters. If the silo changes in between, the tracker
- * refuses the write, and the exit code is 1. */
+ * refuses the write, and the exit code is 1. Cordon, stage and uncordon send one request for each selected silo. */
 #include "client/cli/commands/silo.h"
 
 #include <errno.h>
@@ -14,6 +14,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/trim.h"
 #include "client/cli/ask.h"
 #include "client/cli/command.h"
@@ -176,6 +177,7 @@ static const struct flag list_flags[] = {
 };
 
 typedef Quark__Version__V1__SiloInfo silo_info;
+typedef Quark__Version__V1__ListSilosResponse silo_list;
 
 static void add_silo(struct table *table, const silo_info *silo)
 {
@@ -233,6 +235,11 @@ static enum exit_code show_silos(const void *message)
         add_silos(&table, answer, true);
     }
     return table_show(&table);
+}
+
+static enum exit_code show_list(const struct session *session, const silo_list *list)
+{
+    return session->settings->json ? json_output(command_silo_list.question.answer, &list->base) : show_silos(list);
 }
 
 /* Warns of a Kubernetes selector. It is a valid label, because a label may hold any character, but no silo has it. */
@@ -357,21 +364,27 @@ static void merge_labels(struct arena *memory, update_request *request, const si
     }
 }
 
+static qvt_status get_silo(struct session *session, char *silo_id, Quark__Version__V1__GetSiloResponse **answer,
+                           qvt_error *error)
+{
+    Quark__Version__V1__GetSiloRequest request;
+    quark__version__v1__get_silo_request__init(&request);
+    request.cluster = session->settings->cluster;
+    request.silo_id = silo_id;
+    return session_call(session, METHOD(GET_SILO), &request.base, &quark__version__v1__get_silo_response__descriptor,
+                        (ProtobufCMessage **)(void *)answer, error);
+}
+
 static enum exit_code update_on(struct session *session, const struct invocation *invocation)
 {
     update_request *request = (update_request *)invocation->request;
     if (request->silo->n_labels > 0) {
-        Quark__Version__V1__GetSiloRequest get;
-        ProtobufCMessage *answer;
+        Quark__Version__V1__GetSiloResponse *answer;
         qvt_error error;
-        quark__version__v1__get_silo_request__init(&get);
-        get.cluster = request->cluster;
-        get.silo_id = request->silo_id;
-        if (session_call(session, METHOD(GET_SILO), &get.base, &quark__version__v1__get_silo_response__descriptor,
-                         &answer, &error) != QVT_OK) {
+        if (get_silo(session, request->silo_id, &answer, &error) != QVT_OK) {
             return report_error(&error);
         }
-        merge_labels(invocation->memory, request, ((Quark__Version__V1__GetSiloResponse *)answer)->silo);
+        merge_labels(invocation->memory, request, answer->silo);
     }
     return ask_on(session, &invocation->command->question, invocation->request);
 }
@@ -391,11 +404,70 @@ static enum exit_code update(const struct invocation *invocation)
     return code;
 }
 
+static const struct question UPDATE = {QUESTION(UPDATE_SILO, update_silo), NULL, NULL};
+
+/* The tracker refuses to drain a DEAD silo. Such a silo has nothing left to drain, so the answer then has its record as it is. */
+static qvt_status schedule_one(struct session *session, const struct invocation *invocation, char *silo_id,
+                               Quark__Version__V1__UpdateSiloResponse **answer, qvt_error *error)
+{
+    const struct selection_options *options = invocation->options;
+    update_request *request = (update_request *)request_new_message(&session->memory, UPDATE.request);
+    request->cluster = invocation->settings->cluster;
+    request->silo_id = silo_id;
+    request->who = command_or_empty(options->who);
+    request->why = command_or_empty(options->why);
+    request->if_match = command_or_empty(options->if_match);
+    request->request_id = command_or_empty(options->request_id);
+    *(int *)request_field(&session->memory, &request->base, "silo.scheduling").member = invocation->command->preset;
+    qvt_status status = session_call(session, UPDATE.method, &request->base, UPDATE.answer->descriptor,
+                                     (ProtobufCMessage **)(void *)answer, error);
+    if (status == QVT_OK || !silo_is_gone(error)) {
+        return status;
+    }
+    Quark__Version__V1__GetSiloResponse *got;
+    QVT_TRY(get_silo(session, silo_id, &got, error));
+    *answer =
+        (Quark__Version__V1__UpdateSiloResponse *)request_new_message(&session->memory, UPDATE.answer->descriptor);
+    (*answer)->position = got->position;
+    (*answer)->silo = got->silo;
+    return QVT_OK;
+}
+
+bool silo_is_gone(const qvt_error *refusal)
+{
+    return refusal->reason != NULL && strcmp(refusal->reason, "LEASE_EXPIRED") == 0;
+}
+
+/* The first failure ends the command. The list then has the silos that were changed before it. */
+enum exit_code silo_schedule(struct session *session, const struct invocation *invocation,
+                             const struct selection *selection)
+{
+    silo_list list;
+    Quark__Version__V1__UpdateSiloResponse *answer = NULL;
+    enum exit_code code = EXIT_DONE;
+    qvt_error error;
+    quark__version__v1__list_silos_response__init(&list);
+    list.silos = command_alloc(&session->memory, selection->count * sizeof *list.silos);
+    for (size_t i = 0; i < selection->count && code == EXIT_DONE; i++) {
+        if (schedule_one(session, invocation, selection->silo_ids[i], &answer, &error) == QVT_OK) {
+            list.silos[list.n_silos++] = answer->silo;
+        } else {
+            code = report_error(&error);
+        }
+    }
+    if (list.n_silos == 0) {
+        return code;
+    }
+    if (selection->is_one) {
+        return session->settings->json ? json_output(UPDATE.answer, &answer->base) : silo_show(answer->silo);
+    }
+    enum exit_code shown = show_list(session, &list);
+    return code == EXIT_DONE ? shown : code;
+}
+
 static enum exit_code schedule(const struct invocation *invocation)
 {
-    *(int *)request_field(invocation->memory, invocation->request, "silo.scheduling").member =
-        invocation->command->preset;
-    return update(invocation);
+    return selection_run(invocation, silo_schedule);
 }
 
 static enum exit_code show_updated(const void *message)
@@ -417,10 +489,12 @@ const struct command command_silo_update = {
     .run = update,
 };
 
+static const struct flag schedule_flags[] = {SELECTION_FLAGS, SELECTION_AUDIT_FLAGS, {.name = NULL}};
+
 /* What the commands by name have in common. */
 #define SCHEDULES(value)                                                                                               \
-    .argument = "SILO-ID", .flags = command_audit_flags,                                                               \
-    .question = {QUESTION(UPDATE_SILO, update_silo), NULL, show_updated}, .argument_field = "silo_id",                 \
+    .argument = "[SILO-ID...]", .takes_more = true, .flags = schedule_flags,                                           \
+    .options_size = sizeof(struct selection_options), .question = SELECTION_QUESTION,                                  \
     .preset = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_##value, .run = schedule
 
 const struct command command_silo_cordon = {
@@ -447,7 +521,6 @@ const struct command command_silo_uncordon = {
 /* ---- silo unregister ---- */
 
 typedef Quark__Version__V1__ListSilosRequest list_request;
-typedef Quark__Version__V1__ListSilosResponse silo_list;
 typedef Quark__Version__V1__UnregisterSiloRequest unregister_request;
 
 struct unregister_options {
@@ -523,12 +596,6 @@ static void keep_those_at(silo_list *list, const struct host_port *target)
         }
     }
     list->n_silos = count;
-}
-
-static enum exit_code show_list(const struct session *session, const silo_list *list)
-{
-    const struct question *question = &command_silo_list.question;
-    return session->settings->json ? json_output(question->answer, &list->base) : question->show(list);
 }
 
 /* Asks on the terminal. The list stands above. */

@@ -30,9 +30,11 @@
 
 /* As typed, with commas between the entries; NULL: not given. */
 struct what_if {
-    char *added;  /* TYPE=VERSION */
-    char *modes;  /* TYPE=MODE */
-    char *shares; /* TYPE=SHARE */
+    struct selection_options selection;
+    char *added;                                  /* TYPE=VERSION */
+    char *modes;                                  /* TYPE=MODE */
+    char *shares;                                 /* TYPE=SHARE */
+    Quark__Version__V1__CheckStopRequest request; /* what these three say */
 };
 
 /* ---- the flags that ask "what if" ---- */
@@ -44,6 +46,7 @@ static const struct flag what_if_flags[] = {
      OPTION(STRING, struct what_if, modes)},
     {"--assume-share", "TYPE=SHARE,...", "what if the rollouts of these types had these shares, such as 50%",
      OPTION(STRING, struct what_if, shares)},
+    SELECTION_FLAGS,
     {.name = NULL},
 };
 
@@ -111,11 +114,11 @@ static bool read_list(struct flag_parse *parse, const struct flag *flag, char *l
     return true;
 }
 
-/* Puts the options of the invocation into its CheckStopRequest. EXIT_USAGE: the fault was reported. */
-static enum exit_code what_if_read(const struct invocation *invocation)
+/* Puts the options of the invocation into the request. EXIT_USAGE: the fault was reported. */
+static enum exit_code what_if_read(const struct invocation *invocation, ProtobufCMessage *request)
 {
     const struct what_if *options = invocation->options;
-    struct flag_parse parse = {.memory = invocation->memory, .request = invocation->request};
+    struct flag_parse parse = {.memory = invocation->memory, .request = request};
     bool is_read = read_list(&parse, &what_if_flags[0], options->added, add_silo) &&
                    read_list(&parse, &what_if_flags[1], options->modes, set_mode) &&
                    read_list(&parse, &what_if_flags[2], options->shares, set_share);
@@ -190,17 +193,31 @@ static enum exit_code stop_code(int result)
                                                                              : EXIT_BLOCKED;
 }
 
-/* The exit code is the result, also for JSON. */
-static enum exit_code ask_can_stop(struct session *session, const struct question *question, ProtobufCMessage *request)
+static const struct question CAN_STOP = {QUESTION(CHECK_STOP, check_stop), NULL, NULL};
+
+qvt_status stop_ask(struct session *session, const struct selection *selection,
+                    Quark__Version__V1__CheckStopRequest request, const Quark__Version__V1__CheckStopResponse **answer,
+                    qvt_error *error)
 {
-    ProtobufCMessage *message;
+    request.cluster = session->settings->cluster;
+    request.silo_ids = selection->silo_ids;
+    request.n_silo_ids = selection->count;
+    return session_call(session, CAN_STOP.method, &request.base, CAN_STOP.answer->descriptor,
+                        (ProtobufCMessage **)(void *)answer, error);
+}
+
+/* The exit code is the result, also for JSON. */
+static enum exit_code ask_can_stop(struct session *session, const struct invocation *invocation,
+                                   const struct selection *selection)
+{
+    const struct what_if *options = invocation->options;
+    const Quark__Version__V1__CheckStopResponse *answer;
     qvt_error error;
-    if (session_call(session, question->method, request, question->answer->descriptor, &message, &error) != QVT_OK) {
+    if (stop_ask(session, selection, options->request, &answer, &error) != QVT_OK) {
         return report_error(&error);
     }
-    const Quark__Version__V1__CheckStopResponse *answer = (const Quark__Version__V1__CheckStopResponse *)message;
     if (session->settings->json) {
-        enum exit_code code = json_output(question->answer, message);
+        enum exit_code code = json_output(CAN_STOP.answer, &answer->base);
         return code == EXIT_DONE ? stop_code((int)answer->result) : code;
     }
     report_warnings(answer->warnings, answer->n_warnings);
@@ -210,24 +227,15 @@ static enum exit_code ask_can_stop(struct session *session, const struct questio
 
 static enum exit_code can_stop(const struct invocation *invocation)
 {
-    struct session session;
-    for (size_t i = 0; i < invocation->argument_count; i++) {
-        *(char **)request_field(invocation->memory, invocation->request, "silo_ids").member = invocation->arguments[i];
-    }
-    enum exit_code code = what_if_read(invocation);
-    if (code == EXIT_DONE) {
-        code = session_open(&session, invocation->settings);
-    }
-    if (code == EXIT_DONE) {
-        code = ask_can_stop(&session, &invocation->command->question, invocation->request);
-        session_close(&session);
-    }
-    return code;
+    struct what_if *options = invocation->options;
+    quark__version__v1__check_stop_request__init(&options->request);
+    enum exit_code code = what_if_read(invocation, &options->request.base);
+    return code == EXIT_DONE ? selection_run(invocation, ask_can_stop) : code;
 }
 
 const struct command command_silo_can_stop = {
     .words = "silo can-stop",
-    .argument = "SILO-ID...",
+    .argument = "[SILO-ID...]",
     .takes_more = true,
     .summary = "Say whether silos may stop, and who would miss them",
     .details =
@@ -244,7 +252,7 @@ const struct command command_silo_can_stop = {
         "example: qvtctl silo can-stop orders-1 orders-2 --assume-silo OrderActor=2.0.0\n",
     .flags = what_if_flags,
     .options_size = sizeof(struct what_if),
-    .question = {QUESTION(CHECK_STOP, check_stop), NULL, NULL},
+    .question = SELECTION_QUESTION,
     .run = can_stop,
 };
 

@@ -27,7 +27,7 @@ COMMANDS = [
     *(f"policy {word}" for word in "list get set delete".split()),
     *(f"snapshot {word}" for word in "save restore show".split()),
     *(f"cluster {word}" for word in "list delete".split()),
-    *(f"rollout {word}" for word in "start status list pause resume advance rollback".split()),
+    *(f"rollout {word}" for word in "start status list pause resume advance rollback approve freeze wait".split()),
     *(f"drain {word}" for word in "list status cancel".split()),
     *"heartbeat capabilities find watch status health completion versions audit".split(),
     *["silo can-stop", "silo ready", "floor get", "floor set", "homes", "actor locate", "actor move"],

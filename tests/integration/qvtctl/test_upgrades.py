@@ -8,7 +8,7 @@ import threading
 
 from test_qvtctl import DONE, NOT_FOUND, REFUSED, USAGE, QvtctlTestCase, harness, qvtctl
 
-DEGRADED, BLOCKED = 10, 11
+DEGRADED, BLOCKED, ROLLED_BACK = 10, 11, 21
 
 
 class UpgradeCase(QvtctlTestCase):
@@ -121,7 +121,7 @@ class Rollouts(UpgradeCase):
             for follow in (one, other):
                 while "ROLLED_BACK" not in follow.read_line():
                     pass
-                self.assertEqual(DONE, follow.process.wait(harness.PATIENCE_S))
+                self.assertEqual(ROLLED_BACK, follow.process.wait(harness.PATIENCE_S))
 
     def test_a_type_without_a_rollout_is_3(self):
         for word in ("status", "pause", "resume", "advance", "rollback"):

@@ -1,0 +1,330 @@
+/* Prints rollouts: their rows, the status of one, and its timeline.
+ *
+ * A rollout of a few named types has a row for each type, and scripts read these rows. A whole build, or a rollout of many
+ * types, is summed up in one row with the same columns and the column TYPES. `--output wide` shows every type. */
+#include "client/cli/commands/rollout_show.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/utf8.h"
+#include "client/cli/output/show.h"
+
+typedef Quark__Version__V1__Comparison comparison_message;
+typedef Quark__Version__V1__ComparedCalls calls_message;
+
+#define VERDICT(name) QUARK__VERSION__V1__VERDICT__VERDICT_##name
+
+/* A summary names at most so many types or warnings. */
+enum { FEW = 5 };
+
+static bool is_build(const rollout_message *rollout)
+{
+    return rollout->whole_build || rollout->automatic;
+}
+
+static bool is_summed_up(const rollout_message *rollout)
+{
+    return table_columns() != TABLE_WIDE && rollout->n_actor_types > (is_build(rollout) ? 1 : FEW);
+}
+
+/* The first type, if the rollout does not have this one. */
+static const rollout_type_message *find_type(const rollout_message *rollout, const char *actor_type)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        if (strcmp(rollout->actor_types[i]->actor_type, actor_type) == 0) {
+            return rollout->actor_types[i];
+        }
+    }
+    return rollout->actor_types[0];
+}
+
+/* NULL: the rollout has none for the step that runs. */
+static const Quark__Version__V1__StepState *step_state_of(const rollout_message *rollout)
+{
+    return rollout->step_state != NULL && rollout->step_state->step == rollout->step ? rollout->step_state : NULL;
+}
+
+void rollout_add_targets(struct table *table, const rollout_message *rollout)
+{
+    enum { NAMED = 3 };
+    char text[NAMED * 2 * (sizeof(struct utf8_short) + 2)] = "";
+    size_t len = 0;
+    for (size_t i = 0; i < rollout->n_actor_types && i < NAMED; i++) {
+        const rollout_type_message *type = rollout->actor_types[i];
+        len += (size_t)snprintf(text + len, sizeof text - len, "%s%s %s", i > 0 ? ", " : "",
+                                UTF8_SHORT_TEXT(type->actor_type), UTF8_SHORT_TEXT(rollout_target(rollout, type)));
+    }
+    if (rollout->n_actor_types > NAMED) {
+        table_add_format(table, "%s and %zu more", text, rollout->n_actor_types - NAMED);
+    } else {
+        table_add(table, text);
+    }
+}
+
+/* ---- rows ---- */
+
+static void add_state(struct table *table, const rollout_message *rollout)
+{
+    char room[12];
+    enum style style = rollout->state == STATE(COMPLETED) ? STYLE_GOOD
+                       : rollout->state == STATE(FROZEN)  ? STYLE_BAD
+                       : rollout->state == STATE(PAUSED)  ? STYLE_WARNING
+                                                          : STYLE_PLAIN;
+    table_add_styled(table, style, "%s",
+                     show_enum(&quark__version__v1__rollout_state__descriptor, (int)rollout->state, room));
+}
+
+static void add_share(struct table *table, unsigned share)
+{
+    table_add_format(table, share % 100 == 0 ? "%u%%" : "%u.%02u%%", share / 100, share % 100);
+}
+
+/* Adds two cells: the step and the share. `steps` has the steps, which the rollouts of a timeline lack. A rollout that is frozen
+ * without a decision gives the target no actors. */
+static void add_step(struct table *table, const rollout_message *rollout, const rollout_message *steps)
+{
+    if (rollout->step >= steps->n_steps) {
+        table_add(table, "");
+        table_add(table, "");
+        return;
+    }
+    bool has_none = rollout_has_failed(rollout) || (rollout->state == STATE(FROZEN) && rollout->decision == NULL);
+    unsigned planned = steps->steps[rollout->step]->basis_points;
+    unsigned grown = step_state_of(rollout) == NULL ? 0 : rollout->step_state->basis_points;
+    table_add_format(table, "%u/%zu", (unsigned)rollout->step + 1, steps->n_steps);
+    add_share(table, has_none ? 0 : grown > planned ? grown : planned);
+}
+
+enum { COLUMNS = 7 }; /* without TYPES */
+
+static void add_row(struct table *table, const rollout_message *rollout, const rollout_type_message *type)
+{
+    table_add_format(table, "%" PRIu64, rollout->number);
+    table_add(table, type->actor_type);
+    table_add(table, type->from_version);
+    table_add(table, rollout_target(rollout, type));
+    add_state(table, rollout);
+    add_step(table, rollout, rollout);
+    if (table->columns > COLUMNS) {
+        table_add_format(table, "%zu", rollout->n_actor_types);
+    }
+}
+
+static enum exit_code show_rows(rollout_message *const *rollouts, size_t count, const char *actor_type, bool may_sum_up)
+{
+    static const char *const header[] = {"NUMBER", "TYPE", "FROM", "TO", "STATE", "STEP", "SHARE", "TYPES"};
+    bool has_summary = false;
+    for (size_t i = 0; i < count; i++) {
+        has_summary = has_summary || (may_sum_up && is_summed_up(rollouts[i]));
+    }
+    struct table table = TABLE_INIT(has_summary ? COLUMNS + 1 : COLUMNS);
+    table.name_column = 1;
+    table_add_header(&table, header);
+    for (size_t i = 0; i < count; i++) {
+        if (may_sum_up && is_summed_up(rollouts[i])) {
+            add_row(&table, rollouts[i], find_type(rollouts[i], actor_type));
+            continue;
+        }
+        for (size_t j = 0; j < rollouts[i]->n_actor_types; j++) {
+            add_row(&table, rollouts[i], rollouts[i]->actor_types[j]);
+        }
+    }
+    return table_show(&table);
+}
+
+enum exit_code rollout_show_list(rollout_message *const *rollouts, size_t count)
+{
+    return show_rows(rollouts, count, "", table_columns() == TABLE_TERMINAL && !table_has_names_only());
+}
+
+enum exit_code rollout_show_written(rollout_message *rollout, const char *actor_type)
+{
+    return show_rows(&rollout, 1, actor_type, is_build(rollout) || table_columns() == TABLE_TERMINAL);
+}
+
+/* ---- calls ---- */
+
+static const char *show_verdict(const comparison_message *comparison, char *room)
+{
+    return show_enum(&quark__version__v1__verdict__descriptor, (int)comparison->verdict, room);
+}
+
+static void add_side(struct table *table, const char *name, const char *version, const calls_message *side,
+                     uint64_t slow_above_ms)
+{
+    if (side != NULL) {
+        table_add_format(table, "%s %s", name, version);
+        if (slow_above_ms == 0) {
+            table_add_format(table, "%" PRIu64 " calls, %" PRIu64 " failed", side->calls, side->failed);
+            return;
+        }
+        table_add_format(table, "%" PRIu64 " calls, %" PRIu64 " failed, %" PRIu64 " took more than %" PRIu64 " ms",
+                         side->calls, side->failed, side->slow, slow_above_ms);
+    }
+}
+
+static void add_comparison(struct table *table, const rollout_message *rollout, const comparison_message *comparison)
+{
+    const rollout_type_message *type = find_type(rollout, comparison->actor_type);
+    char room[12];
+    table_add(table, comparison->actor_type);
+    table_add(table, comparison->verdict != VERDICT(UNSPECIFIED)
+                         ? show_verdict(comparison, room)
+                         : "not compared: each version needs 200 calls in this step");
+    add_side(table, "  new", rollout_target(rollout, type), comparison->target, comparison->slow_above_ms);
+    add_side(table, "  old", type->from_version, comparison->current, comparison->slow_above_ms);
+}
+
+static void sum_calls(calls_message *sum, const calls_message *side)
+{
+    if (side != NULL) {
+        sum->calls += side->calls;
+        sum->failed += side->failed;
+    }
+}
+
+/* Adds the calls of all types together, and the first types that something speaks against. */
+static void add_comparisons_in_short(struct table *table, const rollout_answer *answer)
+{
+    const Quark__Version__V1__RolloutProgress *progress = answer->progress;
+    calls_message target = QUARK__VERSION__V1__COMPARED_CALLS__INIT, current = target;
+    size_t good = 0, bad = 0;
+    for (size_t i = 0; i < progress->n_comparisons; i++) {
+        const comparison_message *comparison = progress->comparisons[i];
+        sum_calls(&target, comparison->target);
+        sum_calls(&current, comparison->current);
+        if (comparison->verdict == VERDICT(NOT_WORSE)) {
+            good++;
+        } else if (comparison->verdict != VERDICT(UNSPECIFIED) && bad++ < FEW) {
+            add_comparison(table, answer->rollout, comparison);
+        }
+    }
+    table_add(table, "all types");
+    table_add_format(table, "%zu need attention, %zu are not worse, %zu have too few calls; -o wide shows each one",
+                     bad, good, progress->n_comparisons - good - bad);
+    add_side(table, "  new", "build", &target, 0);
+    add_side(table, "  old", "build", &current, 0);
+}
+
+/* ---- the timeline ---- */
+
+/* What somebody said, or else the finding that the tracker acted on. */
+static void add_why(struct table *table, const Quark__Version__V1__AuditEntry *entry, const rollout_message *after)
+{
+    const comparison_message *finding = after->decision;
+    char room[12];
+    bool stops = entry->event == QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_FROZEN ||
+                 entry->event == QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
+    if (!stops || finding == NULL || finding->target == NULL || finding->current == NULL || after->reason[0] != '\0') {
+        table_add(table, entry->why);
+    } else if (finding->verdict == VERDICT(CRASHES)) {
+        table_add_format(table, "CRASHES: %s", entry->why);
+    } else {
+        bool is_slow = finding->verdict == VERDICT(SLOWER);
+        table_add_format(table, "%s %s: %" PRIu64 " of %" PRIu64 " new calls, %" PRIu64 " of %" PRIu64 " old ones",
+                         finding->actor_type, show_verdict(finding, room),
+                         is_slow ? finding->target->slow : finding->target->failed, finding->target->calls,
+                         is_slow ? finding->current->slow : finding->current->failed, finding->current->calls);
+    }
+}
+
+static enum exit_code show_timeline(const rollout_answer *answer)
+{
+    static const char *const header[] = {"TIME", "WHO", "WHAT", "STEP", "SHARE", "WHY"};
+    struct table table = TABLE_INIT(6);
+    char room[12], time[SHOW_TIME_MAX];
+    table_add_header(&table, header);
+    for (size_t i = 0; i < answer->n_timeline; i++) {
+        const Quark__Version__V1__AuditEntry *entry = answer->timeline[i];
+        if (entry->after != NULL && entry->after->value_case == QUARK__VERSION__V1__AUDITED_RECORD__VALUE_ROLLOUT) {
+            table_add(&table, show_time(entry->time, time));
+            table_add(&table, entry->who);
+            table_add(&table, show_enum(&quark__version__v1__change_event__descriptor, (int)entry->event, room));
+            add_step(&table, entry->after->rollout, answer->rollout);
+            add_why(&table, entry, entry->after->rollout);
+        }
+    }
+    fputc('\n', output());
+    return table_show(&table);
+}
+
+/* ---- the status ---- */
+
+static void add_progress(struct table *table, const rollout_answer *answer)
+{
+    const Quark__Version__V1__RolloutProgress *progress = answer->progress;
+    const Quark__Version__V1__StepState *step = step_state_of(answer->rollout);
+    char room[24];
+    if (progress->stalled) {
+        table_add(table, "stalled");
+        table_add_styled(table, STYLE_BAD, "yes: it has waited for longer than the tracker's --stalled-after");
+    }
+    table_add_pair(table, "waits for", progress->waits_for);
+    bool says_time = strncmp(progress->waits_for, "time:", strlen("time:")) == 0;
+    if (!says_time && progress->step_left != NULL && progress->step_left->seconds > 0) {
+        table_add_pair(table, "time left", show_duration(progress->step_left, room));
+    }
+    table_add_pair(table, "approved", step != NULL && step->approved ? "yes" : "");
+    table_add(table, "new silos");
+    if (progress->target_silos_needed == 0) {
+        table_add_format(table, "%u", (unsigned)progress->target_silos);
+    } else {
+        table_add_format(table, "%u, and %s step needs %u", (unsigned)progress->target_silos,
+                         step != NULL && step->passed ? "the next" : "this", (unsigned)progress->target_silos_needed);
+    }
+    if (progress->_called_basis_points_case != QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET) {
+        table_add(table, "share of calls");
+        add_share(table, progress->called_basis_points);
+    }
+    if (is_summed_up(answer->rollout)) {
+        add_comparisons_in_short(table, answer);
+        return;
+    }
+    for (size_t i = 0; i < progress->n_comparisons; i++) {
+        add_comparison(table, answer->rollout, progress->comparisons[i]);
+    }
+}
+
+static void add_crashes(struct table *table, const char *side, const Quark__Version__V1__Crashes *crashes)
+{
+    if (crashes != NULL) {
+        table_add_format(table, "%s crashes", side);
+        table_add_format(table, "%u, the last one of %s", (unsigned)crashes->count, crashes->silo_id);
+    }
+}
+
+static void add_warnings(struct table *table, const rollout_answer *answer)
+{
+    size_t shown = is_summed_up(answer->rollout) && answer->n_warnings > FEW ? FEW : answer->n_warnings;
+    show_add_warnings(table, answer->warnings, shown);
+    if (shown < answer->n_warnings) {
+        table_add(table, "warning");
+        table_add_styled(table, STYLE_WARNING, "and %zu more", answer->n_warnings - shown);
+    }
+}
+
+enum exit_code rollout_show_status(const rollout_answer *answer, const char *actor_type)
+{
+    const rollout_message *rollout = answer->rollout;
+    struct table table = TABLE_INIT(2);
+    enum exit_code code = show_rows(&answer->rollout, 1, actor_type, true);
+    if (answer->progress != NULL) {
+        add_progress(&table, answer);
+    } else if (rollout->decision != NULL && rollout->decision->verdict != VERDICT(STOPPED)) {
+        add_comparison(&table, rollout, rollout->decision);
+    }
+    table_add_pair(&table, "reason", rollout->reason);
+    if (rollout->replaced_by != 0) {
+        table_add(&table, "replaced by");
+        table_add_format(&table, "rollout %" PRIu64, rollout->replaced_by);
+    }
+    add_crashes(&table, "new", rollout->crashes);
+    add_crashes(&table, "old", rollout->current_crashes);
+    if (rollout->nothing_compared) {
+        table_add_pair(&table, "calls", "nothing was compared: one of the versions had fewer than 200 calls");
+    }
+    add_warnings(&table, answer);
+    code = table.cell_count > 0 ? table_show(&table) : code;
+    return answer->n_timeline > 0 ? show_timeline(answer) : code;
+}

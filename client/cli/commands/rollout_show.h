@@ -1,0 +1,43 @@
+/* Rollouts as people read them. */
+#ifndef QVT_CLIENT_CLI_COMMANDS_ROLLOUT_SHOW_H
+#define QVT_CLIENT_CLI_COMMANDS_ROLLOUT_SHOW_H
+
+#include "client/cli/output/table.h"
+#include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+
+typedef Quark__Version__V1__Rollout rollout_message;
+typedef Quark__Version__V1__RolloutType rollout_type_message;
+typedef Quark__Version__V1__GetRolloutResponse rollout_answer;
+
+#define STATE(name) QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_##name
+
+static inline bool rollout_is_open(const rollout_message *rollout)
+{
+    return rollout->state == STATE(RUNNING) || rollout->state == STATE(PAUSED) || rollout->state == STATE(FROZEN);
+}
+
+/* Whether the rollout has ended without making its target current. */
+static inline bool rollout_has_failed(const rollout_message *rollout)
+{
+    return rollout->state == STATE(ROLLED_BACK) || rollout->state == STATE(REPLACED);
+}
+
+static inline const char *rollout_target(const rollout_message *rollout, const rollout_type_message *type)
+{
+    return type->target_version[0] != '\0' ? type->target_version : rollout->target_version;
+}
+
+/* Prints a row for each actor type of each rollout. On a terminal, a rollout with many types gets one row. */
+enum exit_code rollout_show_list(rollout_message *const *rollouts, size_t count);
+
+/* Prints the rollout that a write has answered with. A whole build gets one row, which names `actor_type`. */
+enum exit_code rollout_show_written(rollout_message *rollout, const char *actor_type);
+
+/* Prints the rollout, what it waits for, and its timeline if the answer has one. A rollout with many types gets one row, which
+ * names `actor_type`. Only the types that need attention then get lines of their own. */
+enum exit_code rollout_show_status(const rollout_answer *answer, const char *actor_type);
+
+/* Adds a cell with the types and their targets: "Order 2.0.0, Cart 2.1.0 and 7 more". */
+void rollout_add_targets(struct table *table, const rollout_message *rollout);
+
+#endif
