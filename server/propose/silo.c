@@ -153,10 +153,10 @@ qvt_status contents_check(struct draft *draft, const struct registry_silo *silo,
     if (action == ACTION(UNSPECIFIED)) {
         return QVT_OK;
     }
-    (void)snprintf(why, size,
-                   "version %.*s of actor type \"%s\" has another contract fingerprint than on silo \"%.*s\"",
-                   (int)other.version.len, (const char *)other.version.data, UTF8_SHORT(other.actor_type),
-                   (int)other.silo_id.len, (const char *)other.silo_id.data);
+    (void)utf8_format(why, size,
+                      "version %.*s of actor type \"%s\" has another contract fingerprint than on silo \"%.*s\"",
+                      (int)other.version.len, (const char *)other.version.data, UTF8_SHORT(other.actor_type),
+                      (int)other.silo_id.len, (const char *)other.silo_id.data);
     if (action == ACTION(REFUSE)) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "OTHER_CONTENTS", "%s", why);
     }

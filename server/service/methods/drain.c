@@ -102,15 +102,15 @@ void drain_check_stop(void *data, struct open_drain *open)
     qvt_error error;
     open->why[0] = '\0';
     if (judge_stop(&check, data, &open->drain.silo_id, &error) != QVT_OK) {
-        (void)snprintf(open->why, sizeof open->why, "%s", error.message);
+        (void)utf8_format(open->why, sizeof open->why, "%s", error.message);
         return;
     }
     open->is_needed = check.is_needed;
     if (check.result == STOP_BLOCKED) {
         describe_blocked(&check, open->why);
     } else if (may_have_lost_caller(data, &open->drain, &check)) {
-        (void)snprintf(open->why, sizeof open->why,
-                       "callers needed this silo, and the tracker has not counted finds for 10 minutes yet");
+        (void)utf8_format(open->why, sizeof open->why,
+                          "callers needed this silo, and the tracker has not counted finds for 10 minutes yet");
     }
     stop_check_deinit(&check);
 }
@@ -127,11 +127,11 @@ static void encode_queue(struct encoder *encoder, const struct drains_place *que
     char words[OPEN_DRAIN_WHY_MAX];
     encode_uint(encoder, DRAIN_FIELD_QUEUE_POSITION, queue->position);
     if (queue->position > 0 && queue->why[0] == '\0') {
-        (void)snprintf(words, sizeof words,
-                       "other silos: %" PRIu32 " of them drain, and at most %" PRIu32 " may at once", queue->running,
-                       queue->most);
+        (void)utf8_format(words, sizeof words,
+                          "other silos: %" PRIu32 " of them drain, and at most %" PRIu32 " may at once", queue->running,
+                          queue->most);
     } else {
-        (void)snprintf(words, sizeof words, "%s", queue->why);
+        (void)utf8_format(words, sizeof words, "%s", queue->why);
     }
     encode_bytes(encoder, DRAIN_FIELD_WAITS_FOR, qvt_slice_text(words));
 }

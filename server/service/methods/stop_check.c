@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "base/amount.h"
 #include "base/check.h"
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
@@ -305,8 +306,8 @@ static qvt_status read_share(struct asked_plan *asked, const Quark__Version__V1_
     qvt_slice actor_type = qvt_slice_text(share->actor_type);
     const struct registry_type_state *state = registry_type_state(asked->plan.registry, actor_type);
     if (share->basis_points > ROLLOUT_BASIS_POINTS_ALL) {
-        return qvt_error_field(error, "shares.basis_points", "%u: 0 to %u", (unsigned)share->basis_points,
-                               ROLLOUT_BASIS_POINTS_ALL);
+        return qvt_error_field(error, "shares.basis_points", "%s: a share is at most 100%%",
+                               AMOUNT_PERCENT(share->basis_points));
     }
     if (state == NULL || !placement_has_rollout(&state->placement)) {
         return qvt_error_field(error, "shares.actor_type", "\"%s\" has no open rollout",
