@@ -14,7 +14,6 @@
 #include "rules/address.h"
 #include "rules/semver.h"
 
-#define SILO_ID_MAX 128u
 #define ACTOR_TYPE_MAX 65536u /* --max-actor-type-bytes allows no more */
 #define ADDRESS_MAX 256u
 

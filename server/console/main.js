@@ -82,7 +82,8 @@ function header(urgent) {
       { href: to(view.name), 'aria-current': view.name === (current.under ?? current.name) && 'page' },
       view.title, view === VIEWS[0] && urgent > 0 && h('span.badge.bad', {}, urgent)))),
     h('span.unseen', { role: 'status' }, urgent > 0 && `${count(urgent, 'problem needs', 'problems need')} attention`),
-    h('div.row.actions', {}, mayRead() && badge(connection.state), isKnown() && name && note(name, role !== 'admin' && (role === 'deployer' ? ' (deployer)' : ' (read only)')),
+    h('div.row.actions', {}, mayRead() && badge(connection.state),
+      isKnown() && name && note(name, role !== 'admin' && (role === 'deployer' ? ' (deployer)' : ' (read only)')),
       token.get() !== null && h('button', { onclick: signOut }, 'Sign out'),
       h('button', { onclick: switchTheme, 'aria-label': `Use the ${otherTheme()} theme`, title: `Use the ${otherTheme()} theme` }, '◐')));
 }

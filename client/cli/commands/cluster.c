@@ -169,7 +169,7 @@ static enum exit_code show_status(const void *message)
 const struct command command_status = {
     .words = "status",
     .argument = "",
-    .summary = "Show the state of a cluster: position, counts, expiry",
+    .summary = "Show the state of a cluster: position, counts, expiry, warnings",
     .details = "A cluster that does not exist yet is shown as empty.\n",
     .question = {QUESTION(GET_CLUSTER_STATUS, get_cluster_status), NULL, show_status},
 };
