@@ -2,7 +2,7 @@
 # Kubernetes removes the pod with the lowest cost first.
 def annotation: "controller.kubernetes.io/pod-deletion-cost";
 
-# $place: among the open drains, in the order in which they were asked for.
+# $place: among the open and stuck drains, in the order in which they were asked for.
 def cost($place):
   if .status == "SILO_STATUS_DEAD" then -4000000
   elif .scheduling == "SCHEDULING_DRAINING" then (if $place then -2000000 + $place else -3000000 end)
