@@ -10,6 +10,7 @@ qvt_library(qvt_propose
         homes.c
         liveness.c
         policy.c
+        policy_apply.c
         ready.c
         register.c
         rollout.c

@@ -168,6 +168,11 @@ bool draft_says_nothing(const struct draft *draft, const struct image *record);
  * that nothing changes. */
 QVT_MUST_CHECK qvt_status draft_commit(struct draft *draft, uint32_t event, struct proposal *out);
 
+/* The same for a command that writes many records. Each gets an audit entry, and the answer has the encoded report in the
+ * place of a record. A dry run only answers. */
+QVT_MUST_CHECK qvt_status draft_commit_with_report(struct draft *draft, uint32_t event, bool is_dry_run,
+                                                   qvt_slice report, struct proposal *out);
+
 /* Answers that nothing changes, with this record (NULL: none) at the batch's head. */
 void draft_keep(const struct draft *draft, struct image *image, struct proposal *out);
 
@@ -243,6 +248,7 @@ propose_function propose_update;
 propose_function propose_unregister;
 propose_function propose_set_policy;
 propose_function propose_delete_policy;
+propose_function propose_apply_policies;
 propose_function propose_expire;
 propose_function propose_suspect;
 propose_function propose_health;
@@ -271,7 +277,16 @@ propose_function propose_end_hold;
 propose_function propose_end_moves;
 propose_function propose_move_actor;
 
-/* ---- policy.c and type_state.c, for snapshots ---- */
+/* ---- policy.c and type_state.c, for snapshots and ApplyPolicies ---- */
+
+/* Whether a caller may give the actor type ("": the cluster's default) this policy. Errors name the type by
+ * `type_field`. */
+QVT_MUST_CHECK qvt_status policy_check_asked(const struct draft *draft, const Quark__Version__V1__Policy *policy,
+                                             qvt_slice actor_type, const char *type_field);
+
+/* INVALID_ARGUMENT if the policy has the mode RANGE and no range, after it inherits from the default `general`, which
+ * may be NULL. */
+QVT_MUST_CHECK qvt_status policy_check_range(struct image *policy, struct image *general, qvt_error *error);
 
 /* Whether all policies of `set` may be set at once: none of them, and no other policy, may have the mode RANGE
  * without a range then. INVALID_ARGUMENT; FAILED_PRECONDITION RANGE_INHERITED; NO_MEMORY, DATA_LOSS. */

@@ -14,6 +14,7 @@ static const struct command_row {
     [COMMAND_UNREGISTER_SILO] = {propose_unregister, BATCHING_ANYWHERE},
     [COMMAND_SET_POLICY] = {propose_set_policy, BATCHING_ANYWHERE},
     [COMMAND_DELETE_POLICY] = {propose_delete_policy, BATCHING_ANYWHERE},
+    [COMMAND_APPLY_POLICIES] = {propose_apply_policies, BATCHING_FIRST},
     [COMMAND_EXPIRE] = {propose_expire, BATCHING_BEFORE_REGISTRATIONS},
     [COMMAND_MARK_SUSPECT] = {propose_suspect, BATCHING_ANYWHERE},
     [COMMAND_MARK_HEALTH] = {propose_health, BATCHING_ANYWHERE},

@@ -18,6 +18,7 @@ enum command_kind {
     COMMAND_UNREGISTER_SILO,
     COMMAND_SET_POLICY,
     COMMAND_DELETE_POLICY,
+    COMMAND_APPLY_POLICIES,
     COMMAND_EXPIRE, /* silos whose lease is over become DEAD; silo_mark.value: the store cannot have lost a renewal */
     COMMAND_MARK_SUSPECT, /* or clears it: silo_mark.value */
     COMMAND_MARK_HEALTH,  /* sets or clears unhealthy: silo_mark.value */
@@ -138,6 +139,7 @@ struct command {
         const Quark__Version__V1__UnregisterSiloRequest *unregister_silo;
         const Quark__Version__V1__SetPolicyRequest *set_policy;
         const Quark__Version__V1__DeletePolicyRequest *delete_policy;
+        const Quark__Version__V1__ApplyPoliciesRequest *apply_policies;
         const Quark__Version__V1__ResumeExpiryRequest *resume_expiry;
         struct silo_marks marks;   /* EXPIRE, MARK_SUSPECT, MARK_HEALTH, OFFER_AGAIN, PAUSE_EXPIRY */
         const struct images *lost; /* RESTORE; may change until it is proposed */

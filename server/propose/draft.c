@@ -396,6 +396,27 @@ qvt_status draft_commit(struct draft *draft, uint32_t event, struct proposal *ou
     return QVT_OK;
 }
 
+qvt_status draft_commit_with_report(struct draft *draft, uint32_t event, bool is_dry_run, qvt_slice report,
+                                    struct proposal *out)
+{
+    struct image *answer;
+    QVT_TRY(image_new(&answer, 0, 0, qvt_slice_make(NULL, 0), report, (struct image_origin){0, 0}));
+    qvt_status status = QVT_OK;
+    if (is_dry_run) {
+        draft_keep(draft, NULL, out);
+    } else {
+        draft->audit = AUDIT_ALL;
+        status = draft_commit(draft, event, out);
+    }
+    if (status != QVT_OK) {
+        image_unref(answer);
+        return status;
+    }
+    image_unref(out->image);
+    out->image = answer;
+    return QVT_OK;
+}
+
 void draft_keep(const struct draft *draft, struct image *image, struct proposal *out)
 {
     out->image = image == NULL ? NULL : image_ref(image);

@@ -85,7 +85,15 @@ static qvt_status pick_type(const set_request *request, qvt_slice *actor_type, q
         return qvt_error_field(error, "policy.actor_type", "\"%s\": differs from actor_type \"%s\"",
                                UTF8_SHORT_TEXT(request->policy->actor_type), UTF8_SHORT_TEXT(request->actor_type));
     }
-    return actor_type->len == 0 ? QVT_OK : validate_actor_type(*actor_type, "actor_type", error);
+    return QVT_OK;
+}
+
+qvt_status policy_check_asked(const struct draft *draft, const policy_message *policy, qvt_slice actor_type,
+                              const char *type_field)
+{
+    QVT_TRY(actor_type.len == 0 ? QVT_OK : validate_actor_type(actor_type, type_field, draft->error));
+    QVT_TRY(draft_check_type(draft, actor_type, type_field));
+    return policy_check(policy, draft->error);
 }
 
 /* A ramp as records have it. */
@@ -131,6 +139,14 @@ static bool lacks_range(const struct registry_policy *own, const struct registry
 {
     struct placement_rules rules = placement_rules_in_force(&own->rules, &general->rules);
     return rules.mode == PLACEMENT_RANGE && rules.range.len == 0;
+}
+
+qvt_status policy_check_range(struct image *policy, struct image *general, qvt_error *error)
+{
+    struct registry_policy own = policy_view(policy), inherited = policy_view(general);
+    return lacks_range(&own, &inherited)
+               ? qvt_error_field(error, "policy.range", "missing: the mode RANGE needs a range")
+               : QVT_OK;
 }
 
 /* If the policy lacked a range before too, that is no reason to refuse this change. */
@@ -181,14 +197,10 @@ static qvt_status check_heirs(const struct batch *batch, const struct inheritanc
 static qvt_status check_inheritance(const struct batch *batch, qvt_slice actor_type, struct image *next,
                                     qvt_error *error)
 {
-    static const struct registry_policy nothing;
-    struct inheritance step;
-    struct registry_policy own = policy_view(next);
-    step.before = policy_view(batch_image(batch, RECORD_POLICY, qvt_slice_make(NULL, 0)));
-    step.after = actor_type.len == 0 ? own : step.before;
-    if (next != NULL && lacks_range(actor_type.len == 0 ? &nothing : &own, &step.after)) {
-        return qvt_error_field(error, "policy.range", "missing: the mode RANGE needs a range");
-    }
+    struct image *before = batch_image(batch, RECORD_POLICY, qvt_slice_make(NULL, 0));
+    struct image *after = actor_type.len == 0 ? next : before;
+    const struct inheritance step = {policy_view(before), policy_view(after)};
+    QVT_TRY(next == NULL ? QVT_OK : policy_check_range(next, after, error));
     return actor_type.len == 0 ? check_heirs(batch, &step, NULL, error) : QVT_OK;
 }
 
@@ -223,8 +235,7 @@ qvt_status propose_set_policy(struct draft *draft, const struct command *command
     struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice key = {NULL, 0};
     QVT_TRY(pick_type(request, &key, draft->error));
-    QVT_TRY(draft_check_type(draft, key, "actor_type"));
-    QVT_TRY(policy_check(request->policy, draft->error));
+    QVT_TRY(policy_check_asked(draft, request->policy, key, "actor_type"));
     QVT_TRY(draft_begin(draft, &meta, RECORD_POLICY, key, out));
     if (draft->repeats) {
         return QVT_OK;

@@ -290,29 +290,6 @@ static qvt_status check(const struct restore *restore)
     return restore->newer > 0 && !restore->request->dry_run ? refuse_newer(restore) : QVT_OK;
 }
 
-/* The answer has the report in the place of a record. */
-static qvt_status finish(struct restore *restore, struct proposal *out)
-{
-    struct draft *draft = restore->draft;
-    struct image *answer;
-    QVT_TRY(
-        image_new(&answer, 0, 0, qvt_slice_make(NULL, 0), buf_slice(&restore->report), (struct image_origin){0, 0}));
-    qvt_status status = QVT_OK;
-    if (restore->request->dry_run || draft->change.put_count == 0) {
-        draft_keep(draft, NULL, out);
-    } else {
-        draft->audit = AUDIT_ALL;
-        status = draft_commit(draft, CHANGE_SNAPSHOT_RESTORED, out);
-    }
-    if (status != QVT_OK) {
-        image_unref(answer);
-        return status;
-    }
-    image_unref(out->image);
-    out->image = answer;
-    return QVT_OK;
-}
-
 static qvt_status propose(struct restore *restore, struct proposal *out)
 {
     const restore_request *request = restore->request;
@@ -325,7 +302,8 @@ static qvt_status propose(struct restore *restore, struct proposal *out)
         QVT_TRY(restore_one(restore, request->snapshot->records[i]));
     }
     QVT_TRY(check(restore));
-    return finish(restore, out);
+    return draft_commit_with_report(restore->draft, CHANGE_SNAPSHOT_RESTORED, request->dry_run,
+                                    buf_slice(&restore->report), out);
 }
 
 qvt_status propose_snapshot(struct draft *draft, const struct command *command, struct proposal *out)

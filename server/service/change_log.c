@@ -39,6 +39,7 @@ static const struct {
     [CHANGE_EXPIRY_RESUMED] = {"expiry resumed", LOG_WARN, false},
     [CHANGE_POLICY_SET] = {"policy set", LOG_INFO, true},
     [CHANGE_POLICY_DELETED] = {"policy deleted", LOG_INFO, true},
+    [CHANGE_EVENT_POLICIES_APPLIED] = {"policies applied", LOG_INFO, true},
     [CHANGE_SNAPSHOT_RESTORED] = {"snapshot restored", LOG_INFO, false},
     [CHANGE_CLUSTER_DELETED] = {"cluster deleted", LOG_INFO, false},
     [CHANGE_ROLLOUT_STARTED] = {"rollout started", LOG_INFO, false},

@@ -78,6 +78,7 @@ const quark_version_v1_version_tracker_handlers *service_handlers(void)
         .get_policy = handle_get_policy,
         .list_policies = handle_list_policies,
         .delete_policy = handle_delete_policy,
+        .apply_policies = handle_apply_policies,
         .get_cluster_status = handle_get_cluster_status,
         .resume_expiry = handle_resume_expiry,
         .list_clusters = handle_list_clusters,

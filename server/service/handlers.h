@@ -27,6 +27,7 @@ SERVICE_HANDLER(handle_set_policy, SetPolicy);
 SERVICE_HANDLER(handle_get_policy, GetPolicy);
 SERVICE_HANDLER(handle_list_policies, ListPolicies);
 SERVICE_HANDLER(handle_delete_policy, DeletePolicy);
+SERVICE_HANDLER(handle_apply_policies, ApplyPolicies);
 SERVICE_HANDLER(handle_get_cluster_status, GetClusterStatus);
 SERVICE_HANDLER(handle_resume_expiry, ResumeExpiry);
 SERVICE_HANDLER(handle_list_clusters, ListClusters);

@@ -116,3 +116,13 @@ SERVICE_HANDLER(handle_delete_policy, DeletePolicy)
     const struct command command = {.kind = COMMAND_DELETE_POLICY, .delete_policy = request};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command));
 }
+
+SERVICE_HANDLER(handle_apply_policies, ApplyPolicies)
+{
+    const struct write_plan plan = {
+        .cluster = request->cluster,
+        .request_id = "",
+        .command = {.kind = COMMAND_APPLY_POLICIES, .apply_policies = request},
+    };
+    write_serve(self, unary, &plan);
+}

@@ -64,6 +64,7 @@ REQUESTS = [
     ("GetSnapshot", "GET", "/v1/snapshot", None),
     ("RestoreSnapshot", "PUT", "/v1/snapshot", RESTORED),
     ("ListAuditEntries", "GET", "/v1/audit", None),
+    ("ApplyPolicies", "POST", "/v1/policies", {"policies": [{"actorType": "Order", "minReady": 7}]}),
     ("DeletePolicy", "DELETE", "/v1/actor-types/Order/policy", None),
     ("UnregisterSilo", "DELETE", "/v1/silos/s1", None),
     ("DeleteCluster", "DELETE", "/v1/clusters/default?force=true", None),

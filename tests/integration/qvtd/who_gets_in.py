@@ -32,6 +32,7 @@ Heartbeat               MMMM    UUUU  RRRC    .S.C  RRRC      ...C
 HeartbeatStream         MMMM    UUUU  RRRC    .S.C  RRRC      ...C
 SetPolicy               MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 DeletePolicy            MMMM    UUUU  RRRC    RRRC  RRRC      ...C
+ApplyPolicies           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 GetSilo                 MMMM    UUUU  ...C    ...C  ...C      ...C
 ListSilos               MMMM    UUUU  ...C    ...C  ...C      ...C
 GetSiloCapabilities     MMMM    UUUU  ...C    ...C  ...C      ...C

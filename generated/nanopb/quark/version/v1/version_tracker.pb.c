@@ -117,6 +117,18 @@ PB_BIND(quark_version_v1_DeletePolicyRequest, quark_version_v1_DeletePolicyReque
 PB_BIND(quark_version_v1_DeletePolicyResponse, quark_version_v1_DeletePolicyResponse, AUTO)
 
 
+PB_BIND(quark_version_v1_ApplyPoliciesRequest, quark_version_v1_ApplyPoliciesRequest, AUTO)
+
+
+PB_BIND(quark_version_v1_AppliedPolicy, quark_version_v1_AppliedPolicy, 2)
+
+
+PB_BIND(quark_version_v1_ApplyReport, quark_version_v1_ApplyReport, AUTO)
+
+
+PB_BIND(quark_version_v1_ApplyPoliciesResponse, quark_version_v1_ApplyPoliciesResponse, AUTO)
+
+
 PB_BIND(quark_version_v1_GetClusterStatusRequest, quark_version_v1_GetClusterStatusRequest, AUTO)
 
 
@@ -313,6 +325,7 @@ PB_BIND(quark_version_v1_WatchEnd, quark_version_v1_WatchEnd, AUTO)
 
 
 PB_BIND(quark_version_v1_WatchProgress, quark_version_v1_WatchProgress, AUTO)
+
 
 
 

@@ -59,6 +59,14 @@ typedef enum _quark_version_v1_DropReason {
     quark_version_v1_DropReason_DROP_REASON_STATE_SCHEMA = 13
 } quark_version_v1_DropReason;
 
+typedef enum _quark_version_v1_ApplyOutcome {
+    quark_version_v1_ApplyOutcome_APPLY_OUTCOME_UNSPECIFIED = 0,
+    quark_version_v1_ApplyOutcome_APPLY_OUTCOME_CREATED = 1,
+    quark_version_v1_ApplyOutcome_APPLY_OUTCOME_CHANGED = 2,
+    quark_version_v1_ApplyOutcome_APPLY_OUTCOME_UNCHANGED = 3,
+    quark_version_v1_ApplyOutcome_APPLY_OUTCOME_DELETED = 4
+} quark_version_v1_ApplyOutcome;
+
 /* Why silos expire later than their lease time says. */
 typedef enum _quark_version_v1_ExpiryPause {
     /* They do not. */
@@ -597,6 +605,48 @@ typedef struct _quark_version_v1_DeletePolicyResponse {
     bool has_age;
     google_protobuf_Duration age;
 } quark_version_v1_DeletePolicyResponse;
+
+typedef struct _quark_version_v1_ApplyPoliciesRequest {
+    pb_callback_t cluster;
+    /* Each one replaces the whole policy of its actor type. An actor type may be there only once. The tracker ignores
+ `mod_revision` and `etag`, so the answer of ListPolicies can be applied. */
+    pb_callback_t policies;
+    /* Also delete all other policies, including the cluster's default. */
+    bool prune;
+    /* Change nothing, and only report what would change. */
+    bool dry_run;
+    pb_callback_t who;
+    pb_callback_t why;
+} quark_version_v1_ApplyPoliciesRequest;
+
+/* What ApplyPolicies did with one policy. */
+typedef struct _quark_version_v1_AppliedPolicy {
+    /* Empty: the cluster's default. */
+    pb_callback_t actor_type;
+    quark_version_v1_ApplyOutcome outcome;
+    /* Only if the policy was changed or deleted. */
+    bool has_before;
+    quark_version_v1_Policy before;
+    /* Only if the policy was created or changed. After a dry run, its `mod_revision` and `etag` mean nothing. */
+    bool has_after;
+    quark_version_v1_Policy after;
+} quark_version_v1_AppliedPolicy;
+
+typedef struct _quark_version_v1_ApplyReport {
+    /* Those of the request in their order, and then the deleted ones. */
+    pb_callback_t policies;
+} quark_version_v1_ApplyReport;
+
+typedef struct _quark_version_v1_ApplyPoliciesResponse {
+    bool has_position;
+    quark_version_v1_Position position;
+    bool has_cache_ttl;
+    google_protobuf_Duration cache_ttl;
+    bool has_age;
+    google_protobuf_Duration age;
+    bool has_report;
+    quark_version_v1_ApplyReport report;
+} quark_version_v1_ApplyPoliciesResponse;
 
 typedef struct _quark_version_v1_GetClusterStatusRequest {
     pb_callback_t cluster;
@@ -1450,6 +1500,10 @@ extern "C" {
 #define _quark_version_v1_DropReason_MAX quark_version_v1_DropReason_DROP_REASON_STATE_SCHEMA
 #define _quark_version_v1_DropReason_ARRAYSIZE ((quark_version_v1_DropReason)(quark_version_v1_DropReason_DROP_REASON_STATE_SCHEMA+1))
 
+#define _quark_version_v1_ApplyOutcome_MIN quark_version_v1_ApplyOutcome_APPLY_OUTCOME_UNSPECIFIED
+#define _quark_version_v1_ApplyOutcome_MAX quark_version_v1_ApplyOutcome_APPLY_OUTCOME_DELETED
+#define _quark_version_v1_ApplyOutcome_ARRAYSIZE ((quark_version_v1_ApplyOutcome)(quark_version_v1_ApplyOutcome_APPLY_OUTCOME_DELETED+1))
+
 #define _quark_version_v1_ExpiryPause_MIN quark_version_v1_ExpiryPause_EXPIRY_PAUSE_UNSPECIFIED
 #define _quark_version_v1_ExpiryPause_MAX quark_version_v1_ExpiryPause_EXPIRY_PAUSE_NEW_LEASES
 #define _quark_version_v1_ExpiryPause_ARRAYSIZE ((quark_version_v1_ExpiryPause)(quark_version_v1_ExpiryPause_EXPIRY_PAUSE_NEW_LEASES+1))
@@ -1510,6 +1564,11 @@ extern "C" {
 
 
 
+
+
+
+
+#define quark_version_v1_AppliedPolicy_outcome_ENUMTYPE quark_version_v1_ApplyOutcome
 
 
 
@@ -1632,6 +1691,10 @@ extern "C" {
 #define quark_version_v1_ListPoliciesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DeletePolicyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DeletePolicyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
+#define quark_version_v1_ApplyPoliciesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_AppliedPolicy_init_default {{{NULL}, NULL}, _quark_version_v1_ApplyOutcome_MIN, false, quark_version_v1_Policy_init_default, false, quark_version_v1_Policy_init_default}
+#define quark_version_v1_ApplyReport_init_default {{{NULL}, NULL}}
+#define quark_version_v1_ApplyPoliciesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_ApplyReport_init_default}
 #define quark_version_v1_GetClusterStatusRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_StatusCount_init_default {_quark_version_v1_SiloStatus_MIN, 0}
 #define quark_version_v1_GetClusterStatusResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, 0, 0, 0, 0, _quark_version_v1_ExpiryPause_MIN, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -1735,6 +1798,10 @@ extern "C" {
 #define quark_version_v1_ListPoliciesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DeletePolicyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DeletePolicyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
+#define quark_version_v1_ApplyPoliciesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_AppliedPolicy_init_zero {{{NULL}, NULL}, _quark_version_v1_ApplyOutcome_MIN, false, quark_version_v1_Policy_init_zero, false, quark_version_v1_Policy_init_zero}
+#define quark_version_v1_ApplyReport_init_zero   {{{NULL}, NULL}}
+#define quark_version_v1_ApplyPoliciesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_ApplyReport_init_zero}
 #define quark_version_v1_GetClusterStatusRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_StatusCount_init_zero   {_quark_version_v1_SiloStatus_MIN, 0}
 #define quark_version_v1_GetClusterStatusResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, 0, 0, 0, 0, _quark_version_v1_ExpiryPause_MIN, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2006,6 +2073,21 @@ extern "C" {
 #define quark_version_v1_DeletePolicyResponse_position_tag 1
 #define quark_version_v1_DeletePolicyResponse_cache_ttl_tag 2
 #define quark_version_v1_DeletePolicyResponse_age_tag 3
+#define quark_version_v1_ApplyPoliciesRequest_cluster_tag 1
+#define quark_version_v1_ApplyPoliciesRequest_policies_tag 2
+#define quark_version_v1_ApplyPoliciesRequest_prune_tag 3
+#define quark_version_v1_ApplyPoliciesRequest_dry_run_tag 4
+#define quark_version_v1_ApplyPoliciesRequest_who_tag 13
+#define quark_version_v1_ApplyPoliciesRequest_why_tag 14
+#define quark_version_v1_AppliedPolicy_actor_type_tag 1
+#define quark_version_v1_AppliedPolicy_outcome_tag 2
+#define quark_version_v1_AppliedPolicy_before_tag 3
+#define quark_version_v1_AppliedPolicy_after_tag 4
+#define quark_version_v1_ApplyReport_policies_tag 1
+#define quark_version_v1_ApplyPoliciesResponse_position_tag 1
+#define quark_version_v1_ApplyPoliciesResponse_cache_ttl_tag 2
+#define quark_version_v1_ApplyPoliciesResponse_age_tag 3
+#define quark_version_v1_ApplyPoliciesResponse_report_tag 4
 #define quark_version_v1_GetClusterStatusRequest_cluster_tag 1
 #define quark_version_v1_GetClusterStatusRequest_min_position_tag 15
 #define quark_version_v1_GetClusterStatusRequest_linearizable_tag 16
@@ -2790,6 +2872,45 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3)
 #define quark_version_v1_DeletePolicyResponse_position_MSGTYPE quark_version_v1_Position
 #define quark_version_v1_DeletePolicyResponse_cache_ttl_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_DeletePolicyResponse_age_MSGTYPE google_protobuf_Duration
+
+#define quark_version_v1_ApplyPoliciesRequest_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
+X(a, CALLBACK, REPEATED, MESSAGE,  policies,          2) \
+X(a, STATIC,   SINGULAR, BOOL,     prune,             3) \
+X(a, STATIC,   SINGULAR, BOOL,     dry_run,           4) \
+X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
+X(a, CALLBACK, SINGULAR, STRING,   why,              14)
+#define quark_version_v1_ApplyPoliciesRequest_CALLBACK pb_default_field_callback
+#define quark_version_v1_ApplyPoliciesRequest_DEFAULT NULL
+#define quark_version_v1_ApplyPoliciesRequest_policies_MSGTYPE quark_version_v1_Policy
+
+#define quark_version_v1_AppliedPolicy_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   actor_type,        1) \
+X(a, STATIC,   SINGULAR, UENUM,    outcome,           2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  before,            3) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  after,             4)
+#define quark_version_v1_AppliedPolicy_CALLBACK pb_default_field_callback
+#define quark_version_v1_AppliedPolicy_DEFAULT NULL
+#define quark_version_v1_AppliedPolicy_before_MSGTYPE quark_version_v1_Policy
+#define quark_version_v1_AppliedPolicy_after_MSGTYPE quark_version_v1_Policy
+
+#define quark_version_v1_ApplyReport_FIELDLIST(X, a) \
+X(a, CALLBACK, REPEATED, MESSAGE,  policies,          1)
+#define quark_version_v1_ApplyReport_CALLBACK pb_default_field_callback
+#define quark_version_v1_ApplyReport_DEFAULT NULL
+#define quark_version_v1_ApplyReport_policies_MSGTYPE quark_version_v1_AppliedPolicy
+
+#define quark_version_v1_ApplyPoliciesResponse_FIELDLIST(X, a) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  report,            4)
+#define quark_version_v1_ApplyPoliciesResponse_CALLBACK NULL
+#define quark_version_v1_ApplyPoliciesResponse_DEFAULT NULL
+#define quark_version_v1_ApplyPoliciesResponse_position_MSGTYPE quark_version_v1_Position
+#define quark_version_v1_ApplyPoliciesResponse_cache_ttl_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_ApplyPoliciesResponse_age_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_ApplyPoliciesResponse_report_MSGTYPE quark_version_v1_ApplyReport
 
 #define quark_version_v1_GetClusterStatusRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
@@ -3586,6 +3707,10 @@ extern const pb_msgdesc_t quark_version_v1_ListPoliciesRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_ListPoliciesResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_DeletePolicyRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_DeletePolicyResponse_msg;
+extern const pb_msgdesc_t quark_version_v1_ApplyPoliciesRequest_msg;
+extern const pb_msgdesc_t quark_version_v1_AppliedPolicy_msg;
+extern const pb_msgdesc_t quark_version_v1_ApplyReport_msg;
+extern const pb_msgdesc_t quark_version_v1_ApplyPoliciesResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_GetClusterStatusRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_StatusCount_msg;
 extern const pb_msgdesc_t quark_version_v1_GetClusterStatusResponse_msg;
@@ -3691,6 +3816,10 @@ extern const pb_msgdesc_t quark_version_v1_WatchProgress_msg;
 #define quark_version_v1_ListPoliciesResponse_fields &quark_version_v1_ListPoliciesResponse_msg
 #define quark_version_v1_DeletePolicyRequest_fields &quark_version_v1_DeletePolicyRequest_msg
 #define quark_version_v1_DeletePolicyResponse_fields &quark_version_v1_DeletePolicyResponse_msg
+#define quark_version_v1_ApplyPoliciesRequest_fields &quark_version_v1_ApplyPoliciesRequest_msg
+#define quark_version_v1_AppliedPolicy_fields &quark_version_v1_AppliedPolicy_msg
+#define quark_version_v1_ApplyReport_fields &quark_version_v1_ApplyReport_msg
+#define quark_version_v1_ApplyPoliciesResponse_fields &quark_version_v1_ApplyPoliciesResponse_msg
 #define quark_version_v1_GetClusterStatusRequest_fields &quark_version_v1_GetClusterStatusRequest_msg
 #define quark_version_v1_StatusCount_fields &quark_version_v1_StatusCount_msg
 #define quark_version_v1_GetClusterStatusResponse_fields &quark_version_v1_GetClusterStatusResponse_msg
@@ -3789,6 +3918,10 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_ListPoliciesRequest_size depends on runtime parameters */
 /* quark_version_v1_ListPoliciesResponse_size depends on runtime parameters */
 /* quark_version_v1_DeletePolicyRequest_size depends on runtime parameters */
+/* quark_version_v1_ApplyPoliciesRequest_size depends on runtime parameters */
+/* quark_version_v1_AppliedPolicy_size depends on runtime parameters */
+/* quark_version_v1_ApplyReport_size depends on runtime parameters */
+/* quark_version_v1_ApplyPoliciesResponse_size depends on runtime parameters */
 /* quark_version_v1_GetClusterStatusRequest_size depends on runtime parameters */
 /* quark_version_v1_GetClusterStatusResponse_size depends on runtime parameters */
 /* quark_version_v1_ListClustersRequest_size depends on runtime parameters */

@@ -1594,6 +1594,186 @@ void   quark__version__v1__delete_policy_response__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__delete_policy_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__apply_policies_request__init
+                     (Quark__Version__V1__ApplyPoliciesRequest         *message)
+{
+  static const Quark__Version__V1__ApplyPoliciesRequest init_value = QUARK__VERSION__V1__APPLY_POLICIES_REQUEST__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__apply_policies_request__get_packed_size
+                     (const Quark__Version__V1__ApplyPoliciesRequest *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__apply_policies_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__apply_policies_request__pack
+                     (const Quark__Version__V1__ApplyPoliciesRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__apply_policies_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__apply_policies_request__pack_to_buffer
+                     (const Quark__Version__V1__ApplyPoliciesRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__apply_policies_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__ApplyPoliciesRequest *
+       quark__version__v1__apply_policies_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__ApplyPoliciesRequest *)
+     protobuf_c_message_unpack (&quark__version__v1__apply_policies_request__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__apply_policies_request__free_unpacked
+                     (Quark__Version__V1__ApplyPoliciesRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__apply_policies_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__applied_policy__init
+                     (Quark__Version__V1__AppliedPolicy         *message)
+{
+  static const Quark__Version__V1__AppliedPolicy init_value = QUARK__VERSION__V1__APPLIED_POLICY__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__applied_policy__get_packed_size
+                     (const Quark__Version__V1__AppliedPolicy *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__applied_policy__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__applied_policy__pack
+                     (const Quark__Version__V1__AppliedPolicy *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__applied_policy__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__applied_policy__pack_to_buffer
+                     (const Quark__Version__V1__AppliedPolicy *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__applied_policy__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__AppliedPolicy *
+       quark__version__v1__applied_policy__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__AppliedPolicy *)
+     protobuf_c_message_unpack (&quark__version__v1__applied_policy__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__applied_policy__free_unpacked
+                     (Quark__Version__V1__AppliedPolicy *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__applied_policy__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__apply_report__init
+                     (Quark__Version__V1__ApplyReport         *message)
+{
+  static const Quark__Version__V1__ApplyReport init_value = QUARK__VERSION__V1__APPLY_REPORT__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__apply_report__get_packed_size
+                     (const Quark__Version__V1__ApplyReport *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__apply_report__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__apply_report__pack
+                     (const Quark__Version__V1__ApplyReport *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__apply_report__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__apply_report__pack_to_buffer
+                     (const Quark__Version__V1__ApplyReport *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__apply_report__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__ApplyReport *
+       quark__version__v1__apply_report__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__ApplyReport *)
+     protobuf_c_message_unpack (&quark__version__v1__apply_report__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__apply_report__free_unpacked
+                     (Quark__Version__V1__ApplyReport *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__apply_report__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__apply_policies_response__init
+                     (Quark__Version__V1__ApplyPoliciesResponse         *message)
+{
+  static const Quark__Version__V1__ApplyPoliciesResponse init_value = QUARK__VERSION__V1__APPLY_POLICIES_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__apply_policies_response__get_packed_size
+                     (const Quark__Version__V1__ApplyPoliciesResponse *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__apply_policies_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__apply_policies_response__pack
+                     (const Quark__Version__V1__ApplyPoliciesResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__apply_policies_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__apply_policies_response__pack_to_buffer
+                     (const Quark__Version__V1__ApplyPoliciesResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__apply_policies_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__ApplyPoliciesResponse *
+       quark__version__v1__apply_policies_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__ApplyPoliciesResponse *)
+     protobuf_c_message_unpack (&quark__version__v1__apply_policies_response__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__apply_policies_response__free_unpacked
+                     (Quark__Version__V1__ApplyPoliciesResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__apply_policies_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__get_cluster_status_request__init
                      (Quark__Version__V1__GetClusterStatusRequest         *message)
 {
@@ -8146,6 +8326,302 @@ const ProtobufCMessageDescriptor quark__version__v1__delete_policy_response__des
   (ProtobufCMessageInit) quark__version__v1__delete_policy_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
+static const ProtobufCFieldDescriptor quark__version__v1__apply_policies_request__field_descriptors[6] =
+{
+  {
+    "cluster",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ApplyPoliciesRequest, cluster),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "policies",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__ApplyPoliciesRequest, n_policies),
+    offsetof(Quark__Version__V1__ApplyPoliciesRequest, policies),
+    &quark__version__v1__policy__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "prune",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ApplyPoliciesRequest, prune),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "dry_run",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ApplyPoliciesRequest, dry_run),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "who",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ApplyPoliciesRequest, who),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "why",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ApplyPoliciesRequest, why),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__apply_policies_request__field_indices_by_name[] = {
+  0,   /* field[0] = cluster */
+  3,   /* field[3] = dry_run */
+  1,   /* field[1] = policies */
+  2,   /* field[2] = prune */
+  4,   /* field[4] = who */
+  5,   /* field[5] = why */
+};
+static const ProtobufCIntRange quark__version__v1__apply_policies_request__number_ranges[2 + 1] =
+{
+  { 1, 0 },
+  { 13, 4 },
+  { 0, 6 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__apply_policies_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.ApplyPoliciesRequest",
+  "ApplyPoliciesRequest",
+  "Quark__Version__V1__ApplyPoliciesRequest",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__ApplyPoliciesRequest),
+  6,
+  quark__version__v1__apply_policies_request__field_descriptors,
+  quark__version__v1__apply_policies_request__field_indices_by_name,
+  2,  quark__version__v1__apply_policies_request__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__apply_policies_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__applied_policy__field_descriptors[4] =
+{
+  {
+    "actor_type",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__AppliedPolicy, actor_type),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "outcome",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__AppliedPolicy, outcome),
+    &quark__version__v1__apply_outcome__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "before",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__AppliedPolicy, before),
+    &quark__version__v1__policy__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "after",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__AppliedPolicy, after),
+    &quark__version__v1__policy__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__applied_policy__field_indices_by_name[] = {
+  0,   /* field[0] = actor_type */
+  3,   /* field[3] = after */
+  2,   /* field[2] = before */
+  1,   /* field[1] = outcome */
+};
+static const ProtobufCIntRange quark__version__v1__applied_policy__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__applied_policy__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.AppliedPolicy",
+  "AppliedPolicy",
+  "Quark__Version__V1__AppliedPolicy",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__AppliedPolicy),
+  4,
+  quark__version__v1__applied_policy__field_descriptors,
+  quark__version__v1__applied_policy__field_indices_by_name,
+  1,  quark__version__v1__applied_policy__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__applied_policy__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__apply_report__field_descriptors[1] =
+{
+  {
+    "policies",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__ApplyReport, n_policies),
+    offsetof(Quark__Version__V1__ApplyReport, policies),
+    &quark__version__v1__applied_policy__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__apply_report__field_indices_by_name[] = {
+  0,   /* field[0] = policies */
+};
+static const ProtobufCIntRange quark__version__v1__apply_report__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__apply_report__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.ApplyReport",
+  "ApplyReport",
+  "Quark__Version__V1__ApplyReport",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__ApplyReport),
+  1,
+  quark__version__v1__apply_report__field_descriptors,
+  quark__version__v1__apply_report__field_indices_by_name,
+  1,  quark__version__v1__apply_report__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__apply_report__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__apply_policies_response__field_descriptors[4] =
+{
+  {
+    "position",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ApplyPoliciesResponse, position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cache_ttl",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ApplyPoliciesResponse, cache_ttl),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "age",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ApplyPoliciesResponse, age),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "report",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ApplyPoliciesResponse, report),
+    &quark__version__v1__apply_report__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__apply_policies_response__field_indices_by_name[] = {
+  2,   /* field[2] = age */
+  1,   /* field[1] = cache_ttl */
+  0,   /* field[0] = position */
+  3,   /* field[3] = report */
+};
+static const ProtobufCIntRange quark__version__v1__apply_policies_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__apply_policies_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.ApplyPoliciesResponse",
+  "ApplyPoliciesResponse",
+  "Quark__Version__V1__ApplyPoliciesResponse",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__ApplyPoliciesResponse),
+  4,
+  quark__version__v1__apply_policies_response__field_descriptors,
+  quark__version__v1__apply_policies_response__field_indices_by_name,
+  1,  quark__version__v1__apply_policies_response__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__apply_policies_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
 static const ProtobufCFieldDescriptor quark__version__v1__get_cluster_status_request__field_descriptors[3] =
 {
   {
@@ -14455,6 +14931,40 @@ const ProtobufCEnumDescriptor quark__version__v1__drop_reason__descriptor =
   quark__version__v1__drop_reason__enum_values_by_name,
   1,
   quark__version__v1__drop_reason__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCEnumValue quark__version__v1__apply_outcome__enum_values_by_number[5] =
+{
+  { "APPLY_OUTCOME_UNSPECIFIED", "QUARK__VERSION__V1__APPLY_OUTCOME__APPLY_OUTCOME_UNSPECIFIED", 0 },
+  { "APPLY_OUTCOME_CREATED", "QUARK__VERSION__V1__APPLY_OUTCOME__APPLY_OUTCOME_CREATED", 1 },
+  { "APPLY_OUTCOME_CHANGED", "QUARK__VERSION__V1__APPLY_OUTCOME__APPLY_OUTCOME_CHANGED", 2 },
+  { "APPLY_OUTCOME_UNCHANGED", "QUARK__VERSION__V1__APPLY_OUTCOME__APPLY_OUTCOME_UNCHANGED", 3 },
+  { "APPLY_OUTCOME_DELETED", "QUARK__VERSION__V1__APPLY_OUTCOME__APPLY_OUTCOME_DELETED", 4 },
+};
+static const ProtobufCIntRange quark__version__v1__apply_outcome__value_ranges[] = {
+{0, 0},{0, 5}
+};
+static const ProtobufCEnumValueIndex quark__version__v1__apply_outcome__enum_values_by_name[5] =
+{
+  { "APPLY_OUTCOME_CHANGED", 2 },
+  { "APPLY_OUTCOME_CREATED", 1 },
+  { "APPLY_OUTCOME_DELETED", 4 },
+  { "APPLY_OUTCOME_UNCHANGED", 3 },
+  { "APPLY_OUTCOME_UNSPECIFIED", 0 },
+};
+const ProtobufCEnumDescriptor quark__version__v1__apply_outcome__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "quark.version.v1.ApplyOutcome",
+  "ApplyOutcome",
+  "Quark__Version__V1__ApplyOutcome",
+  "quark.version.v1",
+  5,
+  quark__version__v1__apply_outcome__enum_values_by_number,
+  5,
+  quark__version__v1__apply_outcome__enum_values_by_name,
+  1,
+  quark__version__v1__apply_outcome__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
 static const ProtobufCEnumValue quark__version__v1__expiry_pause__enum_values_by_number[4] =

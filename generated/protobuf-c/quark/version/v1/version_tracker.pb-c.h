@@ -60,6 +60,10 @@ typedef struct Quark__Version__V1__ListPoliciesRequest Quark__Version__V1__ListP
 typedef struct Quark__Version__V1__ListPoliciesResponse Quark__Version__V1__ListPoliciesResponse;
 typedef struct Quark__Version__V1__DeletePolicyRequest Quark__Version__V1__DeletePolicyRequest;
 typedef struct Quark__Version__V1__DeletePolicyResponse Quark__Version__V1__DeletePolicyResponse;
+typedef struct Quark__Version__V1__ApplyPoliciesRequest Quark__Version__V1__ApplyPoliciesRequest;
+typedef struct Quark__Version__V1__AppliedPolicy Quark__Version__V1__AppliedPolicy;
+typedef struct Quark__Version__V1__ApplyReport Quark__Version__V1__ApplyReport;
+typedef struct Quark__Version__V1__ApplyPoliciesResponse Quark__Version__V1__ApplyPoliciesResponse;
 typedef struct Quark__Version__V1__GetClusterStatusRequest Quark__Version__V1__GetClusterStatusRequest;
 typedef struct Quark__Version__V1__StatusCount Quark__Version__V1__StatusCount;
 typedef struct Quark__Version__V1__GetClusterStatusResponse Quark__Version__V1__GetClusterStatusResponse;
@@ -197,6 +201,14 @@ typedef enum _Quark__Version__V1__DropReason {
   QUARK__VERSION__V1__DROP_REASON__DROP_REASON_STATE_SCHEMA = 13
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__DROP_REASON)
 } Quark__Version__V1__DropReason;
+typedef enum _Quark__Version__V1__ApplyOutcome {
+  QUARK__VERSION__V1__APPLY_OUTCOME__APPLY_OUTCOME_UNSPECIFIED = 0,
+  QUARK__VERSION__V1__APPLY_OUTCOME__APPLY_OUTCOME_CREATED = 1,
+  QUARK__VERSION__V1__APPLY_OUTCOME__APPLY_OUTCOME_CHANGED = 2,
+  QUARK__VERSION__V1__APPLY_OUTCOME__APPLY_OUTCOME_UNCHANGED = 3,
+  QUARK__VERSION__V1__APPLY_OUTCOME__APPLY_OUTCOME_DELETED = 4
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__APPLY_OUTCOME)
+} Quark__Version__V1__ApplyOutcome;
 /*
  * Why silos expire later than their lease time says.
  */
@@ -1101,6 +1113,84 @@ struct  Quark__Version__V1__DeletePolicyResponse
 #define QUARK__VERSION__V1__DELETE_POLICY_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__delete_policy_response__descriptor) \
     , NULL, NULL, NULL }
+
+
+struct  Quark__Version__V1__ApplyPoliciesRequest
+{
+  ProtobufCMessage base;
+  char *cluster;
+  /*
+   * Each one replaces the whole policy of its actor type. An actor type may be there only once. The tracker ignores
+   * `mod_revision` and `etag`, so the answer of ListPolicies can be applied.
+   */
+  size_t n_policies;
+  Quark__Version__V1__Policy **policies;
+  /*
+   * Also delete all other policies, including the cluster's default.
+   */
+  protobuf_c_boolean prune;
+  /*
+   * Change nothing, and only report what would change.
+   */
+  protobuf_c_boolean dry_run;
+  char *who;
+  char *why;
+};
+#define QUARK__VERSION__V1__APPLY_POLICIES_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__apply_policies_request__descriptor) \
+    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+
+
+/*
+ * What ApplyPolicies did with one policy.
+ */
+struct  Quark__Version__V1__AppliedPolicy
+{
+  ProtobufCMessage base;
+  /*
+   * Empty: the cluster's default.
+   */
+  char *actor_type;
+  Quark__Version__V1__ApplyOutcome outcome;
+  /*
+   * Only if the policy was changed or deleted.
+   */
+  Quark__Version__V1__Policy *before;
+  /*
+   * Only if the policy was created or changed. After a dry run, its `mod_revision` and `etag` mean nothing.
+   */
+  Quark__Version__V1__Policy *after;
+};
+#define QUARK__VERSION__V1__APPLIED_POLICY__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__applied_policy__descriptor) \
+    , (char *)protobuf_c_empty_string, QUARK__VERSION__V1__APPLY_OUTCOME__APPLY_OUTCOME_UNSPECIFIED, NULL, NULL }
+
+
+struct  Quark__Version__V1__ApplyReport
+{
+  ProtobufCMessage base;
+  /*
+   * Those of the request in their order, and then the deleted ones.
+   */
+  size_t n_policies;
+  Quark__Version__V1__AppliedPolicy **policies;
+};
+#define QUARK__VERSION__V1__APPLY_REPORT__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__apply_report__descriptor) \
+    , 0,NULL }
+
+
+struct  Quark__Version__V1__ApplyPoliciesResponse
+{
+  ProtobufCMessage base;
+  Quark__Version__V1__Position *position;
+  Google__Protobuf__Duration *cache_ttl;
+  Google__Protobuf__Duration *age;
+  Quark__Version__V1__ApplyReport *report;
+};
+#define QUARK__VERSION__V1__APPLY_POLICIES_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__apply_policies_response__descriptor) \
+    , NULL, NULL, NULL, NULL }
 
 
 struct  Quark__Version__V1__GetClusterStatusRequest
@@ -3263,6 +3353,82 @@ Quark__Version__V1__DeletePolicyResponse *
 void   quark__version__v1__delete_policy_response__free_unpacked
                      (Quark__Version__V1__DeletePolicyResponse *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__ApplyPoliciesRequest methods */
+void   quark__version__v1__apply_policies_request__init
+                     (Quark__Version__V1__ApplyPoliciesRequest         *message);
+size_t quark__version__v1__apply_policies_request__get_packed_size
+                     (const Quark__Version__V1__ApplyPoliciesRequest   *message);
+size_t quark__version__v1__apply_policies_request__pack
+                     (const Quark__Version__V1__ApplyPoliciesRequest   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__apply_policies_request__pack_to_buffer
+                     (const Quark__Version__V1__ApplyPoliciesRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__ApplyPoliciesRequest *
+       quark__version__v1__apply_policies_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__apply_policies_request__free_unpacked
+                     (Quark__Version__V1__ApplyPoliciesRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__AppliedPolicy methods */
+void   quark__version__v1__applied_policy__init
+                     (Quark__Version__V1__AppliedPolicy         *message);
+size_t quark__version__v1__applied_policy__get_packed_size
+                     (const Quark__Version__V1__AppliedPolicy   *message);
+size_t quark__version__v1__applied_policy__pack
+                     (const Quark__Version__V1__AppliedPolicy   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__applied_policy__pack_to_buffer
+                     (const Quark__Version__V1__AppliedPolicy   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__AppliedPolicy *
+       quark__version__v1__applied_policy__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__applied_policy__free_unpacked
+                     (Quark__Version__V1__AppliedPolicy *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__ApplyReport methods */
+void   quark__version__v1__apply_report__init
+                     (Quark__Version__V1__ApplyReport         *message);
+size_t quark__version__v1__apply_report__get_packed_size
+                     (const Quark__Version__V1__ApplyReport   *message);
+size_t quark__version__v1__apply_report__pack
+                     (const Quark__Version__V1__ApplyReport   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__apply_report__pack_to_buffer
+                     (const Quark__Version__V1__ApplyReport   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__ApplyReport *
+       quark__version__v1__apply_report__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__apply_report__free_unpacked
+                     (Quark__Version__V1__ApplyReport *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__ApplyPoliciesResponse methods */
+void   quark__version__v1__apply_policies_response__init
+                     (Quark__Version__V1__ApplyPoliciesResponse         *message);
+size_t quark__version__v1__apply_policies_response__get_packed_size
+                     (const Quark__Version__V1__ApplyPoliciesResponse   *message);
+size_t quark__version__v1__apply_policies_response__pack
+                     (const Quark__Version__V1__ApplyPoliciesResponse   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__apply_policies_response__pack_to_buffer
+                     (const Quark__Version__V1__ApplyPoliciesResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__ApplyPoliciesResponse *
+       quark__version__v1__apply_policies_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__apply_policies_response__free_unpacked
+                     (Quark__Version__V1__ApplyPoliciesResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__GetClusterStatusRequest methods */
 void   quark__version__v1__get_cluster_status_request__init
                      (Quark__Version__V1__GetClusterStatusRequest         *message);
@@ -4630,6 +4796,18 @@ typedef void (*Quark__Version__V1__DeletePolicyRequest_Closure)
 typedef void (*Quark__Version__V1__DeletePolicyResponse_Closure)
                  (const Quark__Version__V1__DeletePolicyResponse *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__ApplyPoliciesRequest_Closure)
+                 (const Quark__Version__V1__ApplyPoliciesRequest *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__AppliedPolicy_Closure)
+                 (const Quark__Version__V1__AppliedPolicy *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__ApplyReport_Closure)
+                 (const Quark__Version__V1__ApplyReport *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__ApplyPoliciesResponse_Closure)
+                 (const Quark__Version__V1__ApplyPoliciesResponse *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__GetClusterStatusRequest_Closure)
                  (const Quark__Version__V1__GetClusterStatusRequest *message,
                   void *closure_data);
@@ -4836,6 +5014,7 @@ typedef void (*Quark__Version__V1__WatchProgress_Closure)
 
 extern const ProtobufCEnumDescriptor    quark__version__v1__empty_reason__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__drop_reason__descriptor;
+extern const ProtobufCEnumDescriptor    quark__version__v1__apply_outcome__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__expiry_pause__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__restore_outcome__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__rollout_action__descriptor;
@@ -4878,6 +5057,10 @@ extern const ProtobufCMessageDescriptor quark__version__v1__list_policies_reques
 extern const ProtobufCMessageDescriptor quark__version__v1__list_policies_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__delete_policy_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__delete_policy_response__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__apply_policies_request__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__applied_policy__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__apply_report__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__apply_policies_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__get_cluster_status_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__status_count__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__get_cluster_status_response__descriptor;

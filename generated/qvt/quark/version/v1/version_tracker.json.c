@@ -382,6 +382,41 @@ static const struct json_field quark_version_v1_delete_policy_response_fields[] 
 const struct json_message_type quark_version_v1_delete_policy_response_json_type = {
     &quark__version__v1__delete_policy_response__descriptor, quark_version_v1_delete_policy_response_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_apply_policies_request_fields[] = {
+    {"cluster", ",\"cluster\":", NULL, NULL},
+    {"policies", ",\"policies\":", &quark_version_v1_policy_json_type, NULL},
+    {"prune", ",\"prune\":", NULL, NULL},
+    {"dryRun", ",\"dryRun\":", NULL, NULL},
+    {"who", ",\"who\":", NULL, NULL},
+    {"why", ",\"why\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_apply_policies_request_json_type = {
+    &quark__version__v1__apply_policies_request__descriptor, quark_version_v1_apply_policies_request_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_applied_policy_fields[] = {
+    {"actorType", ",\"actorType\":", NULL, NULL},
+    {"outcome", ",\"outcome\":", NULL, NULL},
+    {"before", ",\"before\":", &quark_version_v1_policy_json_type, NULL},
+    {"after", ",\"after\":", &quark_version_v1_policy_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_applied_policy_json_type = {
+    &quark__version__v1__applied_policy__descriptor, quark_version_v1_applied_policy_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_apply_report_fields[] = {
+    {"policies", ",\"policies\":", &quark_version_v1_applied_policy_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_apply_report_json_type = {
+    &quark__version__v1__apply_report__descriptor, quark_version_v1_apply_report_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_apply_policies_response_fields[] = {
+    {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
+    {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
+    {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
+    {"report", ",\"report\":", &quark_version_v1_apply_report_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_apply_policies_response_json_type = {
+    &quark__version__v1__apply_policies_response__descriptor, quark_version_v1_apply_policies_response_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_get_cluster_status_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"minPosition", ",\"minPosition\":", &quark_version_v1_position_json_type, NULL},
@@ -1096,6 +1131,10 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_list_policies_response_json_type,
     &quark_version_v1_delete_policy_request_json_type,
     &quark_version_v1_delete_policy_response_json_type,
+    &quark_version_v1_apply_policies_request_json_type,
+    &quark_version_v1_applied_policy_json_type,
+    &quark_version_v1_apply_report_json_type,
+    &quark_version_v1_apply_policies_response_json_type,
     &quark_version_v1_get_cluster_status_request_json_type,
     &quark_version_v1_status_count_json_type,
     &quark_version_v1_get_cluster_status_response_json_type,

@@ -38,17 +38,17 @@ static const struct json_segment quark_version_v1_version_tracker_segments_6[] =
 
 static const struct json_segment quark_version_v1_version_tracker_segments_7[] = {
     {"v1", NULL},
-    {"status", NULL},
+    {"policies", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_8[] = {
     {"v1", NULL},
-    {"clusters", NULL},
+    {"status", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_9[] = {
     {"v1", NULL},
-    {"snapshot", NULL},
+    {"clusters", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_10[] = {
@@ -58,7 +58,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_10[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_11[] = {
     {"v1", NULL},
-    {"rollouts", NULL},
+    {"snapshot", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_12[] = {
@@ -68,39 +68,38 @@ static const struct json_segment quark_version_v1_version_tracker_segments_12[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_13[] = {
     {"v1", NULL},
-    {"versions", NULL},
+    {"rollouts", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_14[] = {
     {"v1", NULL},
-    {"stop-check", NULL},
+    {"versions", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_15[] = {
     {"v1", NULL},
-    {"drains", NULL},
+    {"stop-check", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_16[] = {
     {"v1", NULL},
-    {"audit", NULL},
+    {"drains", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_17[] = {
     {"v1", NULL},
-    {"watch", NULL},
+    {"audit", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_18[] = {
     {"v1", NULL},
-    {"expiry", NULL},
-    {"resume", NULL},
+    {"watch", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_19[] = {
     {"v1", NULL},
-    {"silos", NULL},
-    {NULL, "silo_id"},
+    {"expiry", NULL},
+    {"resume", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_20[] = {
@@ -117,21 +116,20 @@ static const struct json_segment quark_version_v1_version_tracker_segments_21[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_22[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_23[] = {
     {"v1", NULL},
-    {"rollouts", NULL},
-    {NULL, "number"},
+    {"clusters", NULL},
+    {NULL, "cluster"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_24[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
+    {"rollouts", NULL},
+    {NULL, "number"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_25[] = {
@@ -143,16 +141,16 @@ static const struct json_segment quark_version_v1_version_tracker_segments_25[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_26[] = {
     {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
     {"silos", NULL},
-    {NULL, "silo_id"},
-    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_27[] = {
     {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_28[] = {
@@ -164,43 +162,43 @@ static const struct json_segment quark_version_v1_version_tracker_segments_28[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_29[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
     {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_30[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"compatible-silos", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_31[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"policy", NULL},
+    {"compatible-silos", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_32[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"policy", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_33[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"policy", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_34[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_33[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
+    {"policy", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_34[] = {
+    {"v1", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
     {"policy", NULL},
 };
 
@@ -208,20 +206,20 @@ static const struct json_segment quark_version_v1_version_tracker_segments_35[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"policies", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_36[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"policy", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"policies", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_37[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
     {"policy", NULL},
 };
 
@@ -229,35 +227,35 @@ static const struct json_segment quark_version_v1_version_tracker_segments_38[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"status", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_39[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"snapshot", NULL},
+    {"policies", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_40[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"snapshot", NULL},
+    {"status", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_41[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"rollouts", NULL},
+    {"snapshot", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_42[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"snapshot", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_43[] = {
@@ -276,44 +274,44 @@ static const struct json_segment quark_version_v1_version_tracker_segments_44[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_45[] = {
     {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"rollouts", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_46[] = {
+    {"v1", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_47[] = {
+    {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"ready", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_46[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_48[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"versions", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_47[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_49[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"stop-check", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_48[] = {
-    {"v1", NULL},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_49[] = {
-    {"v1", NULL},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
-};
-
 static const struct json_segment quark_version_v1_version_tracker_segments_50[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"drains", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_51[] = {
@@ -325,75 +323,73 @@ static const struct json_segment quark_version_v1_version_tracker_segments_51[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_52[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"drains", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_53[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state-floor", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_54[] = {
     {"v1", NULL},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"ended-moves", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"state", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_55[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"homes", NULL},
+    {"state-floor", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_56[] = {
+    {"v1", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"ended-moves", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_57[] = {
+    {"v1", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"homes", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_58[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"moves", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_57[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_59[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"audit", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_58[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_60[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"watch", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_59[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_61[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"expiry", NULL},
     {"resume", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_60[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_61[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_62[] = {
@@ -406,36 +402,34 @@ static const struct json_segment quark_version_v1_version_tracker_segments_62[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_63[] = {
     {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_64[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"rollouts", NULL},
-    {NULL, "number"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_65[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"heartbeat", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_66[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"rollouts", NULL},
+    {NULL, "number"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_67[] = {
@@ -444,25 +438,25 @@ static const struct json_segment quark_version_v1_version_tracker_segments_67[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_68[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"compatible-silos", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_69[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"policy", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_70[] = {
@@ -471,7 +465,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_70[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"policy", NULL},
+    {"compatible-silos", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_71[] = {
@@ -489,7 +483,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_72[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_73[] = {
@@ -498,25 +492,25 @@ static const struct json_segment quark_version_v1_version_tracker_segments_73[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_74[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"ready", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_75[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_76[] = {
@@ -525,7 +519,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_76[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"drain", NULL},
+    {"ready", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_77[] = {
@@ -541,27 +535,27 @@ static const struct json_segment quark_version_v1_version_tracker_segments_78[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_79[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state-floor", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_80[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"ended-moves", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"state", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_81[] = {
@@ -570,10 +564,28 @@ static const struct json_segment quark_version_v1_version_tracker_segments_81[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"homes", NULL},
+    {"state-floor", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_82[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"ended-moves", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_83[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"homes", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_84[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -582,7 +594,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_82[] 
     {"moves", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_83[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_85[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -607,161 +619,165 @@ static const struct json_route quark_version_v1_version_tracker_route_list[] = {
      quark_version_v1_version_tracker_segments_5, 2, 14, NULL},
     {JSON_VERB_DELETE, "/v1/policy",
      quark_version_v1_version_tracker_segments_6, 2, 15, NULL},
+    {JSON_VERB_POST, "/v1/policies",
+     quark_version_v1_version_tracker_segments_7, 2, 16, "*"},
     {JSON_VERB_GET, "/v1/status",
-     quark_version_v1_version_tracker_segments_7, 2, 16, NULL},
-    {JSON_VERB_GET, "/v1/clusters",
      quark_version_v1_version_tracker_segments_8, 2, 17, NULL},
+    {JSON_VERB_GET, "/v1/clusters",
+     quark_version_v1_version_tracker_segments_9, 2, 18, NULL},
     {JSON_VERB_GET, "/v1/snapshot",
-     quark_version_v1_version_tracker_segments_9, 2, 19, NULL},
+     quark_version_v1_version_tracker_segments_10, 2, 20, NULL},
     {JSON_VERB_PUT, "/v1/snapshot",
-     quark_version_v1_version_tracker_segments_10, 2, 20, "*"},
+     quark_version_v1_version_tracker_segments_11, 2, 21, "*"},
     {JSON_VERB_POST, "/v1/rollouts",
-     quark_version_v1_version_tracker_segments_11, 2, 22, "*"},
+     quark_version_v1_version_tracker_segments_12, 2, 23, "*"},
     {JSON_VERB_GET, "/v1/rollouts",
-     quark_version_v1_version_tracker_segments_12, 2, 24, NULL},
+     quark_version_v1_version_tracker_segments_13, 2, 25, NULL},
     {JSON_VERB_GET, "/v1/versions",
-     quark_version_v1_version_tracker_segments_13, 2, 27, NULL},
+     quark_version_v1_version_tracker_segments_14, 2, 28, NULL},
     {JSON_VERB_POST, "/v1/stop-check",
-     quark_version_v1_version_tracker_segments_14, 2, 28, "*"},
+     quark_version_v1_version_tracker_segments_15, 2, 29, "*"},
     {JSON_VERB_GET, "/v1/drains",
-     quark_version_v1_version_tracker_segments_15, 2, 31, NULL},
+     quark_version_v1_version_tracker_segments_16, 2, 32, NULL},
     {JSON_VERB_GET, "/v1/audit",
-     quark_version_v1_version_tracker_segments_16, 2, 38, NULL},
-    {JSON_VERB_GET, "/v1/watch",
      quark_version_v1_version_tracker_segments_17, 2, 39, NULL},
+    {JSON_VERB_GET, "/v1/watch",
+     quark_version_v1_version_tracker_segments_18, 2, 40, NULL},
     {JSON_VERB_POST, "/v1/expiry/resume",
-     quark_version_v1_version_tracker_segments_18, 3, 21, "*"},
+     quark_version_v1_version_tracker_segments_19, 3, 22, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_19, 3, 1, NULL},
+     quark_version_v1_version_tracker_segments_20, 3, 1, NULL},
     {JSON_VERB_PATCH, "/v1/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_20, 3, 3, "*"},
+     quark_version_v1_version_tracker_segments_21, 3, 3, "*"},
     {JSON_VERB_DELETE, "/v1/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_21, 3, 4, NULL},
+     quark_version_v1_version_tracker_segments_22, 3, 4, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}",
-     quark_version_v1_version_tracker_segments_22, 3, 18, NULL},
+     quark_version_v1_version_tracker_segments_23, 3, 19, NULL},
     {JSON_VERB_GET, "/v1/rollouts/{number}",
-     quark_version_v1_version_tracker_segments_23, 3, 23, NULL},
+     quark_version_v1_version_tracker_segments_24, 3, 24, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos",
-     quark_version_v1_version_tracker_segments_24, 4, 0, "*"},
+     quark_version_v1_version_tracker_segments_25, 4, 0, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos",
-     quark_version_v1_version_tracker_segments_25, 4, 2, NULL},
+     quark_version_v1_version_tracker_segments_26, 4, 2, NULL},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/heartbeat",
-     quark_version_v1_version_tracker_segments_26, 4, 5, "*"},
+     quark_version_v1_version_tracker_segments_27, 4, 5, "*"},
     {JSON_VERB_PUT, "/v1/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_27, 4, 7, "*"},
+     quark_version_v1_version_tracker_segments_28, 4, 7, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_28, 4, 8, NULL},
+     quark_version_v1_version_tracker_segments_29, 4, 8, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/capabilities",
-     quark_version_v1_version_tracker_segments_29, 4, 9, NULL},
+     quark_version_v1_version_tracker_segments_30, 4, 9, NULL},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/compatible-silos",
-     quark_version_v1_version_tracker_segments_30, 4, 11, NULL},
+     quark_version_v1_version_tracker_segments_31, 4, 11, NULL},
     {JSON_VERB_PUT, "/v1/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_31, 4, 12, "*"},
-    {JSON_VERB_PUT, "/v1/clusters/{cluster}/policy",
      quark_version_v1_version_tracker_segments_32, 4, 12, "*"},
+    {JSON_VERB_PUT, "/v1/clusters/{cluster}/policy",
+     quark_version_v1_version_tracker_segments_33, 4, 12, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_33, 4, 13, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/policy",
      quark_version_v1_version_tracker_segments_34, 4, 13, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/policy",
+     quark_version_v1_version_tracker_segments_35, 4, 13, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/policies",
-     quark_version_v1_version_tracker_segments_35, 4, 14, NULL},
+     quark_version_v1_version_tracker_segments_36, 4, 14, NULL},
     {JSON_VERB_DELETE, "/v1/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_36, 4, 15, NULL},
-    {JSON_VERB_DELETE, "/v1/clusters/{cluster}/policy",
      quark_version_v1_version_tracker_segments_37, 4, 15, NULL},
+    {JSON_VERB_DELETE, "/v1/clusters/{cluster}/policy",
+     quark_version_v1_version_tracker_segments_38, 4, 15, NULL},
+    {JSON_VERB_POST, "/v1/clusters/{cluster}/policies",
+     quark_version_v1_version_tracker_segments_39, 4, 16, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/status",
-     quark_version_v1_version_tracker_segments_38, 4, 16, NULL},
+     quark_version_v1_version_tracker_segments_40, 4, 17, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/snapshot",
-     quark_version_v1_version_tracker_segments_39, 4, 19, NULL},
+     quark_version_v1_version_tracker_segments_41, 4, 20, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/snapshot",
-     quark_version_v1_version_tracker_segments_40, 4, 20, "*"},
+     quark_version_v1_version_tracker_segments_42, 4, 21, "*"},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/rollouts",
-     quark_version_v1_version_tracker_segments_41, 4, 22, "*"},
+     quark_version_v1_version_tracker_segments_43, 4, 23, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_42, 4, 23, NULL},
+     quark_version_v1_version_tracker_segments_44, 4, 24, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts",
-     quark_version_v1_version_tracker_segments_43, 4, 24, NULL},
+     quark_version_v1_version_tracker_segments_45, 4, 25, NULL},
     {JSON_VERB_POST, "/v1/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_44, 4, 25, "*"},
+     quark_version_v1_version_tracker_segments_46, 4, 26, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/ready",
-     quark_version_v1_version_tracker_segments_45, 4, 26, NULL},
+     quark_version_v1_version_tracker_segments_47, 4, 27, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/versions",
-     quark_version_v1_version_tracker_segments_46, 4, 27, NULL},
+     quark_version_v1_version_tracker_segments_48, 4, 28, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/stop-check",
-     quark_version_v1_version_tracker_segments_47, 4, 28, "*"},
+     quark_version_v1_version_tracker_segments_49, 4, 29, "*"},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_48, 4, 29, "*"},
+     quark_version_v1_version_tracker_segments_50, 4, 30, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_49, 4, 30, NULL},
+     quark_version_v1_version_tracker_segments_51, 4, 31, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/drains",
-     quark_version_v1_version_tracker_segments_50, 4, 31, NULL},
+     quark_version_v1_version_tracker_segments_52, 4, 32, NULL},
     {JSON_VERB_DELETE, "/v1/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_51, 4, 32, NULL},
+     quark_version_v1_version_tracker_segments_53, 4, 33, NULL},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/state",
-     quark_version_v1_version_tracker_segments_52, 4, 33, NULL},
+     quark_version_v1_version_tracker_segments_54, 4, 34, NULL},
     {JSON_VERB_PUT, "/v1/actor-types/{actor_type}/state-floor",
-     quark_version_v1_version_tracker_segments_53, 4, 34, "*"},
+     quark_version_v1_version_tracker_segments_55, 4, 35, "*"},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/ended-moves",
-     quark_version_v1_version_tracker_segments_54, 4, 35, "*"},
+     quark_version_v1_version_tracker_segments_56, 4, 36, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/homes",
-     quark_version_v1_version_tracker_segments_55, 4, 36, NULL},
+     quark_version_v1_version_tracker_segments_57, 4, 37, NULL},
     {JSON_VERB_POST, "/v1/actor-types/{actor_type}/moves",
-     quark_version_v1_version_tracker_segments_56, 4, 37, "*"},
+     quark_version_v1_version_tracker_segments_58, 4, 38, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/audit",
-     quark_version_v1_version_tracker_segments_57, 4, 38, NULL},
+     quark_version_v1_version_tracker_segments_59, 4, 39, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/watch",
-     quark_version_v1_version_tracker_segments_58, 4, 39, NULL},
+     quark_version_v1_version_tracker_segments_60, 4, 40, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/expiry/resume",
-     quark_version_v1_version_tracker_segments_59, 5, 21, "*"},
+     quark_version_v1_version_tracker_segments_61, 5, 22, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_60, 5, 1, NULL},
+     quark_version_v1_version_tracker_segments_62, 5, 1, NULL},
     {JSON_VERB_PATCH, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_61, 5, 3, "*"},
+     quark_version_v1_version_tracker_segments_63, 5, 3, "*"},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_62, 5, 4, NULL},
+     quark_version_v1_version_tracker_segments_64, 5, 4, NULL},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_63, 5, 10, NULL},
+     quark_version_v1_version_tracker_segments_65, 5, 10, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts/{number}",
-     quark_version_v1_version_tracker_segments_64, 5, 23, NULL},
+     quark_version_v1_version_tracker_segments_66, 5, 24, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/heartbeat",
-     quark_version_v1_version_tracker_segments_65, 6, 5, "*"},
+     quark_version_v1_version_tracker_segments_67, 6, 5, "*"},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_66, 6, 7, "*"},
+     quark_version_v1_version_tracker_segments_68, 6, 7, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_67, 6, 8, NULL},
+     quark_version_v1_version_tracker_segments_69, 6, 8, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/compatible-silos",
-     quark_version_v1_version_tracker_segments_68, 6, 11, NULL},
+     quark_version_v1_version_tracker_segments_70, 6, 11, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_69, 6, 12, "*"},
+     quark_version_v1_version_tracker_segments_71, 6, 12, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_70, 6, 13, NULL},
+     quark_version_v1_version_tracker_segments_72, 6, 13, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_71, 6, 15, NULL},
+     quark_version_v1_version_tracker_segments_73, 6, 15, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_72, 6, 23, NULL},
+     quark_version_v1_version_tracker_segments_74, 6, 24, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_73, 6, 25, "*"},
+     quark_version_v1_version_tracker_segments_75, 6, 26, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/ready",
-     quark_version_v1_version_tracker_segments_74, 6, 26, NULL},
+     quark_version_v1_version_tracker_segments_76, 6, 27, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_75, 6, 29, "*"},
+     quark_version_v1_version_tracker_segments_77, 6, 30, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_76, 6, 30, NULL},
+     quark_version_v1_version_tracker_segments_78, 6, 31, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_77, 6, 32, NULL},
+     quark_version_v1_version_tracker_segments_79, 6, 33, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/state",
-     quark_version_v1_version_tracker_segments_78, 6, 33, NULL},
+     quark_version_v1_version_tracker_segments_80, 6, 34, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/state-floor",
-     quark_version_v1_version_tracker_segments_79, 6, 34, "*"},
+     quark_version_v1_version_tracker_segments_81, 6, 35, "*"},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/ended-moves",
-     quark_version_v1_version_tracker_segments_80, 6, 35, "*"},
+     quark_version_v1_version_tracker_segments_82, 6, 36, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/homes",
-     quark_version_v1_version_tracker_segments_81, 6, 36, NULL},
+     quark_version_v1_version_tracker_segments_83, 6, 37, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/moves",
-     quark_version_v1_version_tracker_segments_82, 6, 37, "*"},
+     quark_version_v1_version_tracker_segments_84, 6, 38, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_83, 7, 10, NULL},
+     quark_version_v1_version_tracker_segments_85, 7, 10, NULL},
 };
 
-const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 84};
+const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 86};
 

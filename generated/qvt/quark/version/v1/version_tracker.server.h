@@ -85,6 +85,9 @@ typedef struct quark_version_v1_version_tracker_handlers {
     /* Deletes the policy of an actor type, so that the cluster's default applies to it, or deletes this default. If the
      * policy was not set, nothing changes, and the answer is OK. */
     void (*delete_policy)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__DeletePolicyRequest *request);
+    /* Sets several policies in one change. If the tracker refuses one of them, nothing changes. The same request changes
+     * nothing the second time. */
+    void (*apply_policies)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ApplyPoliciesRequest *request);
     /* Returns the cluster's position, its numbers of silos and policies, and whether expiry is paused. */
     void (*get_cluster_status)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__GetClusterStatusRequest *request);
     /* Lists the clusters that the caller may read, in the order of their names, in pages. */

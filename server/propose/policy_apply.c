@@ -1,0 +1,155 @@
+/* ApplyPolicies: one change puts the policies of the request that differ from those of the cluster. With `prune`, it
+ * deletes all others. The answer reports what became of each.
+ *
+ * The rules are those of policy.c. They are checked against the policies as the whole change leaves them, so the order
+ * in the request makes no difference. If one policy is refused, nothing changes, and the error's field names it. */
+#include <string.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "base/wire.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/propose/audit.h"
+
+#define DEFAULT_KEY qvt_slice_make(NULL, 0)
+
+struct apply {
+    struct draft *draft;
+    const Quark__Version__V1__ApplyPoliciesRequest *request;
+    struct images listed; /* the policies of the request, as the change leaves them */
+    size_t old_bytes;     /* of the policies that it replaces or deletes; audit entries keep them */
+    struct buf report;
+};
+
+/* The rules name fields as SetPolicy has them. This turns "policy.range" into "policies[3].range". */
+static qvt_status name_policy(qvt_status status, size_t index, qvt_error *error)
+{
+    char field[sizeof error->field];
+    if (status != QVT_OK && error != NULL) {
+        const char *inner = strchr(error->field, '.');
+        (void)utf8_format(field, sizeof field, "policies[%zu]%s", index, inner != NULL ? inner : "");
+        memcpy(error->field, field, sizeof field);
+    }
+    return status;
+}
+
+static qvt_status put_image(struct buf *out, uint32_t field, const struct image *image)
+{
+    size_t offset = 0;
+    if (image == NULL) {
+        return QVT_OK;
+    }
+    QVT_TRY(wire_open(out, field, &offset));
+    QVT_TRY(buf_append_slice(out, image_value(image)));
+    return wire_close(out, offset);
+}
+
+static qvt_status report_policy(struct apply *apply, qvt_slice actor_type, enum proto_apply_outcome outcome,
+                                const struct image *before, const struct image *after)
+{
+    struct buf *out = &apply->report;
+    size_t offset = 0;
+    apply->old_bytes += before != NULL ? image_value(before).len : 0;
+    QVT_TRY(wire_open(out, APPLY_REPORT_FIELD_POLICIES, &offset));
+    QVT_TRY(wire_put_text(out, APPLIED_POLICY_FIELD_ACTOR_TYPE, actor_type));
+    QVT_TRY(wire_put_uint(out, APPLIED_POLICY_FIELD_OUTCOME, (uint64_t)outcome));
+    QVT_TRY(put_image(out, APPLIED_POLICY_FIELD_BEFORE, before));
+    QVT_TRY(put_image(out, APPLIED_POLICY_FIELD_AFTER, after));
+    return wire_close(out, offset);
+}
+
+static qvt_status apply_policy(struct apply *apply, const Quark__Version__V1__Policy *policy)
+{
+    struct draft *draft = apply->draft;
+    qvt_slice key = qvt_slice_text(policy->actor_type);
+    if (images_find(&apply->listed, RECORD_POLICY, key) != NULL) {
+        return key.len == 0
+                   ? qvt_error_field(draft->error, "policy.actor_type", "the cluster's default is given twice")
+                   : qvt_error_field(draft->error, "policy.actor_type", "\"%s\" is given twice", UTF8_SHORT(key));
+    }
+    QVT_TRY(policy_check_asked(draft, policy, key, "policy.actor_type"));
+    QVT_TRY(policy_put(draft, policy, policy->actor_type));
+    size_t last = draft->change.put_count - 1;
+    struct image *before = batch_image(draft->batch, RECORD_POLICY, key), *after = draft->change.puts[last];
+    if (before != NULL && draft_says_nothing(draft, before)) {
+        draft_take_back(draft, last);
+        QVT_TRY(images_put(&apply->listed, before));
+        return report_policy(apply, key, APPLY_OUTCOME_UNCHANGED, NULL, NULL);
+    }
+    QVT_TRY(images_put(&apply->listed, after));
+    return report_policy(apply, key, before == NULL ? APPLY_OUTCOME_CREATED : APPLY_OUTCOME_CHANGED, before, after);
+}
+
+static qvt_status prune_policy(struct apply *apply, const struct registry_policy *policy)
+{
+    if (policy == NULL || images_find(&apply->listed, RECORD_POLICY, policy->actor_type) != NULL) {
+        return QVT_OK;
+    }
+    QVT_TRY(draft_delete(apply->draft, RECORD_POLICY, policy->actor_type));
+    return report_policy(apply, policy->actor_type, APPLY_OUTCOME_DELETED, policy->image, NULL);
+}
+
+/* The command is the first of its batch, so the registry has all policies. */
+static qvt_status prune_policies(struct apply *apply)
+{
+    const struct registry *registry = apply->draft->batch->registry;
+    QVT_TRY(prune_policy(apply, registry_policy(registry, DEFAULT_KEY)));
+    const struct registry_policy *policy = registry_policy_after(registry, DEFAULT_KEY);
+    for (; policy != NULL; policy = registry_policy_next(policy)) {
+        QVT_TRY(prune_policy(apply, policy));
+    }
+    return QVT_OK;
+}
+
+static qvt_status check_ranges(const struct apply *apply)
+{
+    const struct draft *draft = apply->draft;
+    struct image *general = images_find(&apply->listed, RECORD_POLICY, DEFAULT_KEY);
+    if (general == NULL && !apply->request->prune) {
+        general = batch_image(draft->batch, RECORD_POLICY, DEFAULT_KEY);
+    }
+    for (size_t i = 0; i < apply->request->n_policies; i++) {
+        qvt_slice key = qvt_slice_text(apply->request->policies[i]->actor_type);
+        struct image *own = images_find(&apply->listed, RECORD_POLICY, key);
+        QVT_TRY(name_policy(policy_check_range(own, general, draft->error), i, draft->error));
+    }
+    /* After pruning, no other policy is left that could inherit from the default. */
+    return apply->request->prune ? QVT_OK : policy_check_set(draft->batch, &apply->listed, draft->error);
+}
+
+static qvt_status check_size(const struct apply *apply)
+{
+    const struct draft *draft = apply->draft;
+    uint32_t most = draft->batch->registry->limits.bulk_bytes;
+    if (draft->bytes + apply->old_bytes <= most) {
+        return QVT_OK;
+    }
+    return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, NULL,
+                         "the policies that change do not fit into one change; --bulk-bytes allows %u", (unsigned)most);
+}
+
+static qvt_status propose_policies(struct apply *apply, struct proposal *out)
+{
+    const Quark__Version__V1__ApplyPoliciesRequest *request = apply->request;
+    const struct write_meta meta = {&request->base, "", "", request->who, request->why};
+    struct draft *draft = apply->draft;
+    QVT_TRY(draft_begin(draft, &meta, RECORD_POLICY, DEFAULT_KEY, out));
+    for (size_t i = 0; i < request->n_policies; i++) {
+        QVT_TRY(name_policy(apply_policy(apply, request->policies[i]), i, draft->error));
+        QVT_TRY(check_size(apply));
+    }
+    QVT_TRY(request->prune ? prune_policies(apply) : QVT_OK);
+    QVT_TRY(check_size(apply));
+    QVT_TRY(check_ranges(apply));
+    return draft_commit_with_report(draft, CHANGE_EVENT_POLICIES_APPLIED, request->dry_run, buf_slice(&apply->report),
+                                    out);
+}
+
+qvt_status propose_apply_policies(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    struct apply apply = {.draft = draft, .request = command->apply_policies};
+    qvt_status status = propose_policies(&apply, out);
+    images_deinit(&apply.listed);
+    buf_deinit(&apply.report);
+    return status;
+}
