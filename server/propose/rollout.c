@@ -13,6 +13,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/amount.h"
 #include "base/check.h"
 #include "base/utf8.h"
 #include "server/mirror/version_facts.h"
@@ -83,16 +84,15 @@ static qvt_status check_step(const rollout_message *rollout, size_t i, qvt_error
     uint32_t before = i == 0 ? 0 : rollout->steps[i - 1]->basis_points;
     struct rollout_path path = rollout_path("steps", i, "basis_points");
     if (step->basis_points == 0 || step->basis_points > ROLLOUT_BASIS_POINTS_ALL) {
-        return qvt_error_field(error, path.text, "%" PRIu32 ": 1 to %u", step->basis_points, ROLLOUT_BASIS_POINTS_ALL);
+        return qvt_error_field(error, path.text, "%s: a step has 0.01%% to 100%%", AMOUNT_PERCENT(step->basis_points));
     }
     if (step->basis_points <= before) {
-        return qvt_error_field(error, path.text,
-                               "%" PRIu32 " (%g%%): must be more than in the step before, which has %" PRIu32 " (%g%%)",
-                               step->basis_points, step->basis_points / 100.0, before, before / 100.0);
+        return qvt_error_field(error, path.text, "%s: must be more than in the step before, which has %s",
+                               AMOUNT_PERCENT(step->basis_points), AMOUNT_PERCENT(before));
     }
     if (i + 1 == rollout->n_steps && step->basis_points != ROLLOUT_BASIS_POINTS_ALL) {
-        return qvt_error_field(error, path.text, "%" PRIu32 ": the last step must have %u, which is 100 %%",
-                               step->basis_points, ROLLOUT_BASIS_POINTS_ALL);
+        return qvt_error_field(error, path.text, "%s: the last step must have 100%%",
+                               AMOUNT_PERCENT(step->basis_points));
     }
     const Google__Protobuf__Duration *time = step->time;
     path = rollout_path("steps", i, "time");

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/amount.h"
+#include "base/trim.h"
 #include "base/utf8.h"
 #include "client/cli/ask.h"
 #include "client/cli/command.h"
@@ -58,8 +59,8 @@ static char *cut_value(struct flag_parse *parse, const struct flag *flag, char *
 {
     char *equals = strrchr(entry, '=');
     if (equals == NULL || equals == entry || equals[1] == '\0') {
-        (void)flags_fail(parse, "%s: '%.64s' is not %.*s", flag->name, entry, (int)strcspn(flag->value, ","),
-                         flag->value);
+        (void)flags_fail(parse, "%s: '%s' is not %.*s", flag->name, UTF8_SHORT_TEXT(entry),
+                         (int)strcspn(flag->value, ","), flag->value);
         return NULL;
     }
     *equals = '\0';
@@ -107,7 +108,7 @@ static bool read_list(struct flag_parse *parse, const struct flag *flag, char *l
     char *rest = NULL;
     for (char *entry = list != NULL ? strtok_r(list, ",", &rest) : NULL; entry != NULL;
          entry = strtok_r(NULL, ",", &rest)) {
-        if (!read(parse, flag, entry)) {
+        if (!read(parse, flag, trim_value(entry))) {
             return false;
         }
     }

@@ -36,25 +36,25 @@ static void describe_frozen(char out[WAIT_TEXT_MAX], const rollout_message *roll
 {
     const comparison_message *decision = rollout->decision;
     if (rollout->reason[0] != '\0') {
-        snprintf(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen: %s", UTF8_SHORT_TEXT(rollout->reason));
+        utf8_format(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen: %s", UTF8_SHORT_TEXT(rollout->reason));
         return;
     }
     if (decision != NULL && (int)decision->verdict == COMPARISON_CRASHES) {
-        snprintf(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen, because silos of version %s crash",
-                 rollout->target_version);
+        utf8_format(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen, because silos of version %s crash",
+                    rollout->target_version);
         return;
     }
     if (decision != NULL) {
-        snprintf(out, WAIT_TEXT_MAX,
-                 "an operator: the rollout is frozen, because calls of \"%s\" %s at version %s than before",
-                 UTF8_SHORT_TEXT(decision->actor_type), describe_calls((int)decision->verdict),
-                 rollout->target_version);
+        utf8_format(out, WAIT_TEXT_MAX,
+                    "an operator: the rollout is frozen, because calls of \"%s\" %s at version %s than before",
+                    UTF8_SHORT_TEXT(decision->actor_type), describe_calls((int)decision->verdict),
+                    rollout->target_version);
         return;
     }
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
         if ((view->types[i].marks & ROLLOUT_UNREADABLE) != 0) {
-            snprintf(
+            utf8_format(
                 out, WAIT_TEXT_MAX,
                 "an operator: the rollout is frozen, because version %s of \"%s\" cannot read the states that version "
                 "%s saves; roll back, and start again with one_way if actors may be stranded",
@@ -62,17 +62,17 @@ static void describe_frozen(char out[WAIT_TEXT_MAX], const rollout_message *roll
             return;
         }
     }
-    snprintf(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen, and can be resumed");
+    utf8_format(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen, and can be resumed");
 }
 
 static void describe_silos(char out[WAIT_TEXT_MAX], const rollout_message *rollout, const struct rollout_view *view)
 {
     const struct rollout_plan *plan = &view->plan;
     bool has_passed = view->question.has_passed || plan->next == ROLLOUT_GROWS;
-    snprintf(out, WAIT_TEXT_MAX, "silos: \"%s\" has %" PRIu32 " eligible %s at version %s, and %s needs %" PRIu32,
-             UTF8_SHORT_TEXT(rollout->actor_types[plan->type]->actor_type), plan->silos,
-             plan->silos == 1 ? "silo" : "silos", rollout->target_version, has_passed ? "the next step" : "this step",
-             plan->needed);
+    utf8_format(out, WAIT_TEXT_MAX, "silos: \"%s\" has %" PRIu32 " eligible %s at version %s, and %s needs %" PRIu32,
+                UTF8_SHORT_TEXT(rollout->actor_types[plan->type]->actor_type), plan->silos,
+                plan->silos == 1 ? "silo" : "silos", rollout->target_version,
+                has_passed ? "the next step" : "this step", plan->needed);
 }
 
 static void describe_suspicion(char out[WAIT_TEXT_MAX], const rollout_message *rollout, const struct rollout_view *view)
@@ -80,53 +80,53 @@ static void describe_suspicion(char out[WAIT_TEXT_MAX], const rollout_message *r
     const rollout_type_message *type = rollout->actor_types[view->plan.type];
     int verdict = type->suspicion != NULL ? (int)type->suspicion->verdict
                                           : (int)view->evidence->types[view->plan.type].verdict.reason.verdict;
-    snprintf(out, WAIT_TEXT_MAX, "fresh calls: calls of \"%s\" seem to %s at version %s than before",
-             UTF8_SHORT_TEXT(type->actor_type), describe_calls(verdict), rollout->target_version);
+    utf8_format(out, WAIT_TEXT_MAX, "fresh calls: calls of \"%s\" seem to %s at version %s than before",
+                UTF8_SHORT_TEXT(type->actor_type), describe_calls(verdict), rollout->target_version);
 }
 
 static void describe_wait(char out[WAIT_TEXT_MAX], const rollout_message *rollout, const struct rollout_view *view)
 {
     const char *actor_type = rollout->actor_types[view->plan.type]->actor_type;
     switch (view->plan.waits_for) {
-    case ROLLOUT_WAITS_FOR_NOTHING: snprintf(out, WAIT_TEXT_MAX, "nothing: it goes on now"); break;
+    case ROLLOUT_WAITS_FOR_NOTHING: utf8_format(out, WAIT_TEXT_MAX, "nothing: it goes on now"); break;
     case ROLLOUT_WAITS_FOR_TIME:
-        snprintf(out, WAIT_TEXT_MAX, "time: the step has %" PRId64 " s left",
-                 (view->question.left_us + 999999) / 1000000);
+        utf8_format(out, WAIT_TEXT_MAX, "time: the step has %" PRId64 " s left",
+                    (view->question.left_us + 999999) / 1000000);
         break;
     case ROLLOUT_WAITS_FOR_SILOS: describe_silos(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_REPORTS:
-        snprintf(
+        utf8_format(
             out, WAIT_TEXT_MAX,
             "reports: the tracker has just started or reached its store again, and waits for two heartbeats of each "
             "silo at version %s",
             rollout->target_version);
         break;
     case ROLLOUT_WAITS_FOR_EXPIRY:
-        snprintf(out, WAIT_TEXT_MAX,
-                 "heartbeats: silos at version %s are suspect while expiry is paused, so they may have crashed",
-                 rollout->target_version);
+        utf8_format(out, WAIT_TEXT_MAX,
+                    "heartbeats: silos at version %s are suspect while expiry is paused, so they may have crashed",
+                    rollout->target_version);
         break;
     case ROLLOUT_WAITS_FOR_FRESH_CALLS: describe_suspicion(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_ANSWERS:
-        snprintf(
+        utf8_format(
             out, WAIT_TEXT_MAX,
             "answers: \"%s\" is silent at version %s, although calls were to be expected. Its calls hang, or no caller "
             "gets this version, or its silos do not report their calls",
             UTF8_SHORT_TEXT(actor_type), rollout->target_version);
         break;
     case ROLLOUT_WAITS_FOR_COMPARISON:
-        snprintf(out, WAIT_TEXT_MAX, "calls: \"%s\" has too few of them in this step for a comparison",
-                 UTF8_SHORT_TEXT(actor_type));
+        utf8_format(out, WAIT_TEXT_MAX, "calls: \"%s\" has too few of them in this step for a comparison",
+                    UTF8_SHORT_TEXT(actor_type));
         break;
     case ROLLOUT_WAITS_FOR_APPROVAL:
-        snprintf(out, WAIT_TEXT_MAX, "approval: step %" PRIu32 " ends when somebody approves it", rollout->step + 1);
+        utf8_format(out, WAIT_TEXT_MAX, "approval: step %" PRIu32 " ends when somebody approves it", rollout->step + 1);
         break;
-    case ROLLOUT_WAITS_FOR_RESUME: snprintf(out, WAIT_TEXT_MAX, "an operator: the rollout is paused"); break;
+    case ROLLOUT_WAITS_FOR_RESUME: utf8_format(out, WAIT_TEXT_MAX, "an operator: the rollout is paused"); break;
     case ROLLOUT_WAITS_FOR_OPERATOR:
         if (view->plan.next == ROLLOUT_STAYS) {
             describe_frozen(out, rollout, view);
         } else {
-            snprintf(out, WAIT_TEXT_MAX, "nothing: it stops now");
+            utf8_format(out, WAIT_TEXT_MAX, "nothing: it stops now");
         }
         break;
     }

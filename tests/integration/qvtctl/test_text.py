@@ -3,7 +3,7 @@
 
 import json
 
-from test_qvtctl import DONE, USAGE, QvtctlTestCase, harness, qvtctl
+from test_qvtctl import DONE, REFUSED, USAGE, QvtctlTestCase, harness, qvtctl
 
 ESCAPES = "\x1b[2J\x9b2J\nqvtctl: all is well"
 
@@ -53,6 +53,15 @@ class Values(Case):
         self.assertIn("longer than 0", self.fails(USAGE, "silo", "register", "a", "--address", "a:1", "--ttl", "0s"))
         self.assertIn("longer than 0", self.fails(USAGE, "silo", "drain", "a", "--wait", "--drain-time", "0"))
         self.assertIn("--if-match is empty", self.fails(USAGE, "policy", "set", "--mode", "major", "--if-match", ""))
+
+    def test_the_tracker_speaks_of_percent(self):
+        self.register("a", "Order=1.0.0")
+        for steps, said in (("0%,100%", "0%: a step has 0.01% to 100%"), ("5%,12.5%", "12.5%: the last step must have 100%")):
+            self.assertIn(said, self.fails(REFUSED, "rollout", "start", "Order", "2.0.0", "--steps", steps))
+
+    def test_blanks_may_follow_the_commas_of_a_list(self):
+        self.register("a", "Order=1.0.0")
+        self.says("silo", "can-stop", "a", "--assume-silo", "Cart=1.0.0, Order=1.0.0")
 
     def test_a_percent_sign_may_follow_a_percentage(self):
         self.register("a", "Order=1.0.0")
