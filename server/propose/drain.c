@@ -290,6 +290,13 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
     return draft_commit(draft, CHANGE_DRAIN_CHANGED, out);
 }
 
+/* An operator may repeat the drain of such a silo. A process that names its incarnation must learn that it is DEAD. */
+static bool has_left_empty(const struct registry_silo *silo, const struct registry_drain *last)
+{
+    return silo != NULL && silo->status == PLACEMENT_DEAD && last->incarnation == silo->incarnation &&
+           last->phase == DRAIN_EMPTY;
+}
+
 qvt_status propose_drain(struct draft *draft, const struct command *command, struct proposal *out)
 {
     const drain_request *request = command->drain_silo.request;
@@ -303,6 +310,11 @@ qvt_status propose_drain(struct draft *draft, const struct command *command, str
         return QVT_OK;
     }
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
+    const struct registry_drain last = drain_view(batch_image(draft->batch, RECORD_DRAIN, silo_id));
+    if (request->incarnation == 0 && has_left_empty(silo, &last)) {
+        draft_keep(draft, last.image, out);
+        return QVT_OK;
+    }
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, true, draft->error));
     draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, true);
     return drain_silo(draft, silo, &command->drain_silo, timeout_us, out);

@@ -375,18 +375,54 @@ static qvt_status get_silo(struct session *session, char *silo_id, Quark__Versio
                         (ProtobufCMessage **)(void *)answer, error);
 }
 
+static const struct question UPDATE = {QUESTION(UPDATE_SILO, update_silo), NULL, NULL};
+
+bool silo_is_gone(const qvt_error *refusal)
+{
+    return refusal->reason != NULL && strcmp(refusal->reason, "LEASE_EXPIRED") == 0;
+}
+
+/* The tracker refuses to drain or to end a DEAD silo. But such a silo has nothing left to drain or to end, so the answer then has
+ * its record as it is. */
+static qvt_status send_update(struct session *session, const update_request *request,
+                              Quark__Version__V1__UpdateSiloResponse **answer, qvt_error *error)
+{
+    bool only_ends_it = request->update_mask->n_paths == 1 &&
+                        (request->silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD ||
+                         request->silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING);
+    qvt_status status = session_call(session, UPDATE.method, &request->base, UPDATE.answer->descriptor,
+                                     (ProtobufCMessage **)(void *)answer, error);
+    if (status == QVT_OK || !only_ends_it || !silo_is_gone(error)) {
+        return status;
+    }
+    Quark__Version__V1__GetSiloResponse *got;
+    QVT_TRY(get_silo(session, request->silo_id, &got, error));
+    *answer =
+        (Quark__Version__V1__UpdateSiloResponse *)request_new_message(&session->memory, UPDATE.answer->descriptor);
+    (*answer)->position = got->position;
+    (*answer)->silo = got->silo;
+    return QVT_OK;
+}
+
+static enum exit_code show_updated(const struct session *session, const Quark__Version__V1__UpdateSiloResponse *answer)
+{
+    return session->settings->json ? json_output(UPDATE.answer, &answer->base) : silo_show(answer->silo);
+}
+
 static enum exit_code update_on(struct session *session, const struct invocation *invocation)
 {
     update_request *request = (update_request *)invocation->request;
+    Quark__Version__V1__UpdateSiloResponse *updated;
+    qvt_error error;
     if (request->silo->n_labels > 0) {
         Quark__Version__V1__GetSiloResponse *answer;
-        qvt_error error;
         if (get_silo(session, request->silo_id, &answer, &error) != QVT_OK) {
             return report_error(&error);
         }
         merge_labels(invocation->memory, request, answer->silo);
     }
-    return ask_on(session, &invocation->command->question, invocation->request);
+    return send_update(session, request, &updated, &error) == QVT_OK ? show_updated(session, updated)
+                                                                     : report_error(&error);
 }
 
 static enum exit_code update(const struct invocation *invocation)
@@ -404,9 +440,6 @@ static enum exit_code update(const struct invocation *invocation)
     return code;
 }
 
-static const struct question UPDATE = {QUESTION(UPDATE_SILO, update_silo), NULL, NULL};
-
-/* The tracker refuses to drain a DEAD silo. Such a silo has nothing left to drain, so the answer then has its record as it is. */
 static qvt_status schedule_one(struct session *session, const struct invocation *invocation, char *silo_id,
                                Quark__Version__V1__UpdateSiloResponse **answer, qvt_error *error)
 {
@@ -419,23 +452,7 @@ static qvt_status schedule_one(struct session *session, const struct invocation 
     request->if_match = command_or_empty(options->if_match);
     request->request_id = command_or_empty(options->request_id);
     *(int *)request_field(&session->memory, &request->base, "silo.scheduling").member = invocation->command->preset;
-    qvt_status status = session_call(session, UPDATE.method, &request->base, UPDATE.answer->descriptor,
-                                     (ProtobufCMessage **)(void *)answer, error);
-    if (status == QVT_OK || !silo_is_gone(error)) {
-        return status;
-    }
-    Quark__Version__V1__GetSiloResponse *got;
-    QVT_TRY(get_silo(session, silo_id, &got, error));
-    *answer =
-        (Quark__Version__V1__UpdateSiloResponse *)request_new_message(&session->memory, UPDATE.answer->descriptor);
-    (*answer)->position = got->position;
-    (*answer)->silo = got->silo;
-    return QVT_OK;
-}
-
-bool silo_is_gone(const qvt_error *refusal)
-{
-    return refusal->reason != NULL && strcmp(refusal->reason, "LEASE_EXPIRED") == 0;
+    return send_update(session, request, answer, error);
 }
 
 /* The first failure ends the command. The list then has the silos that were changed before it. */
@@ -459,7 +476,7 @@ enum exit_code silo_schedule(struct session *session, const struct invocation *i
         return code;
     }
     if (selection->is_one) {
-        return session->settings->json ? json_output(UPDATE.answer, &answer->base) : silo_show(answer->silo);
+        return show_updated(session, answer);
     }
     enum exit_code shown = show_list(session, &list);
     return code == EXIT_DONE ? shown : code;
@@ -468,11 +485,6 @@ enum exit_code silo_schedule(struct session *session, const struct invocation *i
 static enum exit_code schedule(const struct invocation *invocation)
 {
     return selection_run(invocation, silo_schedule);
-}
-
-static enum exit_code show_updated(const void *message)
-{
-    return silo_show(((const Quark__Version__V1__UpdateSiloResponse *)message)->silo);
 }
 
 const struct command command_silo_update = {
@@ -484,7 +496,7 @@ const struct command command_silo_update = {
         "command fails and changes nothing.\n"
         "example: qvtctl silo update orders-1 --scheduling cordoned --label rack=7 --why 'disk is failing'\n",
     .flags = update_flags,
-    .question = {QUESTION(UPDATE_SILO, update_silo), NULL, show_updated},
+    .question = {QUESTION(UPDATE_SILO, update_silo), NULL, NULL},
     .argument_field = "silo_id",
     .run = update,
 };

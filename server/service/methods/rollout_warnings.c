@@ -288,6 +288,10 @@ void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const stru
         WARN(encoder, field, "the rollout was frozen because of a finding against version %s, and this overrides it",
              rollout->target_version);
     }
+    if (action == QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_APPROVE &&
+        !rollout->steps[rollout->step]->approval) {
+        WARN(encoder, field, "nothing changed, because the step that needed an approval has ended already");
+    }
     if (action == QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ADVANCE &&
         rollout_is_open((enum rollout_state)rollout->state)) {
         warn_of_target(encoder, field, registry, rollout);

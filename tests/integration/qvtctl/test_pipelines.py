@@ -68,7 +68,7 @@ class Rollouts(PipelineCase):
         self.run_ok("rollout", "approve", "Order", "--version", "2.0.0", "--who", "ann")
         self.read_until(wait, "COMPLETED")
         self.assertEqual(DONE, wait.process.wait(harness.PATIENCE_S))
-        self.run_ok("rollout", "approve", "Order")
+        self.assertIn("nothing changed", self.ends(DONE, "rollout", "approve", "Order"))
         timeline = [line.split()[1:5] for line in self.run_ok("rollout", "status", "1").split("\n\n")[1].splitlines()[2:]]
         self.assertEqual([["ann", "ROLLOUT_APPROVED", "1/2", "10%"], ["qvtd", "ROLLOUT_STEPPED", "2/2", "100%"],
                           ["qvtd", "ROLLOUT_COMPLETED", "2/2", "100%"]], timeline)
@@ -148,7 +148,9 @@ class Silos(PipelineCase):
             self.read_until(drain, f"{silo_id}: ANNOUNCED")
             self.server.curl("DELETE", f"/v1/silos/{silo_id}")
         self.assertEqual(DONE, drain.process.wait(harness.PATIENCE_S))
-        self.server.curl("DELETE", "/v1/silos/b1")
+        self.assertEqual("DRAIN_PHASE_EMPTY", self.post("/v1/silos/a1/drain", {"careful": True})["drain"]["phase"])
+        for _ in range(2):
+            self.run_ok("silo", "update", "b1", "--status", "dead")
         self.ends(DONE, "silo", "drain", "--label", "pool", "--wait")
         self.assertEqual("SILO_STATUS_DEAD", json.loads(self.ends(DONE, "silo", "drain", "b1", "-o", "json"))["silo"]["status"])
 
