@@ -143,7 +143,7 @@ class Rollouts(UpgradeCase):
         for words, part in [
             (["Order", "2.x"], "(field rollout.target_version)"),
             (["2.0.0", "Order"], "(field rollout.target_version)"),
-            (["Order", "2.0.0", "--steps", "5%,50%"], "100 %"),
+            (["Order", "2.0.0", "--steps", "5%,50%"], "must have 100%"),
             (["Order", "2.0.0", "--steps", "50%,5%,100%"], "must be more than in the step before"),
             (["Nobody", "2.0.0"], "no silo has the actor type"),
         ]:
