@@ -201,8 +201,8 @@ static void add_comparisons_in_short(struct table *table, const rollout_answer *
         }
     }
     table_add(table, "all types");
-    table_add_format(table, "%zu need attention, %zu are not worse, %zu have too few calls; -o wide shows each one",
-                     bad, good, progress->n_comparisons - good - bad);
+    table_add_format(table, "need attention: %zu, not worse: %zu, too few calls: %zu (-o wide shows each type)", bad,
+                     good, progress->n_comparisons - good - bad);
     add_side(table, "  new", "build", &target, 0);
     add_side(table, "  old", "build", &current, 0);
 }

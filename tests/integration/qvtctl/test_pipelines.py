@@ -162,11 +162,13 @@ class Silos(PipelineCase):
         started = self.server.curl("GET", "/v1/audit").json["entries"][2]["time"]
         for words, numbers in ((["--type", "Cart"], "5"), (["--silo", "a2", "--since", "1h"], "2"), (["--since", started], "345"),
                                (["--since", "2020-01-01", "--until", started], "12"), (["--until", "1h"], "")):
-            self.assertEqual(numbers, "".join(entry["number"] for entry in self.run_json("audit", *words).get("entries", [])), words)
+            entries = self.run_json("audit", *words).get("entries", [])
+            self.assertEqual(numbers, "".join(entry["number"] for entry in entries), words)
         self.fails(USAGE, "audit", "--since", "2026-02-30")
         first = self.server.curl("GET", "/v1/audit?actorType=Order&pageSize=1").json
         second = self.server.curl("GET", f"/v1/audit?actorType=Order&pageSize=1&pageToken={first['nextPageToken']}").json
-        self.assertEqual(("3", "4", None), (first["entries"][0]["number"], second["entries"][0]["number"], second.get("nextPageToken")))
+        self.assertEqual(["3", "4"], [entry["number"] for entry in first["entries"] + second["entries"]])
+        self.assertNotIn("nextPageToken", second)
         self.assertEqual(400, self.server.curl("GET", f"/v1/audit?pageToken={first['nextPageToken']}").status)
 
 
