@@ -230,13 +230,16 @@ def loads_among(bench: Any, one: tracker.Tracker, work: Path) -> Iterator[tuple[
 
 FLOOD = 40000
 
-# The fields of the find with this number. Each silo has TYPE at 1.0.0.
+# The fields of the find with this number. One silo has all types that begin with TYPE, at 1.0.0.
 FLOODS: dict[str, Callable[[int], dict[str, Any]]] = {
     "versions": lambda number: {"actor_type": TYPE, "version": f"1.0.{number}", "caller": "flood"},
     "versions, callers": lambda number: {"actor_type": TYPE, "version": f"1.0.{number}", "caller": f"flood-{number}"},
     "ranges": lambda number: {"actor_type": TYPE, "range": f">=1.0.0 <2.0.{number}", "caller": f"flood-{number}"},
     "fingerprints": lambda number: {
         "actor_type": TYPE, "version": "1.0.0", "contract_fingerprint": number, "caller": f"flood-{number}",
+    },
+    "types, fingerprints": lambda number: {
+        "actor_type": f"{TYPE}{number % LARGE_TYPES}", "version": "1.0.0", "contract_fingerprint": number,
     },
     "long names": lambda number: {"actor_type": TYPE, "version": "1.0.0", "caller": f"{number:0256}"},
     "long unknown types": lambda number: {"actor_type": f"{number:04000}", "caller": f"flood-{number}"},
@@ -246,16 +249,17 @@ FLOODS: dict[str, Callable[[int], dict[str, Any]]] = {
 def flood_row(bench: Any, work: Path, name: str, columns: list[str]) -> None:
     """What the tracker keeps of the flood, and what it then costs to read that."""
     messages = bench.messages
+    count = FLOOD // 10 if bench.quick else FLOOD
+    flood = [messages.FindCompatibleSilosRequest(**FLOODS[name](number)) for number in range(count)]
     one = start(bench, work, "--find-cache-bytes", "1MiB")
     try:
         body = messages.quark_dot_version_dot_v1_dot_silo__pb2.SiloInfo(port=5000)
         body.lease_ttl.FromSeconds(tracker.LEASE_SECONDS)
-        body.actor_type_versions[TYPE].version = "1.0.0"
+        for actor_type in {TYPE, *(find.actor_type for find in flood if find.actor_type.startswith(TYPE))}:
+            body.actor_type_versions[actor_type].version = "1.0.0"
         one.register(tracker.named("only", body.SerializeToString()))
         policy = messages.quark_dot_version_dot_v1_dot_policy__pb2.Policy(mode="COMPATIBILITY_MODE_MAJOR")
         one.call("SetPolicy", messages.SetPolicyRequest(policy=policy), messages.SetPolicyResponse)
-        count = FLOOD // 10 if bench.quick else FLOOD
-        flood = [messages.FindCompatibleSilosRequest(**FLOODS[name](number)) for number in range(count)]
         before_mib = one.server.rss_mib()
         calls(bench, one, work, "FindCompatibleSilos", flood)()
         figures = [one.server.rss_mib() - before_mib]
