@@ -3,6 +3,7 @@ qvt_library(qvtctl_commands
     SOURCES
         ask.c
         command.c
+        document.c
         flags.c
         help.c
         redis_link.c
@@ -10,6 +11,7 @@ qvt_library(qvtctl_commands
         session.c
         steps.c
         commands/actor_type.c
+        commands/apply.c
         commands/audit.c
         commands/capabilities.c
         commands/cluster.c
@@ -20,6 +22,8 @@ qvt_library(qvtctl_commands
         commands/heartbeat.c
         commands/homes.c
         commands/policy.c
+        commands/policy_diff.c
+        commands/policy_file.c
         commands/rollout.c
         commands/rollout_follow.c
         commands/rollout_show.c
@@ -37,7 +41,7 @@ qvt_library(qvtctl_commands
         output/show.c
         output/table.c
     LINK qvt_base qvt_rules qvt_rpc qvt_rpc_codec qvt_messages qvt_tables qvt_json_messages qvt_standard_services
-         qvt_credentials dep::gnutls dep::uv dep::hiredis)
+         qvt_credentials dep::gnutls dep::uv dep::hiredis yaml)
 
 qvt_program(qvtctl SOURCES main.c LINK qvtctl_commands INSTALL)
 target_compile_definitions(qvtctl PRIVATE "QVT_VERSION=\"${PROJECT_VERSION}\"")

@@ -27,6 +27,7 @@ const struct command *const commands[] = {
     &command_policy_get,
     &command_policy_set,
     &command_policy_delete,
+    &command_apply,
     &command_rollout_start,
     &command_rollout_status,
     &command_rollout_list,

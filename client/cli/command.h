@@ -87,7 +87,7 @@ struct command {
     enum exit_code (*run)(const struct invocation *invocation); /* NULL: ask the question */
 };
 
-extern const struct command command_actor_locate, command_actor_move, command_homes, command_audit_list,
+extern const struct command command_actor_locate, command_actor_move, command_apply, command_homes, command_audit_list,
     command_drain_cancel, command_drain_list, command_drain_status, command_floor_get, command_floor_set,
     command_rollout_advance, command_rollout_approve, command_rollout_freeze, command_rollout_list,
     command_rollout_pause, command_rollout_resume, command_rollout_rollback, command_rollout_start,

@@ -194,12 +194,18 @@ const struct command *nearest_command(const char *first, const char *second)
     return meant != NULL || named(first, "list") != NULL ? meant : named("silo", first);
 }
 
+bool help_is_nearer(const char *typed, const char *word, size_t *least)
+{
+    size_t letters = misses(typed, word);
+    bool is_nearer = letters < min(*least, WORD_MAX);
+    *least = is_nearer ? letters : *least;
+    return is_nearer;
+}
+
 static void choose_flag(const struct flag *flags, const char *name, size_t *least, const struct flag **nearest)
 {
     for (; flags != NULL && flags->name != NULL; flags++) {
-        size_t letters = misses(name, flags->name + 2);
-        if (letters < *least) {
-            *least = letters;
+        if (help_is_nearer(name, flags->name + 2, least)) {
             *nearest = flags;
         }
     }

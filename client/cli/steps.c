@@ -1,6 +1,7 @@
 #include "client/cli/steps.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <string.h>
 #include <strings.h>
 
@@ -91,4 +92,40 @@ qvt_status steps_read(struct arena *memory, const char *text, step_message ***ou
     *out = steps;
     *out_count = count;
     return count > 0 ? QVT_OK : qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "no step is given");
+}
+
+void steps_fill_times(step_message **steps, size_t count, Google__Protobuf__Duration *time)
+{
+    for (size_t i = 0; i < count; i++) {
+        steps[i]->time = steps[i]->time != NULL ? steps[i]->time : time;
+    }
+}
+
+/* Takes the largest unit that loses nothing. */
+static void append_time(char *text, size_t size, const Google__Protobuf__Duration *time)
+{
+    int64_t seconds = time->seconds;
+    if (time->nanos != 0) {
+        (void)utf8_append(text, size, ":%" PRId64 ".%03ds", seconds, (int)(time->nanos / 1000000));
+    } else if (seconds == 0 || seconds % 60 != 0) {
+        (void)utf8_append(text, size, ":%" PRId64 "s", seconds);
+    } else if (seconds % 3600 != 0) {
+        (void)utf8_append(text, size, ":%" PRId64 "m", seconds / 60);
+    } else {
+        (void)utf8_append(text, size, ":%" PRId64 "h", seconds / 3600);
+    }
+}
+
+const char *steps_show(struct arena *memory, step_message *const *steps, size_t count)
+{
+    size_t size = (count + 1) * 64;
+    char *text = command_alloc(memory, size);
+    for (size_t i = 0; i < count; i++) {
+        (void)utf8_append(text, size, "%s%s", i > 0 ? "," : "", AMOUNT_PERCENT(steps[i]->basis_points));
+        if (steps[i]->time != NULL) {
+            append_time(text, size, steps[i]->time);
+        }
+        (void)utf8_append(text, size, "%s", steps[i]->approval ? ":approval" : "");
+    }
+    return text;
 }

@@ -18,4 +18,10 @@ QVT_MUST_CHECK qvt_status steps_read_one(struct arena *memory, const char *text,
 QVT_MUST_CHECK qvt_status steps_read(struct arena *memory, const char *text, Quark__Version__V1__RolloutStep ***out,
                                      size_t *out_count, qvt_error *error);
 
+/* Gives this time to each step that has none. */
+void steps_fill_times(Quark__Version__V1__RolloutStep **steps, size_t count, Google__Protobuf__Duration *time);
+
+/* The steps as steps_read reads them: "1%:10m,25%:approval,100%". The text lives in `memory`. */
+const char *steps_show(struct arena *memory, Quark__Version__V1__RolloutStep *const *steps, size_t count);
+
 #endif

@@ -1,10 +1,14 @@
 /* qvtctl policy list, get, set and delete */
 #include <stdio.h>
+#include <string.h>
 
+#include "base/check.h"
 #include "client/cli/ask.h"
+#include "client/cli/commands/policy_diff.h"
 #include "client/cli/request.h"
 #include "client/cli/output/report.h"
 #include "client/cli/output/show.h"
+#include "client/cli/steps.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/placement_rules.h"
 
@@ -33,13 +37,40 @@ static void add_policy(struct table *table, const policy_message *policy)
     table_add(table, policy->etag);
 }
 
+static void add_rollout(struct table *table, const Quark__Version__V1__RolloutPolicy *rollout)
+{
+    struct arena memory;
+    char room[12];
+    if (rollout == NULL) {
+        table_add(table, "");
+        table_add(table, "");
+        return;
+    }
+    int action = rollout->on_bad_version != 0 ? (int)rollout->on_bad_version
+                                              : QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_FREEZE;
+    arena_init(&memory, SIZE_MAX);
+    table_add(table, steps_show(&memory, rollout->steps, rollout->n_steps));
+    table_add_format(table, "%s%s", show_enum(&quark__version__v1__bad_version_action__descriptor, action, room),
+                     rollout->require_comparison ? ",require-comparison" : "");
+    arena_deinit(&memory);
+}
+
+/* The last two columns are there only if a policy has steps, because scripts may count on the others. */
 static enum exit_code show(policy_message *const *policies, size_t count)
 {
-    static const char *const header[] = {"TYPE", "MODE", "SELECTOR", "RANGE", "RAMP", "MIN-READY", "ETAG"};
-    struct table table = TABLE_INIT(7);
+    static const char *const header[] = {"TYPE",      "MODE", "SELECTOR", "RANGE",         "RAMP",
+                                         "MIN-READY", "ETAG", "STEPS",    "ON-BAD-VERSION"};
+    bool has_steps = false;
+    for (size_t i = 0; i < count; i++) {
+        has_steps = has_steps || policies[i]->rollout != NULL;
+    }
+    struct table table = TABLE_INIT(has_steps ? 9 : 7);
     table_add_header(&table, header);
     for (size_t i = 0; i < count; i++) {
         add_policy(&table, policies[i]);
+        if (has_steps) {
+            add_rollout(&table, policies[i]->rollout);
+        }
     }
     return table_show(&table);
 }
@@ -69,6 +100,77 @@ static enum exit_code show_deleted(const void *message)
     return EXIT_DONE;
 }
 
+struct set_options {
+    char *steps;
+    Google__Protobuf__Duration *step_time;
+};
+
+static enum exit_code read_steps(const struct invocation *invocation, policy_message *policy)
+{
+    const struct set_options *options = invocation->options;
+    qvt_error error;
+    if (options->steps == NULL) {
+        return policy->rollout == NULL && options->step_time == NULL
+                   ? EXIT_DONE
+                   : report(EXIT_USAGE, "--step-time, --on-bad-version and --require-comparison need --steps");
+    }
+    (void)request_field(invocation->memory, &policy->base, "rollout.on_bad_version");
+    Quark__Version__V1__RolloutPolicy *rollout = policy->rollout;
+    if (steps_read(invocation->memory, options->steps, &rollout->steps, &rollout->n_steps, &error) != QVT_OK) {
+        return report(EXIT_USAGE, "--steps: %s", error.message);
+    }
+    steps_fill_times(rollout->steps, rollout->n_steps, options->step_time);
+    return EXIT_DONE;
+}
+
+/* *out is NULL if the type has no policy. GetPolicy would not do, because it adds what the policy inherits. */
+static qvt_status ask_own_policy(struct session *session, const Quark__Version__V1__SetPolicyRequest *request,
+                                 const policy_message **out, qvt_error *error)
+{
+    Quark__Version__V1__ListPoliciesRequest list;
+    ProtobufCMessage *message;
+    quark__version__v1__list_policies_request__init(&list);
+    list.cluster = request->cluster;
+    *out = NULL;
+    QVT_TRY(ask_pages(session, &command_policy_list.question, &list.base, &message, error));
+    const Quark__Version__V1__ListPoliciesResponse *answer = (const void *)message;
+    for (size_t i = 0; i < answer->n_policies; i++) {
+        *out = strcmp(answer->policies[i]->actor_type, request->actor_type) == 0 ? answer->policies[i] : *out;
+    }
+    return QVT_OK;
+}
+
+static void warn_of_resets(struct arena *memory, const policy_message *before, const policy_message *after)
+{
+    struct policy_difference *differences;
+    size_t count = policy_diff(memory, before, after, &differences);
+    for (size_t i = 0; i < count; i++) {
+        /* The tracker fills this field by itself. */
+        if (differences[i].after == NULL && strcmp(differences[i].field, "ramp.typedTargetVersion") != 0) {
+            (void)report(EXIT_DONE,
+                         "warning: %s was %s and is now reset, because `policy set` replaces the whole policy",
+                         differences[i].field, differences[i].before);
+        }
+    }
+}
+
+/* If the tracker refuses the list, the write is still tried: its own error says more. */
+static enum exit_code replace(struct session *session, const struct invocation *invocation)
+{
+    const Quark__Version__V1__SetPolicyRequest *request = (const void *)invocation->request;
+    const policy_message *before;
+    qvt_error error;
+    qvt_status status = ask_own_policy(session, request, &before, &error);
+    if (status == QVT_UNAVAILABLE || status == QVT_DEADLINE_EXCEEDED) {
+        return report_error(&error);
+    }
+    enum exit_code code = ask_on(session, &invocation->command->question, invocation->request);
+    if (code == EXIT_DONE) {
+        warn_of_resets(invocation->memory, before, request->policy);
+    }
+    return code;
+}
+
 static enum exit_code set(const struct invocation *invocation)
 {
     const Quark__Version__V1__SetPolicyRequest *request = (const void *)invocation->request;
@@ -77,7 +179,14 @@ static enum exit_code set(const struct invocation *invocation)
     if (request->policy->ramp != NULL && request->policy->ramp->target_version[0] == '\0') {
         return report(EXIT_USAGE, "--ramp-basis-points: of which version? give --ramp-version too");
     }
-    return ask(invocation->settings, &invocation->command->question, invocation->request);
+    struct session session;
+    enum exit_code code = read_steps(invocation, request->policy);
+    code = code == EXIT_DONE ? session_open(&session, invocation->settings) : code;
+    if (code == EXIT_DONE) {
+        code = replace(&session, invocation);
+        session_close(&session);
+    }
+    return code;
 }
 
 static const struct flag set_flags[] = {
@@ -93,6 +202,14 @@ static const struct flag set_flags[] = {
     {"--other-contents", "warn|cordon|refuse",
      "what happens to a silo that offers a version with another contract than other silos",
      .field = "policy.other_contents"},
+    {"--steps", "SHARE[:TIME][:approval],...", "roll each new version out in these steps, without `rollout start`",
+     OPTION(STRING, struct set_options, steps)},
+    {"--step-time", "DURATION", "how long each step takes at least (2m)",
+     OPTION(MESSAGE, struct set_options, step_time), .takes_no_time = true},
+    {"--require-comparison", NULL, "let each step wait until both versions had enough calls to be compared",
+     .field = "policy.rollout.require_comparison"},
+    {"--on-bad-version", "freeze|roll_back", "what to do if the new version fails more, is slower or crashes (freeze)",
+     .field = "policy.rollout.on_bad_version"},
     AUDIT_FLAGS,
     {.name = NULL},
 };
@@ -121,9 +238,10 @@ const struct command command_policy_set = {
     .summary = "Set the policy of an actor type, or the cluster's default",
     .details =
         "Replaces the whole policy. What it leaves out comes from the cluster's default, and then from the built-in\n"
-        "policy: strict, all, 2.\n"
+        "policy: strict, all, 2. A warning names each field that was set before and is left out now.\n"
         "example: qvtctl policy set Order --mode backward --why 'additive changes only'\n",
     .flags = set_flags,
+    .options_size = sizeof(struct set_options),
     .question = {QUESTION(SET_POLICY, set_policy), NULL, show_set},
     .argument_field = "actor_type",
     .run = set,

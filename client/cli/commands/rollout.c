@@ -71,11 +71,7 @@ static enum exit_code read_steps(const struct invocation *invocation)
     if (steps_read(invocation->memory, steps, &rollout->steps, &rollout->n_steps, &error) != QVT_OK) {
         return report(EXIT_USAGE, "--steps: %s", error.message);
     }
-    for (size_t i = 0; i < rollout->n_steps; i++) {
-        if (rollout->steps[i]->time == NULL) {
-            rollout->steps[i]->time = options->step_time;
-        }
-    }
+    steps_fill_times(rollout->steps, rollout->n_steps, options->step_time);
     return EXIT_DONE;
 }
 

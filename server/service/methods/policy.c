@@ -46,6 +46,19 @@ static int inherited_contents(const struct registry *registry)
                                                                                   : OTHER_CONTENTS_WARN;
 }
 
+/* The policy's field `rollout` with its tag; empty if it has none, or if the policy is NULL. */
+static qvt_slice rollout_field(const struct registry_policy *policy)
+{
+    qvt_slice rest = policy != NULL ? image_value(policy->image) : qvt_slice_make(NULL, 0);
+    struct wire_field field;
+    while (wire_next(&rest, &field)) {
+        if (field.number == POLICY_FIELD_ROLLOUT) {
+            return field.raw;
+        }
+    }
+    return qvt_slice_make(NULL, 0);
+}
+
 static qvt_status get_policy(struct read *read, const void *message, qvt_error *error)
 {
     static const struct placement_rules nothing;
@@ -64,6 +77,10 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
     encode_inherited(encoder, policy == NULL ? &nothing : &policy->rules, &rules);
     if (policy == NULL || policy->other_contents == OTHER_CONTENTS_UNSPECIFIED) {
         encode_uint(encoder, POLICY_FIELD_OTHER_CONTENTS, (uint64_t)inherited_contents(read->registry));
+    }
+    if (rollout_field(policy).len == 0) {
+        const struct registry_policy *general = registry_policy(read->registry, qvt_slice_text(""));
+        encode_note(encoder, buf_append_slice(encoder->out, rollout_field(general)));
     }
     encode_end(encoder, ANSWER_BODY, offset);
     return QVT_OK;

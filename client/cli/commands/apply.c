@@ -1,0 +1,112 @@
+/* qvtctl apply */
+#include <stdio.h>
+
+#include "client/cli/commands/policy_diff.h"
+#include "client/cli/commands/policy_file.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/output.h"
+#include "client/cli/output/report.h"
+#include "client/cli/session.h"
+#include "qvt/quark/version/v1/version_tracker.json.h"
+#include "quark/version/v1/version_tracker.fields.h"
+
+struct apply_options {
+    char *file;
+};
+
+static void print_escaped(const char *before, const char *text)
+{
+    fputs(before, stdout);
+    output_escaped(stdout, qvt_slice_text(text != NULL ? text : "(not set)"));
+}
+
+static void show_policy(struct arena *memory, const Quark__Version__V1__AppliedPolicy *policy, bool is_dry_run)
+{
+    static const char *const words[] = {
+        [APPLY_OUTCOME_UNSPECIFIED] = "applied", [APPLY_OUTCOME_CREATED] = "created",
+        [APPLY_OUTCOME_CHANGED] = "changed",     [APPLY_OUTCOME_UNCHANGED] = "unchanged",
+        [APPLY_OUTCOME_DELETED] = "deleted",
+    };
+    struct policy_difference *differences;
+    size_t outcome = (size_t)policy->outcome, count = policy_diff(memory, policy->before, policy->after, &differences);
+    print_escaped("", policy->actor_type[0] != '\0' ? policy->actor_type : "(default)");
+    printf(": %s%s\n", words[outcome < sizeof words / sizeof words[0] ? outcome : 0], is_dry_run ? " (dry run)" : "");
+    for (size_t i = 0; i < count; i++) {
+        printf("  %s:", differences[i].field);
+        if (policy->before != NULL) {
+            print_escaped(" ", differences[i].before);
+        }
+        if (policy->after != NULL) {
+            print_escaped(policy->before != NULL ? " -> " : " ", differences[i].after);
+        }
+        putchar('\n');
+    }
+}
+
+static enum exit_code send_file(struct session *session, const struct invocation *invocation,
+                                const struct policy_file *file)
+{
+    const struct question *question = &invocation->command->question;
+    const Quark__Version__V1__ApplyPoliciesRequest *request = (const void *)invocation->request;
+    ProtobufCMessage *answer;
+    qvt_error error;
+    if (session_call(session, question->method, &request->base, question->answer->descriptor, &answer, &error) !=
+        QVT_OK) {
+        return policy_file_report(file, &error);
+    }
+    if (invocation->settings->json) {
+        return json_output(question->answer, answer);
+    }
+    const Quark__Version__V1__ApplyReport *applied =
+        ((const Quark__Version__V1__ApplyPoliciesResponse *)answer)->report;
+    for (size_t i = 0; applied != NULL && i < applied->n_policies; i++) {
+        show_policy(invocation->memory, applied->policies[i], request->dry_run);
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code apply(const struct invocation *invocation)
+{
+    const struct apply_options *options = invocation->options;
+    struct policy_file file;
+    struct session session;
+    if (options->file == NULL) {
+        return report(EXIT_USAGE, "name the file with -f FILE, or stdin with -f -");
+    }
+    enum exit_code code = policy_file_read(&file, options->file, invocation->memory, (void *)invocation->request);
+    code = code == EXIT_DONE ? session_open(&session, invocation->settings) : code;
+    if (code == EXIT_DONE) {
+        code = send_file(&session, invocation, &file);
+        session_close(&session);
+    }
+    return code;
+}
+
+static const struct flag apply_flags[] = {
+    {"--filename", "FILE", "the policies, in YAML or JSON; -: stdin", OPTION(STRING, struct apply_options, file),
+     .short_name = "-f"},
+    {"--dry-run", NULL, "only print what would change", .field = "dry_run"},
+    {"--prune", NULL, "delete the policies that the file does not have, also the cluster's default", .field = "prune"},
+    WHO_FLAGS,
+    {.name = NULL},
+};
+
+const struct command command_apply = {
+    .words = "apply",
+    .argument = "",
+    .summary = "Set all policies of a file in one change, or none",
+    .details =
+        "Each policy replaces the whole policy of its actor type. `qvtctl policy list -o yaml` prints such a file.\n"
+        "example: qvtctl apply -f qvt.yaml --prune\n"
+        "  policies:\n"
+        "    - mode: major        # no actorType: the cluster's default\n"
+        "      rollout:\n"
+        "        steps: [\"1%:10m\", \"25%:approval\", \"100%\"]\n"
+        "        onBadVersion: roll_back\n"
+        "    - actorType: OrderActor\n"
+        "      minReady: 3\n",
+    .flags = apply_flags,
+    .options_size = sizeof(struct apply_options),
+    .question = {QUESTION(APPLY_POLICIES, apply_policies), NULL, NULL},
+    .run = apply,
+};

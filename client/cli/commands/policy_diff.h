@@ -1,0 +1,18 @@
+/* How two policies differ, field by field. */
+#ifndef QVT_CLIENT_CLI_COMMANDS_POLICY_DIFF_H
+#define QVT_CLIENT_CLI_COMMANDS_POLICY_DIFF_H
+
+#include "base/arena.h"
+#include "protobuf-c/quark/version/v1/policy.pb-c.h"
+
+struct policy_difference {
+    const char *field;  /* as files name it: "rollout.onBadVersion" */
+    const char *before; /* NULL: not set */
+    const char *after;
+};
+
+/* Returns how many settings differ. A policy that is NULL sets nothing. *out lives in the memory. */
+size_t policy_diff(struct arena *memory, const Quark__Version__V1__Policy *before,
+                   const Quark__Version__V1__Policy *after, struct policy_difference **out);
+
+#endif

@@ -1,0 +1,177 @@
+#!/usr/bin/python3
+"""qvtctl apply and ApplyPolicies, and what `policy set` says about the fields that it resets."""
+
+import json
+import subprocess
+import tempfile
+from pathlib import Path
+
+from test_qvtctl import DONE, REFUSED, USAGE, QvtctlTestCase, harness, qvtctl
+
+EXAMPLE = """\
+# qvtctl apply -f qvt.yaml
+policies:
+  - mode: major                  # no actorType: the cluster's default
+    rollout:
+      steps: ["1%:10m", "25%:approval", "100%"]
+      onBadVersion: roll_back
+  - actorType: OrderActor
+    minReady: 3
+"""
+STEPS = [{"basisPoints": 100, "time": "600s"}, {"basisPoints": 2500, "approval": True}, {"basisPoints": 10000}]
+EXAMPLE_POLICIES = {
+    "": {"mode": "COMPATIBILITY_MODE_MAJOR",
+         "rollout": {"steps": STEPS, "onBadVersion": "BAD_VERSION_ACTION_ROLL_BACK"}},
+    "OrderActor": {"minReady": 3},
+}
+
+
+class ApplyCase(QvtctlTestCase):
+    def setUp(self):
+        super().setUp()
+        self.file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "qvt.yaml"
+
+    def save(self, text):
+        self.file.write_bytes(text if isinstance(text, bytes) else text.encode())
+        return str(self.file)
+
+    def apply(self, text, *flags):
+        return self.run_ok("apply", "-f", self.save(text), *flags)
+
+    def refused(self, code, text, *flags):
+        """The error, from behind the name of the file."""
+        before = self.revision()
+        error = self.fails(code, "apply", "-f", self.save(text), *flags)
+        self.assertEqual(before, self.revision())
+        return error.removeprefix(f"qvtctl: {self.file}")
+
+    def revision(self):
+        return int(self.server.curl("GET", "/v1/status").json["position"].get("revision", 0))
+
+    def policies(self):
+        listed = self.server.curl("GET", "/v1/policies").json["policies"]
+        return {each.get("actorType", ""): {key: value for key, value in each.items()
+                                            if key not in ("actorType", "etag", "modRevision")} for each in listed}
+
+
+class Changes(ApplyCase):
+    def test_a_file_is_one_audited_change_and_the_second_run_is_none(self):
+        self.register("a", "OrderActor=1.0.0")
+        self.assertIn("OrderActor: created (dry run)\n", self.apply(EXAMPLE, "--dry-run"))
+        self.assertEqual({}, self.policies())
+        self.assertEqual(
+            "(default): created\n  mode: MAJOR\n  rollout.steps: 1%:10m,25%:approval,100%\n"
+            "  rollout.onBadVersion: ROLL_BACK\nOrderActor: created\n  minReady: 3\n",
+            self.apply(EXAMPLE, "--who", "ann"))
+        self.assertEqual(EXAMPLE_POLICIES, self.policies())
+        written = self.run_json("policy", "list")["policies"]
+        self.assertEqual(written[0]["modRevision"], written[1]["modRevision"])
+        for text in (EXAMPLE, *(self.run_ok("policy", "list", "-o", kind) for kind in ("yaml", "json"))):
+            self.assertEqual("(default): unchanged\nOrderActor: unchanged\n", self.apply(text, "--prune"))
+        self.assertEqual(written, self.run_json("policy", "list")["policies"])
+        entries = self.server.curl("GET", "/v1/audit").json["entries"]
+        self.assertEqual([("", "ann"), ("OrderActor", "ann")],
+                         sorted((each.get("key", ""), each["who"]) for each in entries
+                                if each["event"] == "CHANGE_EVENT_POLICIES_APPLIED"))
+
+    def test_only_prune_deletes_the_other_policies(self):
+        self.apply("policies: [{mode: minor}, {actorType: A, minReady: 0, mode: patch}, {actorType: B}]")
+        text = "policies: [{actorType: A, mode: major, noOlder: false}]"
+        self.assertEqual(
+            "A: changed\n  mode: PATCH -> MAJOR\n  minReady: 0 -> (not set)\n  noOlder: (not set) -> false\n",
+            self.apply(text))
+        self.assertIn("B: deleted (dry run)\n", self.apply(text, "--prune", "--dry-run"))
+        self.assertEqual(["", "A", "B"], list(self.policies()))
+        self.assertEqual("A: unchanged\n(default): deleted\n  mode: MINOR\nB: deleted\n", self.apply(text, "--prune"))
+        self.assertEqual(["A"], list(self.policies()))
+
+    def test_only_an_empty_list_prunes_everything(self):
+        self.apply(EXAMPLE)
+        for text in ("", "# nothing\n---\n", "policies:\n", "{}", '{"policies": [], "nextPageToken": "abc"}'):
+            self.refused(USAGE, text, "--prune")
+        self.apply("policies: []", "--prune")
+        self.assertEqual({}, self.policies())
+
+    def test_ranges_are_checked_as_the_whole_change_leaves_them(self):
+        heir = "policies:\n- {actorType: A, mode: range}\n"
+        self.apply(heir + "- range: ^1\n")
+        self.apply(heir)
+        self.assertRegex(self.refused(REFUSED, heir, "--prune"), "^:2: .*needs a range")
+        self.assertIn("RANGE_INHERITED", self.refused(REFUSED, "policies: [{mode: major}]"))
+        self.apply("policies: [{mode: major}]", "--prune")
+
+    def test_a_change_above_the_limit_is_refused(self):
+        self.server = self.serve(harness.LONG_LEASES, "--bulk-bytes=1024")
+        text = json.dumps({"policies": [{"actorType": f"Type{i}"} for i in range(100)]})
+        self.assertIn("--bulk-bytes", self.refused(REFUSED, text))
+
+
+class Files(ApplyCase):
+    def test_each_way_to_save_the_example_means_the_same(self):
+        self.apply(EXAMPLE)
+        as_json = json.dumps({"policies": [{"actorType": name or None, **rest}
+                                           for name, rest in EXAMPLE_POLICIES.items()]}, indent="\t")
+        for text in (
+            EXAMPLE.encode("utf-8-sig"),
+            EXAMPLE.replace("\n", "\r\n").encode("utf-16"),
+            f"\t{as_json}\n\t",
+            "---\n" + EXAMPLE.replace("  - actorType", "---\npolicies:\n  - actor_type") + "---",
+            EXAMPLE.replace('["1%:10m", "25%:approval", "100%"]', "1%:10m, 25%:approval, 100%"),
+            EXAMPLE.replace('"1%:10m"', "{basis_points: 100, time: 10m}") + "    noOlder: ~",
+            "x-base: &base {actorType: B, minReady: 3}\n" + EXAMPLE.replace("minReady: 3", "<<: *base"),
+        ):
+            with self.subTest(text):
+                self.assertEqual("(default): unchanged\nOrderActor: unchanged\n", self.apply(text))
+
+    def test_names_stay_text(self):
+        names = ["no", "1.10", "null", "010"]
+        text = "policies:\n" + "".join(f"- actorType: {name}\n" for name in names)
+        subprocess.run([harness.BIN_DIR / "qvtctl", "apply", "-f", "-", "--endpoint", self.server.grpc],
+                       input=text.encode(), check=True, capture_output=True, timeout=60)
+        self.apply(json.dumps({"policies": [{"actorType": "\U00020bb7"}]}))
+        self.assertEqual({*names, "\U00020bb7"}, set(self.policies()))
+
+    def test_errors_name_the_line_and_change_nothing(self):
+        laughs = "x-0: &a0 [a]\n" + "".join(f"x-{i + 1}: &a{i + 1} [{f'*a{i},' * 99}]\n" for i in range(9))
+        for code, text, expected in (
+            (USAGE, EXAMPLE.replace("minReady", "minRedy"), ":8: unknown key 'minRedy'; did you mean 'minReady'"),
+            (USAGE, EXAMPLE + "    minReady: 4", ":9: .* twice, first in line 8"),
+            (USAGE, EXAMPLE + "    min_ready: 4", ":9: .* twice, as 'minReady' in line 8"),
+            (USAGE, EXAMPLE.replace("major", "mayor"), ":3: mode: 'mayor' is not one of STRICT"),
+            (USAGE, EXAMPLE.replace("minReady: 3", "minReady: -3"), ":8: minReady must be a whole number"),
+            (USAGE, EXAMPLE.replace("10m", "soon"), ":5: '1%:soon' is not a step"),
+            (USAGE, EXAMPLE.replace("OrderActor", ""), ":7: actorType has no value"),
+            (USAGE, EXAMPLE.replace("    minReady", "\tminReady"), ":8: .*tab"),
+            (USAGE, EXAMPLE.encode() + b"# caf\xe9 ...\n", ":9: .*UTF-8"),
+            (USAGE, 'policies: [{actorType: "A\\0B"}]', ":1: .*NUL"),
+            (USAGE, "policies: &a [*a]", ":1: .*anchor"),
+            (USAGE, "[" * 5000, ":1: .*nested"),
+            (USAGE, laughs, ":4: .*aliases"),
+            (REFUSED, EXAMPLE + "  - actorType: OrderActor", ':9: .*"OrderActor" is given twice'),
+            (REFUSED, EXAMPLE + "    range: newest", ':9: .*"newest" is no range'),
+        ):
+            with self.subTest(expected):
+                self.assertRegex(self.refused(code, text), "^" + expected)
+
+
+class PolicySet(ApplyCase):
+    def test_steps_are_set_and_shown_also_where_they_are_inherited(self):
+        self.run_ok("policy", "set", "--steps", "1%:90s,25%:approval,100%", "--step-time", "1h",
+                    "--on-bad-version", "roll_back", "--require-comparison")
+        self.run_ok("policy", "set", "Order", "--min-ready", "1")
+        for words in (["list"], ["get"], ["get", "Order"]):
+            self.assertRegex(self.run_ok("policy", *words),
+                             "1%:90s,25%:1h:approval,100%:1h +ROLL_BACK,require-comparison\n")
+        self.assertIn("need --steps", self.fails(USAGE, "policy", "set", "--require-comparison"))
+
+    def test_a_field_that_is_reset_gets_a_warning(self):
+        self.run_ok("policy", "set", "--selector", "latest")
+        self.run_ok("policy", "set", "Order", "--mode", "major", "--min-ready", "3")
+        code, _, err = qvtctl("policy", "set", "Order", "--min-ready", "1", "--endpoint", self.server.grpc)
+        self.assertEqual(DONE, code)
+        self.assertRegex(err, r"\Aqvtctl: warning: mode was MAJOR and is now reset.*\n\Z")
+        self.assertEqual({"minReady": 1}, self.policies()["Order"])
+
+
+if __name__ == "__main__":
+    harness.main()
