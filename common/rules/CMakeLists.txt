@@ -27,7 +27,7 @@ qvt_library(qvt_rules
     LINK qvt_base)
 
 # Only trackers need these, so they stay out of libqvt.
-qvt_library(qvt_guard_rules SOURCES comparison.c crashes.c rollout_plan.c shares.c verdict.c LINK qvt_rules m)
+qvt_library(qvt_guard_rules SOURCES comparison.c crashes.c rollout_plan.c shares.c undo.c verdict.c LINK qvt_rules m)
 
 # Small, because registrations and watches need these, or finds that were not asked before.
 set_source_files_properties(address.c capabilities.c error_field.c incarnation.c range_parse.c watch_names.c

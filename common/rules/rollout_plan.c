@@ -125,7 +125,10 @@ struct rollout_plan rollout_plan_make(const struct rollout_plan_question *questi
     if (!rollout_is_open(question->state)) {
         return plan;
     }
-    if (question->state == ROLLOUT_FROZEN || find_objection(question, &plan)) {
+    if (find_marked(question, ROLLOUT_UNDONE, &plan)) {
+        plan.next = ROLLOUT_ROLLS_BACK;
+        plan.objection = ROLLOUT_UNDONE;
+    } else if (question->state == ROLLOUT_FROZEN || find_objection(question, &plan)) {
         plan.waits_for = ROLLOUT_WAITS_FOR_OPERATOR;
     } else if (question->state == ROLLOUT_PAUSED) {
         plan.waits_for = ROLLOUT_WAITS_FOR_RESUME;

@@ -15,7 +15,8 @@ enum rollout_state {
     ROLLOUT_PAUSED = ROLLOUT_STATE_PAUSED,
     ROLLOUT_FROZEN = ROLLOUT_STATE_FROZEN,
     ROLLOUT_COMPLETED = ROLLOUT_STATE_COMPLETED,
-    ROLLOUT_ROLLED_BACK = ROLLOUT_STATE_ROLLED_BACK
+    ROLLOUT_ROLLED_BACK = ROLLOUT_STATE_ROLLED_BACK,
+    ROLLOUT_REPLACED = ROLLOUT_STATE_REPLACED
 };
 
 static inline bool rollout_is_open(enum rollout_state state)
@@ -31,7 +32,8 @@ enum rollout_mark {
     ROLLOUT_SUSPECTED = 8,
     ROLLOUT_SILENT = 16,
     ROLLOUT_UNCOMPARED = 32, /* one of the versions has too few calls in this step */
-    ROLLOUT_UNHEARD = 64     /* some of its silos are suspect while expiry is paused, so they may have crashed */
+    ROLLOUT_UNHEARD = 64,    /* some of its silos are suspect while expiry is paused, so they may have crashed */
+    ROLLOUT_UNDONE = 128     /* its deployment was undone (rules/undo.h) */
 };
 
 /* One actor type of the rollout. */

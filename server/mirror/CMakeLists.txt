@@ -2,6 +2,7 @@ qvt_library(qvt_mirror
     SOURCES
         apply.c
         audit.c
+        build.c
         cluster.c
         conflict.c
         decisions.c

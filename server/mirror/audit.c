@@ -35,6 +35,7 @@ struct audit_view audit_view(const struct image *entry)
         .event = (uint32_t)fields[AUDIT_ENTRY_FIELD_EVENT].value,
         .kind = (uint32_t)fields[AUDIT_ENTRY_FIELD_KIND].value,
         .key = fields[AUDIT_ENTRY_FIELD_KEY].bytes,
+        .why = fields[AUDIT_ENTRY_FIELD_WHY].bytes,
         .before = value_of(fields[AUDIT_ENTRY_FIELD_BEFORE].bytes),
         .after = value_of(fields[AUDIT_ENTRY_FIELD_AFTER].bytes),
     };

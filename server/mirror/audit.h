@@ -14,6 +14,7 @@ struct audit_view {
     uint32_t event;
     uint32_t kind;
     qvt_slice key;
+    qvt_slice why;
     qvt_slice before; /* the encoded value of the record; empty: there was none */
     qvt_slice after;
 };

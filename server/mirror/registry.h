@@ -232,7 +232,7 @@ const struct registry_type_state *registry_type_state(const struct registry *reg
 /* Whether the version was rolled back. state: NULL is fine. */
 bool registry_type_was_rolled_back(const struct registry_type_state *state, const struct semver *version);
 
-/* FAILED_PRECONDITION, reason NOT_READY: the silo has a version that was rolled back. */
+/* FAILED_PRECONDITION, reason NOT_READY: the silo has a version that was rolled back or replaced. */
 QVT_MUST_CHECK qvt_status registry_check_rolled_back(const struct registry *registry, const struct registry_silo *silo,
                                                      qvt_error *error);
 

@@ -22,6 +22,15 @@ qvt_slice rollout_key(char out[ROLLOUT_KEY_MAX], uint64_t number)
     return qvt_slice_text(out);
 }
 
+int version_compare_texts(qvt_slice a, qvt_slice b)
+{
+    struct semver left;
+    struct semver right;
+    const char *why;
+    bool has_left = semver_parse(&left, a, &why) == QVT_OK, has_right = semver_parse(&right, b, &why) == QVT_OK;
+    return has_left && has_right ? semver_compare(&left, &right) : has_left - has_right;
+}
+
 const rollout_type_message *rollout_find_type(const rollout_message *rollout, qvt_slice actor_type)
 {
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
@@ -172,7 +181,7 @@ struct rollout_past rollout_read_past(const rollout_type_message *type, uint32_t
 bool rollout_lacks_control(const rollout_message *rollout, const rollout_type_message *type)
 {
     const struct comparison_calls baseline = rollout_read_past(type, 0).past.baseline;
-    return rollout->n_steps == 1 && comparison_count(&baseline) < COMPARISON_CALLS_MIN;
+    return rollout->n_steps == 1 && !rollout_type_is_new(type) && comparison_count(&baseline) < COMPARISON_CALLS_MIN;
 }
 
 struct crashes rollout_read_crashes(const Quark__Version__V1__Crashes *crashes)
@@ -236,12 +245,15 @@ qvt_status rollout_read_type(const struct registry *registry, const rollout_mess
     struct semver target;
     struct semver from;
     const char *why;
-    if (semver_parse(&target, qvt_slice_text(rollout->target_version), &why) != QVT_OK ||
-        semver_parse(&from, qvt_slice_text(type->from_version), &why) != QVT_OK) {
+    if (semver_parse(&target, qvt_slice_text(rollout_target(rollout, type)), &why) != QVT_OK ||
+        (!rollout_type_is_new(type) && semver_parse(&from, qvt_slice_text(type->from_version), &why) != QVT_OK)) {
         return QVT_DATA_LOSS;
     }
     struct version_facts facts = registry_version_facts(registry, actor_type, &target);
-    struct version_facts before = registry_version_facts(registry, actor_type, &from);
+    struct version_facts before = {.silos = {.living = 0}};
+    if (!rollout_type_is_new(type)) {
+        before = registry_version_facts(registry, actor_type, &from);
+    }
     (void)registry_policy_for(registry, actor_type, &rules);
     *out = (struct rollout_plan_type){
         .size = registry_type_size(registry, registry_type_state(registry, actor_type)),
@@ -262,11 +274,13 @@ int64_t rollout_note_every_us(const rollout_message *rollout)
     return tenth_us > NOTE_EVERY_MIN_US ? tenth_us : NOTE_EVERY_MIN_US;
 }
 
-static unsigned mark_verdict(const struct verdict *verdict)
+/* A new type has nothing to be compared with, so it does not wait for a comparison. */
+static unsigned mark_evidence(const rollout_type_message *type, const struct rollout_type_evidence *evidence)
 {
-    return (verdict->move == VERDICT_FINDS ? ROLLOUT_WORSE : 0u) |
+    const struct verdict *verdict = &evidence->verdict;
+    return (evidence->is_undone ? ROLLOUT_UNDONE : 0u) | (verdict->move == VERDICT_FINDS ? ROLLOUT_WORSE : 0u) |
            (verdict->move == VERDICT_SUSPECTS ? ROLLOUT_SUSPECTED : 0u) | (verdict->is_silent ? ROLLOUT_SILENT : 0u) |
-           (verdict->step.verdict == COMPARISON_TOO_FEW ? ROLLOUT_UNCOMPARED : 0u);
+           (verdict->step.verdict == COMPARISON_TOO_FEW && !rollout_type_is_new(type) ? ROLLOUT_UNCOMPARED : 0u);
 }
 
 static bool crashes_too_often(const rollout_message *rollout)
@@ -317,7 +331,7 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
         QVT_TRY(rollout_read_type(registry, rollout, i, &view->types[i]));
         view->types[i].marks |= crashes | (rollout->actor_types[i]->suspicion != NULL ? ROLLOUT_SUSPECTED : 0u);
         if (evidence != NULL) {
-            view->types[i].marks |= mark_verdict(&evidence->types[i].verdict);
+            view->types[i].marks |= mark_evidence(rollout->actor_types[i], &evidence->types[i]);
             view->has_news |= evidence->types[i].verdict.move != VERDICT_STAYS;
         }
     }

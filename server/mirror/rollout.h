@@ -14,12 +14,33 @@
 
 typedef Quark__Version__V1__Rollout rollout_message;
 typedef Quark__Version__V1__RolloutType rollout_type_message;
+typedef Quark__Version__V1__ActorTypeState type_state_message;
 typedef Quark__Version__V1__StepState step_state_message;
 typedef Quark__Version__V1__Comparison comparison_message;
 typedef Quark__Version__V1__CallSum call_sum_message;
 
 /* The key of the record: the number with 20 digits, and a NUL. */
 qvt_slice rollout_key(char out[ROLLOUT_KEY_MAX], uint64_t number);
+
+/* As semver_compare, for two texts. An empty text is lower than every version. */
+int version_compare_texts(qvt_slice a, qvt_slice b);
+
+static inline int version_order(qvt_slice version, const char *other)
+{
+    return version_compare_texts(version, qvt_slice_text(other));
+}
+
+/* Whether the type is in an open rollout. */
+static inline bool type_state_is_open(const type_state_message *state)
+{
+    return state->rollout != 0 && state->rollout != PLACEMENT_OVERFLOW;
+}
+
+/* A new type has no version before. All its actors belong to the target from the first step on. */
+static inline bool rollout_type_is_new(const rollout_type_message *type)
+{
+    return type->from_version[0] == '\0';
+}
 
 /* NULL: the rollout does not have the actor type. */
 const rollout_type_message *rollout_find_type(const rollout_message *rollout, qvt_slice actor_type);
@@ -88,7 +109,7 @@ struct rollout_past {
 struct rollout_past rollout_read_past(const rollout_type_message *type, uint32_t step);
 struct comparison_sides rollout_read_step(const Quark__Version__V1__StepCalls *step);
 
-/* Whether the rollout has a single step, and the type has too small a baseline for a comparison. */
+/* Whether the rollout has a single step, and the type has too small a baseline for a comparison. False for a new type. */
 bool rollout_lacks_control(const rollout_message *rollout, const rollout_type_message *type);
 
 /* NULL: all zero. */
@@ -111,6 +132,7 @@ comparison_message *rollout_comparison_make(struct rollout_comparison *room, con
 struct rollout_type_evidence {
     struct comparison_sides calls; /* of the step that runs */
     struct verdict verdict;
+    bool is_undone; /* rules/undo.h */
 };
 
 /* What a tracker has measured in the step that runs. */
@@ -128,6 +150,8 @@ struct rollout_witness {
     const struct rollout_evidence *(*evidence)(void *data, const rollout_message *rollout);
     /* The calls of the version in the last 10 minutes. */
     struct rollout_baseline (*baseline)(void *data, qvt_slice actor_type, const struct semver *version);
+    /* FAILED_PRECONDITION, reason CALLERS_CUT_OFF, if the target could not serve callers of the type. May be NULL. */
+    qvt_status (*check_callers)(void *data, qvt_slice actor_type, qvt_slice target, qvt_error *error);
     void *data;
 };
 

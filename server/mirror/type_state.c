@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "quark/version/v1/upgrade.pb-c.h"
-#include "server/mirror/rollout.h"
+#include "server/mirror/build.h"
 #include "server/mirror/state.h"
 
 typedef Quark__Version__V1__ActorTypeState state_message;
@@ -112,9 +112,14 @@ qvt_status registry_check_rolled_back(const struct registry *registry, const str
     qvt_slice versions = silo->versions;
     struct registry_offer offer;
     while (registry_next_offer(registry, &versions, &offer)) {
-        if (registry_type_was_rolled_back(offer.state, &offer.version) &&
-            !placement_is(offer.state->placement.current, &offer.version)) {
-            qvt_status status = offer_refuse(error, &offer, "was rolled back");
+        const struct placement_state *state = &offer.state->placement;
+        if (placement_is(state->current, &offer.version) || placement_is(state->target, &offer.version)) {
+            continue;
+        }
+        bool was_rolled_back = placement_was_rolled_back(state, &offer.version);
+        if (was_rolled_back || registry_version_was_replaced(registry, offer.shown.actor_type, offer.shown.text)) {
+            qvt_status status =
+                offer_refuse(error, &offer, was_rolled_back ? "was rolled back" : "was replaced by a later release");
             qvt_error_fact(error, "rolled_back", "%s", UTF8_SHORT(offer.shown.text));
             return status;
         }

@@ -86,7 +86,7 @@ bool registry_target_is_to_blame(const struct registry *registry, const struct r
         const struct registry_type_state *state = registry_type_state(registry, actor_type);
         const struct semver *version = registry_silo_semver(registry, silo, actor_type);
         if (state == NULL || version == NULL || !placement_has_rollout(&state->placement) ||
-            !placement_is(state->placement.target, version)) {
+            !placement_is(state->placement.target, version) || state->placement.current == NULL) {
             continue;
         }
         struct shares_silos current =

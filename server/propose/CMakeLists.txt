@@ -2,6 +2,7 @@ qvt_library(qvt_propose
     SOURCES
         audit.c
         batch.c
+        build.c
         cluster.c
         command.c
         decisions.c
@@ -15,6 +16,7 @@ qvt_library(qvt_propose
         register.c
         rollout.c
         rollout_edit.c
+        rollout_start.c
         silo.c
         snapshot.c
         type_state.c

@@ -20,8 +20,11 @@ static uint64_t next_number(const struct draft *draft)
 {
     const struct change *change = &draft->change;
     uint64_t last = draft->batch->last_audit;
-    if (change->put_count > 0 && image_kind(change->puts[change->put_count - 1]) == RECORD_AUDIT) {
-        last = audit_number(change->puts[change->put_count - 1]);
+    for (size_t i = change->put_count; i-- > 0;) {
+        if (image_kind(change->puts[i]) == RECORD_AUDIT) {
+            last = audit_number(change->puts[i]);
+            break;
+        }
     }
     const struct record *record = records_before(draft->batch->registry, RECORD_AUDIT + 1, qvt_slice_make(NULL, 0));
     uint64_t stored = record != NULL && image_kind(record->image) == RECORD_AUDIT ? audit_number(record->image) : 0;
@@ -95,6 +98,17 @@ qvt_status audit_put_again(struct draft *draft, const struct image *entry)
     return put_value(draft, number);
 }
 
+/* The draft deletes entries in the order of their keys. */
+static bool is_deleted(const struct draft *draft, qvt_slice key)
+{
+    for (size_t i = draft->change.delete_count; i-- > 0;) {
+        if (draft->change.deletes[i].kind == RECORD_AUDIT) {
+            return qvt_slice_compare(key, draft->change.deletes[i].key) <= 0;
+        }
+    }
+    return false;
+}
+
 /* Deletes up to `most` entries that are too old, or too many with those of the draft. */
 static qvt_status forget_old(struct draft *draft, size_t most)
 {
@@ -106,12 +120,24 @@ static qvt_status forget_old(struct draft *draft, size_t most)
         if (!is_one_too_many && image_origin(record->image).time_us > draft->now_us - limits->audit_us) {
             break;
         }
-        if (!batch_has_overlay(draft->batch, RECORD_AUDIT, image_key(record->image))) {
+        if (!batch_has_overlay(draft->batch, RECORD_AUDIT, image_key(record->image)) &&
+            !is_deleted(draft, image_key(record->image))) {
             QVT_TRY(draft_delete(draft, RECORD_AUDIT, image_key(record->image)));
             most--;
         }
     }
     return QVT_OK;
+}
+
+qvt_status audit_put_by_tracker(struct draft *draft, uint32_t event, struct image *after, const char *why)
+{
+    const qvt_slice callers_who = draft->change.who, callers_why = draft->change.why;
+    draft->change.who = qvt_slice_text("qvtd");
+    draft->change.why = qvt_slice_text(why);
+    qvt_status status = put_entry(draft, event, (struct change_key){image_kind(after), image_key(after)}, after);
+    draft->change.who = callers_who;
+    draft->change.why = callers_why;
+    return status == QVT_OK ? forget_old(draft, FORGET_MAX) : status;
 }
 
 qvt_status audit_put(struct draft *draft, uint32_t event)

@@ -18,6 +18,10 @@ enum audit_scope {
  * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_put(struct draft *draft, uint32_t event);
 
+/* Puts an entry for a record that the tracker puts by itself, beside what the caller asked for. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status audit_put_by_tracker(struct draft *draft, uint32_t event, struct image *after,
+                                               const char *why);
+
 /* Puts an entry that the store lost, under the next number. Call it after all other puts. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_put_again(struct draft *draft, const struct image *entry);
 

@@ -31,6 +31,7 @@ qvt_status batch_new(struct batch **out, const struct registry *registry)
         return QVT_NO_MEMORY;
     }
     arena_init(&batch->memory, SIZE_MAX);
+    quark__version__v1__actor_type_state__init(&batch->no_state);
     batch->registry = registry;
     batch->head = registry->head;
     batch->offers_revision = registry->offers_revision;
@@ -45,6 +46,16 @@ qvt_status batch_new(struct batch **out, const struct registry *registry)
 void batch_leave_out_upgrades(struct batch *batch)
 {
     batch->lacks_upgrades = true;
+}
+
+void batch_leave_out_builds(struct batch *batch)
+{
+    batch->lacks_builds = true;
+}
+
+void batch_hold_builds(struct batch *batch)
+{
+    batch->holds_builds = true;
 }
 
 void overlays_free(struct overlay *overlays)
@@ -166,6 +177,8 @@ static void lay_over(struct batch *batch, struct overlay *overlay)
         note_silo(batch, overlay, before);
     } else if (overlay->name.kind == RECORD_POLICY) {
         batch->sets_policy = true;
+    } else if (overlay->name.kind == RECORD_ROLLOUT) {
+        batch->has_rollouts = true;
     } else if (overlay->name.kind == RECORD_DRAIN) {
         batch->has_drains = true;
     } else if (overlay->name.kind == RECORD_HOMES) {

@@ -44,11 +44,15 @@ struct batch {
     size_t bytes;
     uint64_t last_audit; /* the highest number of an audit entry that it puts; 0: it puts none */
     bool sets_policy;
-    bool lacks_upgrades;         /* as batch_leave_out_upgrades */
-    struct buf scratch;          /* a record's value while it is put together */
-    struct arena memory;         /* for messages and texts that drafts put together */
-    struct buf home_key;         /* the key of a record of homes while it is put together */
-    struct home_edit *home_edit; /* allocated from `memory`; NULL until it is needed */
+    bool has_rollouts;                           /* it has put a rollout */
+    bool lacks_builds;                           /* as batch_leave_out_builds */
+    bool holds_builds;                           /* as batch_hold_builds */
+    bool lacks_upgrades;                         /* as batch_leave_out_upgrades */
+    Quark__Version__V1__ActorTypeState no_state; /* stands for the state of a type that has none */
+    struct buf scratch;                          /* a record's value while it is put together */
+    struct arena memory;                         /* for messages and texts that drafts put together */
+    struct buf home_key;                         /* the key of a record of homes while it is put together */
+    struct home_edit *home_edit;                 /* allocated from `memory`; NULL until it is needed */
 };
 
 /* ---- batch.c: the registry with the batch laid over it ---- */
@@ -126,6 +130,9 @@ static inline bool draft_may_put_upgrades(const struct draft *draft)
     return !draft->batch->lacks_upgrades;
 }
 
+/* Whether the format of the store allows this record. */
+bool draft_may_put(const struct draft *draft, const struct image *image);
+
 /* The buffer for the value of the next put, empty. */
 struct buf *draft_value(struct draft *draft);
 
@@ -136,6 +143,9 @@ QVT_MUST_CHECK qvt_status draft_put_silo(struct draft *draft, qvt_slice silo_id)
 
 /* A copy of the text with a NUL, for a field of a message. It lives as long as the batch. NULL: out of memory. */
 char *draft_text(struct draft *draft, qvt_slice text);
+
+/* The index of the draft's own put of the record; put_count: it has none. */
+size_t draft_find_put(const struct draft *draft, uint32_t kind, qvt_slice key);
 
 /* Takes back the put with this index. */
 void draft_take_back(struct draft *draft, size_t index);
@@ -211,6 +221,16 @@ QVT_MUST_CHECK qvt_status draft_check_types(const struct draft *draft, const str
 /* For draft_commit: if the draft ends crashed silos, counts them in the open rollouts. */
 QVT_MUST_CHECK qvt_status draft_follow_crashes(struct draft *draft, uint32_t event);
 
+/* ---- rollout_start.c ---- */
+
+/* INVALID_ARGUMENT, with a field below policy.rollout. */
+QVT_MUST_CHECK qvt_status policy_check_steps(const Quark__Version__V1__RolloutPolicy *policy, qvt_error *error);
+
+/* ---- build.c ---- */
+
+/* For draft_commit: if the draft's first put is a silo with a new build, starts or extends its rollout. */
+QVT_MUST_CHECK qvt_status draft_follow_build(struct draft *draft, uint32_t event);
+
 /* ---- drain.c ---- */
 
 /* For draft_commit: begins and ends drains if the draft changes which silos are DRAINING or alive. */
@@ -265,6 +285,7 @@ propose_function propose_delete_cluster;
 propose_function propose_start_rollout;
 propose_function propose_control_rollout;
 propose_function propose_move_rollout;
+propose_function propose_follow_builds;
 propose_function propose_change_current;
 propose_function propose_shares;
 propose_function propose_note_ready;

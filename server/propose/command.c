@@ -31,6 +31,7 @@ static const struct command_row {
     [COMMAND_START_ROLLOUT] = {propose_start_rollout, BATCHING_ANYWHERE},
     [COMMAND_CONTROL_ROLLOUT] = {propose_control_rollout, BATCHING_ANYWHERE},
     [COMMAND_MOVE_ROLLOUT] = {propose_move_rollout, BATCHING_ANYWHERE},
+    [COMMAND_FOLLOW_BUILDS] = {propose_follow_builds, BATCHING_FIRST},
     [COMMAND_CHANGE_CURRENT] = {propose_change_current, BATCHING_ANYWHERE},
     [COMMAND_CHANGE_SHARES] = {propose_shares, BATCHING_ANYWHERE},
     [COMMAND_NOTE_READY] = {propose_note_ready, BATCHING_ANYWHERE},

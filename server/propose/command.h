@@ -35,6 +35,7 @@ enum command_kind {
     COMMAND_START_ROLLOUT,
     COMMAND_CONTROL_ROLLOUT,
     COMMAND_MOVE_ROLLOUT,   /* what a tracker does when it has evidence for or against the target version */
+    COMMAND_FOLLOW_BUILDS,  /* starts or extends a rollout for silos that are registered already */
     COMMAND_CHANGE_CURRENT, /* no silo offers the current version of a type any more */
     COMMAND_CHANGE_SHARES,  /* the sizes and overflows of all types follow their silos */
     COMMAND_NOTE_READY,     /* a readiness check of a silo: refused, or the silo was ready from now on */

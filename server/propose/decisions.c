@@ -14,9 +14,7 @@
 #include "server/mirror/homes.h"
 #include "server/mirror/rollout.h"
 #include "server/propose/audit.h"
-#include "server/propose/batch_state.h"
-
-typedef Quark__Version__V1__ActorTypeState state_message;
+#include "server/propose/rollout_edit.h"
 
 /* ---- silos ---- */
 
@@ -166,30 +164,9 @@ static qvt_status put_silo(struct draft *draft, const struct lost_silo *lost)
 
 /* ---- rollouts ---- */
 
-/* The index of the draft's own put of the record; put_count: it has none. */
-static size_t find_put(const struct draft *draft, uint32_t kind, qvt_slice key)
+static bool is_in_another(const type_state_message *state, uint64_t number)
 {
-    size_t i = 0;
-    while (i < draft->change.put_count &&
-           (image_kind(draft->change.puts[i]) != kind || !qvt_slice_equal(image_key(draft->change.puts[i]), key))) {
-        i++;
-    }
-    return i;
-}
-
-/* The state of the type as the draft leaves it; NULL: it has none. */
-static const state_message *find_state(const struct draft *draft, qvt_slice actor_type)
-{
-    size_t index = find_put(draft, RECORD_ACTOR_TYPE, actor_type);
-    const struct image *image = index < draft->change.put_count
-                                    ? draft->change.puts[index]
-                                    : batch_image(draft->batch, RECORD_ACTOR_TYPE, actor_type);
-    return image == NULL ? NULL : image_message(image);
-}
-
-static bool is_in_another(const state_message *state, uint64_t number)
-{
-    return state != NULL && state->rollout != 0 && state->rollout != PLACEMENT_OVERFLOW && state->rollout != number;
+    return type_state_is_open(state) && state->rollout != number;
 }
 
 /* The rollout has the number under which it comes back. If it was not the type's last one, it only leaves the type. */
@@ -197,14 +174,15 @@ static qvt_status put_state(struct draft *draft, const struct lost_rollout *lost
                             const Quark__Version__V1__RolloutType *type)
 {
     qvt_slice actor_type = qvt_slice_text(type->actor_type);
-    const state_message *stored = find_state(draft, actor_type);
+    const type_state_message *stored = draft_type_state(draft, actor_type);
     const struct image *known = images_find(&lost->states, RECORD_ACTOR_TYPE, actor_type);
     enum rollout_state phase = rollout_state_of(lost->image);
     if (is_in_another(stored, rollout->number) ||
-        (known == NULL && (stored == NULL || stored->rollout != rollout->number || rollout_is_open(phase)))) {
+        (known == NULL && (stored->rollout != rollout->number || rollout_is_open(phase)))) {
         return QVT_OK;
     }
-    state_message *state = message_clone(&draft->batch->memory, known != NULL ? image_message(known) : &stored->base);
+    type_state_message *state =
+        message_clone(&draft->batch->memory, known != NULL ? image_message(known) : &stored->base);
     char *nothing = draft_text(draft, qvt_slice_make(NULL, 0));
     if (state == NULL || nothing == NULL) {
         return QVT_NO_MEMORY;
@@ -212,14 +190,14 @@ static qvt_status put_state(struct draft *draft, const struct lost_rollout *lost
     if (rollout_is_open(phase)) {
         state->rollout = rollout->number;
     } else if (known == NULL) {
-        state->current_version = phase == ROLLOUT_COMPLETED ? rollout->target_version : type->from_version;
+        state->current_version = phase == ROLLOUT_COMPLETED ? rollout_target(rollout, type) : type->from_version;
         state->target_version = nothing;
         state->rollout = state->basis_points = 0;
     }
     if (lost->keeps_floor) {
-        state->state_floor = stored == NULL ? 0 : stored->state_floor;
+        state->state_floor = stored->state_floor;
     }
-    size_t index = find_put(draft, RECORD_ACTOR_TYPE, actor_type);
+    size_t index = draft_find_put(draft, RECORD_ACTOR_TYPE, actor_type);
     if (index < draft->change.put_count) {
         draft_take_back(draft, index);
     }
@@ -256,7 +234,7 @@ static bool is_rollout_settled(const struct image *known_image, const struct ima
                rollout_count_approvals(image_message(known_image));
     }
     bool went_on = known == ROLLOUT_RUNNING || known == ROLLOUT_COMPLETED;
-    return stored == ROLLOUT_ROLLED_BACK || (went_on && stored == ROLLOUT_COMPLETED);
+    return stored == ROLLOUT_ROLLED_BACK || (went_on && !rollout_is_open(stored));
 }
 
 /* A rollout keeps its numbers, unless the store has given them again. */
@@ -275,22 +253,42 @@ static void number_rollout(rollout_message *rollout, const struct image *stored,
     }
 }
 
+/* Types may have joined the store's record since the loss. They stay in the rollout, and share its fate. */
+static qvt_status keep_joined(struct draft *draft, rollout_message *rollout, const rollout_message *stored)
+{
+    size_t count = rollout->n_actor_types;
+    rollout_type_message **types = arena_alloc(&draft->batch->memory, (count + stored->n_actor_types) * sizeof *types);
+    if (types == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    memcpy(types, rollout->actor_types, count * sizeof *types);
+    for (size_t i = 0; i < stored->n_actor_types; i++) {
+        if (rollout_find_type(rollout, qvt_slice_text(stored->actor_types[i]->actor_type)) == NULL) {
+            types[count++] = stored->actor_types[i];
+        }
+    }
+    rollout->actor_types = types;
+    rollout->n_actor_types = count;
+    return QVT_OK;
+}
+
 static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lost, struct numbers *numbers)
 {
     char key[ROLLOUT_KEY_MAX];
     enum rollout_state phase = rollout_state_of(lost->image);
     const struct image *stored = find_stored(draft->batch->registry, lost->identity, numbers);
-    if (stored != NULL && is_rollout_settled(lost->image, stored)) {
+    if ((stored != NULL && is_rollout_settled(lost->image, stored)) || !draft_may_put(draft, lost->image)) {
         return QVT_OK;
     }
     rollout_message *rollout = message_clone(&draft->batch->memory, image_message(lost->image));
     if (rollout == NULL) {
         return QVT_NO_MEMORY;
     }
+    QVT_TRY(stored == NULL ? QVT_OK : keep_joined(draft, rollout, image_message(stored)));
     number_rollout(rollout, stored, numbers);
     bool is_followed = lost->is_followed;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        const state_message *state = find_state(draft, qvt_slice_text(rollout->actor_types[i]->actor_type));
+        const type_state_message *state = draft_type_state(draft, qvt_slice_text(rollout->actor_types[i]->actor_type));
         is_followed = is_followed || is_in_another(state, rollout->number);
     }
     if (is_followed && rollout_is_open(phase)) {
@@ -366,8 +364,8 @@ static qvt_status restore(struct draft *draft, struct image *image)
         return QVT_OK; /* the claims of the silos bring the slots back */
     }
     bool is_newer = batch_has_overlay(draft->batch, image_kind(image), image_key(image));
-    bool may_put = !record_is_for_upgrades(image_kind(image)) || draft_may_put_upgrades(draft);
-    return is_newer || !may_put || registry_is_pause(image) ? QVT_OK : draft_put_again(draft, image);
+    return is_newer || !draft_may_put(draft, image) || registry_is_pause(image) ? QVT_OK
+                                                                                : draft_put_again(draft, image);
 }
 
 qvt_status propose_restore(struct draft *draft, const struct command *command, struct proposal *out)

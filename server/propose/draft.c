@@ -2,7 +2,7 @@
  *
  * draft_begin notes who asks and why. If the request id is known, it answers with the change of then. The command's
  * function then puts and deletes records. draft_commit adds what follows from them: audit entries, counts of
- * crashes, and the records of drains. At last it adds the change to the batch.
+ * crashes, rollouts of a new build, and the records of drains. At last it adds the change to the batch.
  *
  * Until then the batch has not changed. So after a refusal or NO_MEMORY, it is enough to free the draft. */
 #include <inttypes.h>
@@ -174,6 +174,12 @@ qvt_status draft_need_upgrades(const struct draft *draft)
         "qvtd of the cluster is new enough, run `qvtctl store upgrade --yes`");
 }
 
+bool draft_may_put(const struct draft *draft, const struct image *image)
+{
+    return (draft_may_put_upgrades(draft) || !record_is_for_upgrades(image_kind(image))) &&
+           (!draft->batch->lacks_builds || !image_is_for_builds(image));
+}
+
 struct buf *draft_value(struct draft *draft)
 {
     buf_clear(&draft->batch->scratch);
@@ -212,12 +218,28 @@ qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_sli
     QVT_TRY(image_new_encoded(image, kind, field, key, buf_slice(&draft->batch->scratch), source, origin));
     draft->bytes += image_size_bytes(*image);
     change->put_count++;
+    if (!draft_may_put(draft, *image)) {
+        return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "STORE_FORMAT",
+                             "trackers of the release before would misread this: steps in a policy, approvals, "
+                             "whole builds, new types in a rollout and replacements need format 3 of the records in "
+                             "Redis. If every qvtd of the cluster is new enough, run `qvtctl store upgrade --yes`");
+    }
     return add_overlay(draft, *image);
 }
 
 qvt_status draft_put_silo(struct draft *draft, qvt_slice silo_id)
 {
     return draft_put(draft, RECORD_SILO, RECORD_FIELD_SILO, silo_id, NULL);
+}
+
+size_t draft_find_put(const struct draft *draft, uint32_t kind, qvt_slice key)
+{
+    size_t i = 0;
+    while (i < draft->change.put_count &&
+           (image_kind(draft->change.puts[i]) != kind || !qvt_slice_equal(image_key(draft->change.puts[i]), key))) {
+        i++;
+    }
+    return i;
 }
 
 void draft_take_back(struct draft *draft, size_t index)
@@ -380,6 +402,7 @@ qvt_status draft_commit(struct draft *draft, uint32_t event, struct proposal *ou
     bool has_answer = draft->change.put_count > 0;
     QVT_TRY(audit_put(draft, event));
     QVT_TRY(draft_follow_crashes(draft, event));
+    QVT_TRY(draft_follow_build(draft, event));
     QVT_TRY(draft_follow_drains(draft, event));
     watch_names_sort(&types);
     draft->change.previous_type_count = types.count;

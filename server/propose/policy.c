@@ -70,6 +70,7 @@ qvt_status policy_check(const policy_message *policy, qvt_error *error)
         return qvt_error_field(error, "policy.other_contents", "%d: WARN, CORDON or REFUSE", other_contents);
     }
     QVT_TRY(validate_range(policy->range, error));
+    QVT_TRY(policy->rollout == NULL ? QVT_OK : policy_check_steps(policy->rollout, error));
     return validate_ramp(policy->ramp, error);
 }
 

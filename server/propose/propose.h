@@ -18,6 +18,13 @@ void batch_free(struct batch *batch); /* NULL is fine */
  * that need one are refused with FAILED_PRECONDITION, reason STORE_FORMAT. */
 void batch_leave_out_upgrades(struct batch *batch);
 
+/* The same for store_lacks_builds and image_is_for_builds. */
+void batch_leave_out_builds(struct batch *batch);
+
+/* Call it while the store may have lost a decision. Registrations then start no rollout, because a start would overrule a
+ * lost rollback. */
+void batch_hold_builds(struct batch *batch);
+
 /* The result of a command. The caller owns the references, and releases them with proposal_deinit. */
 struct proposal {
     struct change *change;    /* also in the batch; NULL: nothing changes, or refused */

@@ -14,25 +14,33 @@
 typedef Quark__Version__V1__CheckSiloReadyRequest ready_request;
 
 /* Whether a type of the silo has fewer living silos of the target than it needs, or has no other silos that could be
- * kept. */
+ * kept. A new type only counts on a silo that has no other type of the rollout. */
 static bool is_needed(const struct registry *registry, const struct registry_silo *silo, const rollout_message *rollout,
-                      const struct rollout_view *view, const struct semver *target)
+                      const struct rollout_view *view)
 {
     /* The view counts the silos of the mirror. If this one got its versions in the same batch, it has to ask again. */
     const struct registry_silo *counted = registry_silo(registry, silo->id);
     if (counted == NULL || !qvt_slice_equal(counted->versions, silo->versions)) {
         return false;
     }
+    bool has_only_new_types = true;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const struct rollout_plan_type *type = &view->types[i];
-        qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
-        if (placement_is(registry_silo_semver(registry, counted, actor_type), target) &&
-            (type->target.living < rollout_silos_needed(type, rollout_share_ahead(&view->question)) ||
-             registry_version_facts(registry, actor_type, target).others.living == 0)) {
+        const rollout_type_message *record = rollout->actor_types[i];
+        qvt_slice actor_type = qvt_slice_text(record->actor_type);
+        const struct semver *version = registry_silo_semver(registry, counted, actor_type);
+        const struct registry_type_state *state = registry_type_state(registry, actor_type);
+        if (version == NULL || state == NULL || !placement_is(state->placement.target, version) ||
+            rollout_type_is_new(record)) {
+            continue;
+        }
+        if (type->target.living < rollout_silos_needed(type, rollout_share_ahead(&view->question)) ||
+            registry_version_facts(registry, actor_type, version).others.living == 0) {
             return true;
         }
+        has_only_new_types = false;
     }
-    return false;
+    return has_only_new_types;
 }
 
 /* Why the rollout admits no new silo, or NULL. */
@@ -76,7 +84,7 @@ static qvt_status check_target(struct draft *draft, const struct registry_silo *
     qvt_status status =
         rollout_view_init(&view, registry, rollout, witness == NULL ? NULL : witness->evidence(witness->data, rollout));
     hold = status == QVT_OK && hold == NULL ? find_wait(&view) : hold;
-    if (status == QVT_OK && hold == NULL && !is_needed(registry, silo, rollout, &view, &offer->version)) {
+    if (status == QVT_OK && hold == NULL && !is_needed(registry, silo, rollout, &view)) {
         hold = view.plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL ? "waits for an approval before it needs more silos"
                                                                  : "has enough silos for now: wait until it needs more";
     }
@@ -130,6 +138,10 @@ qvt_status propose_note_ready(struct draft *draft, const struct command *command
                              silo->status == PLACEMENT_JOINING ? "JOINING"
                              : silo->status == PLACEMENT_DEAD  ? "DEAD"
                                                                : "SHUTTING_DOWN");
+    }
+    if (!silo->was_ready && build_is_pending(draft, silo)) {
+        return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "NOT_READY",
+                             "the rollout of the build of silo \"%s\" is about to begin", request->silo_id);
     }
     if (!silo->was_ready) {
         QVT_TRY(check_rollouts(draft, silo));

@@ -9,7 +9,8 @@
  * format. */
 #include "server/propose/rollout_edit.h"
 
-#include <stdint.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -19,6 +20,37 @@
 
 typedef Quark__Version__V1__StepCalls step_calls_message;
 typedef Quark__Version__V1__Crashes crashes_message;
+
+struct image *batch_rollout(const struct batch *batch, uint64_t number)
+{
+    char key[ROLLOUT_KEY_MAX];
+    return batch_image(batch, RECORD_ROLLOUT, rollout_key(key, number));
+}
+
+struct image *batch_last_rollout(const struct batch *batch, qvt_slice actor_type)
+{
+    struct image *last = registry_last_rollout(batch->registry, actor_type);
+    last = last == NULL ? NULL : batch_image(batch, RECORD_ROLLOUT, image_key(last));
+    size_t cursor = 0;
+    const struct overlay *overlay;
+    while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
+        if (overlay->name.kind == RECORD_ROLLOUT && overlay->image != NULL &&
+            rollout_has_type(overlay->image, actor_type) &&
+            (last == NULL || qvt_slice_compare(overlay->name.key, image_key(last)) > 0)) {
+            last = overlay->image;
+        }
+    }
+    return last;
+}
+
+const type_state_message *draft_type_state(const struct draft *draft, qvt_slice actor_type)
+{
+    size_t index = draft_find_put(draft, RECORD_ACTOR_TYPE, actor_type);
+    const struct image *image = index < draft->change.put_count
+                                    ? draft->change.puts[index]
+                                    : batch_image(draft->batch, RECORD_ACTOR_TYPE, actor_type);
+    return image == NULL ? &draft->batch->no_state : image_message(image);
+}
 
 void rollout_edit_init(struct rollout_edit *edit, struct draft *draft)
 {
@@ -45,24 +77,34 @@ static void *rollout_edit_grow(struct rollout_edit *edit, const void *pointers, 
     return grown == NULL || count == 0 ? grown : memcpy(grown, pointers, count * sizeof(void *));
 }
 
-qvt_status rollout_edit_load_states(struct rollout_edit *edit)
+/* Moves the types and their states into arrays for so many. */
+static qvt_status make_room(struct rollout_edit *edit, size_t room)
 {
-    size_t count = edit->rollout->n_actor_types;
-    edit->states = rollout_edit_alloc(edit, count * sizeof *edit->states);
-    if (edit->states == NULL) {
+    rollout_type_message **types = rollout_edit_alloc(edit, room * sizeof *types);
+    type_state_message *states = rollout_edit_alloc(edit, room * sizeof *states);
+    if (types == NULL || states == NULL) {
         return QVT_NO_MEMORY;
     }
-    for (size_t i = 0; i < count; i++) {
-        char *actor_type = edit->rollout->actor_types[i]->actor_type;
-        struct image *image = batch_image(edit->draft->batch, RECORD_ACTOR_TYPE, qvt_slice_text(actor_type));
-        const type_state_message *known = image == NULL ? NULL : message_clone(&edit->arena, image_message(image));
-        if (image != NULL && known == NULL) {
-            return QVT_NO_MEMORY;
-        }
-        quark__version__v1__actor_type_state__init(&edit->states[i]);
-        edit->states[i] = known == NULL ? edit->states[i] : *known;
-        edit->states[i].actor_type = actor_type;
+    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
+        types[i] = edit->rollout->actor_types[i];
+        states[i] = i < edit->room ? edit->states[i] : states[i];
     }
+    edit->rollout->actor_types = types;
+    edit->states = states;
+    edit->room = room;
+    return QVT_OK;
+}
+
+static qvt_status load_state(struct rollout_edit *edit, size_t i)
+{
+    char *actor_type = edit->rollout->actor_types[i]->actor_type;
+    const type_state_message *known =
+        message_clone(&edit->arena, &draft_type_state(edit->draft, qvt_slice_text(actor_type))->base);
+    if (known == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    edit->states[i] = *known;
+    edit->states[i].actor_type = actor_type;
     return QVT_OK;
 }
 
@@ -77,7 +119,11 @@ qvt_status rollout_edit_open(struct rollout_edit *edit, struct image *image)
         edit->step_state = *edit->rollout->step_state;
     }
     edit->step_time = duration_of(rollout_noted_us(edit->rollout));
-    return rollout_edit_load_states(edit);
+    QVT_TRY(make_room(edit, edit->rollout->n_actor_types));
+    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
+        QVT_TRY(load_state(edit, i));
+    }
+    return QVT_OK;
 }
 
 /* The newest number is never deleted, because the oldest closed rollouts go first. */
@@ -118,38 +164,26 @@ void rollout_edit_set_state(struct rollout_edit *edit, enum rollout_state state)
     }
 }
 
-static bool is_version(const char *text, const struct semver *version)
+/* Takes the version off the list of those that were rolled back. */
+static void forgive(type_state_message *state, const char *version)
 {
-    struct semver other;
-    const char *why;
-    return semver_parse(&other, qvt_slice_text(text), &why) == QVT_OK && semver_compare(&other, version) == 0;
-}
-
-/* Takes the rollout's target version off the list of those that were rolled back. */
-static void forgive(const struct rollout_edit *edit, type_state_message *state)
-{
-    struct semver target;
-    const char *why;
     size_t kept = 0;
-    if (semver_parse(&target, qvt_slice_text(edit->rollout->target_version), &why) != QVT_OK) {
-        return;
-    }
     for (size_t i = 0; i < state->n_rolled_back_versions; i++) {
-        if (!is_version(state->rolled_back_versions[i], &target)) {
+        if (version_order(qvt_slice_text(version), state->rolled_back_versions[i]) != 0) {
             state->rolled_back_versions[kept++] = state->rolled_back_versions[i];
         }
     }
     state->n_rolled_back_versions = kept;
 }
 
-/* Silos that cannot read what the target version writes are not offered any more. */
+/* Silos that cannot read what the current version writes are not offered any more. */
 static void raise_floor(const struct rollout_edit *edit, type_state_message *state)
 {
-    struct semver target;
+    struct semver current;
     const char *why;
-    if (semver_parse(&target, qvt_slice_text(edit->rollout->target_version), &why) == QVT_OK) {
+    if (semver_parse(&current, qvt_slice_text(state->current_version), &why) == QVT_OK) {
         struct version_facts facts =
-            registry_version_facts(edit->draft->batch->registry, qvt_slice_text(state->actor_type), &target);
+            registry_version_facts(edit->draft->batch->registry, qvt_slice_text(state->actor_type), &current);
         state->state_floor = facts.schema.writes > state->state_floor ? facts.schema.writes : state->state_floor;
     }
 }
@@ -172,7 +206,7 @@ static void complete(struct rollout_edit *edit)
     rollout_edit_set_state(edit, ROLLOUT_COMPLETED);
     edit->rollout->nothing_compared = !rollout_compared_any(edit->rollout);
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
-        edit->states[i].current_version = edit->rollout->target_version;
+        edit->states[i].current_version = rollout_target(edit->rollout, edit->rollout->actor_types[i]);
         raise_floor(edit, &edit->states[i]);
     }
 }
@@ -192,15 +226,12 @@ void rollout_edit_begin_step(struct rollout_edit *edit, uint32_t step)
     drop_suspicions(edit->rollout);
     quark__version__v1__step_state__init(&edit->step_state);
     edit->step_time = duration_of(0);
-    for (size_t i = 0; step == 0 && i < edit->rollout->n_actor_types; i++) {
-        forgive(edit, &edit->states[i]);
-    }
 }
 
-/* Remembers that the target version was rolled back; the oldest such versions are forgotten. */
-static qvt_status condemn(struct rollout_edit *edit, type_state_message *state)
+/* Remembers that the version was rolled back; the oldest such versions are forgotten. */
+static qvt_status condemn(struct rollout_edit *edit, type_state_message *state, char *version)
 {
-    forgive(edit, state);
+    forgive(state, version);
     size_t dropped = state->n_rolled_back_versions < ROLLED_BACK_MAX ? 0 : 1;
     size_t kept = state->n_rolled_back_versions - dropped;
     char **versions =
@@ -208,7 +239,7 @@ static qvt_status condemn(struct rollout_edit *edit, type_state_message *state)
     if (versions == NULL) {
         return QVT_NO_MEMORY;
     }
-    versions[kept] = edit->rollout->target_version;
+    versions[kept] = version;
     state->rolled_back_versions = versions;
     state->n_rolled_back_versions = kept + 1;
     return QVT_OK;
@@ -221,7 +252,7 @@ qvt_status rollout_edit_roll_back(struct rollout_edit *edit)
     rollout_edit_set_state(edit, ROLLOUT_ROLLED_BACK);
     rollout->rolled_back_as = rollout_edit_next_number(edit);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        QVT_TRY(condemn(edit, &edit->states[i]));
+        QVT_TRY(condemn(edit, &edit->states[i], rollout_target(rollout, rollout->actor_types[i])));
         if (was_completed) {
             edit->states[i].current_version = rollout->actor_types[i]->from_version;
         }
@@ -229,19 +260,87 @@ qvt_status rollout_edit_roll_back(struct rollout_edit *edit)
     return QVT_OK;
 }
 
+/* ---- types that join, and rollouts that are replaced ---- */
+
+/* The target of a frozen rollout counts as rolled back when the rollout is replaced. */
+static qvt_status leave_replaced(struct rollout_edit *edit, type_state_message *state)
+{
+    bool was_frozen = type_state_is_open(state) &&
+                      rollout_state_of(batch_rollout(edit->draft->batch, state->rollout)) == ROLLOUT_FROZEN;
+    return was_frozen ? condemn(edit, state, state->target_version) : QVT_OK;
+}
+
+qvt_status rollout_edit_add_type(struct rollout_edit *edit, qvt_slice actor_type, qvt_slice target, qvt_slice from)
+{
+    rollout_message *rollout = edit->rollout;
+    size_t i = rollout->n_actor_types;
+    QVT_TRY(i < edit->room ? QVT_OK : make_room(edit, 2 * i + 1));
+    rollout_type_message *type = rollout_edit_alloc(edit, sizeof *type);
+    if (type == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    quark__version__v1__rollout_type__init(type);
+    type->actor_type = draft_text(edit->draft, actor_type);
+    type->from_version = draft_text(edit->draft, from);
+    if (version_order(target, rollout->target_version) != 0) {
+        type->target_version = draft_text(edit->draft, target);
+    }
+    if (type->actor_type == NULL || type->from_version == NULL || type->target_version == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    rollout->actor_types[rollout->n_actor_types++] = type;
+    QVT_TRY(load_state(edit, i));
+    QVT_TRY(leave_replaced(edit, &edit->states[i]));
+    forgive(&edit->states[i], rollout_target(rollout, type));
+    edit->states[i].current_version = type->from_version;
+    return QVT_OK;
+}
+
+bool rollout_edit_replaces(const struct rollout_edit *edit, uint64_t number)
+{
+    for (size_t i = 0; i < edit->replaced_count; i++) {
+        if (edit->replaced[i]->number == number) {
+            return true;
+        }
+    }
+    return false;
+}
+
+qvt_status rollout_edit_will_replace(struct rollout_edit *edit, uint64_t number)
+{
+    if (rollout_edit_replaces(edit, number)) {
+        return QVT_OK;
+    }
+    edit->replaced = rollout_edit_grow(edit, edit->replaced, edit->replaced_count);
+    if (edit->replaced == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    edit->replaced[edit->replaced_count++] = image_message(batch_rollout(edit->draft->batch, number));
+    return QVT_OK;
+}
+
 /* ---- the change ---- */
 
-/* The states follow from the rollout. If it stands still because the current version cannot read the target's
- * states, no actor belongs to the target. */
-static void share_out(struct rollout_edit *edit, type_state_message *state)
+/* A rollout is frozen without a decision if the current version cannot read the target's states, or if it could not
+ * begin. Then no actor belongs to the target, unless its type is new. */
+static uint32_t share_of(const rollout_message *rollout, const rollout_type_message *type)
+{
+    enum rollout_state state = (enum rollout_state)rollout->state;
+    if (rollout_type_is_new(type) && rollout_is_open(state)) {
+        return ROLLOUT_BASIS_POINTS_ALL;
+    }
+    bool is_at_zero = !rollout_is_open(state) || (state == ROLLOUT_FROZEN && rollout->decision == NULL);
+    return is_at_zero ? 0 : rollout_basis_points(rollout);
+}
+
+/* The states follow from the rollout. */
+static void share_out(struct rollout_edit *edit, const rollout_type_message *type, type_state_message *state)
 {
     const rollout_message *rollout = edit->rollout;
     bool is_open = rollout_is_open((enum rollout_state)rollout->state);
-    bool is_unreadable =
-        rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_FROZEN && rollout->decision == NULL;
     state->rollout = is_open ? rollout->number : 0;
-    state->target_version = is_open ? rollout->target_version : edit->nothing;
-    state->basis_points = is_open && !is_unreadable ? rollout_basis_points(rollout) : 0;
+    state->target_version = is_open ? rollout_target(rollout, type) : edit->nothing;
+    state->basis_points = share_of(rollout, type);
     struct semver current;
     const char *why;
     if (semver_parse(&current, qvt_slice_text(state->current_version), &why) == QVT_OK) {
@@ -271,8 +370,9 @@ static qvt_status put_records(struct rollout_edit *edit, bool is_note)
         draft_put_note(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number), &rollout->base));
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         type_state_message *state = &edit->states[i];
-        if (!is_note || state->basis_points != rollout_basis_points(rollout)) {
-            share_out(edit, state);
+        bool has_left = rollout->replaced_by != 0 && state->rollout != rollout->number;
+        if (!has_left && (!is_note || state->basis_points != share_of(rollout, rollout->actor_types[i]))) {
+            share_out(edit, rollout->actor_types[i], state);
             QVT_TRY(draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
                                       qvt_slice_text(state->actor_type), &state->base));
         }
@@ -312,28 +412,51 @@ static qvt_status purge(struct rollout_edit *edit)
     return QVT_OK;
 }
 
+/* The draft has the new rollout already, so the types that it took over are no longer in the old one. */
+static qvt_status put_replaced(struct rollout_edit *edit, const rollout_message *old, const rollout_message *next)
+{
+    struct draft *draft = edit->draft;
+    size_t index = draft->change.put_count;
+    char why[64 + SEMVER_TEXT_MAX];
+    QVT_TRY(rollout_edit_open(edit, batch_rollout(draft->batch, old->number)));
+    for (size_t i = 0; i < old->n_actor_types; i++) {
+        QVT_TRY(edit->states[i].rollout == old->number ? leave_replaced(edit, &edit->states[i]) : QVT_OK);
+    }
+    rollout_edit_set_state(edit, ROLLOUT_REPLACED);
+    edit->rollout->replaced_by = next->number;
+    QVT_TRY(put_records(edit, false));
+    snprintf(why, sizeof why, "rollout %" PRIu64 " to version %s took its place", next->number, next->target_version);
+    return audit_put_by_tracker(draft, CHANGE_ROLLOUT_REPLACED, draft->change.puts[index], why);
+}
+
+qvt_status rollout_edit_put(struct rollout_edit *edit, enum change_event event)
+{
+    qvt_status status = put_records(edit, event == CHANGE_ROLLOUT_NOTED);
+    for (size_t i = 0; status == QVT_OK && i < edit->replaced_count; i++) {
+        struct rollout_edit old;
+        rollout_edit_init(&old, edit->draft);
+        status = put_replaced(&old, edit->replaced[i], edit->rollout);
+        rollout_edit_deinit(&old);
+    }
+    return status != QVT_OK || event == CHANGE_ROLLOUT_NOTED ? status : purge(edit);
+}
+
 qvt_status rollout_edit_commit(struct rollout_edit *edit, enum change_event event, struct proposal *out)
 {
-    QVT_TRY(put_records(edit, event == CHANGE_ROLLOUT_NOTED));
+    QVT_TRY(rollout_edit_put(edit, event));
     if (event != CHANGE_ROLLOUT_NOTED) {
-        QVT_TRY(purge(edit));
         edit->draft->audit = AUDIT_FIRST;
     }
     return draft_commit(edit->draft, event, out);
 }
 
-qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *meta, const char *actor_type,
-                               struct proposal *out)
+/* The change of such a write puts the rollout first. */
+qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *meta, struct proposal *out)
 {
-    QVT_TRY(draft_begin(draft, meta, RECORD_ACTOR_TYPE, qvt_slice_text(actor_type), out));
-    const struct change *before = draft->repeats ? batch_request(draft->batch, draft->change.request_id) : NULL;
-    for (size_t i = 0; before != NULL && i < before->put_count; i++) {
-        if (image_kind(before->puts[i]) == RECORD_ROLLOUT) {
-            image_unref(out->image);
-            out->image = image_ref(before->puts[i]);
-        }
-    }
-    return QVT_OK;
+    qvt_slice request_id = qvt_slice_text(meta->request_id);
+    const struct change *before = request_id.len == 0 ? NULL : batch_request(draft->batch, request_id);
+    qvt_slice key = before == NULL || before->put_count == 0 ? qvt_slice_make(NULL, 0) : image_key(before->puts[0]);
+    return draft_begin(draft, meta, RECORD_ROLLOUT, key, out);
 }
 
 /* ---- baselines and the calls of steps ---- */
@@ -504,13 +627,12 @@ static bool has_crashed(const struct draft *draft, const struct registry_silo *b
 static qvt_status find_rollout(struct draft *draft, struct crashed_rollout **list, uint64_t number,
                                struct crashed_rollout **out)
 {
-    char key[ROLLOUT_KEY_MAX];
     for (*out = *list; *out != NULL; *out = (*out)->next) {
         if ((*out)->rollout->number == number) {
             return QVT_OK;
         }
     }
-    const struct image *image = batch_image(draft->batch, RECORD_ROLLOUT, rollout_key(key, number));
+    const struct image *image = batch_rollout(draft->batch, number);
     if (image == NULL || !rollout_is_open(rollout_state_of(image))) {
         return QVT_OK;
     }
@@ -573,6 +695,10 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
         return QVT_OK;
     }
     crashed->last = silo;
+    /* A build that was rolled back or replaced may share the version of a library type with the target. */
+    if (is_target && crashed->rollout->whole_build && registry_check_rolled_back(registry, silo, NULL) != QVT_OK) {
+        return QVT_OK;
+    }
     if (is_target) {
         restart_step(crashed->rollout);
     }

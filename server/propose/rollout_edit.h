@@ -7,19 +7,34 @@
 #include "server/mirror/rollout.h"
 #include "server/propose/batch_state.h"
 
-typedef Quark__Version__V1__ActorTypeState type_state_message;
-
 struct rollout_edit {
     struct draft *draft;
-    struct arena arena;         /* what the messages consist of, so their texts may be replaced */
-    struct image *before;       /* the rollout's record; NULL: it starts. Borrowed */
-    rollout_message *rollout;   /* set it before rollout_edit_load_states */
-    type_state_message *states; /* one for each of rollout->actor_types, in their order */
+    struct arena arena;               /* what the messages consist of, so their texts may be replaced */
+    struct image *before;             /* the rollout's record; NULL: it starts. Borrowed */
+    rollout_message *rollout;         /* from rollout_edit_open or rollout_start_empty */
+    type_state_message *states;       /* one for each of rollout->actor_types, in their order */
+    size_t room;                      /* for so many types in both arrays */
+    const rollout_message **replaced; /* the open rollouts that this one ends */
+    size_t replaced_count;
+    bool freezes_if_refused; /* as rollout_start_type says */
     Google__Protobuf__Timestamp changed_at;
     step_state_message step_state;        /* of the rollout */
     Google__Protobuf__Duration step_time; /* of that */
     char nothing[1];                      /* the empty text */
 };
+
+/* ---- the records as the batch leaves them; borrowed ---- */
+
+/* NULL: there is no such rollout. */
+struct image *batch_rollout(const struct batch *batch, uint64_t number);
+
+/* The newest rollout of the type; NULL: it never had one. */
+struct image *batch_last_rollout(const struct batch *batch, qvt_slice actor_type);
+
+/* The state of the type, also after the draft's own puts. A type without a state gets one whose fields are empty. */
+const type_state_message *draft_type_state(const struct draft *draft, qvt_slice actor_type);
+
+/* ---- edits ---- */
 
 void rollout_edit_init(struct rollout_edit *edit, struct draft *draft);
 void rollout_edit_deinit(struct rollout_edit *edit);
@@ -29,7 +44,15 @@ void *rollout_edit_alloc(struct rollout_edit *edit, size_t size);
 
 /* Reads the record of a rollout, and the states of its types. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_edit_open(struct rollout_edit *edit, struct image *image);
-QVT_MUST_CHECK qvt_status rollout_edit_load_states(struct rollout_edit *edit);
+
+/* Appends a type and its state. from empty: the type is new. If the type is in an open rollout, call
+ * rollout_edit_will_replace first. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_edit_add_type(struct rollout_edit *edit, qvt_slice actor_type, qvt_slice target,
+                                                qvt_slice from);
+
+/* The open rollout with this number ends as REPLACED when the edit is put. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_edit_will_replace(struct rollout_edit *edit, uint64_t number);
+bool rollout_edit_replaces(const struct rollout_edit *edit, uint64_t number);
 
 /* The number of a new rollout or rollback: higher than any before. */
 uint64_t rollout_edit_next_number(const struct rollout_edit *edit);
@@ -44,13 +67,39 @@ void rollout_edit_begin_step(struct rollout_edit *edit, uint32_t step);
 /* Makes the version before current again, under a new number. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_edit_roll_back(struct rollout_edit *edit);
 
-/* Puts the rollout and the states, deletes the oldest closed rollouts if there are too many, and makes the change. */
+/* Puts the rollout first, then the states, then the rollouts that it replaces. Deletes the oldest closed rollouts if there
+ * are too many. */
+QVT_MUST_CHECK qvt_status rollout_edit_put(struct rollout_edit *edit, enum change_event event);
+
+/* The same, and makes the change. */
 QVT_MUST_CHECK qvt_status rollout_edit_commit(struct rollout_edit *edit, enum change_event event, struct proposal *out);
 
-/* draft_begin for a write that changes the rollout of the actor type: a repeated write is answered with the rollout
- * as it was then. */
-QVT_MUST_CHECK qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *meta,
-                                              const char *actor_type, struct proposal *out);
+/* draft_begin for a write that changes a rollout: a repeated write is answered with the rollout as it was then. */
+QVT_MUST_CHECK qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *meta, struct proposal *out);
+
+/* ---- rollout_start.c ---- */
+
+/* INVALID_ARGUMENT: the text is empty, or no version. */
+QVT_MUST_CHECK qvt_status rollout_check_version(const char *text, const char *field, qvt_error *error);
+
+/* Makes a rollout in its first step, with the steps and options of `asked`, but without types. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_start_empty(struct rollout_edit *edit, const rollout_message *asked);
+
+/* Lets a type join, with the offered version as its target. from: as for rollout_edit_add_type. If a start would be refused,
+ * this fails with that error. With edit->freezes_if_refused, the rollout is frozen at 0 % instead. */
+QVT_MUST_CHECK qvt_status rollout_start_type(struct rollout_edit *edit, const struct silo_view_version *offer,
+                                             qvt_slice from);
+
+/* FAILED_PRECONDITION STATE_UNREADABLE: a rollback of the type with this index would strand actors. */
+QVT_MUST_CHECK qvt_status rollout_refuse_unreadable(const rollout_message *rollout, size_t index, qvt_error *error);
+
+/* ---- build.c ---- */
+
+/* Lets the types join that the silo offers in a new version. The errors are those of rollout_start_type. */
+QVT_MUST_CHECK qvt_status build_join(struct rollout_edit *edit, const struct registry_silo *silo);
+
+/* Whether the silo's build may get a rollout that the mirror does not show yet. */
+bool build_is_pending(struct draft *draft, const struct registry_silo *silo);
 
 /* ---- what a tracker has measured; each may fail with NO_MEMORY ---- */
 

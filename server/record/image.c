@@ -193,8 +193,8 @@ static bool rollout_is_for_builds(const Quark__Version__V1__Rollout *rollout)
 bool image_is_for_builds(const struct image *image)
 {
     const void *message = image_message(image);
-    if (message != NULL && image_kind(image) == RECORD_KIND_POLICY) {
+    if (message != NULL && image_kind(image) == RECORD_POLICY) {
         return ((const Quark__Version__V1__Policy *)message)->rollout != NULL;
     }
-    return message != NULL && image_kind(image) == RECORD_KIND_ROLLOUT && rollout_is_for_builds(message);
+    return message != NULL && image_kind(image) == RECORD_ROLLOUT && rollout_is_for_builds(message);
 }

@@ -471,7 +471,8 @@ static void on_head(void *data, qvt_status status, const struct position *head)
         replica_refuse_all(replica, &error);
     } else if (position_equal(head, &replica->expected)) {
         replica_answered(replica);
-        if (replica->lacked_upgrades == store_lacks_upgrades(replica->log)) {
+        if (replica->lacked_upgrades == store_lacks_upgrades(replica->log) &&
+            replica->lacked_builds == store_lacks_builds(replica->log)) {
             answer_proposed(replica, NULL);
         } else {
             requeue_proposed(replica);
@@ -555,6 +556,13 @@ void replica_flush(struct replica *replica)
     replica->lacked_upgrades = store_lacks_upgrades(replica->log);
     if (replica->lacked_upgrades) {
         batch_leave_out_upgrades(replica->batch);
+    }
+    replica->lacked_builds = store_lacks_builds(replica->log);
+    if (replica->lacked_builds) {
+        batch_leave_out_builds(replica->batch);
+    }
+    if (!replica_may_step(replica)) {
+        batch_hold_builds(replica->batch);
     }
     while (!list_is_empty(&replica->queue) && has_room(replica) && !needs_next_batch(replica)) {
         propose(replica, take_first_pending(&replica->queue));

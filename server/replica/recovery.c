@@ -67,7 +67,7 @@ static bool begins_a_drain(const struct drain_steps *steps)
 static bool takes_a_step(const struct command *command)
 {
     return command->kind == COMMAND_MOVE_ROLLOUT || command->kind == COMMAND_CHANGE_CURRENT ||
-           command->kind == COMMAND_CHANGE_SHARES ||
+           command->kind == COMMAND_CHANGE_SHARES || command->kind == COMMAND_FOLLOW_BUILDS ||
            (command->kind == COMMAND_DRAIN_STEPS && begins_a_drain(&command->drain_steps));
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/array.h"
 #include "base/utf8.h"
+#include "server/mirror/audit.h"
 #include "server/propose/rollout_edit.h"
 #include "server/record/silo_versions.h"
 #include "server/service/service_impl.h"
@@ -57,6 +58,9 @@ static const struct {
     [CHANGE_HOLD_ENDED] = {"hold of homes ended", LOG_INFO, false},
     [CHANGE_MOVE_GIVEN_UP] = {"move given up", LOG_WARN, false},
     [CHANGE_ROLLOUT_NOTED] = {"rollout noted", LOG_DEBUG, false},
+    [CHANGE_ROLLOUT_REPLACED] = {"rollout replaced", LOG_INFO, false},
+    [CHANGE_ROLLOUT_EXTENDED] = {"rollout extended", LOG_INFO, false},
+    [CHANGE_CURRENT_VERSIONS_NOTED] = {"current versions noted", LOG_INFO, false},
     [CHANGE_SHARES_CHANGED] = {"shares changed", LOG_DEBUG, false},
     [CHANGE_DECISIONS_PUT_BACK] = {"decisions put back", LOG_WARN, false},
 };
@@ -311,7 +315,8 @@ static void write_suspicions(const struct cluster *cluster, const rollout_messag
         if ((old == NULL) != (raised == NULL)) {
             log_write(cluster->service->options.log, raised != NULL ? LOG_WARN : LOG_INFO,
                       raised != NULL ? "suspicion raised" : "suspicion cleared", log_text("cluster", cluster->name),
-                      log_text("type", now->actor_types[i]->actor_type), log_text("version", now->target_version),
+                      log_text("type", now->actor_types[i]->actor_type),
+                      log_text("version", rollout_target(now, now->actor_types[i])),
                       log_text("kind", verdict_name(raised != NULL ? raised : old)));
         }
     }
@@ -321,7 +326,8 @@ static void write_crash(const struct cluster *cluster, const rollout_message *be
 {
     if (rollout_read_crashes(now->crashes).processes > rollout_read_crashes(before->crashes).processes) {
         log_write(cluster->service->options.log, LOG_WARN, "target silo crashed", log_text("cluster", cluster->name),
-                  log_text("type", now->actor_types[0]->actor_type), log_text("version", now->target_version),
+                  log_text("type", now->actor_types[0]->actor_type),
+                  log_text("version", rollout_target(now, now->actor_types[0])),
                   log_text("silo", now->crashes->silo_id), log_uint("crashes", now->crashes->count));
     }
 }
@@ -398,6 +404,19 @@ static void note_put(struct cluster *cluster, uint32_t event, struct image *imag
     keep(cluster, image);
 }
 
+/* An audit entry with another event than its change tells what the tracker did beside it, such as the start of a rollout
+ * in a registration. An entry that is put back is older than its change. */
+static void write_entry(const struct cluster *cluster, const struct change *change, const struct image *image)
+{
+    const struct audit_view entry = audit_view(image);
+    if (entry.event != change->event && entry.time_us == change->time_us &&
+        entry.event < sizeof(EVENTS) / sizeof(EVENTS[0]) && EVENTS[entry.event].name != NULL) {
+        log_write(cluster->service->options.log, EVENTS[entry.event].level, EVENTS[entry.event].name,
+                  log_text("cluster", cluster->name), log_uint("revision", change->position.revision),
+                  log_slice("key", entry.key), log_text("who", "qvtd"), log_slice("why", entry.why));
+    }
+}
+
 void rollout_log_note(struct cluster *cluster, const struct change *change)
 {
     if (change == NULL || change->event == CHANGE_CLUSTER_DELETED) {
@@ -409,6 +428,8 @@ void rollout_log_note(struct cluster *cluster, const struct change *change)
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_ROLLOUT || image_kind(change->puts[i]) == RECORD_ACTOR_TYPE) {
             note_put(cluster, change->event, change->puts[i]);
+        } else if (image_kind(change->puts[i]) == RECORD_AUDIT) {
+            write_entry(cluster, change, change->puts[i]);
         }
     }
 }

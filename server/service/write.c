@@ -36,6 +36,13 @@ static void encode_record(struct encoder *encoder, const struct image *record)
     }
 }
 
+static void encode_unchanged(struct encoder *encoder, const struct write_plan *plan, bool is_unchanged)
+{
+    if (plan->unchanged_field != 0) {
+        encode_uint(encoder, plan->unchanged_field, is_unchanged);
+    }
+}
+
 static void reply(const struct write *write, const struct replica_outcome *outcome)
 {
     const struct cluster *cluster = write->cluster;
@@ -46,6 +53,7 @@ static void reply(const struct write *write, const struct replica_outcome *outco
     } else {
         write->plan.answer(&encoder, cluster, &write->plan.command, outcome->image);
     }
+    encode_unchanged(&encoder, &write->plan, !outcome->changed);
     answer_end(&encoder, write->unary);
 }
 
@@ -170,6 +178,7 @@ static bool creates_cluster(struct service *service, qvt_rpc_unary *unary, const
         if (!creates) {
             struct encoder encoder = answer_begin(service, registry_head(service->empty), 0);
             encode_record(&encoder, proposal.image);
+            encode_unchanged(&encoder, plan, true);
             answer_end(&encoder, unary);
         }
         proposal_deinit(&proposal);

@@ -14,7 +14,8 @@ struct write_plan {
     const char *cluster;    /* "": default */
     const char *request_id; /* for the log; "": none */
     struct command command;
-    write_answer answer; /* NULL: the answer's body is the record */
+    write_answer answer;      /* NULL: the answer's body is the record */
+    uint32_t unchanged_field; /* of the answer: it is set if the write changed nothing. 0: there is none */
     bool needs_baseline; /* the other trackers are asked for their counts of calls before the command is submitted */
     /* Called before the call fails because the command was refused or not stored. May be NULL. */
     void (*on_refused)(const struct service *service, const struct command *command, const qvt_error *error);

@@ -3,7 +3,9 @@ qvt_library(qvt_upgrade
         acks.c
         actor_type.c
         baseline.c
+        builds.c
         calls.c
+        cut_off.c
         demand.c
         demand_room.c
         drain.c

@@ -11,6 +11,8 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "rules/undo.h"
+#include "server/upgrade/cut_off.h"
 
 /* measure_view must be called at least this often. Much longer gaps count as an outage of the tracker. */
 #define MEASURE_EVERY_US INT64_C(1000000)
@@ -30,7 +32,9 @@ struct measured_type {
     struct calls_of_type calls;
     struct verdict_memory memory;
     struct comparison_past past;
-    bool is_alone; /* the current version has no silo */
+    struct undo_memory undo;
+    bool is_alone;  /* the current version has no silo */
+    bool is_undone; /* by the last look at the silos */
 };
 
 struct measure {
@@ -324,7 +328,7 @@ static void judge_type(struct measure *measure, size_t index)
         .step_us = measure->evidence.time_us,
     };
     measure->evidence.types[index] =
-        (struct rollout_type_evidence){counts.step, verdict_make(&type->memory, &question)};
+        (struct rollout_type_evidence){counts.step, verdict_make(&type->memory, &question), type->is_undone};
 }
 
 /* As the evidence of a rollout_witness.
@@ -343,6 +347,17 @@ static const struct rollout_evidence *measure_evidence(struct measure *measure, 
     return &measure->evidence;
 }
 
+/* While silos register again after a loss, their numbers say nothing about a deployment. */
+static void look_for_undo(const struct measure *measure, struct measured_type *type,
+                          const struct rollout_plan_type *silos)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    if (!rollout->automatic || replica_age_ms(measure->calls->exchange.replica) > 0) {
+        type->undo = (struct undo_memory){.most_target = 0};
+    }
+    type->is_undone = undo_note(&type->undo, silos, rollout_basis_points(rollout), measure->counted_us);
+}
+
 /* Sets has_silos before calls are judged, because only calls that come while the target has silos count for silence. */
 static qvt_status look_for_silos(struct measure *measure)
 {
@@ -353,6 +368,7 @@ static qvt_status look_for_silos(struct measure *measure)
         QVT_TRY(rollout_read_type(registry_of(measure), rollout, i, &type));
         measure->has_silos = measure->has_silos && type.target.offered > 0;
         measure->types[i].is_alone = type.current.offered == 0;
+        look_for_undo(measure, &measure->types[i], &type);
     }
     return QVT_OK;
 }
@@ -453,6 +469,9 @@ static void take(struct rollouts *rollouts, struct image *image, bool was_open)
         return;
     }
     if (open != NULL) {
+        /* If types have joined, the measure begins anew. It only waits for reports if it did so before. */
+        bool is_extended = timestamp_us(rollout->started_at) == open->measure->step.started_at_us;
+        was_open = was_open && (!is_extended || open->measure->reports_since_us != INT64_MAX);
         drop(rollouts, open);
     }
     rollouts->is_stale |= is_open && add(rollouts, image, was_open) != QVT_OK;
@@ -492,7 +511,8 @@ void rollouts_note(struct rollouts *rollouts, const struct change *change)
     }
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_ROLLOUT) {
-            take(rollouts, change->puts[i], change->event != CHANGE_ROLLOUT_STARTED);
+            const rollout_message *rollout = image_message(change->puts[i]);
+            take(rollouts, change->puts[i], timestamp_us(rollout->started_at) != change->time_us);
         }
     }
 }
@@ -509,6 +529,12 @@ static struct rollout_baseline tell_baseline(void *data, qvt_slice actor_type, c
 {
     const struct rollouts *rollouts = data;
     return baseline_read(&rollouts->calls->baseline, actor_type, version);
+}
+
+static qvt_status check_callers(void *data, qvt_slice actor_type, qvt_slice target, qvt_error *error)
+{
+    const struct rollouts *rollouts = data;
+    return cut_off_check(replica_registry(rollouts->replica), rollouts->demand, actor_type, target, error);
 }
 
 qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rollout, struct rollout_status *status)
@@ -587,10 +613,12 @@ void rollouts_turn(struct rollouts *rollouts, int64_t now_us)
     }
 }
 
-void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls)
+void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls,
+                   struct demand *demand)
 {
-    *rollouts = (struct rollouts){.replica = replica, .store = store, .calls = calls, .is_stale = true};
-    rollouts->witness = (struct rollout_witness){tell_evidence, tell_baseline, rollouts};
+    *rollouts =
+        (struct rollouts){.replica = replica, .store = store, .calls = calls, .demand = demand, .is_stale = true};
+    rollouts->witness = (struct rollout_witness){tell_evidence, tell_baseline, check_callers, rollouts};
 }
 
 void rollouts_deinit(struct rollouts *rollouts)

@@ -5,11 +5,13 @@
 
 #include "server/mirror/rollout_view.h"
 #include "server/upgrade/calls.h"
+#include "server/upgrade/demand.h"
 
 struct rollouts {
     struct replica *replica;
     struct store *store;
     struct calls *calls;
+    struct demand *demand;
     struct rollout_witness witness; /* for commands */
     struct table open;              /* struct open_rollout, by number */
     bool is_stale;                  /* they must be read anew from the registry */
@@ -19,7 +21,8 @@ struct rollouts {
 };
 
 /* Everything is borrowed. The rollouts must stay where they are until the replica is closed. */
-void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls);
+void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls,
+                   struct demand *demand);
 void rollouts_deinit(struct rollouts *rollouts);
 
 /* The mirror shows the change now. NULL: it was loaded anew. */

@@ -4,12 +4,14 @@
 #include <string.h>
 
 #include "server/upgrade/actor_type.h"
+#include "server/upgrade/builds.h"
 
 struct upgrade {
     struct upgrade_options options;
     struct demand demand;
     struct calls calls;
     struct rollouts rollouts;
+    struct builds builds;
     struct drains drains;
     struct actor_types types;
     char store_id[STORE_ID_LEN + 1]; /* of the history whose calls are counted */
@@ -24,7 +26,8 @@ qvt_status upgrade_new(struct upgrade **out, const struct upgrade_options *optio
     upgrade->options = *options;
     demand_init(&upgrade->demand, options->replica, options->store, options->tracker);
     calls_init(&upgrade->calls, options->replica, options->store, options->tracker);
-    rollouts_init(&upgrade->rollouts, options->replica, options->store, &upgrade->calls);
+    rollouts_init(&upgrade->rollouts, options->replica, options->store, &upgrade->calls, &upgrade->demand);
+    builds_init(&upgrade->builds, options->replica, options->store, &upgrade->rollouts.witness);
     drains_init(&upgrade->drains, &options->callers, &options->gate, options->replica, options->store,
                 options->tracker);
     actor_types_init(&upgrade->types, options->replica, options->store, &upgrade->drains.acks);
@@ -80,6 +83,7 @@ void upgrade_note(struct upgrade *upgrade, const struct change *change)
     if (upgrade != NULL) {
         note_history(upgrade, change);
         rollouts_note(&upgrade->rollouts, change);
+        builds_note(&upgrade->builds, change);
         actor_types_note(&upgrade->types, change);
         drains_note(&upgrade->drains, change);
     }
@@ -90,6 +94,7 @@ void upgrade_turn(struct upgrade *upgrade, int64_t now_us)
     demand_turn(&upgrade->demand, now_us);
     calls_turn(&upgrade->calls, now_us);
     rollouts_turn(&upgrade->rollouts, now_us);
+    builds_turn(&upgrade->builds, now_us);
     actor_types_turn(&upgrade->types, now_us);
     drains_turn(&upgrade->drains, now_us);
 }
@@ -103,6 +108,7 @@ int64_t upgrade_deadline_us(const struct upgrade *upgrade)
 {
     int64_t deadline_us = earlier(demand_deadline_us(&upgrade->demand), calls_deadline_us(&upgrade->calls));
     deadline_us = earlier(deadline_us, rollouts_deadline_us(&upgrade->rollouts));
+    deadline_us = earlier(deadline_us, builds_deadline_us(&upgrade->builds));
     deadline_us = earlier(deadline_us, actor_types_deadline_us(&upgrade->types));
     return earlier(deadline_us, drains_deadline_us(&upgrade->drains));
 }

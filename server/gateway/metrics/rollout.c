@@ -11,12 +11,10 @@
 
 static void write_state(struct prometheus *prometheus, const struct rollout_type_metrics *type)
 {
-    static const char *const STATES[] = {[ROLLOUT_RUNNING] = "RUNNING",
-                                         [ROLLOUT_PAUSED] = "PAUSED",
-                                         [ROLLOUT_FROZEN] = "FROZEN",
-                                         [ROLLOUT_COMPLETED] = "COMPLETED",
-                                         [ROLLOUT_ROLLED_BACK] = "ROLLED_BACK"};
-    const char *state = type->state <= ROLLOUT_ROLLED_BACK ? STATES[type->state] : "UNKNOWN";
+    static const char *const STATES[] = {
+        [ROLLOUT_RUNNING] = "RUNNING",     [ROLLOUT_PAUSED] = "PAUSED",           [ROLLOUT_FROZEN] = "FROZEN",
+        [ROLLOUT_COMPLETED] = "COMPLETED", [ROLLOUT_ROLLED_BACK] = "ROLLED_BACK", [ROLLOUT_REPLACED] = "REPLACED"};
+    const char *state = type->state <= ROLLOUT_REPLACED ? STATES[type->state] : "UNKNOWN";
     prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type), {"state", state}), 1);
 }
 

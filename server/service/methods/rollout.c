@@ -1,21 +1,17 @@
 /* The methods about rollouts: start, control, get and list.
  *
  * GetRollout sends the stored record. For an open rollout it adds what this tracker measures, and a sentence on what
- * the rollout waits for. audit.c adds the timeline. StartRollout first checks that no caller of a type with homes
- * would be cut off. It then gets the other trackers' counts of calls, and submits the command. rollout_warnings.c adds
- * the warnings to the answers.
+ * the rollout waits for. audit.c adds the timeline. StartRollout gets the other trackers' counts of calls before it
+ * submits its command. rollout_warnings.c adds the warnings to the answers.
  *
- * StartRollout fails with CALLERS_CUT_OFF, and GetRollout fails for a type without a rollout. server/propose makes
- * all other refusals of writes. */
+ * GetRollout fails if there is no such rollout. server/propose makes all refusals of writes. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "server/mirror/homes.h"
 #include "server/service/find/demand.h"
 #include "server/service/handlers.h"
 #include "server/service/methods/audit.h"
@@ -36,7 +32,7 @@ static void describe_frozen(char out[WAIT_TEXT_MAX], const rollout_message *roll
 {
     const comparison_message *decision = rollout->decision;
     if (rollout->reason[0] != '\0') {
-        utf8_format(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen: %s", UTF8_SHORT_TEXT(rollout->reason));
+        utf8_format(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen: %s", rollout->reason);
         return;
     }
     if (decision != NULL && (int)decision->verdict == COMPARISON_CRASHES) {
@@ -48,7 +44,7 @@ static void describe_frozen(char out[WAIT_TEXT_MAX], const rollout_message *roll
         utf8_format(out, WAIT_TEXT_MAX,
                     "an operator: the rollout is frozen, because calls of \"%s\" %s at version %s than before",
                     UTF8_SHORT_TEXT(decision->actor_type), describe_calls((int)decision->verdict),
-                    rollout->target_version);
+                    rollout_target(rollout, rollout_find_type(rollout, qvt_slice_text(decision->actor_type))));
         return;
     }
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
@@ -58,7 +54,7 @@ static void describe_frozen(char out[WAIT_TEXT_MAX], const rollout_message *roll
                 out, WAIT_TEXT_MAX,
                 "an operator: the rollout is frozen, because version %s of \"%s\" cannot read the states that version "
                 "%s saves; roll back, and start again with one_way if actors may be stranded",
-                type->from_version, UTF8_SHORT_TEXT(type->actor_type), rollout->target_version);
+                type->from_version, UTF8_SHORT_TEXT(type->actor_type), rollout_target(rollout, type));
             return;
         }
     }
@@ -71,7 +67,7 @@ static void describe_silos(char out[WAIT_TEXT_MAX], const rollout_message *rollo
     bool has_passed = view->question.has_passed || plan->next == ROLLOUT_GROWS;
     utf8_format(out, WAIT_TEXT_MAX, "silos: \"%s\" has %" PRIu32 " eligible %s at version %s, and %s needs %" PRIu32,
                 UTF8_SHORT_TEXT(rollout->actor_types[plan->type]->actor_type), plan->silos,
-                plan->silos == 1 ? "silo" : "silos", rollout->target_version,
+                plan->silos == 1 ? "silo" : "silos", rollout_target(rollout, rollout->actor_types[plan->type]),
                 has_passed ? "the next step" : "this step", plan->needed);
 }
 
@@ -81,12 +77,13 @@ static void describe_suspicion(char out[WAIT_TEXT_MAX], const rollout_message *r
     int verdict = type->suspicion != NULL ? (int)type->suspicion->verdict
                                           : (int)view->evidence->types[view->plan.type].verdict.reason.verdict;
     utf8_format(out, WAIT_TEXT_MAX, "fresh calls: calls of \"%s\" seem to %s at version %s than before",
-                UTF8_SHORT_TEXT(type->actor_type), describe_calls(verdict), rollout->target_version);
+                UTF8_SHORT_TEXT(type->actor_type), describe_calls(verdict), rollout_target(rollout, type));
 }
 
 static void describe_wait(char out[WAIT_TEXT_MAX], const rollout_message *rollout, const struct rollout_view *view)
 {
     const char *actor_type = rollout->actor_types[view->plan.type]->actor_type;
+    const char *target = rollout_target(rollout, rollout->actor_types[view->plan.type]);
     switch (view->plan.waits_for) {
     case ROLLOUT_WAITS_FOR_NOTHING: utf8_format(out, WAIT_TEXT_MAX, "nothing: it goes on now"); break;
     case ROLLOUT_WAITS_FOR_TIME:
@@ -104,7 +101,7 @@ static void describe_wait(char out[WAIT_TEXT_MAX], const rollout_message *rollou
     case ROLLOUT_WAITS_FOR_EXPIRY:
         utf8_format(out, WAIT_TEXT_MAX,
                     "heartbeats: silos at version %s are suspect while expiry is paused, so they may have crashed",
-                    rollout->target_version);
+                    target);
         break;
     case ROLLOUT_WAITS_FOR_FRESH_CALLS: describe_suspicion(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_ANSWERS:
@@ -112,7 +109,7 @@ static void describe_wait(char out[WAIT_TEXT_MAX], const rollout_message *rollou
             out, WAIT_TEXT_MAX,
             "answers: \"%s\" is silent at version %s, although calls were to be expected. Its calls hang, or no caller "
             "gets this version, or its silos do not report their calls",
-            UTF8_SHORT_TEXT(actor_type), rollout->target_version);
+            UTF8_SHORT_TEXT(actor_type), target);
         break;
     case ROLLOUT_WAITS_FOR_COMPARISON:
         utf8_format(out, WAIT_TEXT_MAX, "calls: \"%s\" has too few of them in this step for a comparison",
@@ -300,131 +297,25 @@ SERVICE_HANDLER(handle_list_rollouts, ListRollouts)
     read_serve(self, unary, &READ_PLAN(request, list_rollouts));
 }
 
-/* ---- callers that a rollout would cut off ---- */
-
-/* One actor type of the rollout. */
-struct outlook {
-    qvt_slice actor_type;
-    struct placement_rules rules;
-    struct placement_state state; /* as it will be during the rollout */
-    struct placement_candidate *silos;
-    uint32_t silo_count;
-};
-
-/* Whether the question is served now, but the target could not serve it. */
-static bool is_cut_off(const struct outlook *outlook, const struct demand_question *question)
-{
-    const struct placement_request request = demand_request(question);
-    const struct placement_candidate target = {.version = outlook->state.target, .status = PLACEMENT_ACTIVE};
-    struct placement_asked asked;
-    if (placement_request_read(&asked, &request, &outlook->rules, &outlook->state, NULL) != QVT_OK ||
-        home_judge(&asked.question, &target) == PLACEMENT_EMPTY_UNSPECIFIED) {
-        return false;
-    }
-    for (uint32_t i = 0; i < outlook->silo_count; i++) {
-        if (home_judge(&asked.question, &outlook->silos[i]) == PLACEMENT_EMPTY_UNSPECIFIED) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static qvt_status check_demand(const struct outlook *outlook, struct demand *demand, qvt_error *error)
-{
-    int64_t now_us = demand_now_us(demand);
-    const struct demand_type *asked = demand_about(demand, outlook->actor_type);
-    for (size_t i = 0; i < asked->count; i++) {
-        const struct demand_question *question = &asked->list[i]->question;
-        const struct demand_caller *caller = asked->list[i]->callers;
-        while (caller != NULL && demand_finds(caller, now_us) == 0) {
-            caller = caller->next;
-        }
-        if (caller != NULL && is_cut_off(outlook, question)) {
-            return qvt_error_set(
-                error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
-                "\"%s\" has homes, and %s asked for %s in the last 10 minutes, which the target cannot "
-                "serve: upgrade such callers first, or set a policy that gives them the target",
-                UTF8_SHORT(outlook->actor_type), caller->name.len == 0 ? "a caller" : UTF8_SHORT(caller->name),
-                UTF8_SHORT(question->range.len > 0 ? question->range : question->version));
-        }
-    }
-    if (demand_has_rest(asked, now_us)) {
-        return qvt_error_set(error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
-                             "\"%s\" has homes, and callers asked more different questions in the last 10 minutes than "
-                             "the tracker keeps, so the target may not serve them all: stop that flood first",
-                             UTF8_SHORT(outlook->actor_type));
-    }
-    return QVT_OK;
-}
-
-/* A type with an open rollout passes, because the request then repeats an earlier one, or propose refuses it. */
-static qvt_status check_type(const struct cluster *cluster, qvt_slice actor_type, const struct semver *target,
-                             qvt_error *error)
-{
-    const struct registry *registry = replica_registry(cluster->replica);
-    const struct registry_type_state *state = registry_type_state(registry, actor_type);
-    if (!registry_type_has_homes(registry, actor_type) || (state != NULL && placement_has_rollout(&state->placement))) {
-        return QVT_OK;
-    }
-    struct outlook outlook = {
-        .actor_type = actor_type,
-        .state = {.target = target, .basis_points = ROLLOUT_BASIS_POINTS_ALL},
-        .silo_count = registry_candidate_count(registry, actor_type),
-    };
-    outlook.silos = malloc((outlook.silo_count + 1) * (sizeof *outlook.silos + sizeof(struct registry_host)));
-    if (outlook.silos == NULL) {
-        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
-    }
-    registry_candidates(registry, actor_type, outlook.silos, (void *)(outlook.silos + outlook.silo_count));
-    (void)registry_policy_for(registry, actor_type, &outlook.rules);
-    qvt_status status = check_demand(&outlook, finds_demand(cluster), error);
-    free(outlook.silos);
-    return status;
-}
-
-/* An actor with a home runs at one version only, so a rollout would cut off the callers that cannot use its target.
- *   FAILED_PRECONDITION  reason CALLERS_CUT_OFF: a type has homes, and such a caller asked in the last 10 minutes
- *   NO_MEMORY
- * A malformed request passes, because propose refuses it. */
-static qvt_status check_homes(const struct service *service, const Quark__Version__V1__StartRolloutRequest *request,
-                              qvt_error *error)
-{
-    const Quark__Version__V1__Rollout *rollout = request->rollout;
-    struct cluster *cluster = NULL;
-    struct semver target;
-    const char *name, *why;
-    if (rollout == NULL || semver_parse(&target, qvt_slice_text(rollout->target_version), &why) != QVT_OK ||
-        cluster_look_up(service, request->cluster, &name, &cluster, NULL) != QVT_OK || cluster == NULL) {
-        return QVT_OK;
-    }
-    for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        QVT_TRY(check_type(cluster, qvt_slice_text(rollout->actor_types[i]->actor_type), &target, error));
-    }
-    return QVT_OK;
-}
-
 /* ---- writes ---- */
 
 static void answer_start(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
                          const struct image *rollout)
 {
-    (void)command;
     if (rollout != NULL) {
         encode_message(encoder, ANSWER_BODY, image_value(rollout));
-        rollout_warn_of_start(encoder, START_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_registry(cluster->replica),
-                              finds_demand(cluster), image_message(rollout));
     }
+    rollout_warn_of_start(encoder, START_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_registry(cluster->replica),
+                          finds_demand(cluster), command->start_rollout->rollout,
+                          rollout == NULL ? NULL : image_message(rollout));
 }
 
 SERVICE_HANDLER(handle_start_rollout, StartRollout)
 {
     const struct command command = {.kind = COMMAND_START_ROLLOUT, .start_rollout = request};
-    qvt_error error;
-    if (check_homes(self, request, &error) != QVT_OK) {
-        answer_fail(unary, &error);
-        return;
-    }
-    write_serve(self, unary, &WRITE_PLAN(request, .command = command, .answer = answer_start, .needs_baseline = true));
+    write_serve(self, unary,
+                &WRITE_PLAN(request, .command = command, .answer = answer_start, .needs_baseline = true,
+                            .unchanged_field = START_ROLLOUT_RESPONSE_FIELD_UNCHANGED));
 }
 
 static void answer_control(struct encoder *encoder, const struct cluster *cluster, const struct command *command,

@@ -10,6 +10,7 @@
 #include "base/utf8.h"
 #include "rules/range.h"
 #include "server/mirror/type_shares.h"
+#include "server/mirror/build.h"
 #include "server/mirror/version_facts.h"
 #include "server/upgrade/versions.h"
 
@@ -20,7 +21,33 @@
 /* The status of a cluster warns of at most so many types. */
 #define TYPES_NAMED 100u
 
+/* An answer about a rollout warns of at most so many of its types, because the types of a build share their troubles. */
+#define ROLLOUT_TYPES_NAMED 5u
+
+/* A warning names at most so many types that a rollout leaves out. */
+#define LEFT_OUT_NAMED 20u
+
 typedef Quark__Version__V1__RolloutType type_message;
+
+/* Appends the warnings about the rollout's type with this index. */
+typedef void warn_of_type(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                          const rollout_message *rollout, size_t index, const void *data);
+
+static void warn_of_each(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                         const rollout_message *rollout, warn_of_type *warn, const void *data)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        size_t len = encoder->out->len;
+        warn(encoder, field, registry, rollout, i, data);
+        if (encoder->out->len > len && ++count > ROLLOUT_TYPES_NAMED) {
+            encoder->out->len = len;
+        }
+    }
+    if (count > ROLLOUT_TYPES_NAMED) {
+        WARN(encoder, field, "more actor types with such warnings: %zu", count - ROLLOUT_TYPES_NAMED);
+    }
+}
 
 /* ---- callers that cannot get the target ---- */
 
@@ -134,7 +161,7 @@ static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct
     const char *why;
     (void)registry_policy_for(registry, barrier.actor_type, &barrier.rules);
     if (semver_parse(&from, qvt_slice_text(type->from_version), &why) != QVT_OK ||
-        semver_parse(&barrier.target, qvt_slice_text(rollout->target_version), &why) != QVT_OK ||
+        semver_parse(&barrier.target, qvt_slice_text(rollout_target(rollout, type)), &why) != QVT_OK ||
         lets_through(&barrier, &from) || is_policy_unused(&barrier, demanded)) {
         return;
     }
@@ -143,7 +170,7 @@ static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct
         buf_printf(&text,
                    "callers that ask for version %s of \"%s\" and name no mode do not get version %s: the mode of its "
                    "policy is %s",
-                   type->from_version, type->actor_type, rollout->target_version, mode_name(barrier.rules.mode)));
+                   type->from_version, type->actor_type, rollout_target(rollout, type), mode_name(barrier.rules.mode)));
     name_callers(encoder, &barrier, demanded, &text);
     encode_note(encoder, buf_append_text(&text, ". To let them get it, choose another mode with `qvtctl policy set`"));
     encode_bytes(encoder, field, buf_slice(&text));
@@ -173,16 +200,21 @@ static void warn_of_current(struct encoder *encoder, uint32_t field, const struc
     }
 }
 
+static void warn_of_from(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                         const rollout_message *rollout, size_t index, const void *data)
+{
+    const struct registry_type_state *state =
+        registry_type_state(registry, qvt_slice_text(rollout->actor_types[index]->actor_type));
+    (void)data;
+    if (state != NULL && state->placement.current != NULL) {
+        warn_of_current(encoder, field, registry, state);
+    }
+}
+
 void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct registry *registry,
                            const rollout_message *rollout)
 {
-    for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        const struct registry_type_state *state =
-            registry_type_state(registry, qvt_slice_text(rollout->actor_types[i]->actor_type));
-        if (state != NULL && state->placement.current != NULL) {
-            warn_of_current(encoder, field, registry, state);
-        }
-    }
+    warn_of_each(encoder, field, registry, rollout, warn_of_from, NULL);
 }
 
 void rollout_warn_of_types(struct encoder *encoder, uint32_t field, const struct registry *registry)
@@ -200,21 +232,97 @@ void rollout_warn_of_types(struct encoder *encoder, uint32_t field, const struct
 }
 
 static void warn_of_target(struct encoder *encoder, uint32_t field, const struct registry *registry,
-                           const rollout_message *rollout)
+                           const rollout_message *rollout, size_t index, const void *data)
 {
-    for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        struct rollout_plan_type type;
-        if (rollout_read_type(registry, rollout, i, &type) != QVT_OK) {
-            return;
-        }
-        uint32_t needed = rollout_silos_needed(&type, rollout_basis_points(rollout));
-        if (rollout_silos_counted(&type) < needed) {
-            WARN(encoder, field,
-                 "version %s of \"%s\" has %" PRIu32 " of the %" PRIu32 " silos that %g%% of the actors need",
-                 rollout->target_version, UTF8_SHORT_TEXT(rollout->actor_types[i]->actor_type),
-                 rollout_silos_counted(&type), needed, rollout_basis_points(rollout) / 100.0);
+    const type_message *type = rollout->actor_types[index];
+    struct rollout_plan_type silos;
+    (void)data;
+    if (rollout_read_type(registry, rollout, index, &silos) != QVT_OK) {
+        return;
+    }
+    uint32_t needed = rollout_silos_needed(&silos, rollout_basis_points(rollout));
+    if (rollout_silos_counted(&silos) < needed) {
+        WARN(encoder, field,
+             "version %s of \"%s\" has %" PRIu32 " of the %" PRIu32 " silos that %g%% of the actors need",
+             rollout_target(rollout, type), UTF8_SHORT_TEXT(type->actor_type), rollout_silos_counted(&silos), needed,
+             rollout_basis_points(rollout) / 100.0);
+    }
+}
+
+/* ---- types that a rollout leaves out ---- */
+
+/* Whether a silo of the target offers the type in a new version that no rollout holds back. */
+static bool is_left_out(const struct registry *registry, const rollout_message *rollout,
+                        const struct silo_view_version *offer)
+{
+    const struct registry_type_state *state = registry_type_state(registry, offer->actor_type);
+    return (state == NULL || !placement_has_rollout(&state->placement)) &&
+           rollout_brings_version(registry, rollout, state == NULL ? NULL : image_message(state->image), offer);
+}
+
+/* Lists the silo's types that the rollout does not have. Returns how many there are. */
+static size_t list_others(struct encoder *encoder, const struct registry *registry, const rollout_message *rollout,
+                          const struct registry_silo *silo, struct buf *names)
+{
+    bool is_target = rollout_brings_silo(registry, rollout, silo);
+    qvt_slice versions = silo->versions;
+    struct silo_view_version offer;
+    size_t count = 0;
+    while (silo_view_next_version(&versions, &offer)) {
+        if (rollout_find_type(rollout, offer.actor_type) == NULL &&
+            (!is_target || is_left_out(registry, rollout, &offer)) && ++count <= LEFT_OUT_NAMED) {
+            encode_note(encoder, buf_printf(names, "%s\"%s\"", count == 1 ? "" : ", ", UTF8_SHORT(offer.actor_type)));
         }
     }
+    if (count > LEFT_OUT_NAMED) {
+        encode_note(encoder, buf_printf(names, " and %zu more", count - LEFT_OUT_NAMED));
+    }
+    return count;
+}
+
+/* Warns of the first build that has such types. Returns whether the target has silos. */
+static bool warn_of_left_out(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                             const rollout_message *rollout)
+{
+    const struct registry_silo *silo;
+    struct buf names = BUF_INIT;
+    size_t cursor = 0, count = 0;
+    bool has_silos = false;
+    while (count == 0 && (silo = registry_next_build(registry, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
+        if (rollout_brings_silo(registry, rollout, silo)) {
+            has_silos = true;
+            count = list_others(encoder, registry, rollout, silo, &names);
+        }
+    }
+    if (count > 0) {
+        WARN(
+            encoder, field,
+            "the silos of version %s also have new versions of %.*s. The rollout leaves these types out, so it neither "
+            "judges them nor rolls them back; --whole-build takes them along",
+            rollout->target_version, (int)names.len, (const char *)names.data);
+    }
+    buf_deinit(&names);
+    return has_silos;
+}
+
+/* Before the first silo of the target has registered, only the silos of before tell what else the build may have. */
+static void warn_of_companions(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                               const rollout_message *rollout)
+{
+    const char *actor_type = rollout->actor_types[0]->actor_type;
+    const struct registry_silo *silo;
+    struct buf names = BUF_INIT;
+    size_t cursor = 0, count = 0;
+    while (count == 0 && (silo = registry_next_build(registry, qvt_slice_text(actor_type), &cursor)) != NULL) {
+        count = list_others(encoder, registry, rollout, silo, &names);
+    }
+    if (count > 0) {
+        WARN(encoder, field,
+             "the silos of \"%s\" also have %.*s. The rollout leaves these types out, so it does not judge new "
+             "versions of them; --whole-build takes them along",
+             UTF8_SHORT_TEXT(actor_type), (int)names.len, (const char *)names.data);
+    }
+    buf_deinit(&names);
 }
 
 /* ---- callers in trouble ---- */
@@ -259,26 +367,67 @@ static bool is_offered(const struct registry *registry, const type_message *type
            registry_version_is_offered(registry, qvt_slice_text(type->actor_type), &from);
 }
 
+static void warn_of_type_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                               const rollout_message *rollout, size_t index, const void *demanded)
+{
+    const type_message *type = rollout->actor_types[index];
+    warn_of_policy(encoder, field, registry, demanded, rollout, type);
+    if (rollout_lacks_control(rollout, type)) {
+        WARN(encoder, field,
+             "the calls of \"%s\" cannot be compared: a single step of 100%% leaves version %s no calls, and it "
+             "has reported fewer than %u in the last 10 minutes",
+             UTF8_SHORT_TEXT(type->actor_type), type->from_version, COMPARISON_CALLS_MIN);
+    }
+    if (!rollout_type_is_new(type) && !is_offered(registry, type)) {
+        WARN(encoder, field,
+             "no silo offers version %s of \"%s\", so its actors go to other versions, and a rollback has nowhere "
+             "to go",
+             type->from_version, UTF8_SHORT_TEXT(type->actor_type));
+    }
+    if (registry_candidate_count(registry, qvt_slice_text(type->actor_type)) == 0 && rollout_type_is_new(type)) {
+        WARN(encoder, field,
+             "no silo has the actor type \"%s\", so it counts as new. The rollout waits for a silo with it",
+             UTF8_SHORT_TEXT(type->actor_type));
+    }
+}
+
+/* Whether the request asks for something that the rollout does not have. What it leaves open does not count. */
+static bool asks_for_more(const rollout_message *asked, const rollout_message *rollout)
+{
+    bool differs = asked->whole_build > rollout->whole_build || asked->one_way > rollout->one_way ||
+                   asked->require_comparison > rollout->require_comparison ||
+                   (asked->on_bad_version != 0 && asked->on_bad_version != rollout->on_bad_version) ||
+                   (asked->n_steps != 0 && asked->n_steps != rollout->n_steps);
+    for (size_t i = 0; !differs && i < asked->n_steps; i++) {
+        const Quark__Version__V1__RolloutStep *step = asked->steps[i], *has = rollout->steps[i];
+        differs = step->basis_points != has->basis_points || step->approval != has->approval ||
+                  (step->time != NULL && duration_us(step->time) != duration_us(has->time));
+    }
+    return differs;
+}
+
 void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
-                           struct demand *demand, const rollout_message *rollout)
+                           struct demand *demand, const rollout_message *asked, const rollout_message *rollout)
 {
     const struct demanded demanded = {demand, demand_now_us(demand)};
-    for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        const type_message *type = rollout->actor_types[i];
-        warn_of_policy(encoder, field, registry, &demanded, rollout, type);
-        if (rollout_lacks_control(rollout, type)) {
-            WARN(encoder, field,
-                 "the calls of \"%s\" cannot be compared: a single step of 100%% leaves version %s no calls, and it "
-                 "has reported fewer than %u in the last 10 minutes",
-                 UTF8_SHORT_TEXT(type->actor_type), type->from_version, COMPARISON_CALLS_MIN);
-        }
-        if (!is_offered(registry, type)) {
-            WARN(encoder, field,
-                 "no silo offers version %s of \"%s\", so its actors go to other versions, and a rollback has nowhere "
-                 "to go",
-                 type->from_version, UTF8_SHORT_TEXT(type->actor_type));
-        }
+    const char *first = asked->actor_types[0]->actor_type;
+    if (rollout == NULL && registry_candidate_count(registry, qvt_slice_text(first)) == 0) {
+        WARN(encoder, field, "no silo has the actor type \"%s\", so this counts as its first deployment",
+             UTF8_SHORT_TEXT(first));
     }
+    if (rollout == NULL || !rollout_is_open((enum rollout_state)rollout->state)) {
+        return;
+    }
+    if (asks_for_more(asked, rollout)) {
+        WARN(encoder, field,
+             "rollout %" PRIu64 " is open already and keeps its own steps and options; to change them, roll it back "
+             "and start again",
+             rollout->number);
+    }
+    if (!rollout->whole_build && !warn_of_left_out(encoder, field, registry, rollout)) {
+        warn_of_companions(encoder, field, registry, rollout);
+    }
+    warn_of_each(encoder, field, registry, rollout, warn_of_type_start, &demanded);
 }
 
 void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct registry *registry,
@@ -294,7 +443,10 @@ void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const stru
     }
     if (action == QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ADVANCE &&
         rollout_is_open((enum rollout_state)rollout->state)) {
-        warn_of_target(encoder, field, registry, rollout);
+        warn_of_each(encoder, field, registry, rollout, warn_of_target, NULL);
+    }
+    if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_ROLLED_BACK && !rollout->whole_build) {
+        (void)warn_of_left_out(encoder, field, registry, rollout);
     }
     rollout_warn_of_silos(encoder, field, registry, rollout);
 }

@@ -18,11 +18,13 @@ void rollout_warn_of_callers(struct encoder *encoder, uint32_t field, const stru
                              struct demand *demand);
 
 /* Warns if the previous version has no silos, if calls cannot be compared, and if a policy keeps callers of the
- * previous version from the target. */
+ * previous version from the target. Names the types that the rollout leaves out. asked: that of the request.
+ * rollout NULL: no type needs one. */
 void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
-                           struct demand *demand, const rollout_message *rollout);
+                           struct demand *demand, const rollout_message *asked, const rollout_message *rollout);
 
-/* Warns if the action overrides a freeze, or leaves a version with too few silos. ends_freeze: as in the command. */
+/* Warns if the action overrides a freeze, or leaves a version with too few silos. A rollback names the types that it
+ * leaves out. ends_freeze: as in the command. */
 void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct registry *registry,
                              const rollout_message *rollout, int action, bool ends_freeze);
 

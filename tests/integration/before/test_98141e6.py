@@ -120,6 +120,15 @@ class OpenWork(Case):
     def test_in_redis(self):
         self.expect_to_go_on(self.enterContext(RedisServer()).url)
 
+    def test_the_old_tracker_does_not_open_a_file_with_steps_in_a_policy(self):
+        server = self.run_tracker(TODAY, self.sqlite())
+        steps = {"policy": {"rollout": {"steps": [{"basisPoints": 10000}]}}}
+        self.assertEqual(200, server.curl("PUT", "/v1/policy", steps).status)
+        server.restart()
+        server.program = BEFORE / "bin/qvtd"
+        with self.assertRaisesRegex(RuntimeError, "has format 3, written by a newer version"):
+            server.restart()
+
     def test_an_old_snapshot_file_is_restored(self):
         file = f"{self.folder}/snapshot"
         old = self.run_tracker(BEFORE, "memory")
@@ -147,8 +156,8 @@ class OneRedis(Case):
 
     def setUp(self):
         super().setUp()
-        redis = self.enterContext(RedisServer())
-        self.old, self.today = self.trackers = [self.run_tracker(build, redis.url) for build in (BEFORE, TODAY)]
+        self.redis = self.enterContext(RedisServer())
+        self.old, self.today = self.trackers = [self.run_tracker(build, self.redis.url) for build in (BEFORE, TODAY)]
 
     def start_rollout(self, build, tracker, steps):
         register_two(build, tracker, "old", "1.0.0")
@@ -157,6 +166,30 @@ class OneRedis(Case):
         qvtctl(build, tracker, "rollout", "start", "Order", "2.0.0", "--from", "1.0.0", "--steps", steps)
         for tracker in self.trackers:
             until(lambda: is_in(tracker, "RUNNING"))
+
+    def test_what_the_old_tracker_would_misread_waits_for_the_upgrade_of_the_store(self):
+        register(TODAY, self.today, "first", "1.0.0")
+        register_two(BEFORE, self.old, "old", "1.0.0")
+        self.today.curl("GET", "/v1/status?linearizable=true")
+        order, last = {"actorType": "Order"}, {"basisPoints": 10000}
+        rollouts = [
+            {"actorTypes": [order], "wholeBuild": True},
+            {"actorTypes": [order], "steps": [{**last, "approval": True}]},
+            {"actorTypes": [order, {"actorType": "Voucher"}]},
+            {"actorTypes": [{**order, "targetVersion": "2.1.0"}]},
+        ]
+        wants = [("POST", "/v1/rollouts", {"rollout": {"targetVersion": "2.0.0", **one}}) for one in rollouts]
+        wants.append(("PUT", "/v1/policy", {"policy": {"rollout": {"steps": [last]}}}))
+        for want in wants:
+            self.assertEqual("STORE_FORMAT", self.today.curl(*want).reason, want)
+        qvtctl(TODAY, self.today, "rollout", "start", "Order", "2.0.0")
+        replace = {"rollout": {"targetVersion": "2.0.1", "actorTypes": [order]}, "replace": True}
+        self.assertEqual("STORE_FORMAT", self.today.curl("POST", "/v1/rollouts", replace).reason)
+        upgrade = [TODAY / "bin/qvtctl", "store", "upgrade", "--yes", "--redis", self.redis.url]
+        subprocess.run(upgrade, check=True, capture_output=True)
+        self.assertEqual(200, self.today.curl("POST", "/v1/rollouts", replace).status)
+        self.assertEqual("FORMAT", self.old.curl("PUT", "/v1/policy", {"policy": {"minReady": 1}}).reason)
+        qvtctl(BEFORE, self.today, "rollout", "list")
 
     def test_each_step_is_taken_once(self):
         self.start_rollout(BEFORE, self.old, "10%:1h,20%:1s,30%:1s,50%:1s,100%:1s")

@@ -3,6 +3,7 @@ qvt_library(registry_rules SOURCES questions.c requests.c seed_rules.c LINK qvt_
 qvt_library(registry_scene SOURCES rollout_scene.c scene.c LINK registry_rules)
 
 set(modules
+    build
     conflict
     decisions
     drain

@@ -78,7 +78,7 @@ void scene_move(struct scene *scene, const char *actor_type, const struct compar
 
 void scene_expect_rollout(const struct scene *scene, const char *actor_type, const char *expected)
 {
-    static const char *const STATES[] = {"?", "RUNNING", "PAUSED", "FROZEN", "COMPLETED", "ROLLED_BACK"};
+    static const char *const STATES[] = {"?", "RUNNING", "PAUSED", "FROZEN", "COMPLETED", "ROLLED_BACK", "REPLACED"};
     char found[256];
     const struct registry_type_state *state = registry_type_state(scene->registry, qvt_slice_text(actor_type));
     const struct image *image = registry_last_rollout(scene->registry, qvt_slice_text(actor_type));

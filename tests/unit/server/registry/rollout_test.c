@@ -16,14 +16,13 @@ static void current_version_is_that_of_most_silos_unless_it_is_named(void)
     scene_register_many(&scene, "new", 4, "Order=2.0.0");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_expect_rollout(&scene, "Order", "1 RUNNING 0 100 1.0.0>2.0.0 0");
+    given_start(&start, "3.0.0", "Order");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "ROLLOUT_OPEN");
     given_start(&start, "2.0.0", "Cart");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "rollout.actor_types[0].actor_type");
     scene_register_many(&scene, "cart", 1, "Cart=2.0.0");
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
-    EXPECT_TEXT(scene.error.field, "rollout.actor_types[0].from_version");
     start.type[0].from_version = text("1.5");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_expect_rollout(&scene, "Cart", "2 RUNNING 0 100 1.5>2.0.0 0");
@@ -76,7 +75,7 @@ static void one_refused_type_refuses_the_whole_rollout(void)
     struct start start;
     scene_begin_rollouts(&scene, &start, 1);
     start.rollout.n_actor_types = 2;
-    start.type[1].actor_type = text("Unknown");
+    start.type[1].actor_type = text("ORDER");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "rollout.actor_types[1].actor_type");
     start.type[1].actor_type = text("Order");

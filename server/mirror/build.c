@@ -1,0 +1,152 @@
+#include "server/mirror/build.h"
+
+#include "quark/version/v1/policy.pb-c.h"
+#include "server/mirror/state.h"
+#include "server/mirror/version_facts.h"
+
+/* NULL: all members are DEAD. */
+static const struct registry_silo *pick_member(const struct version_set *set)
+{
+    for (uint32_t i = 0; i < set->member_count; i++) {
+        const struct registry_silo *silo = &set->members[i]->view;
+        if (set->living > 0 ? silo_is_schedulable(silo) : silo_lives(silo)) {
+            return silo;
+        }
+    }
+    return NULL;
+}
+
+static const struct version_set *next_set(const struct registry *registry, qvt_slice actor_type, size_t *cursor)
+{
+    if (actor_type.len == 0) {
+        return table_next(&registry->index.sets, cursor);
+    }
+    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    return type != NULL && *cursor < type->set_count ? type->sets[(*cursor)++].set : NULL;
+}
+
+const struct registry_silo *registry_next_build(const struct registry *registry, qvt_slice actor_type, size_t *cursor)
+{
+    const struct registry_silo *silo = NULL;
+    const struct version_set *set;
+    while (silo == NULL && (set = next_set(registry, actor_type, cursor)) != NULL) {
+        silo = pick_member(set);
+    }
+    return silo;
+}
+
+static bool is_version(const struct semver *version, qvt_slice text)
+{
+    struct semver other;
+    const char *why;
+    return semver_parse(&other, text, &why) == QVT_OK && semver_compare(version, &other) == 0;
+}
+
+bool rollout_brings_silo(const struct registry *registry, const rollout_message *rollout,
+                         const struct registry_silo *silo)
+{
+    bool has_own_version = false;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const rollout_type_message *type = rollout->actor_types[i];
+        const struct semver *version = registry_silo_semver(registry, silo, qvt_slice_text(type->actor_type));
+        if (version != NULL && !is_version(version, qvt_slice_text(rollout_target(rollout, type)))) {
+            return false;
+        }
+        has_own_version |= version != NULL && is_version(version, qvt_slice_text(rollout->target_version));
+    }
+    return has_own_version;
+}
+
+bool type_state_has_rolled_back(const type_state_message *state, qvt_slice version)
+{
+    for (size_t i = 0; state != NULL && i < state->n_rolled_back_versions; i++) {
+        if (version_order(version, state->rolled_back_versions[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool rollout_brings_version(const struct registry *registry, const rollout_message *rollout,
+                            const type_state_message *state, const struct silo_view_version *offer)
+{
+    bool has_current = state != NULL && state->current_version[0] != '\0';
+    int order = has_current ? version_order(offer->text, state->current_version) : -1;
+    if (order >= 0 || type_state_has_rolled_back(state, offer->text)) {
+        return order != 0;
+    }
+    const struct registry_silo *silo;
+    size_t cursor = 0;
+    while ((silo = registry_next_build(registry, offer->actor_type, &cursor)) != NULL) {
+        if (is_version(registry_silo_semver(registry, silo, offer->actor_type), offer->text) &&
+            !rollout_brings_silo(registry, rollout, silo)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+qvt_slice registry_version_before(const struct registry *registry, qvt_slice actor_type, qvt_slice target)
+{
+    const struct registry_type_state *state = registry_type_state(registry, actor_type);
+    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct version_entry *best = NULL;
+    uint32_t most = 0;
+    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+        const struct version_entry *version = type->sets[i].version;
+        if (pick_member(type->sets[i].set) == NULL || is_version(&version->semver, target) ||
+            registry_type_was_rolled_back(state, &version->semver)) {
+            continue;
+        }
+        uint32_t silos = registry_version_facts(registry, actor_type, &version->semver).silos.eligible;
+        if (best == NULL || silos > most || (silos == most && semver_compare(&version->semver, &best->semver) < 0)) {
+            best = version;
+            most = silos;
+        }
+    }
+    return best == NULL ? qvt_slice_make(NULL, 0) : qvt_slice_make(best->text, best->text_len);
+}
+
+static const struct record *first_of(const struct registry *registry, uint32_t kind)
+{
+    const struct record *record = records_find(registry, kind, qvt_slice_make(NULL, 0));
+    return record != NULL ? record : records_after(registry, kind, qvt_slice_make(NULL, 0));
+}
+
+static bool is_of_kind(const struct record *record, uint32_t kind)
+{
+    return record != NULL && image_kind(record->image) == kind;
+}
+
+bool registry_version_was_replaced(const struct registry *registry, qvt_slice actor_type, qvt_slice version)
+{
+    bool was_replaced = false;
+    const struct record *record = first_of(registry, RECORD_ROLLOUT);
+    for (; is_of_kind(record, RECORD_ROLLOUT); record = record->next[0]) {
+        const rollout_message *rollout = image_message(record->image);
+        bool is_replaced = rollout_state_of(record->image) == ROLLOUT_REPLACED;
+        const rollout_type_message *type = is_replaced != was_replaced ? rollout_find_type(rollout, actor_type) : NULL;
+        if (type != NULL && version_order(version, rollout_target(rollout, type)) == 0) {
+            was_replaced = is_replaced;
+        }
+    }
+    return was_replaced;
+}
+
+bool registry_follows_builds(const struct registry *registry)
+{
+    const struct record *record = first_of(registry, RECORD_POLICY);
+    for (; is_of_kind(record, RECORD_POLICY); record = record->next[0]) {
+        if (((const Quark__Version__V1__Policy *)image_message(record->image))->rollout != NULL) {
+            return true;
+        }
+    }
+    record = first_of(registry, RECORD_ROLLOUT);
+    for (; is_of_kind(record, RECORD_ROLLOUT); record = record->next[0]) {
+        const rollout_message *rollout = image_message(record->image);
+        if (rollout->whole_build && rollout_is_open(rollout_state_of(record->image))) {
+            return true;
+        }
+    }
+    return false;
+}

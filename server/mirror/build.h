@@ -1,0 +1,43 @@
+/* Builds. A build is the set of actor types and versions that a silo offers. docs/reference/releases.md has the rules.
+ * Everything that these functions return is borrowed until the next apply. */
+#ifndef QVT_SERVER_MIRROR_BUILD_H
+#define QVT_SERVER_MIRROR_BUILD_H
+
+#include "server/mirror/rollout.h"
+
+/* Returns one silo for each build that has the actor type, and then NULL. An empty type stands for all builds. The
+ * silo is not DEAD, and it is schedulable if any silo of its build is. Start with *cursor 0. */
+const struct registry_silo *registry_next_build(const struct registry *registry, qvt_slice actor_type, size_t *cursor);
+
+/* Whether the silo is JOINING or ACTIVE, and SCHEDULABLE. */
+static inline bool silo_is_schedulable(const struct registry_silo *silo)
+{
+    return (silo->status == PLACEMENT_JOINING || silo->status == PLACEMENT_ACTIVE) &&
+           silo->scheduling == PLACEMENT_SCHEDULABLE;
+}
+
+/* Whether the silo has the build that the rollout brings: it offers a type at the rollout's own version, and each of
+ * the rollout's types that it offers is at its target. The silo must be one of the registry. */
+bool rollout_brings_silo(const struct registry *registry, const rollout_message *rollout,
+                         const struct registry_silo *silo);
+
+/* Whether a version of a type is new in the rollout's build. It is not if it is the current one. If it is lower, or if
+ * the type has no current version, it is new only if no other build offers it, or if it was rolled back.
+ * state: NULL is fine. */
+bool rollout_brings_version(const struct registry *registry, const rollout_message *rollout,
+                            const type_state_message *state, const struct silo_view_version *offer);
+
+/* The version that a type without a current version comes from: the one that most silos offer, but not `target`, and
+ * none that was rolled back. Of two versions with as many silos, it is the lower one. Empty: the type is new. */
+qvt_slice registry_version_before(const struct registry *registry, qvt_slice actor_type, qvt_slice target);
+
+/* Whether the last rollout that had this target for the type was replaced. */
+bool registry_version_was_replaced(const struct registry *registry, qvt_slice actor_type, qvt_slice version);
+
+/* Whether the state lists the version as rolled back. state: NULL is fine. */
+bool type_state_has_rolled_back(const type_state_message *state, qvt_slice version);
+
+/* Whether a policy has steps, or an open rollout takes a whole build. If not, new builds start nothing. */
+bool registry_follows_builds(const struct registry *registry);
+
+#endif

@@ -1,0 +1,408 @@
+/* Lets rollouts follow the builds that silos bring. docs/reference/releases.md has the rules.
+ *
+ * The change that gives a silo its versions also does what follows from them, so no actor gets a new version before
+ * its rollout has begun. There are three outcomes, and the first one that applies is taken:
+ *   1. A type with steps in its policy has a version above the target of its open rollout. A new rollout replaces it.
+ *   2. The silo has the build of an open rollout of a whole build. Its other new versions join that rollout.
+ *   3. A type with steps has a version above its current one. A rollout starts.
+ * Then the types that need a current version and have none get one. Each outcome is decided on the newest records, so
+ * it happens once, however often silos register and however many trackers there are.
+ *
+ * Nothing here refuses a silo. If a start would be refused, the rollout is frozen at 0 %. While the store may have lost
+ * a decision, nothing happens at all. COMMAND_FOLLOW_BUILDS catches up on that later. It also runs after policies have
+ * changed, and after a rollout that could not be replaced has gone on. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "server/mirror/build.h"
+#include "server/propose/audit.h"
+#include "server/propose/rollout_edit.h"
+
+typedef Quark__Version__V1__RolloutPolicy steps_message;
+
+enum { WHY_MAX = 1024 };
+
+/* States stay when their silos are gone, so silos must not be able to make ever more of them. */
+#define TYPE_STATES_MAX 100000u
+
+static bool has_room_for(const struct draft *draft, const type_state_message *state)
+{
+    return state->actor_type[0] != '\0' || draft->batch->registry->type_states < TYPE_STATES_MAX;
+}
+
+static const steps_message *own_steps(const struct batch *batch, qvt_slice actor_type)
+{
+    const struct image *image = batch_image(batch, RECORD_POLICY, actor_type);
+    return image == NULL ? NULL : ((const Quark__Version__V1__Policy *)image_message(image))->rollout;
+}
+
+/* A policy without steps inherits those of the cluster's default. NULL: neither has any. */
+static const steps_message *steps_of(const struct batch *batch, qvt_slice actor_type)
+{
+    const steps_message *own = own_steps(batch, actor_type);
+    return own != NULL ? own : own_steps(batch, qvt_slice_make(NULL, 0));
+}
+
+/* The type's current version, or else the one that it would get. Empty: no silo of the mirror has the type. */
+static qvt_slice current_of(const struct draft *draft, qvt_slice actor_type, const type_state_message *state)
+{
+    return state->current_version[0] != '\0' || type_state_is_open(state)
+               ? qvt_slice_text(state->current_version)
+               : registry_version_before(draft->batch->registry, actor_type, qvt_slice_make(NULL, 0));
+}
+
+/* ---- types join ---- */
+
+static bool joins(const struct rollout_edit *edit, const struct silo_view_version *offer)
+{
+    const struct batch *batch = edit->draft->batch;
+    const type_state_message *state = draft_type_state(edit->draft, offer->actor_type);
+    bool is_open = type_state_is_open(state);
+    if ((is_open && !rollout_edit_replaces(edit, state->rollout)) || !has_room_for(edit->draft, state) ||
+        (edit->rollout->automatic && steps_of(batch, offer->actor_type) == NULL && !is_open)) {
+        return false;
+    }
+    bool goes_on = is_open && version_order(offer->text, state->target_version) == 0;
+    return (goes_on || rollout_brings_version(batch->registry, edit->rollout, state, offer)) &&
+           rollout_find_type(edit->rollout, offer->actor_type) == NULL;
+}
+
+static qvt_status add_offer(struct rollout_edit *edit, const struct silo_view_version *offer)
+{
+    const type_state_message *state = draft_type_state(edit->draft, offer->actor_type);
+    qvt_slice from = qvt_slice_text(state->current_version);
+    if (from.len == 0 && !type_state_is_open(state)) {
+        from = registry_version_before(edit->draft->batch->registry, offer->actor_type, offer->text);
+    }
+    return rollout_start_type(edit, offer, from);
+}
+
+qvt_status build_join(struct rollout_edit *edit, const struct registry_silo *silo)
+{
+    qvt_slice versions = silo->versions;
+    struct silo_view_version offer;
+    while (silo_view_next_version(&versions, &offer)) {
+        QVT_TRY(joins(edit, &offer) ? add_offer(edit, &offer) : QVT_OK);
+    }
+    return QVT_OK;
+}
+
+/* The open rollout of a whole build that brings the silo's build, as for rollout_brings_silo; NULL: there is none.
+ * The silo need not be in the mirror yet. */
+static struct image *find_rollout_of(const struct draft *draft, const struct registry_silo *silo)
+{
+    struct image *found = NULL;
+    qvt_slice versions = silo->versions;
+    struct silo_view_version offer;
+    while (found == NULL && silo_view_next_version(&versions, &offer)) {
+        const type_state_message *state = draft_type_state(draft, offer.actor_type);
+        struct image *image = type_state_is_open(state) ? batch_rollout(draft->batch, state->rollout) : NULL;
+        const rollout_message *rollout = image == NULL ? NULL : image_message(image);
+        if (rollout != NULL && rollout->whole_build && version_order(offer.text, rollout->target_version) == 0) {
+            found = image;
+        }
+    }
+    for (versions = silo->versions; found != NULL && silo_view_next_version(&versions, &offer);) {
+        const type_state_message *state = draft_type_state(draft, offer.actor_type);
+        if (state->rollout == ((const rollout_message *)image_message(found))->number &&
+            version_order(offer.text, state->target_version) != 0) {
+            found = NULL;
+        }
+    }
+    return found;
+}
+
+/* Puts the rollout with an audit entry. The reason of a freeze gets an entry of its own. */
+static qvt_status put_rollout(struct rollout_edit *edit, enum change_event event, const char *why)
+{
+    struct draft *draft = edit->draft;
+    size_t index = draft->change.put_count;
+    bool was_frozen = edit->before != NULL && rollout_state_of(edit->before) == ROLLOUT_FROZEN;
+    QVT_TRY(rollout_edit_put(edit, event));
+    struct image *image = draft->change.puts[index];
+    QVT_TRY(audit_put_by_tracker(draft, event, image, why));
+    return rollout_state_of(image) == ROLLOUT_FROZEN && !was_frozen
+               ? audit_put_by_tracker(draft, CHANGE_ROLLOUT_FROZEN, image, edit->rollout->reason)
+               : QVT_OK;
+}
+
+static qvt_status extend(struct rollout_edit *edit, struct image *image, const struct registry_silo *silo)
+{
+    char why[WHY_MAX];
+    QVT_TRY(rollout_edit_open(edit, image));
+    size_t before = edit->rollout->n_actor_types;
+    QVT_TRY(build_join(edit, silo));
+    if (edit->rollout->n_actor_types == before) {
+        return QVT_OK;
+    }
+    const rollout_type_message *first = edit->rollout->actor_types[before];
+    snprintf(why, sizeof why, "the build of silo \"%s\" has version %s of \"%s\"; actor types that join: %zu",
+             UTF8_SHORT(silo->id), rollout_target(edit->rollout, first), UTF8_SHORT_TEXT(first->actor_type),
+             edit->rollout->n_actor_types - before);
+    return put_rollout(edit, CHANGE_ROLLOUT_EXTENDED, why);
+}
+
+/* ---- rollouts start ---- */
+
+/* A silo, and what its versions ask for. */
+struct release {
+    struct draft *draft;
+    const struct registry_silo *silo;
+    bool is_late;                  /* the silo registered earlier */
+    struct silo_view_version lead; /* a type with the version that most of its new types have */
+    const steps_message *steps;    /* NULL: it starts nothing */
+    bool replaces;
+};
+
+/* After somebody went back to a lower version by hand, the silos of the higher one are no news. */
+static bool was_left(const struct draft *draft, const struct silo_view_version *offer)
+{
+    const struct image *last = batch_last_rollout(draft->batch, offer->actor_type);
+    return last != NULL &&
+           version_order(offer->text, rollout_find_type(image_message(last), offer->actor_type)->from_version) == 0;
+}
+
+static bool starts(const struct release *release, const struct silo_view_version *offer)
+{
+    const struct draft *draft = release->draft;
+    if (steps_of(draft->batch, offer->actor_type) == NULL) {
+        return false;
+    }
+    const type_state_message *state = draft_type_state(draft, offer->actor_type);
+    bool is_open = type_state_is_open(state);
+    qvt_slice current = current_of(draft, offer->actor_type, state);
+    return (current.len > 0 || is_open) && has_room_for(draft, state) &&
+           version_compare_texts(offer->text, current) > 0 &&
+           (!is_open || version_order(offer->text, state->target_version) > 0) &&
+           !type_state_has_rolled_back(state, offer->text) && !(release->is_late && was_left(draft, offer));
+}
+
+/* A silo must not end the rollout of a type that its credential may not offer. It may offer those that it has. */
+static bool may_replace(const struct release *release, uint64_t number)
+{
+    const rollout_message *open = image_message(batch_rollout(release->draft->batch, number));
+    if (open->one_way || open->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_PAUSED) {
+        return false;
+    }
+    for (size_t i = 0; i < open->n_actor_types; i++) {
+        qvt_slice actor_type = qvt_slice_text(open->actor_types[i]->actor_type);
+        if (release->is_late ? registry_silo_semver(release->draft->batch->registry, release->silo, actor_type) == NULL
+                             : !caller_fits_type(release->draft->caller, ROLE_SILO, actor_type)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The steps are those of the first new type that has its own, or else the default's. The lead is found by the majority
+ * vote of Boyer and Moore. If an open rollout is in the way, the whole build waits. */
+static void read_release(struct release *release)
+{
+    const struct batch *batch = release->draft->batch;
+    const steps_message *own = NULL;
+    qvt_slice versions = release->silo->versions;
+    struct silo_view_version offer;
+    uint64_t checked = 0;
+    size_t votes = 0;
+    while (silo_view_next_version(&versions, &offer)) {
+        if (!starts(release, &offer)) {
+            continue;
+        }
+        const type_state_message *state = draft_type_state(release->draft, offer.actor_type);
+        if (type_state_is_open(state) && state->rollout != checked) {
+            checked = state->rollout;
+            release->replaces = true;
+            if (!may_replace(release, checked)) {
+                release->steps = NULL;
+                return;
+            }
+        }
+        release->lead = votes == 0 ? offer : release->lead;
+        votes = version_compare_texts(offer.text, release->lead.text) == 0 ? votes + 1 : votes - 1;
+        own = own != NULL ? own : own_steps(batch, offer.actor_type);
+        release->steps = own != NULL ? own : steps_of(batch, offer.actor_type);
+    }
+}
+
+static qvt_status add_starter(struct rollout_edit *edit, const struct silo_view_version *offer)
+{
+    const type_state_message *state = draft_type_state(edit->draft, offer->actor_type);
+    QVT_TRY(type_state_is_open(state) ? rollout_edit_will_replace(edit, state->rollout) : QVT_OK);
+    return rollout_start_type(edit, offer, current_of(edit->draft, offer->actor_type, state));
+}
+
+static qvt_status start(struct rollout_edit *edit, const struct release *release)
+{
+    char why[WHY_MAX];
+    const rollout_message asked = {
+        .target_version = draft_text(edit->draft, release->lead.text),
+        .steps = release->steps->steps,
+        .n_steps = release->steps->n_steps,
+        .on_bad_version = release->steps->on_bad_version,
+        .require_comparison = release->steps->require_comparison,
+        .whole_build = true,
+    };
+    QVT_TRY(asked.target_version == NULL ? QVT_NO_MEMORY : rollout_start_empty(edit, &asked));
+    edit->rollout->automatic = true;
+    QVT_TRY(add_starter(edit, &release->lead));
+    qvt_slice versions = release->silo->versions;
+    struct silo_view_version offer;
+    while (silo_view_next_version(&versions, &offer)) {
+        if (!qvt_slice_equal(offer.actor_type, release->lead.actor_type) && starts(release, &offer)) {
+            QVT_TRY(add_starter(edit, &offer));
+        }
+    }
+    QVT_TRY(build_join(edit, release->silo));
+    snprintf(why, sizeof why, "silo \"%s\" offers version %s of \"%s\", and the policy has steps",
+             UTF8_SHORT(release->silo->id), asked.target_version, UTF8_SHORT(release->lead.actor_type));
+    return put_rollout(edit, CHANGE_ROLLOUT_STARTED, why);
+}
+
+/* *event stays as it is if nothing follows from the silo's build. */
+static qvt_status follow_silo(struct draft *draft, const struct registry_silo *silo, bool is_late, uint32_t *event)
+{
+    struct release release = {.draft = draft, .silo = silo, .is_late = is_late};
+    struct image *open = find_rollout_of(draft, silo);
+    size_t puts = draft->change.put_count;
+    struct rollout_edit edit;
+    qvt_status status = QVT_OK;
+    if (silo_is_schedulable(silo) &&
+        (!is_late || registry_check_rolled_back(draft->batch->registry, silo, NULL) == QVT_OK)) {
+        read_release(&release);
+    }
+    bool is_start = release.steps != NULL && (release.replaces || open == NULL);
+    rollout_edit_init(&edit, draft);
+    edit.freezes_if_refused = true;
+    if (is_start) {
+        status = start(&edit, &release);
+    } else if (open != NULL) {
+        status = extend(&edit, open, silo);
+    }
+    rollout_edit_deinit(&edit);
+    if (draft->change.put_count > puts) {
+        *event = is_start ? CHANGE_ROLLOUT_STARTED : CHANGE_ROLLOUT_EXTENDED;
+    }
+    return status;
+}
+
+/* ---- first current versions ---- */
+
+/* A type with steps needs a current version, so that the next one gets no actors before its rollout. An unchanged type
+ * of a whole build needs one too: when the old silos are gone, it would look like a new type otherwise. */
+static qvt_status give_current(struct draft *draft, const struct silo_view_version *offer, bool is_in_rollout)
+{
+    bool has_steps = steps_of(draft->batch, offer->actor_type) != NULL;
+    if (!has_steps && !is_in_rollout) {
+        return QVT_OK;
+    }
+    type_state_message state = *draft_type_state(draft, offer->actor_type);
+    if (state.current_version[0] != '\0' || type_state_is_open(&state) || !has_room_for(draft, &state)) {
+        return QVT_OK;
+    }
+    qvt_slice current = current_of(draft, offer->actor_type, &state);
+    current = current.len > 0 ? current : offer->text;
+    if (type_state_has_rolled_back(&state, current) ||
+        (!has_steps && version_compare_texts(current, offer->text) != 0)) {
+        return QVT_OK;
+    }
+    state.actor_type = draft_text(draft, offer->actor_type);
+    state.current_version = draft_text(draft, current);
+    if (state.actor_type == NULL || state.current_version == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, offer->actor_type, &state.base);
+}
+
+/* One audit entry stands for all types of the build. */
+static qvt_status give_currents(struct draft *draft, const struct registry_silo *silo)
+{
+    const struct image *open = find_rollout_of(draft, silo);
+    bool is_in_rollout = open != NULL && !((const rollout_message *)image_message(open))->automatic;
+    size_t first = draft->change.put_count;
+    qvt_slice versions = silo->versions;
+    struct silo_view_version offer;
+    char why[WHY_MAX];
+    while (silo_is_schedulable(silo) && silo_view_next_version(&versions, &offer)) {
+        QVT_TRY(give_current(draft, &offer, is_in_rollout));
+    }
+    if (draft->change.put_count == first) {
+        return QVT_OK;
+    }
+    snprintf(why, sizeof why, "%s; actor types of silo \"%s\" that get their first current version: %zu",
+             is_in_rollout ? "a whole build is rolled out" : "the policy has steps", UTF8_SHORT(silo->id),
+             draft->change.put_count - first);
+    return audit_put_by_tracker(draft, CHANGE_CURRENT_VERSIONS_NOTED, draft->change.puts[first], why);
+}
+
+/* ---- changes ---- */
+
+static bool may_follow(const struct draft *draft)
+{
+    return !draft->batch->holds_builds && !draft->batch->lacks_builds;
+}
+
+/* Whether the change brings the silo's versions, or lets a silo take actors that could not before. */
+static bool brings_build(const struct draft *draft, uint32_t event, const struct registry_silo *silo)
+{
+    if (event != CHANGE_SILO_UPDATED) {
+        return event == CHANGE_SILO_REGISTERED || event == CHANGE_SILO_VERSIONS_REGISTERED;
+    }
+    return silo_is_schedulable(silo) && !silo_is_schedulable(batch_silo(draft->batch, silo->id));
+}
+
+static bool has_rollout(const struct draft *draft)
+{
+    for (size_t i = 0; i < draft->change.put_count; i++) {
+        if (image_kind(draft->change.puts[i]) == RECORD_ROLLOUT) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Spares most registrations the look at each of their types. */
+static bool may_matter(const struct batch *batch)
+{
+    return batch->sets_policy || batch->has_rollouts || registry_follows_builds(batch->registry);
+}
+
+/* If the change counts a crash, it has put a rollout already. The silo has the same versions as before then. */
+qvt_status draft_follow_build(struct draft *draft, uint32_t event)
+{
+    const struct registry_silo *silo = draft->change.put_count == 0 ? NULL : image_silo(draft->change.puts[0]);
+    if (silo == NULL || !brings_build(draft, event, silo) || !may_follow(draft) || has_rollout(draft) ||
+        !may_matter(draft->batch)) {
+        return QVT_OK;
+    }
+    QVT_TRY(follow_silo(draft, silo, false, &event));
+    return give_currents(draft, silo);
+}
+
+bool build_is_pending(struct draft *draft, const struct registry_silo *silo)
+{
+    struct release release = {.draft = draft, .silo = silo};
+    if (draft->batch->holds_builds) {
+        read_release(&release);
+    }
+    return release.steps != NULL ||
+           (draft->batch->has_rollouts && batch_has_overlay(draft->batch, RECORD_SILO, silo->id));
+}
+
+/* Makes one change for one build. The tracker repeats the command until nothing changes. */
+qvt_status propose_follow_builds(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const struct registry_silo *silo;
+    uint32_t event = CHANGE_CURRENT_VERSIONS_NOTED;
+    size_t cursor = 0;
+    (void)command;
+    while (may_follow(draft) && draft->change.put_count == 0 &&
+           (silo = registry_next_build(draft->batch->registry, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
+        QVT_TRY(follow_silo(draft, silo, true, &event));
+        QVT_TRY(give_currents(draft, silo));
+    }
+    draft->change.who = qvt_slice_text("qvtd");
+    draft->change.why = qvt_slice_text("this was due for silos that had registered before");
+    return draft_commit(draft, event, out);
+}

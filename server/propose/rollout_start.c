@@ -1,0 +1,547 @@
+/* Starts rollouts. docs/reference/releases.md has the rules.
+ *
+ * StartRollout checks the request, and makes a rollout without types. Each named type then joins it with the version
+ * that it comes from. With whole_build, the other new versions of the target's silos join too. build.c uses the same
+ * two steps for rollouts that start by themselves. Nothing changes if the types have the target already, or are on
+ * their way to it, or if they are all new.
+ *
+ * A request is refused if it is invalid, if a type is in another rollout that is not to be replaced, if a version
+ * cannot read saved states, if callers would be cut off, or if the caller may not roll out one of the types. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/amount.h"
+#include "base/check.h"
+#include "base/utf8.h"
+#include "server/mirror/build.h"
+#include "server/mirror/version_facts.h"
+#include "server/propose/rollout_edit.h"
+
+typedef Quark__Version__V1__RolloutStep step_message;
+typedef Quark__Version__V1__StartRolloutRequest start_request;
+
+/* ---- the request to start ---- */
+
+#define STEPS_MAX 100u
+#define STEP_SECONDS_MAX (INT64_C(366) * 86400)
+
+/* The path of a field in an entry of one of the rollout's lists. */
+struct rollout_path {
+    char text[QVT_ERROR_FIELD_MAX];
+};
+
+static struct rollout_path rollout_path(const char *root, const char *list, size_t index, const char *field)
+{
+    struct rollout_path path;
+    snprintf(path.text, sizeof path.text, "%s.%s[%zu].%s", root, list, index, field);
+    return path;
+}
+
+qvt_status rollout_check_version(const char *text, const char *field, qvt_error *error)
+{
+    struct semver version;
+    const char *why;
+    if (text[0] == '\0') {
+        return qvt_error_field(error, field, "missing");
+    }
+    if (semver_parse(&version, qvt_slice_text(text), &why) != QVT_OK) {
+        return qvt_error_field(error, field, "\"%s\" is no version: %s", UTF8_SHORT_TEXT(text), why);
+    }
+    return QVT_OK;
+}
+
+static qvt_status check_types(const struct registry_limits *limits, const rollout_message *rollout, qvt_error *error)
+{
+    if (rollout->n_actor_types == 0) {
+        return qvt_error_field(error, "rollout.actor_types", "missing: name at least one actor type");
+    }
+    QVT_TRY(validate_type_count(rollout->n_actor_types, limits, "rollout.actor_types", error));
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const rollout_type_message *type = rollout->actor_types[i];
+        qvt_slice name = qvt_slice_text(type->actor_type);
+        struct rollout_path path = rollout_path("rollout", "actor_types", i, "actor_type");
+        QVT_TRY(validate_actor_type(name, path.text, error));
+        QVT_TRY(validate_ends(name, path.text, error));
+        for (size_t k = 0; k < i; k++) {
+            if (strcmp(rollout->actor_types[k]->actor_type, type->actor_type) == 0) {
+                return qvt_error_field(error, path.text, "\"%s\" is there twice", UTF8_SHORT_TEXT(type->actor_type));
+            }
+        }
+        if (type->from_version[0] != '\0') {
+            path = rollout_path("rollout", "actor_types", i, "from_version");
+            QVT_TRY(rollout_check_version(type->from_version, path.text, error));
+        }
+        if (type->target_version[0] != '\0') {
+            path = rollout_path("rollout", "actor_types", i, "target_version");
+            QVT_TRY(rollout_check_version(type->target_version, path.text, error));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status check_step(const char *root, const rollout_message *rollout, size_t i, qvt_error *error)
+{
+    const step_message *step = rollout->steps[i];
+    uint32_t before = i == 0 ? 0 : rollout->steps[i - 1]->basis_points;
+    struct rollout_path path = rollout_path(root, "steps", i, "basis_points");
+    if (step->basis_points == 0 || step->basis_points > ROLLOUT_BASIS_POINTS_ALL) {
+        return qvt_error_field(error, path.text, "%s: a step has 0.01%% to 100%%", AMOUNT_PERCENT(step->basis_points));
+    }
+    if (step->basis_points <= before) {
+        return qvt_error_field(error, path.text, "%s: must be more than in the step before, which has %s",
+                               AMOUNT_PERCENT(step->basis_points), AMOUNT_PERCENT(before));
+    }
+    if (i + 1 == rollout->n_steps && step->basis_points != ROLLOUT_BASIS_POINTS_ALL) {
+        return qvt_error_field(error, path.text, "%s: the last step must have 100%%",
+                               AMOUNT_PERCENT(step->basis_points));
+    }
+    const Google__Protobuf__Duration *time = step->time;
+    path = rollout_path(root, "steps", i, "time");
+    if (time != NULL && (time->seconds < 0 || time->nanos < 0 || time->nanos > 999999999)) {
+        return qvt_error_field(error, path.text, "%" PRId64 " s %" PRId32 " ns: must not be negative", time->seconds,
+                               time->nanos);
+    }
+    if (time != NULL && time->seconds > STEP_SECONDS_MAX) {
+        return qvt_error_field(error, path.text, "%" PRId64 " s: at most %" PRId64 " s, which is 366 days",
+                               time->seconds, STEP_SECONDS_MAX);
+    }
+    return QVT_OK;
+}
+
+/* root: the path of the message that has the steps. */
+static qvt_status check_steps(const char *root, const rollout_message *rollout, qvt_error *error)
+{
+    struct rollout_path path;
+    snprintf(path.text, sizeof path.text, "%s.steps", root);
+    QVT_TRY(validate_count(rollout->n_steps, STEPS_MAX, "steps", path.text, error));
+    for (size_t i = 0; i < rollout->n_steps; i++) {
+        QVT_TRY(check_step(root, rollout, i, error));
+    }
+    int action = (int)rollout->on_bad_version;
+    if (action < 0 || action > QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK) {
+        snprintf(path.text, sizeof path.text, "%s.on_bad_version", root);
+        return qvt_error_field(error, path.text, "%d: FREEZE or ROLL_BACK", action);
+    }
+    return QVT_OK;
+}
+
+qvt_status policy_check_steps(const Quark__Version__V1__RolloutPolicy *policy, qvt_error *error)
+{
+    const rollout_message rollout = {
+        .steps = policy->steps, .n_steps = policy->n_steps, .on_bad_version = policy->on_bad_version};
+    if (policy->n_steps == 0) {
+        return qvt_error_field(error, "policy.rollout.steps", "missing: give at least one step, or leave rollout out");
+    }
+    return check_steps("policy.rollout", &rollout, error);
+}
+
+/* What the request alone tells. INVALID_ARGUMENT. */
+static qvt_status check_request(const struct registry_limits *limits, const start_request *request, qvt_error *error)
+{
+    const rollout_message *rollout = request->rollout;
+    if (rollout == NULL) {
+        return qvt_error_field(error, "rollout", "missing");
+    }
+    QVT_TRY(rollout_check_version(rollout->target_version, "rollout.target_version", error));
+    QVT_TRY(check_types(limits, rollout, error));
+    return check_steps("rollout", rollout, error);
+}
+
+/* ---- the new rollout ---- */
+
+#define STEP_SECONDS_DEFAULT 120
+
+/* An approval stands in place of the step's time, unless the step has a time too. */
+static step_message *make_step(struct rollout_edit *edit, const step_message *asked)
+{
+    step_message *step = rollout_edit_alloc(edit, sizeof *step);
+    Google__Protobuf__Duration *time = rollout_edit_alloc(edit, sizeof *time);
+    if (step == NULL || time == NULL) {
+        return NULL;
+    }
+    google__protobuf__duration__init(time);
+    time->seconds = asked->approval ? 0 : STEP_SECONDS_DEFAULT;
+    quark__version__v1__rollout_step__init(step);
+    step->basis_points = asked->basis_points;
+    step->approval = asked->approval;
+    step->time = asked->time != NULL ? asked->time : time;
+    return step;
+}
+
+static qvt_status set_steps(struct rollout_edit *edit, const rollout_message *asked)
+{
+    static const step_message USUAL[] = {
+        {.basis_points = 100}, {.basis_points = 500}, {.basis_points = 2500}, {.basis_points = 10000}};
+    size_t count = asked->n_steps == 0 ? sizeof USUAL / sizeof USUAL[0] : asked->n_steps;
+    step_message **steps = rollout_edit_alloc(edit, count * sizeof *steps);
+    if (steps == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    for (size_t i = 0; i < count; i++) {
+        steps[i] = make_step(edit, asked->n_steps == 0 ? &USUAL[i] : asked->steps[i]);
+        if (steps[i] == NULL) {
+            return QVT_NO_MEMORY;
+        }
+    }
+    edit->rollout->steps = steps;
+    edit->rollout->n_steps = count;
+    return QVT_OK;
+}
+
+qvt_status rollout_start_empty(struct rollout_edit *edit, const rollout_message *asked)
+{
+    rollout_message *rollout = rollout_edit_alloc(edit, sizeof *rollout);
+    if (rollout == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    quark__version__v1__rollout__init(rollout);
+    edit->rollout = rollout;
+    rollout->number = rollout_edit_next_number(edit);
+    rollout->target_version = asked->target_version;
+    rollout->one_way = asked->one_way;
+    rollout->require_comparison = asked->require_comparison;
+    rollout->on_bad_version = asked->on_bad_version;
+    rollout->whole_build = asked->whole_build;
+    rollout->started_at = &edit->changed_at;
+    QVT_TRY(set_steps(edit, asked));
+    rollout_edit_begin_step(edit, 0);
+    return QVT_OK;
+}
+
+/* ---- a type joins ---- */
+
+static struct version_facts facts_of(const struct rollout_edit *edit, const char *actor_type, const char *text)
+{
+    struct semver version;
+    const char *why;
+    if (semver_parse(&version, qvt_slice_text(text), &why) != QVT_OK) {
+        return (struct version_facts){.silos = {.living = 0}};
+    }
+    return registry_version_facts(edit->draft->batch->registry, qvt_slice_text(actor_type), &version);
+}
+
+qvt_status rollout_refuse_unreadable(const rollout_message *rollout, size_t index, qvt_error *error)
+{
+    const rollout_type_message *type = rollout->actor_types[index];
+    return qvt_error_set(error, QVT_FAILED_PRECONDITION, "STATE_UNREADABLE",
+                         "version %s of actor type \"%s\" cannot read the states that version %s saves, so a rollback "
+                         "would strand actors; a rollout with one_way goes on all the same",
+                         type->from_version, UTF8_SHORT_TEXT(type->actor_type), rollout_target(rollout, type));
+}
+
+/* Actors have saved states at the target of the replaced rollout, and they may get the new target next. */
+static qvt_status check_states(const struct rollout_edit *edit, size_t i, const struct silo_view_version *offer,
+                               qvt_error *error)
+{
+    const rollout_type_message *type = edit->rollout->actor_types[i];
+    const type_state_message *state = &edit->states[i];
+    const char *target = rollout_target(edit->rollout, type);
+    struct version_schema schema = facts_of(edit, type->actor_type, target).schema;
+    if (offer->has_schema) {
+        schema = (struct version_schema){true, offer->schema.reads_min, offer->schema.reads_max, offer->schema.writes};
+    }
+    const struct version_schema before = facts_of(edit, type->actor_type, type->from_version).schema;
+    if (!edit->rollout->one_way && !version_schema_reads(&before, schema.writes)) {
+        return rollout_refuse_unreadable(edit->rollout, i, error);
+    }
+    if (type_state_is_open(state) &&
+        !version_schema_reads(&schema, facts_of(edit, type->actor_type, state->target_version).schema.writes)) {
+        return qvt_error_set(error, QVT_FAILED_PRECONDITION, "STATE_UNREADABLE",
+                             "version %s of actor type \"%s\" cannot read the states that version %s saves, which is "
+                             "the target of rollout %" PRIu64,
+                             target, UTF8_SHORT_TEXT(type->actor_type), state->target_version, state->rollout);
+    }
+    return QVT_OK;
+}
+
+/* In a single step of 100 %, the current version gets no calls. The baseline is then all that the target can be
+ * compared with. */
+static qvt_status check_type(const struct rollout_edit *edit, size_t i, const struct silo_view_version *offer,
+                             qvt_error *error)
+{
+    const struct rollout_witness *witness = edit->draft->witness;
+    const rollout_type_message *type = edit->rollout->actor_types[i];
+    QVT_TRY(check_states(edit, i, offer, error));
+    if (edit->rollout->require_comparison && rollout_lacks_control(edit->rollout, type)) {
+        return qvt_error_field(error, "rollout.require_comparison",
+                               "a single step of 100%% can only be compared with earlier calls, and version %s of "
+                               "\"%s\" has reported fewer than %u in the last 10 minutes: add a smaller step",
+                               type->from_version, UTF8_SHORT_TEXT(type->actor_type), COMPARISON_CALLS_MIN);
+    }
+    return witness == NULL || witness->check_callers == NULL
+               ? QVT_OK
+               : witness->check_callers(witness->data, offer->actor_type, offer->text, error);
+}
+
+static qvt_status take_baseline(struct rollout_edit *edit, rollout_type_message *type)
+{
+    const struct rollout_witness *witness = edit->draft->witness;
+    struct semver from;
+    const char *why;
+    if (witness == NULL || semver_parse(&from, qvt_slice_text(type->from_version), &why) != QVT_OK) {
+        return QVT_OK;
+    }
+    return rollout_note_baseline(edit, type, witness->baseline(witness->data, qvt_slice_text(type->actor_type), &from));
+}
+
+/* A rollout that is frozen without a decision gives its target no actors. */
+static qvt_status freeze_at_zero(struct rollout_edit *edit, const char *reason)
+{
+    if (edit->rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_FROZEN) {
+        return QVT_OK;
+    }
+    rollout_edit_set_state(edit, ROLLOUT_FROZEN);
+    edit->rollout->reason = draft_text(edit->draft, qvt_slice_text(reason));
+    return edit->rollout->reason == NULL ? QVT_NO_MEMORY : rollout_note_finding(edit, 0, NULL);
+}
+
+static qvt_status add_type(struct rollout_edit *edit, const struct silo_view_version *offer, qvt_slice from,
+                           qvt_error *error)
+{
+    size_t i = edit->rollout->n_actor_types;
+    QVT_TRY(validate_type_count(i + 1, &edit->draft->batch->registry->limits, "rollout.actor_types", error));
+    QVT_TRY(rollout_edit_add_type(edit, offer->actor_type, offer->text, from));
+    rollout_type_message *type = edit->rollout->actor_types[i];
+    type->silos = facts_of(edit, type->actor_type, rollout_target(edit->rollout, type)).others.eligible;
+    edit->states[i].size = edit->states[i].size > 0 ? edit->states[i].size : type->silos;
+    QVT_TRY(take_baseline(edit, type));
+    return check_type(edit, i, offer, error);
+}
+
+qvt_status rollout_start_type(struct rollout_edit *edit, const struct silo_view_version *offer, qvt_slice from)
+{
+    qvt_error error;
+    qvt_status status = add_type(edit, offer, from, edit->freezes_if_refused ? &error : edit->draft->error);
+    bool is_refused = status == QVT_FAILED_PRECONDITION || status == QVT_INVALID_ARGUMENT;
+    return is_refused && edit->freezes_if_refused ? freeze_at_zero(edit, error.message) : status;
+}
+
+/* ---- StartRollout ---- */
+
+static const type_state_message *state_of(const struct rollout_edit *edit, const rollout_type_message *type)
+{
+    return draft_type_state(edit->draft, qvt_slice_text(type->actor_type));
+}
+
+static struct silo_view_version offer_of(const rollout_message *asked, const rollout_type_message *type)
+{
+    return (struct silo_view_version){.actor_type = qvt_slice_text(type->actor_type),
+                                      .text = qvt_slice_text(rollout_target(asked, type))};
+}
+
+/* Whether the type has the target already, or is on its way to it. */
+static bool has_target(const type_state_message *state, qvt_slice target)
+{
+    return version_order(target, type_state_is_open(state) ? state->target_version : state->current_version) == 0;
+}
+
+static qvt_status refuse_open(const type_state_message *state, const char *advice, qvt_error *error)
+{
+    (void)qvt_error_set(error, QVT_FAILED_PRECONDITION, "ROLLOUT_OPEN",
+                        "actor type \"%s\" is in rollout %" PRIu64 " to version %s: %s",
+                        UTF8_SHORT_TEXT(state->actor_type), state->rollout, state->target_version, advice);
+    qvt_error_fact(error, "rollout", "%" PRIu64, state->rollout);
+    return QVT_FAILED_PRECONDITION;
+}
+
+static qvt_status replace_open(struct rollout_edit *edit, const start_request *request, const type_state_message *state,
+                               qvt_slice target)
+{
+    const rollout_message *open = image_message(batch_rollout(edit->draft->batch, state->rollout));
+    qvt_error *error = edit->draft->error;
+    if (version_order(target, state->current_version) == 0) {
+        return refuse_open(state, "to keep the current version, roll it back", error);
+    }
+    if (open->one_way) {
+        return refuse_open(state, "it is one-way, so it cannot be replaced; let it end, or roll it back", error);
+    }
+    if (!request->replace) {
+        return refuse_open(state, "let it end, roll it back, or replace it (--replace)", error);
+    }
+    QVT_TRY(rollout_check_caller(edit->draft, open));
+    return rollout_edit_will_replace(edit, open->number);
+}
+
+/* *from empty: the type is new. */
+static qvt_status find_from(const struct rollout_edit *edit, const rollout_message *asked, size_t i, qvt_slice *from)
+{
+    const rollout_type_message *type = asked->actor_types[i];
+    const struct silo_view_version offer = offer_of(asked, type);
+    const char *current = state_of(edit, type)->current_version;
+    qvt_error *error = edit->draft->error;
+    *from = qvt_slice_text(type->from_version);
+    if (from->len > 0 && current[0] != '\0' && version_order(*from, current) != 0) {
+        struct rollout_path path = rollout_path("rollout", "actor_types", i, "from_version");
+        return qvt_error_field(error, path.text, "\"%s\": the current version of actor type \"%s\" is %s",
+                               type->from_version, UTF8_SHORT_TEXT(type->actor_type), current);
+    }
+    if (version_order(offer.text, type->from_version) == 0) {
+        return qvt_error_field(error, "rollout.target_version",
+                               "\"%s\" is the version that actor type \"%s\" has already", rollout_target(asked, type),
+                               UTF8_SHORT_TEXT(type->actor_type));
+    }
+    if (current[0] != '\0') {
+        *from = qvt_slice_text(current);
+    } else if (from->len == 0) {
+        *from = registry_version_before(edit->draft->batch->registry, offer.actor_type, offer.text);
+    }
+    return QVT_OK;
+}
+
+static bool is_unknown(const struct rollout_edit *edit, const rollout_type_message *type)
+{
+    return type->from_version[0] == '\0' && state_of(edit, type)->actor_type[0] == '\0' &&
+           registry_candidate_count(edit->draft->batch->registry, qvt_slice_text(type->actor_type)) == 0;
+}
+
+/* A type that no silo has is new, or its name is mistyped. It counts as mistyped if a known name differs only in case.
+ * If the request names no known type, it also does if one name begins like the other, or if the cluster has other
+ * types and the request is not for a whole build. */
+static qvt_status check_name(const struct rollout_edit *edit, const rollout_message *asked, size_t i, bool knows_some)
+{
+    const char *actor_type = asked->actor_types[i]->actor_type;
+    struct rollout_path path = rollout_path("rollout", "actor_types", i, "actor_type");
+    size_t cursor = 0, len = strlen(actor_type);
+    bool has_others = false;
+    qvt_slice known;
+    while (registry_next_type(edit->draft->batch->registry, &cursor, &known)) {
+        has_others = true;
+        if ((len == known.len || !knows_some) &&
+            strncasecmp(actor_type, (const char *)known.data, len < known.len ? len : known.len) == 0) {
+            return qvt_error_field(edit->draft->error, path.text,
+                                   "no silo has the actor type \"%s\"; did you mean \"%s\"? If the type is new, its "
+                                   "first deployment needs no rollout",
+                                   UTF8_SHORT_TEXT(actor_type), UTF8_SHORT(known));
+        }
+    }
+    if (knows_some || !has_others || asked->whole_build) {
+        return QVT_OK;
+    }
+    return qvt_error_field(edit->draft->error, path.text,
+                           "no silo has the actor type \"%s\"; `qvtctl versions` lists the types. A first deployment "
+                           "needs no rollout. If silos of the version before start later, give from_version (--from)",
+                           UTF8_SHORT_TEXT(actor_type));
+}
+
+static qvt_status check_names(const struct rollout_edit *edit, const rollout_message *asked)
+{
+    bool knows_some = false;
+    for (size_t i = 0; i < asked->n_actor_types; i++) {
+        knows_some = knows_some || !is_unknown(edit, asked->actor_types[i]);
+    }
+    for (size_t i = 0; i < asked->n_actor_types; i++) {
+        QVT_TRY(is_unknown(edit, asked->actor_types[i]) ? check_name(edit, asked, i, knows_some) : QVT_OK);
+    }
+    return QVT_OK;
+}
+
+/* Whether some type has the target or is on its way to it, and all others are new. *found: the rollout that took such
+ * a type there; NULL: there is none. */
+static bool is_repeated(const struct rollout_edit *edit, const rollout_message *asked, struct image **found)
+{
+    const struct batch *batch = edit->draft->batch;
+    bool has_some = false;
+    *found = NULL;
+    for (size_t i = 0; i < asked->n_actor_types; i++) {
+        const rollout_type_message *type = asked->actor_types[i];
+        const struct silo_view_version offer = offer_of(asked, type);
+        const type_state_message *state = state_of(edit, type);
+        if (has_target(state, offer.text)) {
+            struct image *last = *found != NULL ? NULL : batch_last_rollout(batch, offer.actor_type);
+            const rollout_message *rollout = last == NULL ? NULL : image_message(last);
+            bool is_it =
+                rollout != NULL &&
+                version_order(offer.text, rollout_target(rollout, rollout_find_type(rollout, offer.actor_type))) == 0;
+            *found = is_it ? last : *found;
+            has_some = true;
+        } else if (state->current_version[0] != '\0' || type_state_is_open(state) || type->from_version[0] != '\0' ||
+                   registry_version_before(batch->registry, offer.actor_type, offer.text).len > 0) {
+            return false;
+        }
+    }
+    return has_some;
+}
+
+/* A type stays out if it has the target already, or if it is the same in the build before. */
+static qvt_status add_named(struct rollout_edit *edit, const start_request *request, size_t i)
+{
+    const rollout_message *asked = request->rollout;
+    const struct silo_view_version offer = offer_of(asked, asked->actor_types[i]);
+    const type_state_message *state = state_of(edit, asked->actor_types[i]);
+    qvt_slice from;
+    if (type_state_is_open(state)) {
+        QVT_TRY(replace_open(edit, request, state, offer.text));
+    } else if (has_target(state, offer.text)) {
+        return QVT_OK;
+    }
+    QVT_TRY(find_from(edit, asked, i, &from));
+    bool is_unchanged = from.len == 0 && !type_state_is_open(state) &&
+                        !rollout_brings_version(edit->draft->batch->registry, asked, state, &offer);
+    return is_unchanged ? QVT_OK : rollout_start_type(edit, &offer, from);
+}
+
+static qvt_status add_builds(struct rollout_edit *edit, const rollout_message *asked)
+{
+    const struct registry *registry = edit->draft->batch->registry;
+    const struct registry_silo *silo;
+    size_t cursor = 0;
+    while ((silo = registry_next_build(registry, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
+        if (rollout_brings_silo(registry, asked, silo) && rollout_brings_silo(registry, edit->rollout, silo)) {
+            QVT_TRY(build_join(edit, silo));
+        }
+    }
+    return QVT_OK;
+}
+
+/* New types alone need no rollout, unless it ends another one or gives a version that was rolled back a new try. */
+static bool is_needed(const struct rollout_edit *edit)
+{
+    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
+        const rollout_type_message *type = edit->rollout->actor_types[i];
+        if (!rollout_type_is_new(type) ||
+            type_state_has_rolled_back(state_of(edit, type), qvt_slice_text(rollout_target(edit->rollout, type)))) {
+            return true;
+        }
+    }
+    return edit->replaced_count > 0;
+}
+
+static qvt_status start(struct rollout_edit *edit, const start_request *request, struct proposal *out)
+{
+    const rollout_message *asked = request->rollout;
+    struct image *found;
+    if (is_repeated(edit, asked, &found)) {
+        draft_keep(edit->draft, found, out);
+        return QVT_OK;
+    }
+    QVT_TRY(check_names(edit, asked));
+    QVT_TRY(rollout_start_empty(edit, asked));
+    for (size_t i = 0; i < asked->n_actor_types; i++) {
+        QVT_TRY(add_named(edit, request, i));
+    }
+    QVT_TRY(asked->whole_build ? add_builds(edit, asked) : QVT_OK);
+    if (!is_needed(edit)) {
+        draft_keep(edit->draft, NULL, out);
+        return QVT_OK;
+    }
+    QVT_TRY(rollout_check_caller(edit->draft, edit->rollout));
+    return rollout_edit_commit(edit, CHANGE_ROLLOUT_STARTED, out);
+}
+
+qvt_status propose_start_rollout(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const start_request *request = command->start_rollout;
+    const struct write_meta meta = {&request->base, request->request_id, "", request->who, request->why};
+    struct rollout_edit edit;
+    QVT_TRY(check_request(&draft->batch->registry->limits, request, draft->error));
+    QVT_TRY(rollout_begin_write(draft, &meta, out));
+    if (draft->repeats) {
+        return QVT_OK;
+    }
+    rollout_edit_init(&edit, draft);
+    qvt_status status = start(&edit, request, out);
+    rollout_edit_deinit(&edit);
+    return status;
+}

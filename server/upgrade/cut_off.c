@@ -1,0 +1,85 @@
+#include "server/upgrade/cut_off.h"
+
+#include <stdlib.h>
+
+#include "base/utf8.h"
+#include "server/mirror/homes.h"
+
+/* One actor type of the rollout. */
+struct outlook {
+    qvt_slice actor_type;
+    struct placement_rules rules;
+    struct placement_state state; /* as it will be during the rollout */
+    struct placement_candidate *silos;
+    uint32_t silo_count;
+};
+
+/* Whether the question is served now, but the target could not serve it. */
+static bool is_cut_off(const struct outlook *outlook, const struct demand_question *question)
+{
+    const struct placement_request request = demand_request(question);
+    const struct placement_candidate target = {.version = outlook->state.target, .status = PLACEMENT_ACTIVE};
+    struct placement_asked asked;
+    if (placement_request_read(&asked, &request, &outlook->rules, &outlook->state, NULL) != QVT_OK ||
+        home_judge(&asked.question, &target) == PLACEMENT_EMPTY_UNSPECIFIED) {
+        return false;
+    }
+    for (uint32_t i = 0; i < outlook->silo_count; i++) {
+        if (home_judge(&asked.question, &outlook->silos[i]) == PLACEMENT_EMPTY_UNSPECIFIED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static qvt_status check_demand(const struct outlook *outlook, struct demand *demand, qvt_error *error)
+{
+    int64_t now_us = demand_now_us(demand);
+    const struct demand_type *asked = demand_about(demand, outlook->actor_type);
+    for (size_t i = 0; i < asked->count; i++) {
+        const struct demand_question *question = &asked->list[i]->question;
+        const struct demand_caller *caller = asked->list[i]->callers;
+        while (caller != NULL && demand_finds(caller, now_us) == 0) {
+            caller = caller->next;
+        }
+        if (caller != NULL && is_cut_off(outlook, question)) {
+            return qvt_error_set(
+                error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
+                "\"%s\" has homes, and %s asked for %s in the last 10 minutes, which the target cannot "
+                "serve: upgrade such callers first, or set a policy that gives them the target",
+                UTF8_SHORT(outlook->actor_type), caller->name.len == 0 ? "a caller" : UTF8_SHORT(caller->name),
+                UTF8_SHORT(question->range.len > 0 ? question->range : question->version));
+        }
+    }
+    if (demand_has_rest(asked, now_us)) {
+        return qvt_error_set(error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
+                             "\"%s\" has homes, and callers asked more different questions in the last 10 minutes than "
+                             "the tracker keeps, so the target may not serve them all: stop that flood first",
+                             UTF8_SHORT(outlook->actor_type));
+    }
+    return QVT_OK;
+}
+
+qvt_status cut_off_check(const struct registry *registry, struct demand *demand, qvt_slice actor_type, qvt_slice target,
+                         qvt_error *error)
+{
+    struct semver version;
+    const char *why;
+    if (!registry_type_has_homes(registry, actor_type) || semver_parse(&version, target, &why) != QVT_OK) {
+        return QVT_OK;
+    }
+    struct outlook outlook = {
+        .actor_type = actor_type,
+        .state = {.target = &version, .basis_points = ROLLOUT_BASIS_POINTS_ALL},
+        .silo_count = registry_candidate_count(registry, actor_type),
+    };
+    outlook.silos = malloc((outlook.silo_count + 1) * (sizeof *outlook.silos + sizeof(struct registry_host)));
+    if (outlook.silos == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    registry_candidates(registry, actor_type, outlook.silos, (void *)(outlook.silos + outlook.silo_count));
+    (void)registry_policy_for(registry, actor_type, &outlook.rules);
+    qvt_status status = check_demand(&outlook, demand, error);
+    free(outlook.silos);
+    return status;
+}
