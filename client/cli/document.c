@@ -109,6 +109,29 @@ static void json_to_yaml(char *text)
 
 /* ---- events ---- */
 
+/* A usual cause of errors that this line has, where libyaml's words do not help. NULL: it has none. */
+static const char *hint_for(const char *text, size_t number)
+{
+    static const char *const hints[][2] = {
+        {"\xc2\xa0", "a no-break space"},
+        {" //", "//, but comments begin with #"},
+        {"\t//", "//, but comments begin with #"},
+        {"\t", "a tab, but YAML is indented with spaces"},
+        {": >", "a value that begins with >, which must be in quotes"},
+        {": *\n", "the value *, which must be in quotes"},
+    };
+    for (; number > 1 && *text != '\0'; text++) {
+        number -= *text == '\n';
+    }
+    for (size_t i = 0; i < sizeof hints / sizeof hints[0]; i++) {
+        const char *found = strstr(text, hints[i][0]);
+        if (found != NULL && found < text + strcspn(text, "\n")) {
+            return hints[i][1];
+        }
+    }
+    return NULL;
+}
+
 static bool fail_syntax(const struct parser *parser)
 {
     const yaml_parser_t *yaml = &parser->yaml;
@@ -119,14 +142,19 @@ static bool fail_syntax(const struct parser *parser)
         return document_fail(parser->error, line_at(parser->text, yaml->problem_offset),
                              "%s; save the file as UTF-8 text", yaml->problem);
     }
-    size_t line = yaml->problem_mark.line + 1;
-    if (yaml->context == NULL) {
-        return document_fail(parser->error, line, "%s", yaml->problem);
+    struct document_error *error = parser->error;
+    (void)document_fail(error, yaml->problem_mark.line + 1, "%s", yaml->problem);
+    if (yaml->context != NULL) {
+        (void)utf8_append(error->message, sizeof error->message, " %s that begins in line %zu", yaml->context,
+                          yaml->context_mark.line + 1);
     }
-    bool is_tab = yaml->error == YAML_SCANNER_ERROR && *yaml->buffer.pointer == '\t';
-    return is_tab ? document_fail(parser->error, line, "YAML does not allow a tab here; indent with spaces")
-                  : document_fail(parser->error, line, "%s %s that begins in line %zu", yaml->problem, yaml->context,
-                                  yaml->context_mark.line + 1);
+    /* libyaml may see an error only in the line after its cause. */
+    size_t line = error->line > 1 && hint_for(parser->text, error->line) == NULL ? error->line - 1 : error->line;
+    const char *hint = hint_for(parser->text, line);
+    if (hint != NULL) {
+        (void)utf8_append(error->message, sizeof error->message, "; line %zu has %s", line, hint);
+    }
+    return false;
 }
 
 static bool next_event(struct parser *parser)

@@ -202,7 +202,7 @@ static bool read_field(struct reader *reader, const struct target *target, const
     if (member->is_null && !is_name) {
         return true;
     }
-    if (member->is_null && member->text[0] == '\0') {
+    if (member->is_null && strcasecmp(member->text, "null") != 0) {
         return document_fail(&reader->error, member->line, "%s has no value; leave it out for the cluster's default",
                              member->key);
     }
@@ -322,7 +322,6 @@ enum exit_code policy_file_report(const struct policy_file *file, const qvt_erro
     if (best == NULL) {
         return report_error(error);
     }
-    return report(EXIT_REFUSED, "%s:%zu: %s%s%s: %s (field %s)", file->name, best->line, qvt_status_name(error->status),
-                  error->reason != NULL ? " " : "", error->reason != NULL ? error->reason : "", error->message,
-                  error->field);
+    return report(EXIT_REFUSED, "%s:%zu: %s%s%s: %s", file->name, best->line, qvt_status_name(error->status),
+                  error->reason != NULL ? " " : "", error->reason != NULL ? error->reason : "", error->message);
 }

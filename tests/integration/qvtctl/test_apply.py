@@ -142,6 +142,8 @@ class Files(ApplyCase):
             (USAGE, EXAMPLE.replace("10m", "soon"), ":5: '1%:soon' is not a step"),
             (USAGE, EXAMPLE.replace("OrderActor", ""), ":7: actorType has no value"),
             (USAGE, EXAMPLE.replace("    minReady", "\tminReady"), ":8: .*tab"),
+            (USAGE, EXAMPLE + "    range: >=1.0", ":9: .*in quotes"),
+            (USAGE, '{\n  // all\n  "policies": []}', ":3: .*line 2 has //"),
             (USAGE, EXAMPLE.encode() + b"# caf\xe9 ...\n", ":9: .*UTF-8"),
             (USAGE, 'policies: [{actorType: "A\\0B"}]', ":1: .*NUL"),
             (USAGE, "policies: &a [*a]", ":1: .*anchor"),
