@@ -47,6 +47,7 @@ static const struct {
     [CHANGE_ROLLOUT_STEPPED] = {"rollout stepped", LOG_INFO, false},
     [CHANGE_ROLLOUT_PAUSED] = {"rollout paused", LOG_INFO, false},
     [CHANGE_ROLLOUT_RESUMED] = {"rollout resumed", LOG_INFO, false},
+    [CHANGE_ROLLOUT_APPROVED] = {"rollout approved", LOG_INFO, false},
     [CHANGE_ROLLOUT_FROZEN] = {"rollout frozen", LOG_WARN, false},
     [CHANGE_ROLLOUT_COMPLETED] = {"rollout completed", LOG_INFO, false},
     [CHANGE_ROLLOUT_ROLLED_BACK] = {"rollout rolled back", LOG_WARN, false},
@@ -144,6 +145,26 @@ static void add_silo(struct line *line, struct image *image, char types[TYPES_MA
     add_field(line, log_text("scheduling", NAME_IN(SCHEDULINGS, silo->scheduling)));
 }
 
+/* Adds the types and the target of the rollout with this key, if the change puts it. The target is that of the first type. */
+static void add_rollout(struct line *line, const struct change *change, qvt_slice key, char types[TYPES_MAX])
+{
+    const rollout_message *rollout = NULL;
+    bool fits = true;
+    for (size_t i = 0; i < change->put_count; i++) {
+        if (image_kind(change->puts[i]) == RECORD_ROLLOUT && qvt_slice_equal(image_key(change->puts[i]), key)) {
+            rollout = image_message(change->puts[i]);
+        }
+    }
+    if (rollout == NULL) {
+        return;
+    }
+    for (size_t i = 0; fits && i < rollout->n_actor_types; i++) {
+        fits = utf8_append(types, TYPES_MAX, "%s%s", i == 0 ? "" : ",", rollout->actor_types[i]->actor_type);
+    }
+    add_field(line, log_text("types", types));
+    add_field(line, log_text("version", rollout_target(rollout, rollout->actor_types[0])));
+}
+
 /* `who` is the name of the credential, or without credentials what the writer claims. Certificate and peer are from
  * the connection. */
 static void add_writer(struct line *line, const struct change *change, const struct service_caller *caller)
@@ -185,6 +206,8 @@ static void write_line(const struct log *log, const char *cluster, const struct 
     add_field(&line, log_uint("records", count_records(change)));
     if (image != NULL) {
         add_silo(&line, image, types);
+    } else {
+        add_rollout(&line, change, key, types);
     }
     add_writer(&line, change, caller);
     log_event(log, level_of(change), EVENTS[event_of(change)].name, line.fields, line.count);
@@ -411,9 +434,16 @@ static void write_entry(const struct cluster *cluster, const struct change *chan
     const struct audit_view entry = audit_view(image);
     if (entry.event != change->event && entry.time_us == change->time_us &&
         entry.event < sizeof(EVENTS) / sizeof(EVENTS[0]) && EVENTS[entry.event].name != NULL) {
-        log_write(cluster->service->options.log, EVENTS[entry.event].level, EVENTS[entry.event].name,
-                  log_text("cluster", cluster->name), log_uint("revision", change->position.revision),
-                  log_slice("key", entry.key), log_text("who", "qvtd"), log_slice("why", entry.why));
+        char types[TYPES_MAX] = "";
+        struct line line = {.count = 0};
+        add_field(&line, log_text("cluster", cluster->name));
+        add_field(&line, log_uint("revision", change->position.revision));
+        add_field(&line, log_slice("key", entry.key));
+        add_rollout(&line, change, entry.key, types);
+        add_field(&line, log_text("who", "qvtd"));
+        add_field(&line, log_slice("why", entry.why));
+        log_event(cluster->service->options.log, EVENTS[entry.event].level, EVENTS[entry.event].name, line.fields,
+                  line.count);
     }
 }
 

@@ -38,6 +38,18 @@ class ChangeLog(harness.TestCase):
         answer = server.curl("PATCH", "/v1/clusters/shop/silos/a", {"silo": {"scheduling": scheduling}, **more})
         self.assertEqual(200, answer.status, answer)
 
+    def test_lines_of_a_rollout_name_its_types_and_its_version(self):
+        server = self.log()
+        self.register(server, "a")
+        rollout = {"targetVersion": "3.0.0", "actorTypes": [{"actorType": "Order"}, {"actorType": "Bill"}],
+                   "steps": [{"basisPoints": 10000, "approval": True}]}
+        server.curl("POST", "/v1/clusters/shop/rollouts", {"rollout": rollout})
+        server.curl("POST", "/v1/clusters/shop/actor-types/Bill/rollout", {"action": "ROLLOUT_ACTION_APPROVE"})
+        server.stop()
+        for name in ("rollout started", "rollout approved"):
+            event = self.event(server, name)
+            self.assertEqual(("Order,Bill", "3.0.0"), (event["types"], event["version"]))
+
     def test_cordon_drain_and_end_of_a_silo_have_its_names_and_the_caller(self):
         server = self.log()
         self.register(server, "a")
