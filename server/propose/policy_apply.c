@@ -124,7 +124,7 @@ static qvt_status check_size(const struct apply *apply)
     if (draft->bytes + apply->old_bytes <= most) {
         return QVT_OK;
     }
-    return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, NULL,
+    return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, "POLICIES_TOO_LARGE",
                          "the policies that change do not fit into one change; --bulk-bytes allows %u", (unsigned)most);
 }
 
@@ -141,8 +141,7 @@ static qvt_status propose_policies(struct apply *apply, struct proposal *out)
     QVT_TRY(request->prune ? prune_policies(apply) : QVT_OK);
     QVT_TRY(check_size(apply));
     QVT_TRY(check_ranges(apply));
-    return draft_commit_with_report(draft, CHANGE_EVENT_POLICIES_APPLIED, request->dry_run, buf_slice(&apply->report),
-                                    out);
+    return draft_commit_with_report(draft, CHANGE_POLICIES_APPLIED, request->dry_run, buf_slice(&apply->report), out);
 }
 
 qvt_status propose_apply_policies(struct draft *draft, const struct command *command, struct proposal *out)

@@ -103,7 +103,7 @@ class Changes(ApplyCase):
     def test_a_change_above_the_limit_is_refused(self):
         self.server = self.serve(harness.LONG_LEASES, "--bulk-bytes=1024")
         text = json.dumps({"policies": [{"actorType": f"Type{i}"} for i in range(100)]})
-        self.assertIn("--bulk-bytes", self.refused(REFUSED, text))
+        self.assertIn("POLICIES_TOO_LARGE", self.refused(REFUSED, text))
 
 
 class Files(ApplyCase):
@@ -151,6 +151,7 @@ class Files(ApplyCase):
             (USAGE, laughs, ":4: .*aliases"),
             (REFUSED, EXAMPLE + "  - actorType: OrderActor", ':9: .*"OrderActor" is given twice'),
             (REFUSED, EXAMPLE + "    range: newest", ':9: .*"newest" is no range'),
+            (REFUSED, "policies:\n- rollout:\n    steps:\n    - 5%\n    - 1%\n    - 100%", ":5: "),
         ):
             with self.subTest(expected):
                 self.assertRegex(self.refused(code, text), "^" + expected)
