@@ -133,6 +133,19 @@ bool registry_version_was_replaced(const struct registry *registry, qvt_slice ac
     return was_replaced;
 }
 
+const rollout_message *registry_next_replaced(const struct registry *registry, uint64_t number,
+                                              const rollout_message *after)
+{
+    const struct record *record = first_of(registry, RECORD_ROLLOUT);
+    for (; is_of_kind(record, RECORD_ROLLOUT); record = record->next[0]) {
+        const rollout_message *rollout = image_message(record->image);
+        if (rollout->replaced_by == number && (after == NULL || rollout->number > after->number)) {
+            return rollout;
+        }
+    }
+    return NULL;
+}
+
 bool registry_follows_builds(const struct registry *registry)
 {
     const struct record *record = first_of(registry, RECORD_POLICY);
@@ -144,7 +157,8 @@ bool registry_follows_builds(const struct registry *registry)
     record = first_of(registry, RECORD_ROLLOUT);
     for (; is_of_kind(record, RECORD_ROLLOUT); record = record->next[0]) {
         const rollout_message *rollout = image_message(record->image);
-        if (rollout->whole_build && rollout_is_open(rollout_state_of(record->image))) {
+        if (rollout_is_open(rollout_state_of(record->image)) &&
+            (rollout->whole_build || registry_next_replaced(registry, rollout->number, NULL) != NULL)) {
             return true;
         }
     }

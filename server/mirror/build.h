@@ -34,10 +34,15 @@ qvt_slice registry_version_before(const struct registry *registry, qvt_slice act
 /* Whether the last rollout that had this target for the type was replaced. */
 bool registry_version_was_replaced(const struct registry *registry, qvt_slice actor_type, qvt_slice version);
 
+/* The rollouts that the one with this number replaced, one after the other, and then NULL. Start with `after` NULL. */
+const rollout_message *registry_next_replaced(const struct registry *registry, uint64_t number,
+                                              const rollout_message *after);
+
 /* Whether the state lists the version as rolled back. state: NULL is fine. */
 bool type_state_has_rolled_back(const type_state_message *state, qvt_slice version);
 
-/* Whether a policy has steps, or an open rollout takes a whole build. If not, new builds start nothing. */
+/* Whether a policy has steps, or an open rollout takes a whole build or replaced another one. If not,
+ * nothing follows from a new build. */
 bool registry_follows_builds(const struct registry *registry);
 
 #endif

@@ -89,7 +89,7 @@ qvt_status build_join(struct rollout_edit *edit, const struct registry_silo *sil
     return QVT_OK;
 }
 
-/* The open rollout of a whole build that brings the silo's build, as for rollout_brings_silo; NULL: there is none.
+/* The open rollout that brings the silo's build, as for rollout_brings_silo; NULL: there is none.
  * The silo need not be in the mirror yet. */
 static struct image *find_rollout_of(const struct draft *draft, const struct registry_silo *silo)
 {
@@ -100,7 +100,7 @@ static struct image *find_rollout_of(const struct draft *draft, const struct reg
         const type_state_message *state = draft_type_state(draft, offer.actor_type);
         struct image *image = type_state_is_open(state) ? batch_rollout(draft->batch, state->rollout) : NULL;
         const rollout_message *rollout = image == NULL ? NULL : image_message(image);
-        if (rollout != NULL && rollout->whole_build && version_order(offer.text, rollout->target_version) == 0) {
+        if (rollout != NULL && version_order(offer.text, rollout->target_version) == 0) {
             found = image;
         }
     }
@@ -114,7 +114,13 @@ static struct image *find_rollout_of(const struct draft *draft, const struct reg
     return found;
 }
 
-/* Puts the rollout with an audit entry. The reason of a freeze gets an entry of its own. */
+/* image: NULL is fine. */
+static bool takes_whole_build(const struct image *image)
+{
+    return image != NULL && ((const rollout_message *)image_message(image))->whole_build;
+}
+
+/* Puts the rollout with an audit entry. If it is frozen beside that, the freeze gets an entry of its own. */
 static qvt_status put_rollout(struct rollout_edit *edit, enum change_event event, const char *why)
 {
     struct draft *draft = edit->draft;
@@ -123,7 +129,7 @@ static qvt_status put_rollout(struct rollout_edit *edit, enum change_event event
     QVT_TRY(rollout_edit_put(edit, event));
     struct image *image = draft->change.puts[index];
     QVT_TRY(audit_put_by_tracker(draft, event, image, why));
-    return rollout_state_of(image) == ROLLOUT_FROZEN && !was_frozen
+    return rollout_state_of(image) == ROLLOUT_FROZEN && !was_frozen && event != CHANGE_ROLLOUT_FROZEN
                ? audit_put_by_tracker(draft, CHANGE_ROLLOUT_FROZEN, image, edit->rollout->reason)
                : QVT_OK;
 }
@@ -133,9 +139,11 @@ static qvt_status extend(struct rollout_edit *edit, struct image *image, const s
     char why[WHY_MAX];
     QVT_TRY(rollout_edit_open(edit, image));
     size_t before = edit->rollout->n_actor_types;
-    QVT_TRY(build_join(edit, silo));
+    QVT_TRY(takes_whole_build(image) ? build_join(edit, silo) : QVT_OK);
+    QVT_TRY(rollout_check_first_silo(edit, silo));
     if (edit->rollout->n_actor_types == before) {
-        return QVT_OK;
+        bool is_same = (enum rollout_state)edit->rollout->state == rollout_state_of(image);
+        return is_same ? QVT_OK : put_rollout(edit, CHANGE_ROLLOUT_FROZEN, edit->rollout->reason);
     }
     const rollout_type_message *first = edit->rollout->actor_types[before];
     snprintf(why, sizeof why, "the build of silo \"%s\" has version %s of \"%s\"; actor types that join: %zu",
@@ -272,7 +280,7 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *s
         (!is_late || registry_check_rolled_back(draft->batch->registry, silo, NULL) == QVT_OK)) {
         read_release(&release);
     }
-    bool is_start = release.steps != NULL && (release.replaces || open == NULL);
+    bool is_start = release.steps != NULL && (release.replaces || !takes_whole_build(open));
     rollout_edit_init(&edit, draft);
     edit.freezes_if_refused = true;
     if (is_start) {
@@ -319,7 +327,7 @@ static qvt_status give_current(struct draft *draft, const struct silo_view_versi
 static qvt_status give_currents(struct draft *draft, const struct registry_silo *silo)
 {
     const struct image *open = find_rollout_of(draft, silo);
-    bool is_in_rollout = open != NULL && !((const rollout_message *)image_message(open))->automatic;
+    bool is_in_rollout = takes_whole_build(open) && !((const rollout_message *)image_message(open))->automatic;
     size_t first = draft->change.put_count;
     qvt_slice versions = silo->versions;
     struct silo_view_version offer;

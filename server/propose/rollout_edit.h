@@ -90,6 +90,10 @@ QVT_MUST_CHECK qvt_status rollout_start_empty(struct rollout_edit *edit, const r
 QVT_MUST_CHECK qvt_status rollout_start_type(struct rollout_edit *edit, const struct silo_view_version *offer,
                                              qvt_slice from);
 
+/* A start may come before any silo has told the target's schemas. If this silo is the first to tell them, and cannot read the
+ * states of a target that the rollout replaced, the rollout is frozen at 0 %. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_check_first_silo(struct rollout_edit *edit, const struct registry_silo *silo);
+
 /* FAILED_PRECONDITION STATE_UNREADABLE: a rollback of the type with this index would strand actors. */
 QVT_MUST_CHECK qvt_status rollout_refuse_unreadable(const rollout_message *rollout, size_t index, qvt_error *error);
 

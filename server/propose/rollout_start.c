@@ -231,27 +231,43 @@ qvt_status rollout_refuse_unreadable(const rollout_message *rollout, size_t inde
                          type->from_version, UTF8_SHORT_TEXT(type->actor_type), rollout_target(rollout, type));
 }
 
+static struct version_schema schema_of(const struct rollout_edit *edit, const rollout_type_message *type,
+                                       const struct silo_view_version *offer)
+{
+    if (!offer->has_schema) {
+        return facts_of(edit, type->actor_type, rollout_target(edit->rollout, type)).schema;
+    }
+    return (struct version_schema){true, offer->schema.reads_min, offer->schema.reads_max, offer->schema.writes};
+}
+
 /* Actors have saved states at the target of the replaced rollout, and they may get the new target next. */
+static qvt_status check_replaced(const struct rollout_edit *edit, const rollout_type_message *type,
+                                 const struct silo_view_version *offer, const rollout_message *replaced,
+                                 qvt_error *error)
+{
+    const struct version_schema schema = schema_of(edit, type, offer);
+    const rollout_type_message *old = rollout_find_type(replaced, offer->actor_type);
+    if (old == NULL ||
+        version_schema_reads(&schema, facts_of(edit, type->actor_type, rollout_target(replaced, old)).schema.writes)) {
+        return QVT_OK;
+    }
+    return qvt_error_set(error, QVT_FAILED_PRECONDITION, "STATE_UNREADABLE",
+                         "version %s of actor type \"%s\" cannot read the states that version %s saves, which is the "
+                         "target of rollout %" PRIu64,
+                         rollout_target(edit->rollout, type), UTF8_SHORT_TEXT(type->actor_type),
+                         rollout_target(replaced, old), replaced->number);
+}
+
 static qvt_status check_states(const struct rollout_edit *edit, size_t i, const struct silo_view_version *offer,
                                qvt_error *error)
 {
     const rollout_type_message *type = edit->rollout->actor_types[i];
-    const type_state_message *state = &edit->states[i];
-    const char *target = rollout_target(edit->rollout, type);
-    struct version_schema schema = facts_of(edit, type->actor_type, target).schema;
-    if (offer->has_schema) {
-        schema = (struct version_schema){true, offer->schema.reads_min, offer->schema.reads_max, offer->schema.writes};
-    }
     const struct version_schema before = facts_of(edit, type->actor_type, type->from_version).schema;
-    if (!edit->rollout->one_way && !version_schema_reads(&before, schema.writes)) {
+    if (!edit->rollout->one_way && !version_schema_reads(&before, schema_of(edit, type, offer).writes)) {
         return rollout_refuse_unreadable(edit->rollout, i, error);
     }
-    if (type_state_is_open(state) &&
-        !version_schema_reads(&schema, facts_of(edit, type->actor_type, state->target_version).schema.writes)) {
-        return qvt_error_set(error, QVT_FAILED_PRECONDITION, "STATE_UNREADABLE",
-                             "version %s of actor type \"%s\" cannot read the states that version %s saves, which is "
-                             "the target of rollout %" PRIu64,
-                             target, UTF8_SHORT_TEXT(type->actor_type), state->target_version, state->rollout);
+    for (size_t k = 0; k < edit->replaced_count; k++) {
+        QVT_TRY(check_replaced(edit, type, offer, edit->replaced[k], error));
     }
     return QVT_OK;
 }
@@ -316,6 +332,27 @@ qvt_status rollout_start_type(struct rollout_edit *edit, const struct silo_view_
     qvt_status status = add_type(edit, offer, from, edit->freezes_if_refused ? &error : edit->draft->error);
     bool is_refused = status == QVT_FAILED_PRECONDITION || status == QVT_INVALID_ARGUMENT;
     return is_refused && edit->freezes_if_refused ? freeze_at_zero(edit, error.message) : status;
+}
+
+qvt_status rollout_check_first_silo(struct rollout_edit *edit, const struct registry_silo *silo)
+{
+    const struct registry *registry = edit->draft->batch->registry;
+    const rollout_message *replaced = NULL;
+    while ((replaced = registry_next_replaced(registry, edit->rollout->number, replaced)) != NULL) {
+        qvt_slice versions = silo->versions;
+        struct silo_view_version offer;
+        qvt_error error;
+        while (silo_view_next_version(&versions, &offer)) {
+            const rollout_type_message *type =
+                offer.has_schema ? rollout_find_type(edit->rollout, offer.actor_type) : NULL;
+            if (type != NULL &&
+                !facts_of(edit, type->actor_type, rollout_target(edit->rollout, type)).schema.is_known &&
+                check_replaced(edit, type, &offer, replaced, &error) != QVT_OK) {
+                return freeze_at_zero(edit, error.message);
+            }
+        }
+    }
+    return QVT_OK;
 }
 
 /* ---- StartRollout ---- */
@@ -482,15 +519,39 @@ static qvt_status add_named(struct rollout_edit *edit, const start_request *requ
     return is_unchanged ? QVT_OK : rollout_start_type(edit, &offer, from);
 }
 
+/* Types that join later have no caller to ask. So if the build is not known yet, the caller's patterns must fit all types
+ * of the builds before. */
+static qvt_status check_companions(const struct rollout_edit *edit, const rollout_type_message *type)
+{
+    const struct draft *draft = edit->draft;
+    const struct registry_silo *silo;
+    size_t cursor = 0;
+    while ((silo = registry_next_build(draft->batch->registry, qvt_slice_text(type->actor_type), &cursor)) != NULL) {
+        qvt_slice versions = silo->versions;
+        qvt_slice actor_type;
+        while (silo_view_next_type(&versions, &actor_type)) {
+            if (!caller_fits_type(draft->caller, ROLE_DEPLOYER, actor_type)) {
+                return credential_refuse_rollout(draft->caller->name, actor_type, draft->error);
+            }
+        }
+    }
+    return QVT_OK;
+}
+
 static qvt_status add_builds(struct rollout_edit *edit, const rollout_message *asked)
 {
     const struct registry *registry = edit->draft->batch->registry;
     const struct registry_silo *silo;
     size_t cursor = 0;
+    bool is_known = false;
     while ((silo = registry_next_build(registry, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
         if (rollout_brings_silo(registry, asked, silo) && rollout_brings_silo(registry, edit->rollout, silo)) {
+            is_known = true;
             QVT_TRY(build_join(edit, silo));
         }
+    }
+    for (size_t i = 0; !is_known && caller_is_limited(edit->draft->caller) && i < asked->n_actor_types; i++) {
+        QVT_TRY(check_companions(edit, asked->actor_types[i]));
     }
     return QVT_OK;
 }

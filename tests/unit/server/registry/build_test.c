@@ -226,6 +226,10 @@ static void the_new_target_must_read_the_states_of_the_replaced_one(void)
     start.request.replace = true;
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "STATE_UNREADABLE");
+    start.rollout.target_version = text("2.0.2");
+    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    scene_register_schema(&scene, "late", "2.0.2", 1, 1);
+    scene_expect_rollout(&scene, "Order", "2 FROZEN 0 0 1.0.0>2.0.2 0");
     scene_deinit(&scene);
 }
 
