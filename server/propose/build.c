@@ -234,6 +234,35 @@ static void read_release(struct release *release)
     }
 }
 
+/* Whether the silo has a newer version of some type of the rollout. */
+static bool mends(const struct release *release, const struct image *rollout)
+{
+    qvt_slice versions = release->silo->versions;
+    struct silo_view_version offer;
+    while (rollout != NULL && silo_view_next_version(&versions, &offer)) {
+        if (starts(release, &offer) && rollout_has_type(rollout, offer.actor_type)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A fix may bring a library type again at the version that was rolled back. But a new version of a type that had no part in
+ * that rollout is no fix, and must not undo the rollback. */
+static bool undoes_rollback(const struct release *release)
+{
+    qvt_slice versions = release->silo->versions;
+    struct silo_view_version offer;
+    while (silo_view_next_version(&versions, &offer)) {
+        const type_state_message *state = draft_type_state(release->draft, offer.actor_type);
+        if (type_state_has_rolled_back(state, offer.text) && version_order(offer.text, state->current_version) != 0 &&
+            !mends(release, batch_last_rollout(release->draft->batch, offer.actor_type))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static qvt_status add_starter(struct rollout_edit *edit, const struct silo_view_version *offer)
 {
     const type_state_message *state = draft_type_state(edit->draft, offer->actor_type);
@@ -280,7 +309,8 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *s
         (!is_late || registry_check_rolled_back(draft->batch->registry, silo, NULL) == QVT_OK)) {
         read_release(&release);
     }
-    bool is_start = release.steps != NULL && (release.replaces || !takes_whole_build(open));
+    bool is_start =
+        release.steps != NULL && (release.replaces || !takes_whole_build(open)) && !undoes_rollback(&release);
     rollout_edit_init(&edit, draft);
     edit.freezes_if_refused = true;
     if (is_start) {

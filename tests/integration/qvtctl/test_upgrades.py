@@ -40,6 +40,20 @@ class Rollouts(UpgradeCase):
     def row(self, text):
         return {name: cell for name, cell in self.rows(text)[0].items() if name in ("STATE", "STEP", "SHARE")}
 
+    def test_start_and_rollback_name_the_types_that_are_left_out(self):
+        self.register("old", "Order=1.0.0", "Cart=1.0.0", "Library=1.0.0", port="1")
+        self.assertIn('also have "Cart", "Library". The rollout leaves', self.start()[1])
+        self.register("new", "Order=2.0.0", "Cart=1.1.0", "Library=1.0.0", port="2")
+        self.assertIn("keeps its own steps and options", self.start("--whole-build")[1])
+        self.assertIn('new versions of "Cart". The', self.ends(DONE, "rollout", "rollback", "Order")[1])
+
+    def test_the_warnings_about_a_large_build_stay_few(self):
+        for name, port, version in (("old", "1", "1.0.0"), ("new", "2", "2.0.0")):
+            self.register(name, f"Order={version}", *(f"Type{number}={version}" for number in range(199)), port=port)
+        warnings = self.start("--whole-build")[1].splitlines()
+        self.assertEqual(6, len(warnings), warnings)
+        self.assertIn("more actor types with such warnings: 195", warnings[-1])
+
     def test_start_shows_the_rollout_and_what_keeps_callers_from_it(self):
         out, err = self.start("--steps", "12.5%:10m,100%", "--step-time", "1h", "--who", "ann", "--why", "prices")
         self.assertIn("qvtctl: warning: callers that ask for version 1.0.0", err)

@@ -173,6 +173,23 @@ class SideEffects(harness.TestCase):
         harness.until(lambda: cluster.ok("GET", "status").get("expiryPaused"), what="the pause")
         self.assertEqual("SILO_STATUS_ACTIVE", cluster.silo("orders-3")["status"])
 
+    def test_builds_and_replacements_do_not_reach_the_types_of_others(self):
+        def start(version, role=None, replace=False):
+            rollout = {"targetVersion": version, "actorTypes": [{"actorType": "Order"}], "wholeBuild": not replace}
+            return cluster.call("POST", "rollouts", {"rollout": rollout, "replace": replace}, role)[0]
+
+        def register(silo_id, role, version, *types):
+            cluster.register(silo_id, role, actorTypeVersions={name: {"version": version} for name in types})
+
+        cluster = Cluster(self, "a", "deployer")
+        register("both-1", "admin", "1.0.0", "Order", "Billing")
+        self.assertEqual(403, start("2.0.0"))
+        register("both-2", "admin", "2.0.0", "Order", "Billing")
+        self.assertEqual([403, 200, 403], [start("2.0.0"), start("2.0.0", "admin"), start("2.0.1", replace=True)])
+        cluster.ok("PUT", "policy", {"policy": {"rollout": {"steps": [{"basisPoints": 10000}]}}}, "admin")
+        register("orders-1", "silo", "2.0.1", "Order")
+        self.assertEqual(["ROLLOUT_STATE_RUNNING"], [one["state"] for one in cluster.ok("GET", "rollouts")["rollouts"]])
+
     def test_a_deployer_releases_its_types_and_only_drains_its_silos(self):
         cluster = Cluster(self, "a", "deployer")
         cluster.register("orders-1", "silo")

@@ -338,6 +338,16 @@ static void going_back_by_hand_does_not_start_the_higher_version_again(void)
     scene_deinit(&scene);
 }
 
+static void a_new_version_of_another_type_does_not_undo_a_rollback(void)
+{
+    begin_with_steps();
+    add("bad", "Order=2.0.0 Cart=1.0.0");
+    control(ACTION(ROLL_BACK));
+    add("other", "Order=2.0.0 Cart=2.0.0");
+    expect_nothing_new(3);
+    scene_deinit(&scene);
+}
+
 static void a_start_that_would_be_refused_begins_frozen_at_zero(void)
 {
     scene_init(&scene);
@@ -395,5 +405,6 @@ SUITE_MAIN("server/registry/build", SUITE_CASE(types_join_in_the_change_of_the_f
            SUITE_CASE(the_next_release_replaces_an_open_rollout_and_a_frozen_target_counts_as_rolled_back),
            SUITE_CASE(a_release_waits_behind_a_paused_rollout),
            SUITE_CASE(going_back_by_hand_does_not_start_the_higher_version_again),
+           SUITE_CASE(a_new_version_of_another_type_does_not_undo_a_rollback),
            SUITE_CASE(a_start_that_would_be_refused_begins_frozen_at_zero),
            SUITE_CASE(a_batch_starts_a_rollout_once_and_none_while_decisions_may_be_lost))

@@ -360,6 +360,42 @@ static void a_later_start_takes_only_its_own_types_from_a_rollback(void)
     scene_deinit(&store);
 }
 
+static void start_build(struct scene *scene, const char *target)
+{
+    struct start request;
+    given_start(&request, target, "Order");
+    request.rollout.whole_build = request.request.replace = true;
+    CU_ASSERT_EQUAL(scene_start(later(scene), &request), QVT_OK);
+}
+
+static void a_replacement_comes_back_with_the_target_of_each_type(void)
+{
+    struct scene tracker, store;
+    begin(&tracker);
+    CU_ASSERT_EQUAL(scene_register(later(&tracker), "new", 2, "Order=2.0.0 Cart=1.1.0"), QVT_OK);
+    start_build(&tracker, "2.0.0");
+    copy(&store, &tracker);
+    CU_ASSERT_EQUAL(scene_register(later(&tracker), "fix", 3, "Order=2.0.1 Cart=1.2.0"), QVT_OK);
+    start_build(&tracker, "2.0.1");
+    meet(&tracker, &store, false);
+    CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(store.registry, 1)), ROLLOUT_REPLACED);
+    scene_expect_rollout(&store, "Cart", "2 RUNNING 0 100 1.0.0>1.2.0 0");
+    scene_deinit(&store);
+}
+
+static void a_type_that_joined_after_the_loss_leaves_with_the_rollback(void)
+{
+    struct scene tracker, store;
+    begin(&tracker);
+    start_build(&tracker, "2.0.0");
+    copy(&store, &tracker);
+    control(&tracker, ACTION(ROLL_BACK));
+    CU_ASSERT_EQUAL(scene_register(later(&store), "new", 2, "Order=2.0.0 Cart=1.1.0"), QVT_OK);
+    meet(&tracker, &store, false);
+    scene_expect_rollout(&store, "Cart", "1 ROLLED_BACK 0 0 1.0.0> 0");
+    scene_deinit(&store);
+}
+
 static void the_end_of_a_rollout_comes_back_with_the_next_one(void)
 {
     struct scene tracker, store;
@@ -628,6 +664,8 @@ SUITE_MAIN("server/registry/decisions", SUITE_CASE(a_stop_comes_back_although_th
            SUITE_CASE(a_later_pause_does_not_undo_a_rollback),
            SUITE_CASE(a_rollout_whose_number_was_given_again_gets_the_next_one),
            SUITE_CASE(a_later_start_takes_only_its_own_types_from_a_rollback),
+           SUITE_CASE(a_replacement_comes_back_with_the_target_of_each_type),
+           SUITE_CASE(a_type_that_joined_after_the_loss_leaves_with_the_rollback),
            SUITE_CASE(the_end_of_a_rollout_comes_back_with_the_next_one),
            SUITE_CASE(decisions_outlast_a_second_loss_before_they_are_back),
            SUITE_CASE(cordons_come_back_unless_a_tracker_knows_a_later_uncordon),
