@@ -41,7 +41,7 @@ qvt_library(qvtctl_commands
         output/show.c
         output/table.c
     LINK qvt_base qvt_rules qvt_rpc qvt_rpc_codec qvt_messages qvt_tables qvt_json_messages qvt_standard_services
-         qvt_credentials dep::gnutls dep::uv dep::hiredis yaml)
+         qvt_credentials dep::gnutls dep::uv dep::hiredis dep::yaml)
 
 qvt_program(qvtctl SOURCES main.c LINK qvtctl_commands INSTALL)
 target_compile_definitions(qvtctl PRIVATE "QVT_VERSION=\"${PROJECT_VERSION}\"")

@@ -18,6 +18,7 @@ qvt_library(qvt_base
         log.c
         message.c
         percent.c
+        portable.c
         secret_file.c
         secrets.c
         status.c
@@ -27,7 +28,9 @@ qvt_library(qvt_base
         utf8.c
         wire.c
     # For the generated field numbers and enums. These headers need no library.
-    INCLUDE "${PROJECT_SOURCE_DIR}/generated/qvt")
+    INCLUDE "${PROJECT_SOURCE_DIR}/generated/qvt"
+    LINK dep::protobuf_c_headers Threads::Threads)
+set_source_files_properties(portable.c PROPERTIES COMPILE_DEFINITIONS "${QVT_LIBC_DEFINITIONS}")
 
 # Small, because these run when a process starts.
 set_source_files_properties(amount.c secret_file.c text_source.c trim.c

@@ -1,4 +1,3 @@
-#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,6 +5,7 @@
 #include <sys/resource.h>
 
 #include "base/clock.h"
+#include "base/portable.h"
 #include "server/app/flags.h"
 #include "server/app/server.h"
 #include "server/app/systemd.h"
@@ -42,15 +42,6 @@ static void raise_file_limit(void)
     }
 }
 
-/* Each arena of the heap keeps the most memory that it ever had. Two are enough: one for the loop, one for the threads
- * of the pool, of which only one works at a time. */
-static void tune_heap(void)
-{
-    (void)mallopt(M_ARENA_MAX, 2);
-    /* The heap would collect small blocks that were freed, and merge all of them at once while requests wait. */
-    (void)mallopt(M_MXFAST, 0);
-}
-
 int main(int argc, char **argv)
 {
     struct settings settings;
@@ -72,7 +63,7 @@ int main(int argc, char **argv)
     const struct log log = {settings.log_level, settings.log_format, sink, stderr, clock_system()};
     ignore_write_signals();
     raise_file_limit();
-    tune_heap();
+    portable_heap_tune();
     int code = 0;
     if (server_run(&settings, &log, &error) != QVT_OK) {
         flags_locate_error(&settings, &error);

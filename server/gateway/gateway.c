@@ -53,16 +53,23 @@ static size_t leave_encoded(void *data, struct MHD_Connection *connection, char 
     return strlen(text);
 }
 
+/* Without this flag, libmicrohttpd 1.0 takes a new connection only at its next run. The connection would then lose the
+ * names of its client certificate, and not count for the limit. Older versions take it at once and ignore the flag. */
+#if MHD_VERSION < 0x00097707
+#define MHD_USE_NO_THREAD_SAFETY (1U << 19)
+#endif
+
 /* The daemon does not listen itself. At its connection limit or without descriptors it would stop listening until
  * the next MHD_run, and nothing would ask for that run. */
 static struct MHD_Daemon *start_daemon(struct gateway *gateway)
 {
     const struct gateway_options *options = &gateway->options;
-    return MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_TURBO | MHD_USE_NO_LISTEN_SOCKET, 0,
-                            NULL, NULL, intake_on_request, gateway, MHD_OPTION_URI_LOG_CALLBACK, intake_on_target,
-                            gateway, MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, NULL, MHD_OPTION_NOTIFY_COMPLETED,
-                            intake_on_completed, gateway, MHD_OPTION_NOTIFY_CONNECTION, on_connection, gateway,
-                            MHD_OPTION_CONNECTION_LIMIT, (unsigned)options->connections_max,
+    const unsigned flags =
+        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_TURBO | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_NO_THREAD_SAFETY;
+    return MHD_start_daemon(flags, 0, NULL, NULL, intake_on_request, gateway, MHD_OPTION_URI_LOG_CALLBACK,
+                            intake_on_target, gateway, MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, NULL,
+                            MHD_OPTION_NOTIFY_COMPLETED, intake_on_completed, gateway, MHD_OPTION_NOTIFY_CONNECTION,
+                            on_connection, gateway, MHD_OPTION_CONNECTION_LIMIT, (unsigned)options->connections_max,
                             MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)options->idle_timeout_ms / 1000,
                             MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_MEMORY, MHD_OPTION_END);
 }

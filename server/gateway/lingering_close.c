@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/sockios.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -45,7 +44,7 @@ static void close_socket(struct lingering *lingering)
 static bool is_delivered(int fd)
 {
     int unacknowledged = 0;
-    return ioctl(fd, SIOCOUTQ, &unacknowledged) != 0 || unacknowledged <= 1;
+    return ioctl(fd, TIOCOUTQ, &unacknowledged) != 0 || unacknowledged <= 1;
 }
 
 /* Whether the gateway closes and the client does not have its whole answer yet. */

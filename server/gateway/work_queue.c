@@ -1,6 +1,6 @@
 #include "server/gateway/work_queue.h"
 
-#include <malloc.h>
+#include "base/portable.h"
 
 static bool may_serve(const struct work_queue *queue)
 {
@@ -65,7 +65,7 @@ void work_queue_remove(struct work_queue *queue, struct work_item *item)
     item->held_bytes = 0;
     if (queue->used_bytes >= WORK_QUEUE_BYTES_TO_TRIM && queue->held_bytes == 0 && list_is_empty(&queue->items)) {
         queue->used_bytes = 0;
-        (void)malloc_trim(0);
+        portable_heap_trim();
     }
     if (may_serve(queue)) {
         turn_want(&queue->turn);

@@ -11,7 +11,8 @@ import sys
 import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-INCLUDES = ["common", "common/base/include", "common/rpc/include", "generated", "generated/protobuf-c", "generated/nanopb", "generated/qvt"]
+INCLUDES = ["common", "common/base/include", "common/rpc/include", "generated", "generated/protobuf-c", "generated/nanopb",
+            "generated/qvt"]
 
 KEYWORDS = """and and_eq asm auto bitand bitor bool break case catch char class compl const const_cast continue default delete
 do double dynamic_cast else enum explicit extern false float for friend goto if inline int long mutable namespace new not not_eq
@@ -120,7 +121,7 @@ def protobuf_c(directory, names):
 
 
 def compiled(directory):
-    includes = [f"-I{ROOT}/{path}" for path in INCLUDES]
+    includes = [f"-I{ROOT}/{path}" for path in INCLUDES] + ["-I/usr/include/nanopb"]  # where Debian 13 has pb.h
     return subprocess.run(["gcc", "-std=gnu17", "-fsyntax-only", "-Wall", "-Wno-missing-braces", "-Werror", f"-I{directory}",
                            *includes, *sorted(glob.glob(f"{directory}/*.c") + glob.glob(f"{directory}/*.fields.h"))],
                           capture_output=True, text=True, check=False)

@@ -21,6 +21,7 @@ HEADERS = {
     "libmicrohttpd": "microhttpd.h",
     "libnghttp2": "nghttp2",
     "libprotobuf-c": "protobuf-c",
+    "yaml-0.1": "yaml.h",
     "libuv": "uv*",
     "libxxhash": "xxh*.h",
     "sqlite3": "sqlite3.h",

@@ -22,6 +22,7 @@ qvt_find_dependency(gnutls gnutls)
 qvt_find_dependency(protobuf_c libprotobuf-c)
 qvt_find_dependency(cunit cunit)
 qvt_find_dependency(xxhash libxxhash)
+qvt_find_dependency(yaml yaml-0.1)
 qvt_find_dependency(zlib zlib)
 
 # xxHash 0.8.2 and later insist on inlining that gcc refuses with -Og.
@@ -63,7 +64,7 @@ endfunction()
 # All at once, so that the user gets one list.
 set(needed gnutls nanopb nghttp2 protobuf_c uv xxhash zlib)
 if(QVT_PROGRAMS)
-    list(APPEND needed hiredis microhttpd sqlite3)
+    list(APPEND needed hiredis microhttpd sqlite3 yaml)
 endif()
 qvt_require(${needed})
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Writes every generated file below OUTDIR: tools/generator/generate.sh OUTDIR [PROTOC_GEN_QVT]
-# Needs protobuf-compiler, protobuf-c-compiler, nanopb, python3-protobuf, grpc-proto. Same input, same bytes.
+# Needs protobuf-compiler, protobuf-c-compiler, nanopb, python3-protobuf. Same input, same bytes.
 set -eu
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -12,7 +12,7 @@ case $plugin in /*) ;; *) plugin=$PWD/$plugin ;; esac
 [ -x "$plugin" ] || { echo "generate.sh: no protoc-gen-qvt at $plugin" >&2; exit 2; }
 
 include=/usr/include
-standard=/usr/share/grpc-proto
+standard=$("$root/tools/generator/grpc_protos.sh")
 cd "$root/proto"
 contract=$(find quark/version -name '*.proto' | LC_ALL=C sort)
 own=$(find quark -name '*.proto' | LC_ALL=C sort)

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/portable.h"
 #include "client/core/client.h"
 #include "client/core/text_map.h"
 #include "client/host/life/life.h"
@@ -264,7 +265,7 @@ static void *work(void *data)
 
 qvt_status callback_thread_start(struct qvt_silo *silo)
 {
-    silo->has_callback_thread = pthread_create(&silo->callback_thread, NULL, work, silo) == 0;
+    silo->has_callback_thread = portable_thread_start(&silo->callback_thread, work, silo);
     return silo->has_callback_thread ? QVT_OK : QVT_UNAVAILABLE;
 }
 

@@ -14,6 +14,7 @@
 
 #include "qvt/actor_type.h"
 #include "base/check.h"
+#include "base/portable.h"
 #include "client/core/client.h"
 #include "client/host/homes/homes.h"
 #include "client/core/options.h"
@@ -157,7 +158,7 @@ static qvt_status prepare(qvt_silo *silo, qvt_error *error)
     if (!silo->options.ignores_signals) {
         QVT_TRY(life_take_signals(silo, error));
     }
-    if (callback_thread_start(silo) != QVT_OK || pthread_create(&silo->thread, NULL, silo_thread_run, silo) != 0) {
+    if (callback_thread_start(silo) != QVT_OK || !portable_thread_start(&silo->thread, silo_thread_run, silo)) {
         return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the system refuses a thread");
     }
     return QVT_OK;

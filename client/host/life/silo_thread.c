@@ -7,12 +7,11 @@
  * An attempt that fails is logged and repeated after a pause. A refusal ends the silo only while it registers. The silo
  * also ends if another process takes its id. Leaving takes no longer than deadline_ms, even if the tracker or the
  * application does not answer. A second signal shortens it. */
-#define _GNU_SOURCE /* sem_clockwait */
-#include <errno.h>
 #include <string.h>
 
 #include "qvt/actor_type.h"
 #include "base/check.h"
+#include "base/portable.h"
 #include "client/core/client.h"
 #include "client/core/tracker_error.h"
 #include "client/host/homes/homes.h"
@@ -21,12 +20,8 @@
 /* Sleeps until something happens. False: it is later than until_us, by the monotonic clock. */
 static bool sleep_until(struct qvt_silo *silo, int64_t until_us)
 {
-    int failed;
     const struct timespec until = life_moment(until_us - monotonic_us());
-    do {
-        failed = sem_clockwait(&silo->wake, CLOCK_MONOTONIC, &until);
-    } while (failed != 0 && errno == EINTR);
-    return failed == 0;
+    return portable_sem_wait_until(&silo->wake, &until);
 }
 
 /* Enters the phase, and tells the application. The callback thread must be free. */

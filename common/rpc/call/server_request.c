@@ -8,10 +8,10 @@
  * The server itself ends a call with wrong headers, an unknown method, a message that is too large or corrupt, or a
  * deadline that has passed. If the handler has the call already, it gets on_cancel. */
 #include <inttypes.h>
-#include <malloc.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "base/portable.h"
 #include "rpc/call/server_private.h"
 #include "rpc/wire/gzip.h"
 #include "rpc/wire/mapping.h"
@@ -506,7 +506,7 @@ static void trim(qvt_rpc_server *server)
 {
     if (server->served_bytes >= BYTES_TO_TRIM && server->held_bytes == 0 && list_is_empty(&server->large)) {
         server->served_bytes = 0;
-        (void)malloc_trim(0);
+        portable_heap_trim();
     }
 }
 

@@ -383,7 +383,8 @@ static ssize_t send_once(int fd, struct iovec *pieces, size_t count)
     if (count == 1) {
         return send(fd, pieces->iov_base, pieces->iov_len, MSG_NOSIGNAL);
     }
-    struct msghdr message = {.msg_iov = pieces, .msg_iovlen = count};
+    /* The count is a size_t in glibc and an int in musl. */
+    struct msghdr message = {.msg_iov = pieces, .msg_iovlen = (uint16_t)count};
     return sendmsg(fd, &message, MSG_NOSIGNAL);
 }
 

@@ -1,6 +1,5 @@
 /* How long a connection waits for its peer: for the answer to a PING, and for the peer to receive the last bytes. */
 #include <errno.h>
-#include <linux/sockios.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -82,7 +81,7 @@ static void on_poll(uv_poll_t *handle, int status, int events)
 static int count_undelivered(const struct net_conn *conn)
 {
     int count = 0;
-    return ioctl(conn->fd, SIOCOUTQ, &count) == 0 ? count : 0;
+    return ioctl(conn->fd, TIOCOUTQ, &count) == 0 ? count : 0;
 }
 
 static void on_step(struct net_timer *timer)

@@ -18,8 +18,9 @@ UNKNOWN, SERVING, NOT_SERVING, SERVICE_UNKNOWN = range(4)
 
 @functools.lru_cache(maxsize=None)
 def pool():
-    wire = subprocess.run(["protoc", f"-I{ROOT}/proto", "-I/usr/include", f"-I{ROOT}/tools/generator/standard",
-                           "-o/dev/stdout", *FILES], check=True, capture_output=True).stdout
+    protos = subprocess.check_output([f"{ROOT}/tools/generator/grpc_protos.sh"], text=True).strip()
+    wire = subprocess.run(["protoc", f"-I{ROOT}/proto", "-I/usr/include", f"-I{protos}", "-o/dev/stdout", *FILES],
+                          check=True, capture_output=True).stdout
     made = descriptor_pool.DescriptorPool()
     for file in descriptor_pb2.FileDescriptorSet.FromString(wire).file:
         made.Add(file)
