@@ -303,12 +303,14 @@ static void long_finds_are_refused_when_the_service_closes(void)
 static uint64_t count_finds(void)
 {
     const struct demand *demand = upgrade_demand(fixture.service->clusters[0]->upgrade);
-    const struct demand_asked *asked = NULL;
+    const struct demand_type *type = NULL;
     uint64_t finds = 0;
     size_t cursor = 0;
-    while ((asked = demand_next(demand, &cursor)) != NULL) {
-        for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
-            finds += demand_finds(caller, store_wall_us(fixture.store));
+    while ((type = demand_next(demand, &cursor)) != NULL) {
+        for (size_t i = 0; i < type->count; i++) {
+            for (const struct demand_caller *caller = type->list[i]->callers; caller != NULL; caller = caller->next) {
+                finds += demand_finds(caller, store_wall_us(fixture.store));
+            }
         }
     }
     return finds;
