@@ -130,6 +130,18 @@ bool change_moves_offers(const struct change *change)
     return moves && change->event != CHANGE_SILO_HEALTH && change->event != CHANGE_SILO_READY;
 }
 
+bool changes_are_for_builds(struct change *const *changes, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < changes[i]->put_count; k++) {
+            if (image_is_for_builds(changes[i]->puts[k])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 size_t change_size_bytes(const struct change *change)
 {
     return change->size_bytes;

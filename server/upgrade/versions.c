@@ -203,7 +203,8 @@ static void set_states(struct versions *versions, const struct registry_type_sta
     if (target != NULL) {
         target->state = placement_has_rollout(&state->placement) ? VERSION_RAMPING : VERSION_IN_USE;
     }
-    if (current != NULL) {
+    /* A new type has no current version while its first rollout is open. */
+    if (current != NULL && (has_current || current != target)) {
         current->state = VERSION_CURRENT;
     }
 }

@@ -115,19 +115,6 @@ static void add_keep(struct redis_command *command, const struct store_append *a
     }
 }
 
-/* The format that the records need, if the cluster may have to be raised to it; else 0. */
-static uint32_t find_needed_format(const struct store_append *asked)
-{
-    for (size_t i = 0; i < asked->change_count; i++) {
-        for (size_t k = 0; k < asked->changes[i]->put_count; k++) {
-            if (image_is_for_builds(asked->changes[i]->puts[k])) {
-                return REDIS_FORMAT_BUILDS;
-            }
-        }
-    }
-    return 0;
-}
-
 /* The arguments of the script's append. */
 static void encode_append(struct redis_command *command, const struct redis_log *log, const struct store_append *asked)
 {
@@ -141,7 +128,7 @@ static void encode_append(struct redis_command *command, const struct redis_log 
     redis_command_name(command, log, "events");
     redis_command_uint(command, log->format);
     redis_command_uint(command, log->format < REDIS_FORMAT_BUILDS && !log->base.lacks_builds);
-    redis_command_uint(command, find_needed_format(asked));
+    redis_command_uint(command, changes_are_for_builds(asked->changes, asked->change_count) ? REDIS_FORMAT_BUILDS : 0);
     redis_command_uint(command, asked->lapsed_count);
     for (size_t i = 0; i < asked->lapsed_count; i++) {
         redis_command_uint(command, asked->lapsed[i]);

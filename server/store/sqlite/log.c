@@ -278,7 +278,6 @@ static qvt_status put_head(struct append_job *job, const struct sqlite_file *fil
 static qvt_status put_record(const struct append_job *job, const struct sqlite_file *file, const struct image *image,
                              qvt_error *error)
 {
-    QVT_TRY(image_is_for_builds(image) ? sqlite_file_raise_format(file, error) : QVT_OK);
     sqlite3_stmt *statement = sqlite_file_statement(file, STATEMENT_PUT_RECORD);
     (void)sqlite3_bind_int64(statement, 1, job->row.id);
     (void)sqlite3_bind_int64(statement, 2, image_kind(image));
@@ -379,6 +378,9 @@ static qvt_status run_append(struct sqlite_job *base, struct sqlite_file *file, 
     QVT_TRY(shorten_history(job, file, error));
     QVT_TRY(put_head(job, file, error));
     QVT_TRY(put_append(job, file, error));
+    if (changes_are_for_builds(job->append->changes, job->append->change_count)) {
+        QVT_TRY(sqlite_file_raise_format(file, error));
+    }
     return job->row.kept_from == kept_from ? QVT_OK : trim(job, file, error);
 }
 

@@ -124,10 +124,12 @@ class OpenWork(Case):
         server = self.run_tracker(TODAY, self.sqlite())
         steps = {"policy": {"rollout": {"steps": [{"basisPoints": 10000}]}}}
         self.assertEqual(200, server.curl("PUT", "/v1/policy", steps).status)
-        server.restart()
         server.program = BEFORE / "bin/qvtd"
         with self.assertRaisesRegex(RuntimeError, "has format 3, written by a newer version"):
             server.restart()
+        server.program = TODAY / "bin/qvtd"
+        server.start()
+        self.assertIn("rollout", server.curl("GET", "/v1/policy").json["policy"])
 
     def test_an_old_snapshot_file_is_restored(self):
         file = f"{self.folder}/snapshot"
@@ -185,7 +187,7 @@ class OneRedis(Case):
         qvtctl(TODAY, self.today, "rollout", "start", "Order", "2.0.0")
         replace = {"rollout": {"targetVersion": "2.0.1", "actorTypes": [order]}, "replace": True}
         self.assertEqual("STORE_FORMAT", self.today.curl("POST", "/v1/rollouts", replace).reason)
-        upgrade = [TODAY / "bin/qvtctl", "store", "upgrade", "--yes", "--redis", self.redis.url]
+        upgrade = [TODAY / "bin/qvtctl", "store", "upgrade", "--yes", "--redis", self.redis.address]
         subprocess.run(upgrade, check=True, capture_output=True)
         self.assertEqual(200, self.today.curl("POST", "/v1/rollouts", replace).status)
         self.assertEqual("FORMAT", self.old.curl("PUT", "/v1/policy", {"policy": {"minReady": 1}}).reason)

@@ -47,6 +47,11 @@ class Rollouts(UpgradeCase):
         self.assertIn("keeps its own steps and options", self.start("--whole-build")[1])
         self.assertIn('new versions of "Cart". The', self.ends(DONE, "rollout", "rollback", "Order")[1])
 
+    def test_a_new_type_is_not_current_before_its_rollout_ends(self):
+        self.register("new", "Order=2.0.0", "Voucher=0.1.0")
+        self.start("--whole-build")
+        self.assertEqual("RAMPING", self.rows(self.run_ok("versions", "Voucher"))[0]["STATE"])
+
     def test_the_warnings_about_a_large_build_stay_few(self):
         for name, port, version in (("old", "1", "1.0.0"), ("new", "2", "2.0.0")):
             self.register(name, f"Order={version}", *(f"Type{number}={version}" for number in range(199)), port=port)

@@ -117,6 +117,15 @@ static void rollouts_survive_every_failing_allocation(void)
     control.action = ACTION(ADVANCE);
     sweep(&scene, &advance);
     scene_expect_rollout(&scene, "Order", "1 RUNNING 1 500 1.0.0>2.0.0 0");
+    start.rollout.target_version = text("2.0.1");
+    start.request.replace = start.rollout.whole_build = true;
+    sweep(&scene, &begin);
+    struct given_silo given;
+    given_silo(&given, "new");
+    given_types(&given, "Order=2.0.1 Voucher=1.0.0");
+    const struct command join = command_register(&given);
+    sweep(&scene, &join);
+    scene_expect_rollout(&scene, "Voucher", "2 RUNNING 0 10000 >1.0.0 0");
     scene_deinit(&scene);
 }
 
