@@ -87,6 +87,12 @@ groups:
         annotations:
           summary: "the rollout of {{ $labels.actor_type }} {{ $labels.version }} in {{ $labels.cluster }} is stalled"
           description: qvtctl rollout status says which silos or calls it waits for.
+      - alert: QvtRolloutWaitsForApproval
+        expr: max by (cluster, actor_type, version) (qvt_rollout_waits_for_approval) > 0
+        labels: {severity: info}
+        annotations:
+          summary: "the rollout of {{ $labels.actor_type }} {{ $labels.version }} in {{ $labels.cluster }} waits for approval"
+          description: qvtctl rollout status compares the versions. qvtctl rollout approve lets the rollout go on.
       - alert: QvtCurrentVersionShort
         expr: max by (cluster, actor_type, version) (qvt_current_version_silos_missing) > 0
         for: 5m

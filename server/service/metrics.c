@@ -228,6 +228,7 @@ static struct rollout_type_metrics make_type(const struct cluster *cluster, cons
         .findings = read_findings(rollout, type->actor_type),
         .is_suspected = type->suspicion != NULL,
         .is_stalled = status != NULL && status->is_stalled,
+        .waits_for_approval = status != NULL && status->view.plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL,
         .sides = {make_side(rollout_target(rollout, type), &calls.target, rollout->crashes),
                   make_side(type->from_version, &calls.current, rollout->current_crashes)},
     };

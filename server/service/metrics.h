@@ -64,6 +64,7 @@ struct rollout_type_metrics {
     unsigned findings;     /* 1 << verdict for each finding that has stopped the rollout in this step */
     bool is_suspected;
     bool is_stalled;
+    bool waits_for_approval;
     struct rollout_side_metrics sides[ROLLOUT_SIDES];
 };
 

@@ -33,6 +33,11 @@ static void write_stalled(struct prometheus *prometheus, const struct rollout_ty
     prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type)), type->is_stalled ? 1 : 0);
 }
 
+static void write_approval(struct prometheus *prometheus, const struct rollout_type_metrics *type)
+{
+    prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type)), type->waits_for_approval ? 1 : 0);
+}
+
 static void write_suspected(struct prometheus *prometheus, const struct rollout_type_metrics *type)
 {
     prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type)), type->is_suspected ? 1 : 0);
@@ -84,6 +89,7 @@ static const struct {
     {"qvt_rollout_share_ratio", "The share of the actors that belong to the target.", write_share},
     {"qvt_rollout_stalled", "1 if the rollout has waited for silos or evidence for longer than --stalled-after.",
      write_stalled},
+    {"qvt_rollout_waits_for_approval", "1 if the step lacks nothing but its approval.", write_approval},
     {"qvt_rollout_suspected", "1 while calls speak against the target, and the step waits for fresh calls.",
      write_suspected},
     {"qvt_rollout_findings", "1 for each kind of finding that has stopped the rollout in this step.", write_findings},

@@ -215,6 +215,8 @@ tests:
         values: 0x4 300x30
       - series: qvt_rollout_stalled{instance="a", cluster="default", actor_type="Order", version="2.0.0"}
         values: 0x19 1x15
+      - series: qvt_rollout_waits_for_approval{instance="a", cluster="default", actor_type="Order", version="2.0.0"}
+        values: 0x9 1x4 0x20
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 4m
@@ -223,6 +225,10 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 6m
         exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtRolloutWaitsForApproval", alertstate="firing", cluster="default", actor_type="Order", version="2.0.0", severity="info"}', value: 1}
       - expr: ALERTS{alertstate="firing"}
         eval_time: 21m
         exp_samples:

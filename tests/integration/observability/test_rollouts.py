@@ -81,6 +81,18 @@ class Rollouts(harness.TestCase):
                               capture_output=True, text=True, check=False)
         self.assertEqual((0, "", ""), (done.returncode, done.stdout, done.stderr))
 
+    def test_an_approval_is_asked_for_only_when_the_step_has_its_silos(self):
+        self.begin()
+        self.register("old", "1.0.0")
+        steps = [{"basisPoints": 100, "approval": True}, *STEPS]
+        rollout = {"actorTypes": [{"actorType": "Order"}], "targetVersion": "2.0.0", "steps": steps}
+        self.call("POST", "rollouts", {"rollout": rollout})
+        self.assertEqual({"Order 2.0.0": 0}, self.metric("rollout_waits_for_approval"))
+        self.register("new", "2.0.0")
+        harness.until(lambda: self.metric("rollout_waits_for_approval")["Order 2.0.0"])
+        self.control("APPROVE")
+        self.assertEqual({"Order 2.0.0": 0}, self.metric("rollout_waits_for_approval"))
+
     def test_the_calls_of_all_steps_count_and_stay_after_the_end(self):
         self.begin()
         self.pair()
