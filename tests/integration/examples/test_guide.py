@@ -91,7 +91,7 @@ class Guide(harness.TestCase):
         self.assertGreaterEqual(self.read("docs/guide/languages.md", "HTTP and JSON", "What a silo must do"), 4)
 
     def test_recipes_for_upgrades(self):
-        self.assertGreaterEqual(self.read("docs/guide/rolling-out-actors.md", "Before you begin", "Kubernetes"), 25)
+        self.assertGreaterEqual(self.read("docs/guide/rolling-out-actors.md", "Rollouts by hand", "systemd"), 25)
 
     def here(self, command):
         """With what was built for the tests, and on free ports."""

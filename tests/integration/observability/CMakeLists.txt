@@ -5,3 +5,7 @@ qvt_script_test(integration_observability
 qvt_script_test(integration_observability_rollouts
     COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_rollouts.py"
     LABELS integration)
+
+qvt_script_test(integration_observability_recipes
+    COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_recipes.py"
+    LABELS integration)
