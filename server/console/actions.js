@@ -1,6 +1,6 @@
 // What an operator can change. Each action makes its request and its qvtctl command in one place.
 import { askFor } from './answers.js';
-import { drainOf, isAlive, isOpen, lastRollout, livingSilos, typesOf } from './cluster.js';
+import { drainOf, isAlive, isOpen, lacksApproval, lastRollout, livingSilos, nameOf, targetOf } from './cluster.js';
 import { h } from './dom.js';
 import { ago, count, percent } from './format.js';
 import { checkbox, field, note, options } from './parts.js';
@@ -64,37 +64,56 @@ export const resumeExpiry = silent => ({
   write: () => ({ method: 'POST', path: ['expiry', 'resume'], command: 'expiry resume', operands: [] }),
 });
 
+/** @param {Rollout} rollout @param {string} label @param {Sent<'RolloutAction'>} action @param {string} effect @returns {Action} */
+const control = (rollout, label, action, effect) => ({
+  label, title: `${label} ${nameOf(rollout)}`, effect, dangerous: action === 'ROLLOUT_ACTION_ROLL_BACK',
+  deploys: { types: rollout.actorTypes.map(type => type.actorType) },
+  write() {
+    const { actorType } = rollout.actorTypes[0];
+    if (lastRollout(actorType)?.number !== rollout.number) throw new Error('Another rollout of this type has begun. Close this dialog, and look at it.');
+    // The etag keeps an action from meeting another state than the dialog names. A step must not get in the way of a stop,
+    // so a stop names only the version.
+    const name = label.toLowerCase().replace(' ', '');
+    const ifMatch = isOpen(rollout) && ['pause', 'freeze', 'rollback'].includes(name) ? '' : rollout.etag;
+    const version = targetOf(rollout);
+    return { method: 'POST', path: ['actor-types', actorType, 'rollout'], body: { action, version, ifMatch },
+      command: `rollout ${name}`, operands: [actorType], flags: { version: !['pause', 'resume'].includes(name) && version, 'if-match': ifMatch } };
+  },
+});
+
+/** @param {Rollout} rollout */
+function rollBack(rollout) {
+  const before = new Set(rollout.actorTypes.map(type => type.fromVersion));
+  return control(rollout, 'Roll back', 'ROLLOUT_ACTION_ROLL_BACK',
+    `Finds send all actors to ${before.size > 1 ? 'their old versions' : [...before]} again at once. Running actors may stay until you drain their silos.${
+      rollout.oneWay ? ' This rollout is one-way: the old version may be unable to read the saved states.' : ''}`);
+}
+
+/** @param {Rollout} rollout @returns {Action} */
+function freeze(rollout) {
+  const rollsBack = rollout.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK';
+  const effect = `Your reason counts as a finding against the new version. ${
+    rollsBack ? 'This rollout is set to roll back at a finding, so it is rolled back at once.' : 'The share stays until somebody resumes or rolls back.'}`;
+  return { ...control(rollout, 'Freeze', 'ROLLOUT_ACTION_FREEZE', effect), dangerous: rollsBack, needsWhy: true };
+}
+
 /** @param {Rollout} rollout @returns {Action[]} */
 export function rolloutActions(rollout) {
-  const { actorType } = rollout.actorTypes[0];
-  /** @param {string} label @param {Sent<'RolloutAction'>} action @param {string} effect @returns {Action} */
-  const control = (label, action, effect) => ({
-    label, title: `${label} ${typesOf(rollout)} ${rollout.targetVersion}`, effect, dangerous: action === 'ROLLOUT_ACTION_ROLL_BACK',
-    deploys: { types: rollout.actorTypes.map(type => type.actorType) },
-    write() {
-      if (lastRollout(actorType)?.number !== rollout.number) throw new Error('Another rollout of this type has begun. Close this dialog, and look at it.');
-      // The etag keeps an action from meeting another state than the dialog names. A step must not get in the way of a stop.
-      const stops = isOpen(rollout) && (action === 'ROLLOUT_ACTION_PAUSE' || action === 'ROLLOUT_ACTION_ROLL_BACK');
-      const ifMatch = stops ? '' : rollout.etag;
-      return { method: 'POST', path: ['actor-types', actorType, 'rollout'], body: { action, ifMatch },
-        command: `rollout ${label.toLowerCase().replace(' ', '')}`, operands: [actorType], flags: { 'if-match': ifMatch } };
-    },
-  });
-  const before = [...new Set(rollout.actorTypes.map(type => type.fromVersion))].join(', ');
-  const back = control('Roll back', 'ROLLOUT_ACTION_ROLL_BACK',
-    `Finds send all actors to ${before} again at once. Running actors may stay until you drain their silos.${
-      rollout.oneWay ? ' This rollout is one-way: the old version may be unable to read the saved states.' : ''}`);
-  if (!isOpen(rollout)) return lastRollout(actorType) === rollout && rollout.state === 'ROLLOUT_STATE_COMPLETED' ? [back] : [];
+  const back = rollBack(rollout);
+  if (!isOpen(rollout)) return lastRollout(rollout.actorTypes[0].actorType) === rollout && rollout.state === 'ROLLOUT_STATE_COMPLETED' ? [back] : [];
   if (rollout.state === 'ROLLOUT_STATE_FROZEN') {
-    return [back, control('Resume', 'ROLLOUT_ACTION_RESUME', 'The rollout goes on, although the new version did worse in this step.')];
+    return [back, control(rollout, 'Resume', 'ROLLOUT_ACTION_RESUME', 'The rollout goes on in spite of what stopped it.')];
   }
   const next = rollout.steps[(rollout.step ?? 0) + 1];
+  const approve = control(rollout, 'Approve', 'ROLLOUT_ACTION_APPROVE',
+    `The rollout ${next ? `goes on to ${percent(next.basisPoints)}` : 'completes'} as soon as this step has its evidence. A finding still stops it.`);
   return [
-    rollout.state === 'ROLLOUT_STATE_PAUSED' ? control('Resume', 'ROLLOUT_ACTION_RESUME', 'The rollout goes on with its steps.')
-      : control('Pause', 'ROLLOUT_ACTION_PAUSE', 'The share stays as it is until somebody resumes the rollout.'),
-    control('Advance', 'ROLLOUT_ACTION_ADVANCE',
+    ...lacksApproval(rollout) ? [approve] : [],
+    rollout.state === 'ROLLOUT_STATE_PAUSED' ? control(rollout, 'Resume', 'ROLLOUT_ACTION_RESUME', 'The rollout goes on with its steps.')
+      : control(rollout, 'Pause', 'ROLLOUT_ACTION_PAUSE', 'The share stays as it is until somebody resumes the rollout.'),
+    control(rollout, 'Advance', 'ROLLOUT_ACTION_ADVANCE',
       next ? `${percent(next.basisPoints)} of the actors get the new version now.` : 'The rollout completes now.'),
-    back,
+    freeze(rollout), back,
   ];
 }
 

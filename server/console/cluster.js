@@ -2,7 +2,7 @@
 import { ask, askFor, askList, pause, renewAnswers } from './answers.js';
 import { clusterName, read, watch } from './api.js';
 import { redraw } from './dom.js';
-import { byName, groupBy, versionKey, words } from './format.js';
+import { byName, count, groupBy, versionKey, words } from './format.js';
 
 const POLL_MS = 2000;
 const RETRY_MS = 1000;
@@ -137,15 +137,23 @@ export const warningsOf = type => rolloutStatus(type)?.warnings ?? [];
 
 /** An older tracker leaves `stepState` as it is when it takes a step. @param {Rollout} rollout */
 export const stepStateOf = ({ step, stepState }) => stepState?.step === step ? stepState : undefined;
-/** The target's share of the actors. It grows between two steps. @param {Rollout} rollout */
-export const basisPointsOf = rollout => Math.max(rollout.steps[rollout.step ?? 0]?.basisPoints ?? 0, stepStateOf(rollout)?.basisPoints ?? 0);
+/** The target's share of the actors. It grows between two steps. A rollout that could not begin has none. @param {Rollout} rollout */
+export const basisPointsOf = rollout => rollout.state === 'ROLLOUT_STATE_FROZEN' && rollout.reason && !rollout.decision ? 0
+  : Math.max(rollout.steps[rollout.step ?? 0]?.basisPoints ?? 0, stepStateOf(rollout)?.basisPoints ?? 0);
+/** Whether the step needs an approval that it does not have yet. @param {Rollout} rollout */
+export const lacksApproval = rollout => rollout.steps[rollout.step ?? 0]?.approval && !stepStateOf(rollout)?.approved;
 
 /** @param {Silo} silo */
 export const isAlive = silo => silo.status !== 'SILO_STATUS_DEAD';
 /** @param {Rollout} rollout */
-export const isOpen = rollout => rollout.state !== 'ROLLOUT_STATE_COMPLETED' && rollout.state !== 'ROLLOUT_STATE_ROLLED_BACK';
+export const isOpen = rollout => ['running', 'paused', 'frozen'].includes(words(rollout.state));
+/** @param {Rollout} rollout @param {string} [name] of an actor type. Left out: the first one. */
+export const targetOf = ({ actorTypes, targetVersion }, name = actorTypes[0].actorType) => (
+  actorTypes.find(type => type.actorType === name)?.targetVersion || targetVersion);
 /** @param {Rollout} rollout */
-export const typesOf = rollout => rollout.actorTypes.map(type => type.actorType).join(', ');
+export const moreTypes = ({ actorTypes }) => actorTypes.length > 1 ? ` and ${count(actorTypes.length - 1, 'more type')}` : '';
+/** Such as `OrderActor 2.0.0 and 199 more types`. @param {Rollout} rollout */
+export const nameOf = rollout => `${rollout.actorTypes[0].actorType} ${targetOf(rollout)}${moreTypes(rollout)}`;
 /** @param {Silo} silo */
 export const zoneOf = silo => silo.zoneId ?? 'no zone';
 

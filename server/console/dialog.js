@@ -68,6 +68,7 @@ function writeOf({ action, form }) {
   try {
     const write = action.write(form);
     const [who, why] = ['who', 'why'].map(name => String(form.get(name) ?? ''));
+    if (action.needsWhy && !why.trim()) throw new Error('Give a reason.');
     return { ...write, body: { ...write.body, who: who || 'console', why }, flags: { ...write.flags, who, why } };
   } catch (error) {
     return /** @type {Error} */ (error);
@@ -83,9 +84,9 @@ async function submit(state) {
   state.busy = true;
   lastWho = String(state.form.get('who') ?? '');
   try {
-    const { warnings = [] } = await send(write.method, inCluster(...write.path), write.body ?? {});
+    const { warnings = [], unchanged } = await send(write.method, inCluster(...write.path), write.body ?? {});
     if (open === state) element().close();
-    tell({ title: state.action.begun ?? `Done: ${state.action.title}`, warnings });
+    tell({ title: unchanged ? 'Nothing had to change.' : state.action.begun ?? `Done: ${state.action.title}`, warnings });
   } catch (error) {
     state.error = error instanceof Refusal ? error.message
       : 'The tracker did not answer. It may have made the change, so look at the audit log before you try again.';
@@ -107,7 +108,7 @@ function form(state) {
   }
   return h('form', { oninput: readForm, onsubmit },
     h('h2', { id: 'action' }, action.title), h('p', {}, action.effect), action.fields?.(state.form),
-    h('div.row', {}, field('Why (optional, for the audit log)', h('input', { name: 'why', autocomplete: 'off' })),
+    h('div.row', {}, field(action.needsWhy ? 'Why' : 'Why (optional, for the audit log)', h('input', { name: 'why', autocomplete: 'off' })),
       !identity().value?.name && field('Your name (optional)', h('input', { name: 'who', defaultValue: lastWho }))),
     write instanceof Error ? !state.error && note(write.message) : command(write.command, write.operands, write.flags),
     state.error && failure(state.error),

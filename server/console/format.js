@@ -2,7 +2,7 @@
 
 export const byName = new Intl.Collator('en', { numeric: true }).compare;
 
-const ENUM = /^(SILO_STATUS|SCHEDULING|\w+?_(STATE|PHASE|RESULT|EVENT|REASON|MODE)|OTHER_CONTENTS|VERDICT|SELECTOR)_/;
+const ENUM = /^(SILO_STATUS|SCHEDULING|\w+?_(STATE|PHASE|RESULT|EVENT|REASON|MODE)|OTHER_CONTENTS|BAD_VERSION_ACTION|VERDICT|SELECTOR)_/;
 
 /** `SILO_STATUS_SHUTTING_DOWN` becomes `shutting down`. @param {string | number} name a number if the tracker has no name for it */
 export const words = (name = '') => String(name).replace(ENUM, '').replaceAll('_', ' ').toLowerCase();
@@ -25,6 +25,16 @@ export function duration(text = '0s') {
   if (seconds < 120) return `${seconds} s`;
   return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 360) / 10} h`;
 }
+
+/** @param {Message<'RolloutStep'>} step */
+export const stepLength = ({ time, approval }) => [
+  (!approval || parseFloat(time ?? '0s') > 0) && `for ${duration(time ?? '120s')}`, approval && 'until approved'].filter(Boolean).join(' and ');
+
+/** @param {Message<'RolloutStep'>[]} steps */
+export const stepsText = steps => steps.map(step => `${percent(step.basisPoints)} ${stepLength(step)}`).join(', ');
+
+/** Keeps a list short that has a sentence for each actor type. @param {string[]} sentences */
+export const firstFew = sentences => sentences.length > 4 ? [...sentences.slice(0, 3), `And ${number(sentences.length - 3)} more.`] : sentences;
 
 const DATE = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'long' });
 

@@ -12,7 +12,7 @@ import { actorView } from './view_actor.js';
 import { auditView } from './view_audit.js';
 import { callersView } from './view_callers.js';
 import { overview } from './view_overview.js';
-import { drainsView, rolloutsView } from './view_rollouts.js';
+import { drainsView, rolloutsView, rolloutView } from './view_rollouts.js';
 import { siloView } from './view_silo.js';
 import { silosView } from './view_silos.js';
 
@@ -21,6 +21,7 @@ const VIEWS = [
   { name: 'silos', title: 'Silos', show: silosView },
   { name: 'silo', title: 'Silo', show: siloView, under: 'silos' },
   { name: 'rollouts', title: 'Rollouts', show: rolloutsView },
+  { name: 'rollout', title: 'Rollout', show: rolloutView, under: 'rollouts' },
   { name: 'drains', title: 'Drains', show: drainsView },
   { name: 'callers', title: 'Callers', show: callersView },
   { name: 'actor', title: 'Find an actor', show: actorView },

@@ -14,7 +14,7 @@ const TONES = {
   announced: 'busy', unreachable: 'busy', emptying: 'busy', moving: 'busy', overdue: 'bad', 'target of a rollout': 'busy',
   unhealthy: 'warn', cordoned: 'warn', paused: 'warn', degraded: 'warn', 'rolled back': 'warn', forced: 'warn', 'other build': 'bad',
   suspect: 'bad', frozen: 'bad', blocked: 'bad', 'timed out': 'bad', 'fails more': 'bad', slower: 'bad', lost: 'bad',
-  'gets no silo': 'bad', crashes: 'bad', stalled: 'warn', 'under suspicion': 'warn',
+  'gets no silo': 'bad', crashes: 'bad', stalled: 'warn', 'under suspicion': 'warn', 'waits for approval': 'warn',
 };
 
 /** @param {string} state */

@@ -1,11 +1,11 @@
 // What needs attention, and what to do about it. The tone `plain` marks what is only good to know.
 import { cancelDrain, cancelMove, cordon, drain, resumeExpiry, rolloutActions, unregister } from './actions.js';
 import {
-  derived, drainOf, isAlive, isDrained, isOpen, lastRollout, livingSilos, overflows, progressOf, rolledBackTypes, rollouts, silos,
-  slotGroups, status, typesOf, typeState, typeStates, versions, versionsByType, warningsOf, wasRolledBack,
+  basisPointsOf, derived, drainOf, isAlive, isDrained, isOpen, lacksApproval, lastRollout, livingSilos, moreTypes, nameOf, overflows, progressOf,
+  rolledBackTypes, rollouts, silos, slotGroups, status, targetOf, typeStates, versions, versionsByType, warningsOf, wasRolledBack,
 } from './cluster.js';
 import { h } from './dom.js';
-import { count, duration, fingerprint, getOrAdd, groupBy, number, percent, sentence, time, versionKey } from './format.js';
+import { count, duration, fingerprint, firstFew, getOrAdd, groupBy, number, percent, sentence, time, versionKey } from './format.js';
 import { askedFor, callerList } from './parts.js';
 import { to } from './route.js';
 
@@ -44,9 +44,9 @@ function* ofTracker() {
 export const shareOf = (calls, kind) => percent(10000 * Number(calls?.[kind] ?? 0) / Number(calls?.calls ?? 1));
 
 /** @param {Rollout} rollout @param {Message<'Comparison'>} comparison one that speaks against the target */
-function describeCalls({ targetVersion }, { verdict, target, current, slowAboveMs }) {
+function describeCalls(rollout, { actorType, verdict, target, current, slowAboveMs }) {
   const kind = verdict === 'VERDICT_SLOWER' ? 'slow' : 'failed';
-  return `${shareOf(target, kind)} of the calls to ${targetVersion} ${
+  return `${actorType}: ${shareOf(target, kind)} of the calls to ${targetOf(rollout, actorType)} ${
     kind === 'slow' ? `took over ${slowAboveMs} ms` : 'failed'}, against ${shareOf(current, kind)} with the old version.`;
 }
 
@@ -55,27 +55,35 @@ export const crashesOf = ({ targetVersion, crashes, currentCrashes }) => crashes
   ? `Silos of ${targetVersion} crashed ${count(crashes.count, 'time')}, against ${number(currentCrashes?.count)} with the old version. `
     + `The silo ${crashes.siloId} crashed last.` : '';
 
-/** Why the tracker stopped a rollout. @param {Rollout} rollout */
+/** Why a rollout was stopped. @param {Rollout} rollout */
 export function decisionOf(rollout) {
-  if (!rollout.decision) return '';
+  if (rollout.reason) return `The reason is "${rollout.reason}".`;
+  if (!rollout.decision || rollout.decision.verdict === 'VERDICT_STOPPED') return '';
   return rollout.decision.verdict === 'VERDICT_CRASHES' ? crashesOf(rollout) : describeCalls(rollout, rollout.decision);
 }
 
 /** @param {Rollout} rollout */
-export const suspicionsOf = rollout => rollout.actorTypes.flatMap(({ actorType, suspicion }) => suspicion
-  ? `${actorType}: ${describeCalls(rollout, suspicion)} The step waits until fresh calls confirm this or clear it.` : []);
+export const suspicionsOf = rollout => firstFew(rollout.actorTypes.flatMap(({ actorType, suspicion }) => suspicion
+  ? `${describeCalls(rollout, { ...suspicion, actorType })} The step waits until fresh calls confirm this or clear it.` : []));
+
+/** The tracker asks for the approval only when the step lacks nothing else. @param {Rollout} rollout an open one */
+export const waitsForApproval = rollout => lacksApproval(rollout) && progressOf(rollout)?.waitsFor?.startsWith('approval');
 
 /** @returns {Generator<Problem>} */
 function* ofRollouts() {
   for (const rollout of rollouts().filter(isOpen)) {
-    const name = `The rollout of ${typesOf(rollout)} ${rollout.targetVersion}`;
+    const name = `The rollout of ${nameOf(rollout)}`;
     const { targetSilos = 0, targetSilosNeeded = 0, stalled, waitsFor } = progressOf(rollout) ?? {};
     if (rollout.state === 'ROLLOUT_STATE_FROZEN') {
       yield { tone: 'bad', title: `${name} is frozen`, actions: rolloutActions(rollout),
-        advice: `${decisionOf(rollout)} It still has ${percent(typeState(rollout.actorTypes[0].actorType)?.basisPoints)} of the actors. `
+        advice: `${decisionOf(rollout)} It still has ${percent(basisPointsOf(rollout))} of the actors. `
           + 'Roll back, or resume if the version is not the cause.' };
     } else if (stalled) {
       yield { tone: 'warn', title: `${name} is stalled`, advice: `It waits for ${waitsFor}.`, actions: rolloutActions(rollout) };
+    } else if (waitsForApproval(rollout)) {
+      yield { tone: 'warn', title: `${name} waits for approval`, actions: rolloutActions(rollout),
+        advice: [`It has ${percent(basisPointsOf(rollout))} of the actors. `,
+          h('a', { href: to('rollouts') }, 'Compare the versions'), ', then approve or roll back.'] };
     } else if (suspicionsOf(rollout).length > 0) {
       yield { tone: 'plain', title: `${name} is under suspicion`, advice: suspicionsOf(rollout).join(' ') };
     } else if (rollout.state === 'ROLLOUT_STATE_RUNNING' && targetSilos < targetSilosNeeded) {
@@ -107,8 +115,8 @@ function* ofShares() {
   }
   for (const [rollout, type] of asked) {
     if (warningsOf(type).length === 0) continue;
-    yield { tone: 'warn', title: `The current version of ${typesOf(rollout)} lacks silos`,
-      advice: [...warningsOf(type).map(sentence), 'Start silos with this version.'].join(' ') };
+    yield { tone: 'warn', title: `The current version of ${rollout.actorTypes[0].actorType}${moreTypes(rollout)} lacks silos`,
+      advice: [...firstFew(warningsOf(type).map(sentence)), 'Start silos with this version.'].join(' ') };
   }
 }
 

@@ -9,15 +9,16 @@ import { checkbox, command, field, note, options } from './parts.js';
 const SECONDS = { w: 604800, d: 86400, h: 3600, min: 60, ms: 0.001, m: 60, sec: 1, s: 1 };
 const NUMBER = String.raw`\d+|\d*\.\d+`;
 const TIME_PART = `(${NUMBER})(${Object.keys(SECONDS).join('|')})`;
+const APPROVAL = /:approval(?=:|$)/;
 const STEP = new RegExp(String.raw`^(\d+|\d*\.\d\d?)%(?::(0|(?:${TIME_PART})+))?$`);
 
-/** @param {string} text such as `5%:10m` or `.5%:1h30m` @returns {Sent<'RolloutStep'>} */
+/** @param {string} text such as `5%:10m`, `.5%:1h30m` or `25%:approval` @returns {Sent<'RolloutStep'>} */
 function parseStep(text) {
-  const [, share, time] = STEP.exec(text) ?? [];
-  if (!share) throw new Error(`"${text}" is no step. Write a share such as 5%, or a share and a time such as 5%:10m.`);
+  const [, share, time] = STEP.exec(text.replace(APPROVAL, '')) ?? [];
+  if (!share) throw new Error(`"${text}" is no step. Write a share such as 5%, or 5%:10m with a time, or 5%:approval.`);
   const parts = [...(time ?? '').matchAll(new RegExp(TIME_PART, 'g'))];
   const seconds = parts.reduce((sum, [, amount, unit]) => sum + Number(amount) * SECONDS[unit], 0);
-  return { basisPoints: Math.round(Number(share) * 100), time: time && `${Number(seconds.toFixed(3))}s` };
+  return { basisPoints: Math.round(Number(share) * 100), time: time && `${Number(seconds.toFixed(3))}s`, approval: APPROVAL.test(text) };
 }
 
 /** @param {FormData} form @returns {Write} */
@@ -29,11 +30,12 @@ function writeRollout(form) {
   /** @type {Sent<'Rollout'>} */
   const rollout = {
     actorTypes: types.map(actorType => ({ actorType })), targetVersion, steps: steps.split(',').map(parseStep),
-    requireComparison: form.has('compare'), oneWay: form.has('oneWay'),
+    requireComparison: form.has('compare'), oneWay: form.has('oneWay'), wholeBuild: form.has('wholeBuild'),
     onBadVersion: form.has('back') ? 'BAD_VERSION_ACTION_ROLL_BACK' : undefined,
   };
-  return { method: 'POST', path: ['rollouts'], body: { rollout }, command: 'rollout start', operands: [...types, targetVersion],
-    flags: { steps, 'require-comparison': form.has('compare'), 'one-way': form.has('oneWay'), 'on-bad-version': form.has('back') && 'roll_back' } };
+  return { method: 'POST', path: ['rollouts'], body: { rollout, replace: form.has('replace') }, command: 'rollout start', operands: [...types, targetVersion],
+    flags: { steps, 'whole-build': form.has('wholeBuild'), replace: form.has('replace'),
+      'require-comparison': form.has('compare'), 'one-way': form.has('oneWay'), 'on-bad-version': form.has('back') && 'roll_back' } };
 }
 
 /** @param {string} type */
@@ -69,8 +71,10 @@ function fields(form, steps, compares) {
       checkbox('type', type, { value: type, checked: types.length === 1 }), note(running(type).map(labelOf).join(', '))))),
     field('New version', h('input', { name: 'version', list: 'versions', autocomplete: 'off', defaultValue: candidates.length === 1 ? candidates[0] : '' })),
     h('datalist', { id: 'versions' }, options(candidates)), version && chosen.map(type => [readiness(type, version), strictness(type)]),
-    field('Steps (5%:1h means 5% of the actors for an hour; without a time, 2 minutes)', h('input', { name: 'steps', value: steps })),
-    h('div', {}, checkbox('compare', 'Let each step wait until the versions were compared', { checked: compares }),
+    field('Steps (5%:1h means 5% of the actors for an hour, 5%:approval until you approve, and 5% for 2 minutes)', h('input', { name: 'steps', value: steps })),
+    h('div', {}, checkbox('wholeBuild', 'Whole build: take along each type that the new silos change'),
+      checkbox('replace', 'Replace the open rollout of these types'),
+      checkbox('compare', 'Let each step wait until the versions were compared', { checked: compares }),
       checkbox('back', 'Roll back a bad version, instead of freezing the rollout'),
       checkbox('oneWay', 'Start even if the old version cannot read the new states')),
   ];

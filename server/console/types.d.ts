@@ -54,6 +54,8 @@ declare global {
     /** What to say afterwards, if the action only begins something. */
     begun?: string,
     dangerous?: boolean,
+    /** The operator must give a reason. */
+    needsWhy?: boolean,
     /** A deployer may do this if its patterns fit all these names. Left out: only admins may. */
     deploys?: { silos?: string[], types?: string[] },
     fields?: (form: FormData) => Content,

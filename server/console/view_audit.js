@@ -1,51 +1,86 @@
 // Who made which administrative change, the newest first.
 import { ask } from './answers.js';
 import { inCluster, list } from './api.js';
-import { basisPointsOf, connection, typesOf } from './cluster.js';
+import { basisPointsOf, connection, isOpen, nameOf } from './cluster.js';
 import { h } from './dom.js';
-import { percent, time, words } from './format.js';
-import { badge, command, heading, search, table, whenAnswered } from './parts.js';
-import { searchTest } from './route.js';
+import { percent, stepsText, time, words } from './format.js';
+import { badge, command, field, heading, search, table, whenAnswered } from './parts.js';
+import { decisionOf } from './problems.js';
+import { parameter, searchTest, setParameters, to } from './route.js';
 
 /** @param {Partial<Message<'AuditedRecord'>>} record */
 function describe({ silo, rollout, drain, policy, actorType } = {}) {
   if (silo) return words(silo.status === 'SILO_STATUS_DEAD' ? silo.status : silo.scheduling);
-  if (rollout?.state === 'ROLLOUT_STATE_ROLLED_BACK') return words(rollout.state);
-  if (rollout) return `${words(rollout.state)} at ${percent(basisPointsOf(rollout))}`;
+  if (rollout) return isOpen(rollout) ? `${words(rollout.state)} at ${percent(basisPointsOf(rollout))}` : words(rollout.state);
   if (actorType) return `${actorType.currentVersion ?? ''} with state floor ${actorType.stateFloor ?? 0}`;
   if (!policy) return words(drain?.phase).replace('announced', 'draining');
-  const { mode, range, selector, minReady, noOlder, otherContents, ramp } = policy;
+  const { mode, range, selector, minReady, noOlder, otherContents, ramp, rollout: plan } = policy;
   return Object.entries({ mode: words(mode), range, selector: words(selector), 'min ready': minReady, 'no older': noOlder,
-    'other contents': words(otherContents), ramp: ramp?.targetVersion }).filter(([, value]) => value).map(pair => pair.join(': ')).join(', ');
+    'other contents': words(otherContents), ramp: ramp?.targetVersion, steps: plan && stepsText(plan.steps),
+    'on bad version': words(plan?.onBadVersion), 'require comparison': plan?.requireComparison })
+    .filter(([, value]) => value).map(pair => pair.join(': ')).join(', ');
 }
 
 /** @param {Message<'AuditEntry'>} entry */
-function lineOf(entry) {
-  const rollout = entry.after?.rollout;
-  const key = entry.kind === 'RECORD_KIND_SETTING' || !entry.key ? 'the cluster' : entry.key;
-  const what = words(entry.event).replace('drain changed', entry.after?.drain?.phase === 'DRAIN_PHASE_CANCELLED' ? 'drain cancelled' : 'drain asked for');
-  const cells = [time(entry.time), entry.who ?? 'not named', what, rollout ? `${typesOf(rollout)} ${rollout.targetVersion}` : key,
-    [describe(entry.before), describe(entry.after)].filter(Boolean).join(' → ')];
-  return { number: entry.number, text: [...cells, entry.why].join(' '), cells: [...cells, [entry.why, entry.forced && [' ', badge('forced')]]] };
+function inWords(entry) {
+  const { rollout, drain } = entry.after ?? {};
+  const what = words(entry.event).replace('drain changed', drain?.phase === 'DRAIN_PHASE_CANCELLED' ? 'drain cancelled' : 'drain asked for');
+  const isStop = what === 'rollout frozen' || what === 'rollout rolled back';
+  return { when: time(entry.time), who: entry.who ?? 'not named', what, why: entry.why ?? (rollout && isStop ? decisionOf(rollout) : ''),
+    change: [...new Set([describe(entry.before), describe(entry.after)])].filter(Boolean).join(' → ') };
 }
 
-/** Makes a loader that asks only for the entries that it does not have yet. */
-function makeLoader() {
+/** @param {Message<'AuditEntry'>[]} entries of one rollout */
+export const timeline = entries => table('Timeline', ['When', 'Who', 'What', 'Change', 'Why'],
+  entries.map(inWords).map(({ when, who, what, change, why }) => [when, who, what, change, why]), 'The audit log no longer has entries about this rollout.');
+
+/** @param {Message<'AuditEntry'>} entry */
+function lineOf(entry) {
+  const { when, who, what, change, why } = inWords(entry);
+  const rollout = entry.after?.rollout;
+  const key = entry.kind === 'RECORD_KIND_SETTING' || !entry.key ? 'the cluster' : entry.key;
+  const of = rollout ? nameOf(rollout) : key;
+  return { number: entry.number, text: [when, who, what, of, change, why, rollout?.actorTypes.map(type => type.actorType)].join(' '),
+    cells: [when, who, what, rollout ? h('a', { href: to('rollout', { number: rollout.number }) }, of) : of, change,
+      [why, entry.forced && [' ', badge('forced')]]] };
+}
+
+/** Makes a loader that asks only for the entries that it does not have yet. @param {Query} filter */
+function makeLoader(filter) {
   /** @type {ReturnType<typeof lineOf>[]} */
   let lines = [];
   return async () => {
-    const added = await list(inCluster('audit'), 'entries', { after: lines[0]?.number });
+    const added = await list(inCluster('audit'), 'entries', { ...filter, after: lines[0]?.number });
     lines = [...added.map(lineOf).reverse(), ...lines];
     return lines;
   };
 }
 
+/** The address has times in UTC, so that it means the same everywhere. The fields have the browser's time. @param {string} utc */
+function toLocal(utc) {
+  const date = new Date(utc);
+  return new Date(date.getTime() - date.getTimezoneOffset() * 60000).toJSON()?.slice(0, 16);
+}
+
+/** @param {Event & { target: HTMLFormElement }} event */
+function onsubmit(event) {
+  event.preventDefault();
+  const { since, until, ...names } = /** @type {Record<string, string>} */ (Object.fromEntries(new FormData(event.target)));
+  setParameters({ ...names, since: new Date(since).toJSON(), until: new Date(until).toJSON() }); // null for an empty field
+}
+
 export function auditView() {
   const matches = searchTest();
+  const [type, silo, since, until] = ['type', 'silo', 'since', 'until'].map(parameter);
+  const filter = { actorType: type, siloId: silo, since, until };
   return [
     heading('Audit log', search('Person, silo, type or reason')),
-    h('div.card', {}, whenAnswered(ask(['audit', connection.storeId], makeLoader()), lines => table('Audit log',
-      ['When', 'Who', 'What', 'Of', 'Change', 'Why'], lines.filter(line => matches(line.text)).map(line => line.cells), 'No entries.'))),
-    command('audit'),
+    h('div.card', {},
+      h('form.row', { onsubmit }, field('Actor type', h('input', { name: 'type', value: type })), field('Silo', h('input', { name: 'silo', value: silo })),
+        field('Since', h('input', { name: 'since', type: 'datetime-local', value: toLocal(since) })),
+        field('Until', h('input', { name: 'until', type: 'datetime-local', value: toLocal(until) })), h('button', {}, 'Filter')),
+      whenAnswered(ask(['audit', connection.storeId, filter], makeLoader(filter)), lines => table('Audit log',
+        ['When', 'Who', 'What', 'Of', 'Change', 'Why'], lines.filter(line => matches(line.text)).map(line => line.cells), 'No entries.'))),
+    command('audit', [], { type, silo, since, until }),
   ];
 }

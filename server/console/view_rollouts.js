@@ -1,66 +1,97 @@
 // Rollouts with their progress, and drains.
 import { cancelDrain, rolloutActions } from './actions.js';
-import { askList } from './answers.js';
-import { basisPointsOf, drainOf, isOpen, livingSilos, progressOf, rollouts, stepStateOf, typesOf, warningsOf } from './cluster.js';
+import { ask, askList } from './answers.js';
+import { inCluster, read } from './api.js';
+import {
+  basisPointsOf, drainOf, isOpen, lacksApproval, livingSilos, moreTypes, nameOf, progressOf, rollouts, stepStateOf, targetOf, warningsOf,
+} from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
-import { count, duration, number, percent, sentence, time, words } from './format.js';
-import { badge, card, command, facts, heading, note, row, siloLink, table, toneOf, versionChip } from './parts.js';
-import { crashesOf, decisionOf, shareOf, suspicionsOf } from './problems.js';
-import { to } from './route.js';
+import { byName, count, duration, firstFew, number, percent, sentence, stepLength, stepsText, time, words } from './format.js';
+import { badge, card, command, facts, heading, note, row, siloLink, table, toneOf, versionChip, whenAnswered } from './parts.js';
+import { crashesOf, decisionOf, shareOf, suspicionsOf, waitsForApproval } from './problems.js';
+import { parameter, to } from './route.js';
 import { startActions } from './start_rollout.js';
+import { timeline } from './view_audit.js';
+
+const TYPES_COMPARED = 5; // of a rollout with more types, the list shows only those that do worse
+
+/** @param {Rollout} rollout @param {Message<'RolloutType'>} type */
+const fromTo = (rollout, { actorType, fromVersion } = rollout.actorTypes[0]) => h('span', {},
+  fromVersion ? versionChip(actorType, fromVersion) : 'new', ' → ', versionChip(actorType, targetOf(rollout, actorType)));
+
+/** A release in one line: its first type stands for all. @param {Rollout} rollout */
+const release = rollout => h('span', {},
+  h('a', { href: to('rollout', { number: rollout.number }) }, rollout.actorTypes[0].actorType), ' ', fromTo(rollout), moreTypes(rollout));
 
 /** @param {Rollout} rollout */
-const fromTo = ({ actorTypes, targetVersion }) => h('span', {},
-  [...new Map(actorTypes.map(type => [type.fromVersion, type.actorType]))].map(([from, type]) => [versionChip(type, from), ' ']),
-  '→ ', versionChip(actorTypes[0].actorType, targetVersion));
-
-/** @param {Rollout} rollout an open one */
-const badges = rollout => [badge(words(rollout.state)), progressOf(rollout)?.stalled && badge('stalled'),
-  suspicionsOf(rollout).length > 0 && badge('under suspicion')];
+const badges = rollout => [badge(words(rollout.state)), rollout.automatic && badge('automatic'), isOpen(rollout) && [
+  progressOf(rollout)?.stalled && badge('stalled'), suspicionsOf(rollout).length > 0 && badge('under suspicion'),
+  waitsForApproval(rollout) && badge('waits for approval')]];
 
 /** @param {Rollout} rollout */
 function steps(rollout) {
   const now = rollout.step ?? 0;
   const progress = progressOf(rollout);
-  const left = stepStateOf(rollout)?.passed ? 'the step has passed' : `${duration(progress?.stepLeft)} left`;
+  const timeLeft = lacksApproval(rollout) ? stepLength({ time: progress?.stepLeft, approval: true }) : `${duration(progress?.stepLeft)} left`;
+  const left = stepStateOf(rollout)?.passed ? 'the step has passed' : timeLeft;
   const rest = rollout.state === 'ROLLOUT_STATE_RUNNING' ? left : 'stopped';
   return h(`ol.steps.${toneOf(words(rollout.state))}`, { 'aria-label': 'Steps' }, rollout.steps.map((step, index) => {
     const runs = index === now && progress;
     const done = runs ? 1 - parseFloat(progress.stepLeft ?? '0') / (parseFloat(step.time ?? '0') || 1) : Number(index < now);
     return h(index < now ? 'li.good' : 'li', { 'aria-current': index === now && 'step', '--done': done },
       h('strong', {}, percent(index === now ? basisPointsOf(rollout) : step.basisPoints)),
-      runs ? ` of actors now, ${rest}` : index < rollout.steps.length - 1 && ` for ${duration(step.time)}`);
+      runs ? ` of actors now, ${rest}` : (index < rollout.steps.length - 1 || step.approval) && ` ${stepLength(step)}`);
   }));
 }
 
 /** @param {Rollout} rollout */
 export const rolloutSummary = rollout => h('li', { key: rollout.number },
-  row(h('a', { href: to('rollouts') }, typesOf(rollout)), fromTo(rollout), badges(rollout)), steps(rollout));
+  row(release(rollout), badges(rollout)), steps(rollout));
 
 /** @param {Message<'ComparedCalls'>} [calls] */
 const callsText = calls => calls?.calls ? `${count(calls.calls, 'call')}, ${shareOf(calls, 'failed')} failed, ${shareOf(calls, 'slow')} slow` : 'no calls';
 
-/** @param {Rollout} rollout */
-function openRollout(rollout) {
+/** @param {{ onBadVersion?: Sent<'BadVersionAction'> }} plan */
+const ifWorse = plan => plan.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK' ? 'the tracker rolls back' : 'the tracker freezes the rollout';
+
+/** @param {Rollout} rollout @param {boolean} isWhole whether to show the calls of all types, however many there are */
+function openRollout(rollout, isWhole) {
   const progress = progressOf(rollout);
   const isFrozen = rollout.state === 'ROLLOUT_STATE_FROZEN';
-  const comparisons = isFrozen && rollout.decision ? [rollout.decision] : progress?.comparisons ?? [];
+  const all = isFrozen && rollout.decision && !rollout.reason ? [rollout.decision] : progress?.comparisons ?? [];
+  const comparisons = isWhole || all.length <= TYPES_COMPARED ? all
+    : all.filter(one => one.verdict && one.verdict !== 'VERDICT_NOT_WORSE').slice(0, TYPES_COMPARED);
   return h('section.card', { key: rollout.number },
-    h('div.row.heading', {}, row(h('h2', {}, typesOf(rollout)), fromTo(rollout), badges(rollout)), buttons(rolloutActions(rollout))),
+    h('div.row.heading', {}, row(h('h2', {}, release(rollout)), badges(rollout)), buttons(rolloutActions(rollout))),
     steps(rollout), isFrozen && h('p.notice.bad', {}, decisionOf(rollout)),
-    [...suspicionsOf(rollout), ...warningsOf(rollout.actorTypes[0].actorType).map(sentence)].map(text => h('p.notice.warn', {}, text)),
+    [...suspicionsOf(rollout), ...firstFew(warningsOf(rollout.actorTypes[0].actorType).map(sentence))].map(text => h('p.notice.warn', {}, text)),
     facts({
       'Waits for': progress?.waitsFor?.replace(/\b\d+ s(?= left)/, duration),
       'New silos': progress && `${number(progress.targetSilos)} ready, and ${
         stepStateOf(rollout)?.passed ? 'the next' : 'this'} step needs ${number(progress.targetSilosNeeded)}`,
       'Share of calls': progress?.calledBasisPoints !== undefined && `the new version got ${percent(progress.calledBasisPoints)} of the calls in this step`,
       Crashes: !(isFrozen && rollout.decision?.verdict === 'VERDICT_CRASHES') && crashesOf(rollout),
-      'If it does worse': rollout.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK' ? 'the tracker rolls back' : 'the tracker freezes the rollout',
+      Compared: comparisons !== all && `${number(all.filter(one => one.verdict).length)} of ${count(all.length, 'type')} had enough calls`,
+      'If it does worse': ifWorse(rollout),
       Started: time(rollout.startedAt),
     }),
     table('Calls in this step', ['Calls in this step', 'New version', 'Old version', 'Verdict'], comparisons.map(one => [
       one.actorType, callsText(one.target), callsText(one.current), badge(words(one.verdict) || 'too few calls')])));
+}
+
+/** @param {Rollout} rollout one that has ended */
+const result = rollout => row(badges(rollout), decisionOf(rollout), rollout.nothingCompared && 'Nothing was compared, because there were too few calls.',
+  rollout.replacedBy && h('a', { href: to('rollout', { number: rollout.replacedBy }) }, `Rollout ${rollout.replacedBy} took its place.`),
+  buttons(rolloutActions(rollout)));
+
+function policySteps() {
+  /** @type {Message<'Policy'>[]} */
+  const policies = askList('policies').value ?? [];
+  const rows = policies.flatMap(({ actorType, rollout }) => rollout
+    ? [[actorType ?? "the cluster's default", stepsText(rollout.steps), ifWorse(rollout)]] : []);
+  return rows.length > 0 && card('Steps in policies', note('When a silo registers a new version of such a type, the tracker starts the rollout by itself.'),
+    table('Steps in policies', ['Policy', 'Steps', 'If a version does worse'], rows));
 }
 
 export function rolloutsView() {
@@ -68,12 +99,30 @@ export function rolloutsView() {
   const ended = rollouts().filter(rollout => !isOpen(rollout));
   return [
     heading('Rollouts', buttons(startActions)),
-    open.length > 0 ? open.map(openRollout) : card('No rollout is open', note('A rollout takes actors to another version, one share after the other.')),
-    ended.length > 0 && card('Ended', table('Ended rollouts', ['Actor types', 'Versions', 'Ended', 'Result'], ended.map(rollout => [
-      typesOf(rollout), fromTo(rollout), time(rollout.changedAt),
-      row(badge(words(rollout.state)), decisionOf(rollout), rollout.nothingCompared && 'Nothing was compared, because there were too few calls.',
-        buttons(rolloutActions(rollout)))]))),
+    open.length > 0 ? open.map(rollout => openRollout(rollout, false))
+      : card('No rollout is open', note('A rollout takes actors to another version, one share after the other.')),
+    policySteps(),
+    ended.length > 0 && card('Ended', table('Ended rollouts', ['Release', 'Ended', 'Result'],
+      ended.map(rollout => [release(rollout), time(rollout.changedAt), result(rollout)]))),
     command('rollout list'),
+  ];
+}
+
+/** One rollout with its timeline and all its types. */
+export function rolloutView() {
+  const wanted = parameter('number');
+  const rollout = rollouts().find(one => one.number === wanted);
+  if (!rollout) return [heading(`Rollout ${wanted}`), note('The tracker has no rollout with this number. It forgets old ones.')];
+  /** @type {Answer<Message<'GetRolloutResponse'>>} */
+  const answer = ask(['timeline', wanted], () => read(inCluster('rollouts', wanted), { timeline: 'true' }), ['change']);
+  return [
+    heading(`Rollout ${wanted}`),
+    isOpen(rollout) ? openRollout(rollout, true) : card(nameOf(rollout), result(rollout), facts({ Steps: stepsText(rollout.steps) })),
+    card('Timeline', whenAnswered(answer, value => timeline(value.timeline))),
+    card('Actor types', rollout.wholeBuild && note('This is a whole build: each type that the new silos offer in a new version joins.'),
+      table('Actor types', ['Actor type', 'Versions'],
+        [...rollout.actorTypes].sort((a, b) => byName(a.actorType, b.actorType)).map(type => [type.actorType, fromTo(rollout, type)]))),
+    command('rollout status', [wanted]),
   ];
 }
 

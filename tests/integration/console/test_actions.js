@@ -27,7 +27,7 @@ scenes({
     await see(page, 'fails more');
     await inspect(page, 'rollout-frozen');
     await follow(page, 'Overview');
-    assert.equal(await act(page, 'Roll back OrderActor 2.1.0'), `qvtctl rollout rollback OrderActor --endpoint ${tracker.grpc}`);
+    assert.equal(await act(page, 'Roll back OrderActor 2.1.0'), `qvtctl rollout rollback OrderActor --version 2.1.0 --endpoint ${tracker.grpc}`);
     assert.equal(await act(page, 'Cordon billing-5', dialog => dialog.getByLabel('Why').fill('wrong build')),
       `qvtctl silo cordon billing-5 --why 'wrong build' --endpoint ${tracker.grpc}`);
     await see(page, 'Actors may still run on another build');
@@ -53,7 +53,7 @@ scenes({
       const command = await act(page, name, fill);
       twin.run(command.replace(tracker.grpc, twin.grpc).replace(/(?<=--if-match )\S+/, "'*'")); // the twin has other etags
       const [one, other] = [await rolloutOf(tracker), await rolloutOf(twin)];
-      for (const field of ['targetVersion', 'actorTypes', 'steps', 'step', 'state', 'onBadVersion', 'requireComparison', 'oneWay']) {
+      for (const field of ['targetVersion', 'actorTypes', 'steps', 'step', 'state', 'onBadVersion', 'requireComparison', 'oneWay', 'wholeBuild']) {
         assert.deepEqual(one[field], other[field], `${field} after ${command}`);
       }
       await see(page.locator('.badge, [aria-current=step]'), state);
@@ -71,7 +71,7 @@ scenes({
       await dialog.getByLabel('New version').fill('2.1.0');
       await dialog.getByLabel('Steps').fill('half');
       await see(dialog, '"half" is no step');
-      await dialog.getByLabel('Steps').fill('2.5%:1h, 50 %:30m,100%');
+      await dialog.getByLabel('Steps').fill('2.5%:1h, 50 %:30m:approval,100%');
       for (const option of ['Roll back a bad', 'Let each step wait', 'Start even if']) await dialog.getByLabel(option).check();
       await inspect(page, 'start-canary');
     });
@@ -89,6 +89,51 @@ scenes({
       await dialog.getByLabel('OrderActor').check();
       await dialog.getByLabel('New version').fill('2.1.1');
     });
+    await onBoth('Start rollout', 'replaced', async dialog => {
+      for (const option of ['OrderActor', 'Whole build', 'Replace the open']) await dialog.getByLabel(option).check();
+      await dialog.getByLabel('New version').fill('2.1.2');
+    });
+    assert.ok((await rolloutOf(tracker)).wholeBuild);
+  },
+
+  async 'a release of 200 types starts by itself, is approved and frozen, and leaves a timeline'({ start, open }) {
+    const tracker = await start();
+    const build = minor => Object.fromEntries(Array.from({ length: 200 }, (_, n) => [n > 0 ? `Type${n}` : 'OrderActor', `${n === 7 ? 7 : 1}.${minor}.0`]));
+    const steps = [{ basisPoints: 1000, approval: true }, { basisPoints: 10000, time: '3600s' }];
+    await tracker.call('PUT', 'policy', { policy: { rollout: { steps } } });
+    await tracker.register('old', build(0));
+    await tracker.register('new', build(1));
+    const page = await open(tracker);
+    const name = 'OrderActor 1.1.0 and 199 more types';
+    await see(page, `The rollout of ${name} waits for approval`);
+    assert.match(await act(page, `Approve ${name}`), /^qvtctl rollout approve OrderActor --version 1.1.0 --if-match/);
+    await follow(page, 'Rollouts');
+    await see(page, '100% of actors now');
+    await see(page, '10% until approved, 100% for 60 min');
+    await see(page.locator('.badge'), 'automatic');
+    assert.ok(await page.getByRole('row').count() < 5);
+    await act(page, `Freeze ${name}`, async dialog => {
+      await see(dialog, 'Give a reason');
+      await dialog.getByLabel('Why').fill('<b>prices</b>');
+    });
+    await see(page, 'The reason is "<b>prices</b>"');
+    await tracker.register('fix', build(2));
+    await see(page, 'took its place');
+    await inspect(page, 'release');
+    await follow(page.getByRole('row', { name: 'replaced' }), 'OrderActor');
+    await see(page.getByRole('row', { name: 'rollout approved' }), 'console');
+    await see(page.getByRole('row', { name: 'rollout frozen' }), '<b>prices</b>');
+    await see(page.getByRole('row', { name: 'Type7 ' }), '7.0.0 → 7.1.0');
+    await follow(page, 'Audit log');
+    await see(page, 'steps: 10% until approved');
+    for (const [label, value, gone] of [['Actor type', 'Type7', 'policy set'], ['Until', '2020-01-01T00:00', 'rollout approved']]) {
+      await see(page, 'rollout approved');
+      await page.getByLabel(label).fill(value);
+      await press(page, 'Filter');
+      await seeNo(page, gone);
+    }
+    await see(page, 'No entries');
+    tracker.run(await page.locator('code').textContent());
   },
 
   async 'an actor is found at its home and moved, and the stuck move is cancelled'({ start, open }) {
