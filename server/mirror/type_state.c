@@ -113,7 +113,8 @@ qvt_status registry_check_rolled_back(const struct registry *registry, const str
     struct registry_offer offer;
     while (registry_next_offer(registry, &versions, &offer)) {
         const struct placement_state *state = &offer.state->placement;
-        if (placement_is(state->current, &offer.version) || placement_is(state->target, &offer.version)) {
+        bool is_rolled_out = state->rollout != PLACEMENT_OVERFLOW && placement_is(state->target, &offer.version);
+        if (placement_is(state->current, &offer.version) || is_rolled_out) {
             continue;
         }
         bool was_rolled_back = placement_was_rolled_back(state, &offer.version);

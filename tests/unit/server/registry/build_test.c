@@ -314,6 +314,23 @@ static void the_next_release_replaces_an_open_rollout_and_a_frozen_target_counts
     scene_deinit(&scene);
 }
 
+static void a_replaced_version_that_takes_the_overflow_starts_nothing_and_is_not_ready(void)
+{
+    const struct command shares = {.kind = COMMAND_CHANGE_SHARES, .may_overflow = true};
+    begin_with_steps();
+    scene_register_many(&scene, "new", 3, "Order=2.0.0");
+    add("fix", "Order=2.0.1");
+    CU_ASSERT_EQUAL(scene_unregister(&scene, "old1"), QVT_OK);
+    CU_ASSERT_EQUAL(scene_unregister(&scene, "old2"), QVT_OK);
+    control(ACTION(ROLL_BACK));
+    CU_ASSERT_EQUAL(scene_run(&scene, &shares), QVT_OK);
+    CU_ASSERT_EQUAL(registry_type_state(scene.registry, qvt_slice_text("Order"))->placement.rollout,
+                    PLACEMENT_OVERFLOW);
+    CU_ASSERT_EQUAL(check_ready("new1"), QVT_FAILED_PRECONDITION);
+    expect_nothing_new(4);
+    scene_deinit(&scene);
+}
+
 static void a_release_waits_behind_a_paused_rollout(void)
 {
     begin_with_steps();
@@ -403,6 +420,7 @@ SUITE_MAIN("server/registry/build", SUITE_CASE(types_join_in_the_change_of_the_f
            SUITE_CASE(a_higher_version_starts_one_rollout_and_a_lower_one_none),
            SUITE_CASE(only_types_with_steps_and_only_schedulable_silos_count),
            SUITE_CASE(the_next_release_replaces_an_open_rollout_and_a_frozen_target_counts_as_rolled_back),
+           SUITE_CASE(a_replaced_version_that_takes_the_overflow_starts_nothing_and_is_not_ready),
            SUITE_CASE(a_release_waits_behind_a_paused_rollout),
            SUITE_CASE(going_back_by_hand_does_not_start_the_higher_version_again),
            SUITE_CASE(a_new_version_of_another_type_does_not_undo_a_rollback),
