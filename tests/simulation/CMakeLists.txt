@@ -5,7 +5,7 @@ qvt_library(simulation_host SOURCES ${host} "${CMAKE_SOURCE_DIR}/client/core/tex
     INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base)
 
 qvt_library(simulation_world
-    SOURCES admin.c call.c caller.c chunks.c decision_judge.c deployment.c faults.c follower.c homed_silo.c
+    SOURCES admin.c build_judge.c call.c caller.c chunks.c decision_judge.c deployment.c faults.c follower.c homed_silo.c
         homes_judge.c judge.c link.c operator.c release.c release_judge.c releaser.c server.c silo.c timeline.c tracker.c
         upgrade_ask.c upgrade_judge.c world.c
     LINK qvt_service qvt_store qvt_propose simulation_host qvt_base)
@@ -98,7 +98,7 @@ qvt_mutant(one_crash_stops common/rules/crashes.c 1000
     "target->count >= 1" --releases --from 13)
 qvt_mutant(share_without_silos common/rules/rollout_plan.c 1000
     "carried < share ? carried : share"
-    "carried > share ? carried : share" --releases)
+    "carried > share ? carried : share" --releases --from 37)
 qvt_mutant(crash_shrinks_share server/propose/rollout_edit.c 1000
     "rollout->step_state->passed = false"
     "rollout->step_state = NULL" --releases --from 20)
@@ -107,13 +107,19 @@ qvt_mutant(always_ready server/propose/ready.c 1000
     "0 <" --releases)
 qvt_mutant(too_few_ready server/propose/ready.c 1000
     "type->target.living <"
-    "type->target.living + 1 <" --releases)
+    "type->target.living + 1 <" --releases --from 3)
 qvt_mutant(stop_stays_lost server/propose/decisions.c 1000
     "return stored == ROLLOUT_ROLLED_BACK ||"
     "return !went_on ||" --releases --from 95)
 qvt_mutant(cordon_stays_lost server/propose/decisions.c 1000
     "lost->has_scheduling ? put_dead_silo(draft, edit.known)"
     "lost->has_drain ? put_dead_silo(draft, edit.known)" --releases --from 73)
+qvt_mutant(each_silo_starts server/propose/build.c 1000
+    "version_order(offer->text, state->target_version) > 0"
+    "version_order(offer->text, state->target_version) >= 0" --releases --from 6)
+qvt_mutant(replaced_stays_open server/propose/rollout_edit.c 1000
+    "rollout_edit_set_state(edit, ROLLOUT_REPLACED)"
+    "(void)ROLLOUT_REPLACED" --releases --from 6)
 
 # The mass of the seeds, in shares that run beside each other.
 if(NOT QVT_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")

@@ -218,6 +218,7 @@ static void fill_policy_write(struct call *call)
         quark__version__v1__set_policy_request__init(request);
         call->policy._min_ready_case = QUARK__VERSION__V1__POLICY___MIN_READY_MIN_READY;
         call->policy.min_ready = call->ask.port;
+        call->policy.rollout = call->ask.shares == NULL ? NULL : upgrade_ask_steps(&call->upgrade, &call->ask);
         request->actor_type = call->ask.key;
         request->policy = &call->policy;
         request->request_id = call->ask.request_id;

@@ -77,7 +77,7 @@ struct ask {
     bool has_version;       /* the caller names one */
     int action;             /* RolloutAction */
     uint32_t step_ms;       /* how long each step of a rollout or a whole drain may take */
-    const uint32_t *shares; /* of the UPGRADE_ASK_STEPS steps; NULL: the usual ones */
+    const uint32_t *shares; /* of the UPGRADE_ASK_STEPS steps; NULL: the usual ones, or none in a policy */
     bool rolls_back;        /* the rollout does so after a finding */
     char caller[8];
     char actor_id[8];

@@ -13,7 +13,7 @@
 /* A tracker that reaches the store puts a decision back within this time, although messages get lost. */
 #define PUT_BACK_US INT64_C(15000000)
 
-static const char *const NAMES[] = {"start", "pause or freeze", "rollback", "cordon of ", "drain of "};
+static const char *const NAMES[] = {"start", "pause or freeze", "rollback", "cordon", "drain"};
 
 static int64_t now(const struct decision_judge *judge)
 {
@@ -22,36 +22,36 @@ static int64_t now(const struct decision_judge *judge)
 
 /* ---- which decisions stand ---- */
 
-static void lift(struct decision_judge *judge, enum decision_kind kind, qvt_slice silo_id)
+static void lift(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject)
 {
     for (size_t i = judge->count; i-- > 0;) {
-        if (judge->decisions[i].kind == kind && qvt_slice_equal(qvt_slice_text(judge->decisions[i].silo_id), silo_id)) {
+        if (judge->decisions[i].kind == kind && qvt_slice_equal(qvt_slice_text(judge->decisions[i].subject), subject)) {
             judge->decisions[i] = judge->decisions[--judge->count];
         }
     }
 }
 
-static void decide(struct decision_judge *judge, enum decision_kind kind, qvt_slice silo_id)
+static void decide(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject)
 {
-    lift(judge, kind, silo_id);
+    lift(judge, kind, subject);
     QVT_ASSERT(judge->count < DECISION_JUDGE_DECISIONS);
     struct decision *decision = &judge->decisions[judge->count++];
     *decision = (struct decision){.kind = kind};
-    (void)snprintf(decision->silo_id, sizeof decision->silo_id, "%.*s", (int)silo_id.len, (const char *)silo_id.data);
+    (void)snprintf(decision->subject, sizeof decision->subject, "%.*s", (int)subject.len, (const char *)subject.data);
 }
 
-static void follow_rollout(struct decision_judge *judge, uint32_t event)
+static void follow_rollout(struct decision_judge *judge, const struct change *change, const struct image *image)
 {
-    const qvt_slice none = qvt_slice_text("");
-    if (event == CHANGE_ROLLOUT_STARTED) {
-        decide(judge, DECISION_START, none);
-    } else if (event == CHANGE_ROLLOUT_PAUSED || event == CHANGE_ROLLOUT_FROZEN) {
-        decide(judge, DECISION_STOP, none);
-    } else if (event == CHANGE_ROLLOUT_ROLLED_BACK) {
-        decide(judge, DECISION_ROLLBACK, none);
-    } else if (event == CHANGE_ROLLOUT_RESUMED) {
-        lift(judge, DECISION_STOP, none);
-        lift(judge, DECISION_ROLLBACK, none);
+    const qvt_slice target = qvt_slice_text(((const rollout_message *)image_message(image))->target_version);
+    if (release_starts_rollout(&judge->world->release, change, image)) {
+        decide(judge, DECISION_START, target);
+    } else if (change->event == CHANGE_ROLLOUT_PAUSED || change->event == CHANGE_ROLLOUT_FROZEN) {
+        decide(judge, DECISION_STOP, target);
+    } else if (change->event == CHANGE_ROLLOUT_ROLLED_BACK) {
+        decide(judge, DECISION_ROLLBACK, target);
+    } else if (change->event == CHANGE_ROLLOUT_RESUMED) {
+        lift(judge, DECISION_STOP, target);
+        lift(judge, DECISION_ROLLBACK, target);
     }
 }
 
@@ -73,25 +73,26 @@ static void follow_silo(struct decision_judge *judge, const struct change *chang
 static bool is_stored(const struct decision_judge *judge, const struct decision *decision)
 {
     const struct server *server = &judge->world->server;
-    const qvt_slice silo_id = qvt_slice_text(decision->silo_id);
+    const qvt_slice subject = qvt_slice_text(decision->subject);
     struct registry_silo silo;
     if (decision->kind == DECISION_CORDON) {
-        struct image *image = server_record(server, RECORD_SILO, silo_id);
+        struct image *image = server_record(server, RECORD_SILO, subject);
         return image != NULL && silo_view_parse(&silo, image) == QVT_OK && silo.mark == PLACEMENT_CORDONED;
     }
     if (decision->kind == DECISION_DRAIN) {
-        return drain_is_open(drain_view(server_record(server, RECORD_DRAIN, silo_id)).phase);
+        return drain_is_open(drain_view(server_record(server, RECORD_DRAIN, subject)).phase);
     }
-    const rollout_message *rollout = release_rollout(&judge->world->release);
+    const rollout_message *rollout = release_rollout_to(&judge->world->release, release_minor(decision->subject));
     if (rollout == NULL || decision->kind == DECISION_START) {
         return rollout != NULL;
     }
     const enum rollout_state state = (enum rollout_state)rollout->state;
     if (state == ROLLOUT_ROLLED_BACK) {
-        return release_type_state(&judge->world->release) != NULL &&
-               release_type_state(&judge->world->release)->basis_points == 0;
+        const Quark__Version__V1__ActorTypeState *type = release_type_state(&judge->world->release);
+        return type != NULL && (type->basis_points == 0 || strcmp(type->target_version, decision->subject) != 0);
     }
-    return decision->kind == DECISION_STOP && (state == ROLLOUT_PAUSED || state == ROLLOUT_FROZEN);
+    return decision->kind == DECISION_STOP &&
+           (state == ROLLOUT_PAUSED || state == ROLLOUT_FROZEN || state == ROLLOUT_REPLACED);
 }
 
 /* ---- who knows them ---- */
@@ -129,7 +130,8 @@ void decision_judge_changed(struct decision_judge *judge)
         } else if (was_stored && !decision->is_stored && decision->was_lost) {
             decision->lost_us = now(judge);
         } else if (was_stored && !decision->is_stored && decision->lost_us != now(judge)) {
-            BROKEN(judge, "the %s%s is undone, and nobody asked for that", NAMES[decision->kind], decision->silo_id);
+            BROKEN(judge, "the %s of %s is undone, and nobody asked for that", NAMES[decision->kind],
+                   decision->subject);
         }
     }
 }
@@ -149,13 +151,13 @@ static int64_t free_since_us(const struct decision_judge *judge, const struct de
 
 /* ---- the rules ---- */
 
-/* Rule: the rollout takes no step while the store lacks a stop or a rollback that a tracker could have put back. */
+/* Rule: no rollout starts or takes a step while the store lacks a stop or a rollback that a tracker could have put back. */
 static void check_step(struct decision_judge *judge)
 {
     for (const struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
         bool stops = decision->kind == DECISION_STOP || decision->kind == DECISION_ROLLBACK;
         if (stops && !decision->is_stored && free_since_us(judge, decision) == decision->lost_us) {
-            BROKEN(judge, "the rollout goes on before the lost %s is back", NAMES[decision->kind]);
+            BROKEN(judge, "a rollout goes on before the lost %s is back", NAMES[decision->kind]);
         }
     }
 }
@@ -165,8 +167,13 @@ void decision_judge_append(struct decision_judge *judge, const struct change *ch
     if (change->event == CHANGE_ROLLOUT_STEPPED || change->event == CHANGE_ROLLOUT_COMPLETED) {
         check_step(judge);
     }
-    follow_rollout(judge, change->event);
     for (size_t i = 0; i < change->put_count; i++) {
+        if (release_starts_rollout(&judge->world->release, change, change->puts[i])) {
+            check_step(judge);
+        }
+        if (image_kind(change->puts[i]) == RECORD_ROLLOUT) {
+            follow_rollout(judge, change, change->puts[i]);
+        }
         follow_silo(judge, change, change->puts[i]);
     }
 }
@@ -176,7 +183,7 @@ static bool is_pointless(const struct decision_judge *judge, const struct decisi
 {
     const struct deployment *deployment = &judge->world->release.deployment;
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        if (pod_runs(pod) && strcmp(pod->silo.id, decision->silo_id) == 0) {
+        if (pod_runs(pod) && strcmp(pod->silo.id, decision->subject) == 0) {
             return false;
         }
     }
@@ -186,7 +193,7 @@ static bool is_pointless(const struct decision_judge *judge, const struct decisi
 /* Rule: a lost decision comes back if a tracker that knew it survives. */
 void decision_judge_turn(struct decision_judge *judge)
 {
-    const struct world *world = judge->world;
+    struct world *world = judge->world;
     for (unsigned i = 0; i < world->tracker_count; i++) {
         if (!world->server.up || world->trackers[i].link.cut || !tracker_listens(&world->trackers[i])) {
             judge->hindered_us[i] = now(judge);
@@ -196,10 +203,10 @@ void decision_judge_turn(struct decision_judge *judge)
         struct decision *decision = &judge->decisions[i];
         const int64_t since_us = free_since_us(judge, decision);
         if (is_pointless(judge, decision) || (!decision->is_stored && since_us == INT64_MAX)) {
-            judge->has_lost_start |= decision->kind == DECISION_START;
+            world->release.is_unguarded |= decision->kind == DECISION_START && !world->release.is_automatic;
             *decision = judge->decisions[--judge->count];
         } else if (!decision->is_stored && now(judge) - since_us > PUT_BACK_US) {
-            BROKEN(judge, "the %s%s stays lost, and a tracker knew it", NAMES[decision->kind], decision->silo_id);
+            BROKEN(judge, "the %s of %s stays lost, and a tracker knew it", NAMES[decision->kind], decision->subject);
         }
     }
 }

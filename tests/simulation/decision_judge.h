@@ -15,7 +15,7 @@ enum decision_kind { DECISION_START, DECISION_STOP, DECISION_ROLLBACK, DECISION_
 /* A decision that nobody has ended. A stop is a pause or a freeze. */
 struct decision {
     enum decision_kind kind;
-    char silo_id[16];
+    char subject[16]; /* the id of the silo, or the target of the rollout */
     bool is_stored;
     bool was_lost;                           /* an earlier decision of its kind may stand in for it since */
     struct position position;                /* since when the store has it */
@@ -28,7 +28,6 @@ struct decision_judge {
     struct decision decisions[DECISION_JUDGE_DECISIONS];
     size_t count;
     int64_t hindered_us[DECISION_JUDGE_TRACKERS]; /* when the tracker was last stopped or cut from the store */
-    bool has_lost_start;                          /* nobody knows the rollout any more, so nothing guards the release */
     uint64_t put_back;
 };
 

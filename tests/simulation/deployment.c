@@ -7,7 +7,7 @@
 
 enum { CALL_US = 900000, PROBE_EVERY_US = 2000000, REFUSALS_TO_FAIL = 3, REPLICAS_MIN = 4, REPLICAS_MAX = 20 };
 
-/* The pods of one version that are not deleted. */
+/* The pods of some versions that are not deleted. */
 struct pod_set {
     unsigned all;
     unsigned ready;
@@ -23,17 +23,23 @@ static int64_t soon_us(struct deployment *deployment)
     return now(deployment) + dice_between(&deployment->world->dice, 500000, 3000000);
 }
 
-static bool is_member(const struct pod *pod, unsigned minor)
+/* A set of versions has a bit for each MINOR. */
+static unsigned only(unsigned minor)
 {
-    return pod->exists && !pod->is_deleted && pod->silo.minor == minor;
+    return 1u << minor;
 }
 
-static struct pod_set count_pods(const struct deployment *deployment, unsigned minor)
+static bool is_member(const struct pod *pod, unsigned versions)
+{
+    return pod->exists && !pod->is_deleted && (only(pod->silo.minor) & versions) != 0;
+}
+
+static struct pod_set count_pods(const struct deployment *deployment, unsigned versions)
 {
     struct pod_set set = {0, 0};
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        set.all += is_member(pod, minor);
-        set.ready += is_member(pod, minor) && pod->is_ready;
+        set.all += is_member(pod, versions);
+        set.ready += is_member(pod, versions) && pod->is_ready;
     }
     return set;
 }
@@ -52,9 +58,18 @@ unsigned deployment_running(const struct deployment *deployment, unsigned minor)
     return count;
 }
 
+unsigned deployment_running_all(const struct deployment *deployment)
+{
+    unsigned count = 0;
+    for (unsigned minor = 0; minor < MINORS; minor++) {
+        count += deployment_running(deployment, minor);
+    }
+    return count;
+}
+
 struct pod *deployment_pick(struct deployment *deployment)
 {
-    unsigned count = deployment_running(deployment, OLD_MINOR) + deployment_running(deployment, NEW_MINOR);
+    unsigned count = deployment_running_all(deployment);
     unsigned skipped = count == 0 ? 0 : dice_roll(&deployment->world->dice, count);
     for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
         if (pod_runs(pod) && skipped-- == 0) {
@@ -66,8 +81,8 @@ struct pod *deployment_pick(struct deployment *deployment)
 
 bool deployment_is_done(const struct deployment *deployment)
 {
-    return count_pods(deployment, deployment->minor).ready == deployment->replicas &&
-           count_pods(deployment, 1 - deployment->minor).all == 0;
+    return count_pods(deployment, only(deployment->minor)).ready == deployment->replicas &&
+           count_pods(deployment, ~only(deployment->minor)).all == 0;
 }
 
 /* ---- one pod ---- */
@@ -135,11 +150,11 @@ static void create_pod(struct deployment *deployment, unsigned minor)
 }
 
 /* Pods that are not ready go first. */
-static void delete_pod(struct deployment *deployment, unsigned minor)
+static void delete_pod(struct deployment *deployment, unsigned versions)
 {
     struct pod *chosen = NULL;
     for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        if (is_member(pod, minor) && (chosen == NULL || !pod->is_ready)) {
+        if (is_member(pod, versions) && (chosen == NULL || !pod->is_ready)) {
             chosen = pod;
         }
     }
@@ -150,14 +165,19 @@ static void delete_pod(struct deployment *deployment, unsigned minor)
     silo_leave(&chosen->silo);
 }
 
+static void shrink(struct deployment *deployment, unsigned versions, unsigned wanted)
+{
+    for (unsigned count = count_pods(deployment, versions).all; count > wanted; count--) {
+        delete_pod(deployment, versions);
+    }
+}
+
 static void resize(struct deployment *deployment, unsigned minor, unsigned wanted)
 {
-    for (unsigned count = count_pods(deployment, minor).all; count < wanted; count++) {
+    for (unsigned count = count_pods(deployment, only(minor)).all; count < wanted; count++) {
         create_pod(deployment, minor);
     }
-    for (unsigned count = count_pods(deployment, minor).all; count > wanted; count--) {
-        delete_pod(deployment, minor);
-    }
+    shrink(deployment, only(minor), wanted);
 }
 
 /* ---- all pods ---- */
@@ -165,29 +185,30 @@ static void resize(struct deployment *deployment, unsigned minor, unsigned wante
 /* Pods with the image that are not ready count as unavailable, so they keep the other pods alive. */
 static void roll(struct deployment *deployment)
 {
-    const unsigned wanted = deployment->minor, other = 1 - wanted;
-    const unsigned others = count_pods(deployment, other).all;
+    const unsigned wanted = deployment->minor;
+    const unsigned others = count_pods(deployment, ~only(wanted)).all;
     const unsigned most = deployment->replicas + deployment->max_surge;
     const unsigned room = most > others ? most - others : 0;
-    const struct pod_set set = count_pods(deployment, wanted);
+    const struct pod_set set = count_pods(deployment, only(wanted));
     const unsigned grown = room > set.all ? room : set.all;
     resize(deployment, wanted, grown < deployment->replicas ? grown : deployment->replicas);
     const unsigned available = deployment->replicas - deployment->max_unavailable;
     const unsigned kept = available > set.ready ? available - set.ready : 0;
-    resize(deployment, other, kept < others ? kept : others);
+    shrink(deployment, ~only(wanted), kept);
 }
 
-/* It changes the number by up to a third. In the middle of a rollout, both versions keep their proportion. */
+/* It changes the number by up to a third. Until a fix comes, the old and the new version keep their proportion. */
 static void scale(struct deployment *deployment)
 {
     struct dice *dice = &deployment->world->dice;
     const unsigned before = deployment->replicas;
     const unsigned asked = (unsigned)dice_between(dice, before - before / 3, before + before / 3);
-    const unsigned newer = count_pods(deployment, NEW_MINOR).all, older = count_pods(deployment, OLD_MINOR).all;
+    const unsigned newer = count_pods(deployment, only(NEW_MINOR)).all,
+                   older = count_pods(deployment, only(OLD_MINOR)).all;
     deployment->replicas = asked < REPLICAS_MIN ? REPLICAS_MIN : asked > REPLICAS_MAX ? REPLICAS_MAX : asked;
     deployment->scales_us = now(deployment) + dice_between(dice, 10000000, 40000000);
     world_trace(deployment->world, "the autoscaler wants %u pods", deployment->replicas);
-    if (newer > 0 && older > 0) {
+    if (newer > 0 && older > 0 && deployment->world->release.releaser.minor != FIX_MINOR) {
         const unsigned most = deployment->replicas + deployment->max_surge;
         const unsigned part = (2 * newer * most + newer + older) / (2 * (newer + older));
         resize(deployment, NEW_MINOR, part);

@@ -7,8 +7,8 @@
 
 #define DEPLOYMENT_PODS 64u
 
-/* The MINOR of the two versions in a release. */
-enum { OLD_MINOR = 0, NEW_MINOR = 1 };
+/* The MINOR of the versions in a release. Only some stories have a fix. */
+enum { OLD_MINOR, NEW_MINOR, FIX_MINOR, MINORS };
 
 struct pod {
     struct silo silo;
@@ -42,8 +42,9 @@ void deployment_init(struct deployment *deployment, struct world *world);
 /* Does what is due. Call it several times a second. */
 void deployment_turn(struct deployment *deployment);
 
-/* How many pods of the version have a process that is not leaving. */
+/* How many pods of the version, or of all versions, have a process that is not leaving. */
 unsigned deployment_running(const struct deployment *deployment, unsigned minor);
+unsigned deployment_running_all(const struct deployment *deployment);
 bool pod_runs(const struct pod *pod);
 
 /* Any such pod; NULL: there is none. */

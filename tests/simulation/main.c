@@ -18,7 +18,7 @@ struct plan {
 
 static struct {
     uint64_t changes, acknowledged, refused, uncertain, expired, watched, resets, reads, steps, drained, called,
-        retirable, homed_calls, arrivals, blamed, good, bad, completed, put_back, unguarded;
+        retirable, homed_calls, arrivals, blamed, good, bad, completed, put_back, unguarded, started, replaced, found;
 } total;
 
 static bool read_number(const char *text, uint64_t *out)
@@ -77,7 +77,10 @@ static void add_release(const struct world *world)
     total.bad += world->release.flaw != FLAW_NONE;
     total.completed += world->releases.has_completed;
     total.put_back += world->decisions.put_back;
-    total.unguarded += world->decisions.has_lost_start;
+    total.unguarded += world->release.is_unguarded;
+    total.started += world->builds.started;
+    total.replaced += world->builds.replaced;
+    total.found += world->builds.found;
 }
 
 static int tell(const struct plan *plan, uint64_t seed, const char *broken, const char *program)
@@ -100,6 +103,9 @@ static int tell(const struct plan *plan, uint64_t seed, const char *broken, cons
         printf("%" PRIu64 " good releases, %" PRIu64 " bad ones, %" PRIu64 " completed, %" PRIu64
                " decisions put back, %" PRIu64 " stories in which nobody knew the rollout any more\n",
                total.good, total.bad, total.completed, total.put_back, total.unguarded);
+        printf("%" PRIu64 " rollouts started by themselves, %" PRIu64 " were replaced, %" PRIu64
+               " finds named their targets\n",
+               total.started, total.replaced, total.found);
     }
     return (broken != NULL) == plan->expects_broken ? 0 : 1;
 }

@@ -1,27 +1,35 @@
 #include "tests/simulation/release.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "tests/simulation/upgrade_ask.h"
 #include "tests/simulation/world.h"
 
-enum { TURN_US = 250000, HANG_US = 3000000, CALLS_A_TURN = 1000, FAST_BUCKET = 2, SLOW_BUCKET = 9 };
+enum { TURN_US = 250000, HANG_US = 3000000, ACTORS = 10000, CALLS_A_TURN = 1000, FAST_BUCKET = 2, SLOW_BUCKET = 9 };
 
 static int64_t now(const struct release *release)
 {
     return release->world->timeline.now_us;
 }
 
-const rollout_message *release_rollout(const struct release *release)
+/* MINORS stands for any version. */
+const rollout_message *release_rollout_to(const struct release *release, unsigned minor)
 {
     const struct truth *truth = &release->world->server.primary;
     const rollout_message *last = NULL;
     for (size_t i = 0; i < truth->record_count; i++) {
         const rollout_message *rollout =
             image_kind(truth->records[i]) == RECORD_ROLLOUT ? image_message(truth->records[i]) : NULL;
-        last = rollout != NULL && (last == NULL || rollout->number > last->number) ? rollout : last;
+        bool fits = rollout != NULL && (minor == MINORS || release_minor(rollout->target_version) == minor);
+        last = fits && (last == NULL || rollout->number > last->number) ? rollout : last;
     }
     return last;
+}
+
+const rollout_message *release_rollout(const struct release *release)
+{
+    return release_rollout_to(release, MINORS);
 }
 
 const Quark__Version__V1__ActorTypeState *release_type_state(const struct release *release)
@@ -30,24 +38,49 @@ const Quark__Version__V1__ActorTypeState *release_type_state(const struct releas
     return image == NULL ? NULL : image_message(image);
 }
 
-/* If a version has no pod, the other one gets its actors. */
-double release_share(const struct release *release, unsigned minor)
+bool release_has_policy(const struct release *release)
+{
+    return server_record(&release->world->server, RECORD_POLICY, qvt_slice_text("")) != NULL;
+}
+
+bool release_starts_rollout(const struct release *release, const struct change *change, const struct image *put)
+{
+    return image_kind(put) == RECORD_ROLLOUT && !change_restores(change) &&
+           server_record(&release->world->server, RECORD_ROLLOUT, image_key(put)) == NULL;
+}
+
+/* The share that the type's state gives to the version, if the version has a pod. */
+static double given_share(const struct release *release, unsigned minor)
 {
     const Quark__Version__V1__ActorTypeState *state = release_type_state(release);
-    const unsigned own = deployment_running(&release->deployment, minor);
-    const unsigned others = deployment_running(&release->deployment, 1 - minor);
     char version[16];
-    if (own == 0 || others == 0 || state == NULL) {
-        return own == 0 ? 0 : (double)own / (own + others);
+    if (state == NULL || deployment_running(&release->deployment, minor) == 0) {
+        return 0;
     }
     ask_version(version, minor);
     const double target = state->basis_points / 10000.0;
-    return strcmp(state->current_version, version) == 0 ? 1 - target : target;
+    return strcmp(state->current_version, version) == 0  ? 1 - target
+           : strcmp(state->target_version, version) == 0 ? target
+                                                         : 0;
+}
+
+/* If a version has no pod, the others get its actors. */
+double release_share(const struct release *release, unsigned minor)
+{
+    const unsigned own = deployment_running(&release->deployment, minor);
+    double given = 0;
+    for (unsigned each = 0; each < MINORS; each++) {
+        given += given_share(release, each);
+    }
+    if (own == 0) {
+        return 0;
+    }
+    return given > 0 ? given_share(release, minor) / given : (double)own / deployment_running_all(&release->deployment);
 }
 
 bool release_can_start(const struct release *release, unsigned minor)
 {
-    return minor == OLD_MINOR || release->flaw != FLAW_NO_START;
+    return minor != NEW_MINOR || release->flaw != FLAW_NO_START;
 }
 
 struct silo *release_pick_victim(struct release *release)
@@ -115,11 +148,27 @@ static void run_version(struct release *release, unsigned minor)
     }
 }
 
+static void on_found(void *data, const struct ask *ask, const struct reply *reply)
+{
+    struct release *release = data;
+    if (reply->status == QVT_OK) {
+        build_judge_found(&release->world->builds, ask, reply);
+    }
+}
+
+static void find_actor(struct release *release)
+{
+    struct world *world = release->world;
+    struct ask ask = {.kind = ASK_FIND, .key = RELEASE_TYPE};
+    (void)snprintf(ask.actor_id, sizeof ask.actor_id, "%u", dice_roll(&world->dice, ACTORS));
+    call_new(world, &world->trackers[dice_roll(&world->dice, world->tracker_count)], &ask, TURN_US, on_found, release);
+}
+
 /* ---- turns ---- */
 
 static void show_flaw(struct release *release)
 {
-    const rollout_message *rollout = release_rollout(release);
+    const rollout_message *rollout = release_rollout_to(release, NEW_MINOR);
     if (release->flawed_us == INT64_MAX && rollout != NULL && rollout->step >= release->flawed_step) {
         release->flawed_us = now(release) + dice_between(&release->world->dice, 0, release->step_ms * 1000 / 4);
         world_trace(release->world, "the flaw shows in %lld ms", (long long)(release->flawed_us - now(release)) / 1000);
@@ -130,8 +179,12 @@ static void run_turn(struct event *event)
 {
     struct release *release = (struct release *)(void *)((char *)event - offsetof(struct release, turn));
     show_flaw(release);
-    run_version(release, OLD_MINOR);
-    run_version(release, NEW_MINOR);
+    for (unsigned minor = 0; minor < MINORS; minor++) {
+        run_version(release, minor);
+    }
+    if (release->is_automatic) {
+        find_actor(release);
+    }
     deployment_turn(&release->deployment);
     releaser_turn(&release->releaser);
     release_judge_turn(&release->world->releases);
@@ -139,14 +192,15 @@ static void run_turn(struct event *event)
     timeline_set(&release->world->timeline, event, now(release) + TURN_US);
 }
 
-void release_init(struct release *release, struct world *world)
+void release_init(struct release *release, struct world *world, bool is_automatic)
 {
     static const uint32_t SHARES[][UPGRADE_ASK_STEPS] = {
         {100, 500, 2500, 10000}, {500, 2500, 6000, 10000}, {1000, 5000, 9000, 10000}};
     static const char *const NAMES[FLAWS] = {
         "is good", "fails", "is slow", "hangs", "crashes", "hangs without a word", "does not start"};
     struct dice *dice = &world->dice;
-    *release = (struct release){.world = world, .turn = {.index = EVENT_NONE, .run = run_turn}};
+    *release =
+        (struct release){.world = world, .is_automatic = is_automatic, .turn = {.index = EVENT_NONE, .run = run_turn}};
     release->flaw = dice_mille(dice, 400) ? FLAW_NONE : (enum flaw)(1 + dice_roll(dice, FLAWS - 1));
     if (release->flaw != FLAW_NONE && release->flaw <= FLAW_CRASHES) {
         release->flawed_step = dice_roll(dice, UPGRADE_ASK_STEPS);

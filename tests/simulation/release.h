@@ -1,8 +1,9 @@
-/* The story of one release: what is wrong with the new version, and which calls the pods get. */
+/* The story of one release: what is wrong with the new version, and which calls the pods get. A fix has no flaw. */
 #ifndef QVT_TESTS_SIMULATION_RELEASE_H
 #define QVT_TESTS_SIMULATION_RELEASE_H
 
 #include "server/mirror/rollout_record.h"
+#include "server/record/change.h"
 #include "tests/simulation/deployment.h"
 #include "tests/simulation/releaser.h"
 
@@ -31,10 +32,12 @@ struct release {
     double failure_rate; /* of both versions without a flaw */
     bool rolls_back;     /* after a finding; else the rollout freezes */
     bool harms_pods;     /* pods are killed, stopped, cordoned and drained */
+    bool is_automatic;   /* the policy has the steps, and nobody starts a rollout */
+    bool is_unguarded;   /* the store has lost the policy or the start by hand, and nobody puts it back */
     struct event turn;
 };
 
-void release_init(struct release *release, struct world *world);
+void release_init(struct release *release, struct world *world, bool is_automatic);
 
 /* Nobody acts any more, and the pods only keep their leases. */
 void release_end(struct release *release);
@@ -45,9 +48,29 @@ bool release_can_start(const struct release *release, unsigned minor);
 /* A fault hits a pod, if the story has such faults. Returns its silo, or NULL. */
 struct silo *release_pick_victim(struct release *release);
 
-/* The rollout and the state of its type as the store has them now, borrowed; NULL: it has none. */
+/* The MINOR of one of the story's versions. */
+static inline unsigned release_minor(const char *version)
+{
+    return (unsigned)(version[2] - '0');
+}
+
+/* The last rollout, the last one to a version, and the state of the type, as the store has them now. They are borrowed.
+ * NULL: it has none. */
 const rollout_message *release_rollout(const struct release *release);
+const rollout_message *release_rollout_to(const struct release *release, unsigned minor);
 const Quark__Version__V1__ActorTypeState *release_type_state(const struct release *release);
+
+/* Whether the rollout's target has a flaw, even if it does not show yet. */
+static inline bool release_is_flawed(const struct release *release, const rollout_message *rollout)
+{
+    return release->flaw != FLAW_NONE && release_minor(rollout->target_version) == NEW_MINOR;
+}
+
+/* Whether the store has the policy with the steps. */
+bool release_has_policy(const struct release *release);
+
+/* Whether this put of a change that the store is about to make is a new rollout, and not one that is put back. */
+bool release_starts_rollout(const struct release *release, const struct change *change, const struct image *put);
 
 /* The part of all calls that goes to the pods of the version now: 0 to 1. */
 double release_share(const struct release *release, unsigned minor);

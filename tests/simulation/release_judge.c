@@ -9,7 +9,7 @@
 
 void release_judge_pod_harmed(struct release_judge *judge, const struct pod *pod)
 {
-    judge->harmed += pod->silo.minor == NEW_MINOR;
+    judge->harmed += pod->silo.minor != OLD_MINOR;
 }
 
 /* A process that leaves may reach no tracker. Its lease then expires. */
@@ -30,19 +30,22 @@ static void check_evidence(struct release_judge *judge, const rollout_message *r
     /* Without old pods and without a baseline, a mute version looks like a type that nobody calls. */
     judge->is_blind |= release->flaw == FLAW_MUTE && rollout->actor_types[0]->baseline == NULL &&
                        deployment_running(&release->deployment, OLD_MINOR) == 0;
-    if (release->flaw != FLAW_NONE && !judge->is_blind && rollout->step + has_passed > release->flawed_step) {
+    if (release_is_flawed(release, rollout) && !judge->is_blind && rollout->step + has_passed > release->flawed_step) {
         BROKEN(judge, "step %u ends although the new version is bad", release->flawed_step);
     }
 }
 
 /* Rule: a tracker stops a good version only for crashes, and only if its pods were harmed more than once. Two harms are enough,
- * because a lost or late registration may count a crash again. */
+ * because a lost or late registration may count a crash again. The same holds for a rollback after an undone deployment:
+ * the version must have lost pods, by harm or to the fix. */
 static void check_finding(struct release_judge *judge, const rollout_message *rollout)
 {
     const struct release *release = &judge->world->release;
-    bool is_good = release->flaw == FLAW_NONE || release->flawed_us > judge->world->timeline.now_us;
+    bool is_good = !release_is_flawed(release, rollout) || release->flawed_us > judge->world->timeline.now_us;
     bool is_for_crashes = rollout->decision != NULL && (int)rollout->decision->verdict == COMPARISON_CRASHES;
-    if (is_good && !(is_for_crashes && judge->harmed > 1)) {
+    bool looks_undone = rollout->automatic && rollout->decision == NULL &&
+                        (judge->harmed > 0 || release_minor(rollout->target_version) < release->releaser.minor);
+    if (is_good && !(is_for_crashes && judge->harmed > 1) && !looks_undone) {
         BROKEN(judge, "a tracker stops a good version for its %s; its pods were harmed %u times",
                is_for_crashes ? "crashes" : "calls", judge->harmed);
     }
@@ -72,7 +75,7 @@ static void check_load(struct release_judge *judge, unsigned minor)
     const struct release *release = &judge->world->release;
     const struct deployment *deployment = &release->deployment;
     const unsigned own = deployment_running(deployment, minor);
-    const unsigned running = own + deployment_running(deployment, 1 - minor);
+    const unsigned running = deployment_running_all(deployment);
     const unsigned all = running < deployment->replicas ? running : deployment->replicas;
     const double share = release_share(release, minor);
     const unsigned rounded_off = deployment->scales_us != INT64_MAX || deployment->max_unavailable > 0;
@@ -91,7 +94,7 @@ void release_judge_turn(struct release_judge *judge)
     const struct release *release = &judge->world->release;
     bool crashes = release->flaw == FLAW_CRASHES && release->flawed_us <= judge->world->timeline.now_us;
     const rollout_message *rollout = release_rollout(release);
-    if (rollout == NULL) {
+    if (rollout == NULL || release->releaser.minor == FIX_MINOR) {
         return;
     }
     const uint32_t share = (enum rollout_state)rollout->state == ROLLOUT_COMPLETED
@@ -112,10 +115,10 @@ void release_judge_end(struct release_judge *judge)
 {
     const struct release *release = &judge->world->release;
     const rollout_message *rollout = release_rollout(release);
-    if (!releaser_is_done(&release->releaser) && !judge->world->decisions.has_lost_start) {
-        BROKEN(judge, "the release does not end: step %u, state %d, %u old and %u new pods",
+    if (!releaser_is_done(&release->releaser) && !release->is_unguarded) {
+        BROKEN(judge, "the release does not end: step %u, state %d, %u old and %u new pods of %u",
                rollout == NULL ? 0 : rollout->step, rollout == NULL ? 0 : (int)rollout->state,
-               deployment_running(&release->deployment, OLD_MINOR),
-               deployment_running(&release->deployment, NEW_MINOR));
+               deployment_running(&release->deployment, OLD_MINOR), deployment_running(&release->deployment, NEW_MINOR),
+               deployment_running_all(&release->deployment));
     }
 }

@@ -8,7 +8,7 @@
 
 #define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
 
-enum { CALL_US = 900000 };
+enum { CALL_US = 900000, POLICY_BACK_US = 10000000, USUAL_MIN_READY = 2 };
 
 static int64_t now(const struct releaser *releaser)
 {
@@ -33,15 +33,14 @@ static void send(struct releaser *releaser, struct ask ask, const char *key)
                               on_end, releaser);
 }
 
-static void start(struct releaser *releaser)
+static struct ask ask_steps(const struct release *release, enum ask_kind kind)
 {
-    const struct release *release = &releaser->world->release;
-    const struct ask ask = {.kind = ASK_START_ROLLOUT,
-                            .minor = NEW_MINOR,
-                            .step_ms = release->step_ms,
-                            .shares = release->shares,
-                            .rolls_back = release->rolls_back};
-    send(releaser, ask, RELEASE_TYPE);
+    return (struct ask){.kind = kind,
+                        .port = USUAL_MIN_READY,
+                        .minor = NEW_MINOR,
+                        .step_ms = release->step_ms,
+                        .shares = release->shares,
+                        .rolls_back = release->rolls_back};
 }
 
 /* Without the etag, a resume that arrives late could accept a finding. */
@@ -54,7 +53,8 @@ static void control(struct releaser *releaser, const rollout_message *rollout, i
 
 static void end_stop(struct releaser *releaser, const rollout_message *rollout)
 {
-    bool is_bad = (enum rollout_state)rollout->state == ROLLOUT_FROZEN && releaser->world->release.flaw != FLAW_NONE;
+    bool is_bad =
+        (enum rollout_state)rollout->state == ROLLOUT_FROZEN && release_is_flawed(&releaser->world->release, rollout);
     if (releaser->goes_on_us == INT64_MAX) {
         releaser->goes_on_us = now(releaser) + dice_between(&releaser->world->dice, 1000000, 40000000);
     } else if (releaser->goes_on_us <= now(releaser)) {
@@ -101,24 +101,78 @@ static void act_freely(struct releaser *releaser, const rollout_message *rollout
     }
 }
 
+static bool standby_has_type(const struct truth *standby)
+{
+    for (size_t i = 0; i < standby->record_count; i++) {
+        if (image_kind(standby->records[i]) == RECORD_ACTOR_TYPE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Changes the image when that is due. The standby must first have the current version that the policy gives to the type,
+ * because nobody puts back a policy that a fail-over has lost. A version that never starts gets no rollout, so a fix
+ * always follows it. */
+static void release_by_image(struct releaser *releaser)
+{
+    struct world *world = releaser->world;
+    struct release *release = &world->release;
+    if (releaser->minor != OLD_MINOR) {
+        if (releaser->fixes_us <= now(releaser)) {
+            releaser->fixes_us = INT64_MAX;
+            releaser->minor = FIX_MINOR;
+        }
+        releaser->policy_us = release_has_policy(release) ? now(releaser) : releaser->policy_us;
+        release->is_unguarded |= now(releaser) - releaser->policy_us > POLICY_BACK_US;
+    } else if (!release_has_policy(release)) {
+        send(releaser, ask_steps(release, ASK_SET_POLICY), "");
+    } else if (deployment_is_done(&release->deployment) && standby_has_type(&world->server.standby)) {
+        releaser->minor = NEW_MINOR;
+        releaser->policy_us = now(releaser);
+        if (release->flaw == FLAW_NO_START || dice_mille(&world->dice, 700)) {
+            releaser->fixes_us = now(releaser) + dice_between(&world->dice, 3000000, 70000000);
+        }
+    }
+}
+
+static void release_by_start(struct releaser *releaser)
+{
+    const struct release *release = &releaser->world->release;
+    if (release_rollout(release) != NULL) {
+        releaser->minor = NEW_MINOR;
+    } else if (releaser->minor == OLD_MINOR && deployment_is_done(&release->deployment)) {
+        send(releaser, ask_steps(release, ASK_START_ROLLOUT), RELEASE_TYPE);
+    }
+}
+
+/* After a rollback, the deployment goes back to the version before. */
+static void set_image(struct releaser *releaser)
+{
+    struct release *release = &releaser->world->release;
+    const rollout_message *rollout = release_rollout_to(release, releaser->minor);
+    if (rollout != NULL && (enum rollout_state)rollout->state == ROLLOUT_ROLLED_BACK) {
+        release->deployment.minor = release_minor(rollout->actor_types[0]->from_version);
+    } else if (rollout != NULL || release->is_automatic) {
+        release->deployment.minor = releaser->minor;
+    }
+}
+
 void releaser_turn(struct releaser *releaser)
 {
-    struct deployment *deployment = &releaser->world->release.deployment;
-    const rollout_message *rollout = release_rollout(&releaser->world->release);
+    const struct release *release = &releaser->world->release;
+    const rollout_message *rollout = release_rollout(release);
     if (releaser->call != NULL || now(releaser) < releaser->acts_us) {
         return;
     }
     releaser->acts_us = now(releaser) + dice_between(&releaser->world->dice, 500000, 1500000);
-    if (rollout == NULL) {
-        if (!releaser->has_started && deployment_is_done(deployment)) {
-            start(releaser);
-        }
+    (release->is_automatic ? release_by_image : release_by_start)(releaser);
+    set_image(releaser);
+    if (rollout == NULL || releaser->call != NULL) {
         return;
     }
     const enum rollout_state state = (enum rollout_state)rollout->state;
-    releaser->has_started = true;
-    deployment->minor = state == ROLLOUT_ROLLED_BACK ? OLD_MINOR : NEW_MINOR;
-    if (releaser->gives_up && rollout_is_open(state)) {
+    if (releaser->gives_up && rollout_is_open(state) && release_is_flawed(release, rollout)) {
         control(releaser, rollout, ACTION(ROLL_BACK));
     } else if (state == ROLLOUT_PAUSED || state == ROLLOUT_FROZEN) {
         end_stop(releaser, rollout);
@@ -131,13 +185,15 @@ void releaser_turn(struct releaser *releaser)
 bool releaser_is_done(const struct releaser *releaser)
 {
     const struct release *release = &releaser->world->release;
-    const rollout_message *rollout = release_rollout(release);
-    const enum rollout_state end = release->deployment.minor == NEW_MINOR ? ROLLOUT_COMPLETED : ROLLOUT_ROLLED_BACK;
-    return rollout != NULL && (enum rollout_state)rollout->state == end && deployment_is_done(&release->deployment);
+    const rollout_message *rollout = release_rollout_to(release, releaser->minor);
+    const enum rollout_state end =
+        release->deployment.minor == releaser->minor ? ROLLOUT_COMPLETED : ROLLOUT_ROLLED_BACK;
+    return rollout != NULL && (enum rollout_state)rollout->state == end && deployment_is_done(&release->deployment) &&
+           releaser->fixes_us == INT64_MAX;
 }
 
 void releaser_init(struct releaser *releaser, struct world *world)
 {
-    *releaser = (struct releaser){.world = world, .goes_on_us = INT64_MAX};
+    *releaser = (struct releaser){.world = world, .goes_on_us = INT64_MAX, .fixes_us = INT64_MAX, .minor = OLD_MINOR};
     releaser->acts_us = now(releaser) + dice_between(&world->dice, 5000000, 20000000);
 }

@@ -1,5 +1,6 @@
 /* The operator of a release. It starts the rollout and changes the image, and it undoes that after a rollback. In between it may
- * pause the rollout, roll it back, and cordon or drain pods. It never advances the rollout, and never accepts a bad version. */
+ * pause the rollout, roll it back, and cordon or drain pods. It never advances the rollout, and never accepts a bad version.
+ * In an automatic release it sets a policy with steps and starts nothing. It may then send a fix after the new version. */
 #ifndef QVT_TESTS_SIMULATION_RELEASER_H
 #define QVT_TESTS_SIMULATION_RELEASER_H
 
@@ -10,8 +11,10 @@ struct releaser {
     struct call *call;  /* NULL: none is under way */
     int64_t acts_us;    /* it does nothing before */
     int64_t goes_on_us; /* it leaves the stopped rollout alone until then; INT64_MAX: it has not seen it stopped */
-    bool has_started;
-    bool gives_up; /* it rolls back whatever is open */
+    int64_t fixes_us;   /* it changes the image to the fix then; INT64_MAX: no fix is to come */
+    int64_t policy_us;  /* when it last saw the policy in the store */
+    unsigned minor;     /* of the last version that it has released; OLD_MINOR: none yet */
+    bool gives_up;      /* it rolls back a version with a flaw */
 };
 
 void releaser_init(struct releaser *releaser, struct world *world);

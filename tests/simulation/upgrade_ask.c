@@ -14,29 +14,41 @@ static void fill_time(struct upgrade_ask *upgrade, const struct ask *ask)
     upgrade->time.nanos = (int32_t)(ask->step_ms % 1000) * 1000000;
 }
 
-static void fill_start(struct upgrade_ask *upgrade, struct ask *ask)
+Quark__Version__V1__RolloutPolicy *upgrade_ask_steps(struct upgrade_ask *upgrade, const struct ask *ask)
 {
     static const uint32_t SHARES[UPGRADE_ASK_STEPS] = {500, 2500, 6000, 10000};
-    Quark__Version__V1__Rollout *rollout = &upgrade->rollout;
-    quark__version__v1__start_rollout_request__init(&upgrade->request.start);
-    quark__version__v1__rollout__init(rollout);
-    quark__version__v1__rollout_type__init(&upgrade->type);
-    upgrade->type.actor_type = ask->key;
-    upgrade->types[0] = &upgrade->type;
+    Quark__Version__V1__RolloutPolicy *policy = &upgrade->policy;
+    fill_time(upgrade, ask);
     for (size_t i = 0; i < UPGRADE_ASK_STEPS; i++) {
         quark__version__v1__rollout_step__init(&upgrade->step[i]);
         upgrade->step[i].basis_points = (ask->shares == NULL ? SHARES : ask->shares)[i];
         upgrade->step[i].time = &upgrade->time;
         upgrade->steps[i] = &upgrade->step[i];
     }
+    quark__version__v1__rollout_policy__init(policy);
+    policy->steps = upgrade->steps;
+    policy->n_steps = UPGRADE_ASK_STEPS;
+    if (ask->rolls_back) {
+        policy->on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK;
+    }
+    return policy;
+}
+
+static void fill_start(struct upgrade_ask *upgrade, struct ask *ask)
+{
+    const Quark__Version__V1__RolloutPolicy *policy = upgrade_ask_steps(upgrade, ask);
+    Quark__Version__V1__Rollout *rollout = &upgrade->rollout;
+    quark__version__v1__start_rollout_request__init(&upgrade->request.start);
+    quark__version__v1__rollout__init(rollout);
+    quark__version__v1__rollout_type__init(&upgrade->type);
+    upgrade->type.actor_type = ask->key;
+    upgrade->types[0] = &upgrade->type;
     rollout->target_version = upgrade->version;
     rollout->actor_types = upgrade->types;
     rollout->n_actor_types = 1;
-    if (ask->rolls_back) {
-        rollout->on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK;
-    }
-    rollout->steps = upgrade->steps;
-    rollout->n_steps = UPGRADE_ASK_STEPS;
+    rollout->on_bad_version = policy->on_bad_version;
+    rollout->steps = policy->steps;
+    rollout->n_steps = policy->n_steps;
     upgrade->request.start.rollout = rollout;
     upgrade->request.start.request_id = ask->request_id;
 }

@@ -21,6 +21,7 @@ struct upgrade_ask {
         Quark__Version__V1__CheckSiloReadyRequest check_ready;
     } request;
     Quark__Version__V1__Rollout rollout;
+    Quark__Version__V1__RolloutPolicy policy;
     Quark__Version__V1__RolloutType type;
     Quark__Version__V1__RolloutType *types[1];
     Quark__Version__V1__RolloutStep step[UPGRADE_ASK_STEPS];
@@ -31,6 +32,9 @@ struct upgrade_ask {
 };
 
 bool upgrade_ask_is(enum ask_kind kind);
+
+/* The steps of the ask, for a policy. They are in `upgrade`. */
+Quark__Version__V1__RolloutPolicy *upgrade_ask_steps(struct upgrade_ask *upgrade, const struct ask *ask);
 
 /* The request borrows from the ask. */
 void upgrade_ask_fill(struct upgrade_ask *upgrade, struct ask *ask);

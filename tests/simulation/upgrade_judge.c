@@ -376,10 +376,15 @@ void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const
 
 /* ---- changes ---- */
 
+bool change_restores(const struct change *change)
+{
+    return change->event == CHANGE_SNAPSHOT_RESTORED || change->event == CHANGE_CLUSTER_CREATED ||
+           change->event == CHANGE_DECISIONS_PUT_BACK;
+}
+
 void upgrade_judge_append(struct upgrade_judge *judge, const struct change *change)
 {
-    bool is_restored = change->event == CHANGE_SNAPSHOT_RESTORED || change->event == CHANGE_CLUSTER_CREATED ||
-                       change->event == CHANGE_DECISIONS_PUT_BACK;
+    bool is_restored = change_restores(change);
     follow_epoch(judge);
     if (change->event == CHANGE_CLUSTER_DELETED) {
         forget_records(judge);

@@ -68,6 +68,9 @@ struct upgrade_judge {
     uint64_t retirable;
 };
 
+/* Whether the change brings back records that the store has lost. */
+bool change_restores(const struct change *change);
+
 void upgrade_judge_init(struct upgrade_judge *judge, struct world *world);
 
 /* An operator is about to ask for this. */

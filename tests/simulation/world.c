@@ -23,7 +23,8 @@
 #define RELEASE_END_US INT64_C(400000000)
 #define GIVE_UP_US INT64_C(150000000)
 
-#define PEACEFUL_SEEDS 8u /* one of so many stories with homes has no faults */
+#define PEACEFUL_SEEDS 8u  /* one of so many stories with homes has no faults */
+#define AUTOMATIC_SEEDS 3u /* one of so many releases has its steps in the policy */
 
 enum { ETAG_FIELD = 20 };
 
@@ -121,7 +122,10 @@ uint64_t world_request_number(qvt_slice request_id)
 static void on_changed(void *data)
 {
     struct world *world = data;
-    decision_judge_changed(&world->decisions);
+    if (world->has_release) {
+        decision_judge_changed(&world->decisions);
+        build_judge_changed(&world->builds);
+    }
     for (unsigned i = 0; i < world->tracker_count; i++) {
         link_news(&world->trackers[i].link);
     }
@@ -138,6 +142,7 @@ static bool on_append(void *data, struct change *change)
     if (world->has_release) {
         release_judge_append(&world->releases, change);
         decision_judge_append(&world->decisions, change);
+        build_judge_append(&world->builds, change);
     }
     return world->broken[0] == '\0';
 }
@@ -186,7 +191,7 @@ static void begin(struct world *world, uint64_t seed, enum story story, bool tra
     world->tracing = tracing;
     world->has_homes = story == STORY_HOMES;
     world->has_release = story == STORY_RELEASE;
-    world->releases.world = world->decisions.world = world;
+    world->releases.world = world->decisions.world = world->builds.world = world;
     dice_init(&world->dice, seed);
     dice_init(&world->tokens, ~seed);
     judge_init(&world->judge, world);
@@ -232,7 +237,7 @@ static void plan_homes(struct world *world, bool is_peaceful)
 }
 
 /* The admin rests until the end, because its policies would change what a step needs. */
-static void plan_release(struct world *world)
+static void plan_release(struct world *world, bool is_automatic)
 {
     world->limits.lease_default_ms = dice_mille(&world->dice, 500) ? 3000 : 6000;
     world->silo_count = world->operator_count = world->caller_count = 0;
@@ -244,7 +249,7 @@ static void plan_release(struct world *world)
         world->server.lag_us = dice_between(&world->dice, 3000000, 12000000); /* so that a fail-over loses decisions */
     }
     world->slowness = 2;
-    release_init(&world->release, world);
+    release_init(&world->release, world, is_automatic);
 }
 
 static void populate(struct world *world)
@@ -343,18 +348,18 @@ static void tell_of_homes(struct world *world, bool is_peaceful)
     run_until(world, world->timeline.now_us + CALM_US);
 }
 
-static void tell_of_release(struct world *world)
+static void tell_of_release(struct world *world, bool is_automatic)
 {
     struct releaser *releaser = &world->release.releaser;
-    plan_release(world);
+    plan_release(world, is_automatic);
     populate(world);
     run_until(world, world->begin_us + RELEASE_US);
     faults_end(&world->faults);
     const int64_t calm_us = world->timeline.now_us;
     do {
-        releaser->gives_up = world->release.flaw != FLAW_NONE && world->timeline.now_us >= calm_us + GIVE_UP_US;
+        releaser->gives_up = world->timeline.now_us >= calm_us + GIVE_UP_US;
         run_until(world, world->timeline.now_us + CALM_US);
-    } while (world->broken[0] == '\0' && !releaser_is_done(releaser) && !world->decisions.has_lost_start &&
+    } while (world->broken[0] == '\0' && !releaser_is_done(releaser) && !world->release.is_unguarded &&
              world->timeline.now_us < calm_us + RELEASE_END_US);
     release_judge_end(&world->releases);
     release_end(&world->release);
@@ -366,7 +371,7 @@ void world_run(struct world *world, uint64_t seed, enum story story, bool tracin
     if (story == STORY_HOMES) {
         tell_of_homes(world, seed % PEACEFUL_SEEDS == 0);
     } else if (story == STORY_RELEASE) {
-        tell_of_release(world);
+        tell_of_release(world, seed % AUTOMATIC_SEEDS == 0);
     } else {
         populate(world);
         run_acting(world, world->begin_us + STORY_US * world->slowness);

@@ -3,6 +3,7 @@
 #ifndef QVT_TESTS_SIMULATION_WORLD_H
 #define QVT_TESTS_SIMULATION_WORLD_H
 
+#include "tests/simulation/build_judge.h"
 #include "tests/simulation/decision_judge.h"
 #include "tests/simulation/dice.h"
 #include "tests/simulation/faults.h"
@@ -37,6 +38,7 @@ struct world {
     struct homes_judge homes;
     struct release_judge releases;
     struct decision_judge decisions;
+    struct build_judge builds;
     struct registry_limits limits;
     unsigned tracker_count;
     unsigned silo_count;
