@@ -141,6 +141,10 @@ class Kubelet:
         assert done.returncode == 0, done
         return json.loads(done.stdout)
 
+    def run(self, commands):
+        """No pod starts, ends or is probed while these commands run."""
+        subprocess.run(["bash", "-ec", commands], env=self.environment, check=True, stdout=subprocess.DEVNULL)
+
     def shell(self, commands, succeeds=True):
         """Runs the pods until the commands have ended, and returns what these printed."""
         log = self.folder / "shell.log"

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 """The manifests and commands of "Rolling out a new version" in docs/operate/kubernetes.md, against the real controllers."""
 
+import base64
 import json
+import os
 import re
 import signal
 import subprocess
@@ -25,6 +27,12 @@ def block(language, words):
     return text
 
 
+def command(words):
+    """The one command in the manual's text that begins with these words."""
+    (text,) = set(re.findall(rf"`({words}[^`]*)`", PAGE))
+    return text
+
+
 def manifests(text):
     return {manifest["kind"]: manifest for manifest in yaml.safe_load_all(text)}
 
@@ -41,7 +49,7 @@ def highest_load(changes):
     """The greatest share of the actors that one silo had after any change."""
     records, highest = {}, 0
     for change in changes:
-        records.update({(record["kind"], record["key"]): record for record in change["puts"]})
+        records.update({(record["kind"], record.get("key")): record for record in change["puts"]})
         state = records.get(("RECORD_KIND_ACTOR_TYPE", TYPE))
         silos = Counter(silo["actorTypeVersions"][TYPE]["version"] for record in records.values()
                         if (silo := record.get("silo")) and not silo.get("suspect")
@@ -95,18 +103,29 @@ class Case(harness.TestCase):
     def share(self):
         return self.kubelet.qvtctl("floor", "get", TYPE)["state"]["basisPoints"]
 
+    def prepare(self, steps=None):
+        """Applies the manual's policy with steps of one second, or with these steps."""
+        commands = re.sub(r"%:\d+m", "%:1s", block("sh", "qvtctl apply"))
+        self.shell(commands if steps is None else re.sub(r"\[.*\]", json.dumps(steps.split(",")), commands))
+
+    def set_image(self, version):
+        self.kubelet.run(block("sh", "kubectl set image").replace("deployment/", f"{self.kind.lower()}/").replace(NEW, version))
+
     def release(self, steps=None):
-        """The manual's commands, with steps of one second."""
-        commands = block("sh", "rollout start").replace("deployment/", f"{self.kind.lower()}/")
-        self.shell(re.sub(r"--steps (\S+)", lambda match: f"--steps {steps or match[1]} --step-time 1s", commands))
+        self.prepare(steps)
+        self.set_image(NEW)
 
     def release_half(self):
-        self.release("10%,50%:1h,60%,100%")
+        self.release("10%:1s,50%:1h,60%:1s,100%:1s")
         self.kubelet.until(lambda: self.share() == 5000, "a share of 50 %")
 
+    def expect_end(self, version, state, pods):
+        self.expect(pods)
+        self.kubelet.until(lambda: self.rollout()["state"] == f"ROLLOUT_STATE_{state}", f"the state {state}")
+        self.assertEqual(self.rollout()["targetVersion"], version)
+
     def expect_completion(self, replicas):
-        self.expect({NEW_READY: replicas})
-        self.kubelet.until(lambda: self.rollout()["state"] == "ROLLOUT_STATE_COMPLETED", "the end of the rollout")
+        self.expect_end(NEW, "COMPLETED", {NEW_READY: replicas})
 
     def load(self, replicas):
         """The highest load of a silo so far, in even shares. The watch has told of every change."""
@@ -128,6 +147,33 @@ class Deployment(Case):
         self.release()
         self.expect_completion(20)
         self.assertLessEqual(self.load(20), 2)
+
+    def crash(self, pod):
+        """Another process takes the id of the pod's silo."""
+        silo = {"siloId": pod.name, "address": pod.name, "port": 1, "actorTypeVersions": {TYPE: {"version": pod.version}},
+                "instanceId": base64.b64encode(os.urandom(16)).decode()}
+        self.assertEqual(self.server.curl("POST", "/v1/silos", {"silo": silo}).status, 200)
+
+    def test_a_bad_release_is_rolled_back_its_fix_completes_and_an_undo_ends_the_next_one(self):
+        bad, fix, undone = "2.0.0", "2.0.1", "3.0.0"
+        self.apply(self.kind, 4)
+        self.prepare()
+
+        self.set_image(bad)
+        (pod,) = self.kubelet.until(lambda: self.kubelet.find(bad, None), "the first bad pod")
+        for _ in range(3):
+            self.crash(pod)
+        self.expect_end(bad, "ROLLED_BACK", {OLD_READY: 4, (bad, False): 1})
+
+        self.set_image(fix)
+        self.expect_end(fix, "COMPLETED", {(fix, True): 4})
+
+        self.set_image(undone)
+        self.kubelet.until(lambda: len(self.kubelet.find(undone, True)) == 2, "the middle of the release")
+        self.assertEqual(self.rollout()["state"], "ROLLOUT_STATE_RUNNING")
+        self.kubelet.run(block("sh", "undo deployment"))
+        self.expect_end(undone, "ROLLED_BACK", {(fix, True): 4})
+        self.assertEqual(len(self.kubelet.qvtctl("rollout", "list")["rollouts"]), 3)
 
     def test_the_first_pod_gets_the_whole_first_step(self):
         self.apply(self.kind, 10)
@@ -235,11 +281,10 @@ class PausedDeployment(Case):
         finally:
             self.server.process.send_signal(signal.SIGCONT)
         self.assertEqual(self.kubelet.count(), self.PODS)
-        rollback, undo = block("sh", "undo deployment").splitlines()
-        self.shell(rollback)
+        self.shell(command("qvtctl rollout rollback"))
         self.kubelet.probe_all()
         self.assertEqual(self.kubelet.count(), {OLD_READY: 6, NEW_NOT_READY: 5})
-        self.shell(undo)
+        self.shell(block("sh", "undo deployment"))
         self.expect({OLD_READY: 10})
 
 
@@ -253,12 +298,16 @@ class StatefulSet(Case):
         self.spec = self.manifests[self.kind]["spec"]
         self.spec["template"] = template
 
+    def prepare(self, steps=None):
+        """These cases have no policy, so that the start by hand is tried too."""
+        start = command("qvtctl rollout start")
+        self.shell(re.sub(r"--steps (\S+)", lambda match: f"--steps {steps or match[1]} --step-time 1s", start))
+
     def roll_back(self):
-        rollback, undo = block("sh", "undo statefulset").splitlines()
-        self.shell(rollback)
+        self.shell(command("qvtctl rollout rollback"))
         self.kubelet.probe_all()
         self.assertFalse(self.kubelet.find(*NEW_READY))
-        self.shell(undo)
+        self.shell(command("kubectl rollout undo statefulset"))
 
     def test_twenty_pods_go_forwards_and_after_the_end_back(self):
         self.apply(self.kind, 20)
