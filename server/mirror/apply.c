@@ -29,9 +29,9 @@ static qvt_status prepare_view(struct registry *registry, struct pending_put *pu
         return QVT_DATA_LOSS;
     }
     switch (image_kind(put->image)) {
-    case RECORD_SILO: return silo_prepare(registry, put->image, put->record->silo, &put->silo);
-    case RECORD_POLICY: return policy_new(&put->policy, put->image);
-    case RECORD_ACTOR_TYPE: return type_state_new(&put->type_state, put->image);
+    case RECORD_KIND_SILO: return silo_prepare(registry, put->image, put->record->silo, &put->silo);
+    case RECORD_KIND_POLICY: return policy_new(&put->policy, put->image);
+    case RECORD_KIND_ACTOR_TYPE: return type_state_new(&put->type_state, put->image);
     default: return QVT_OK;
     }
 }
@@ -116,11 +116,11 @@ static void commit_put(struct registry *registry, struct pending_put *put)
         commit_policy(registry, put);
     } else if (put->type_state != NULL) {
         commit_type_state(registry, put);
-    } else if (image_kind(put->image) == RECORD_SETTING) {
+    } else if (image_kind(put->image) == RECORD_KIND_SETTING) {
         note_setting(registry, put->image, image_key(put->image));
-    } else if (image_kind(put->image) == RECORD_DRAIN) {
+    } else if (image_kind(put->image) == RECORD_KIND_DRAIN) {
         registry->has_drains = true;
-    } else if (image_kind(put->image) == RECORD_HOMES && put->is_new) {
+    } else if (image_kind(put->image) == RECORD_KIND_HOMES && put->is_new) {
         registry->home_blocks++;
     }
     if (put->is_new) {
@@ -147,9 +147,9 @@ static void commit_delete(struct registry *registry, struct record *record)
     } else if (record->type_state != NULL) {
         registry->type_states--;
         free(record->type_state);
-    } else if (image_kind(record->image) == RECORD_SETTING) {
+    } else if (image_kind(record->image) == RECORD_KIND_SETTING) {
         note_setting(registry, NULL, image_key(record->image));
-    } else if (image_kind(record->image) == RECORD_HOMES) {
+    } else if (image_kind(record->image) == RECORD_KIND_HOMES) {
         registry->home_blocks--;
     }
     records_delete(registry, record);
@@ -182,7 +182,7 @@ static qvt_status prepare_deletes(struct registry *registry, const struct change
         if (record != NULL && record->pending) {
             return QVT_DATA_LOSS;
         }
-        if (!list_is_empty(&registry->walks) && gone->kind != RECORD_AUDIT) {
+        if (!list_is_empty(&registry->walks) && gone->kind != RECORD_KIND_AUDIT) {
             struct tombstone *tombstone = NULL;
             QVT_TRY(tombstone_new(&tombstone, gone->kind, gone->key, change->position.revision));
             list_push_back(&step->tombstones, &tombstone->order.link);

@@ -46,11 +46,11 @@ struct audit_view audit_view(const struct image *entry)
 
 qvt_status audit_index_new(struct table *index, const struct registry *registry)
 {
-    struct image *entry = registry_record_after(registry, RECORD_AUDIT, qvt_slice_make(NULL, 0));
-    while (entry != NULL && image_kind(entry) == RECORD_AUDIT) {
+    struct image *entry = registry_record_after(registry, RECORD_KIND_AUDIT, qvt_slice_make(NULL, 0));
+    while (entry != NULL && image_kind(entry) == RECORD_KIND_AUDIT) {
         QVT_TRY(table_reserve(index, 1));
         table_add(index, audit_view(entry).identity, entry);
-        entry = registry_record_after(registry, RECORD_AUDIT, image_key(entry));
+        entry = registry_record_after(registry, RECORD_KIND_AUDIT, image_key(entry));
     }
     return QVT_OK;
 }
@@ -72,12 +72,12 @@ static bool stands_still(uint64_t state)
 
 enum audit_effect audit_effect_on_rollout(const struct audit_view *entry)
 {
-    if (entry->kind != RECORD_ROLLOUT) {
+    if (entry->kind != RECORD_KIND_ROLLOUT) {
         return AUDIT_LEAVES;
     }
     uint64_t after = field_of(entry->after, ROLLOUT_FIELD_STATE).value;
-    if (entry->event == CHANGE_ROLLOUT_STARTED || entry->event == CHANGE_ROLLOUT_APPROVED || stands_still(after) ||
-        after == ROLLOUT_ROLLED_BACK) {
+    if (entry->event == CHANGE_EVENT_ROLLOUT_STARTED || entry->event == CHANGE_EVENT_ROLLOUT_APPROVED ||
+        stands_still(after) || after == ROLLOUT_ROLLED_BACK) {
         return AUDIT_DECIDES;
     }
     return stands_still(field_of(entry->before, ROLLOUT_FIELD_STATE).value) ? AUDIT_LIFTS : AUDIT_LEAVES;
@@ -86,7 +86,7 @@ enum audit_effect audit_effect_on_rollout(const struct audit_view *entry)
 /* The scheduling that an operator gave a silo; 0: the entry is about something else. */
 static uint64_t scheduling_set(const struct audit_view *entry)
 {
-    bool sets_it = entry->kind == RECORD_SILO && entry->event != CHANGE_SILO_LEFT;
+    bool sets_it = entry->kind == RECORD_KIND_SILO && entry->event != CHANGE_EVENT_SILO_LEFT;
     return sets_it ? field_of(entry->after, SILO_INFO_FIELD_SCHEDULING).value : 0;
 }
 
@@ -102,7 +102,7 @@ enum audit_effect audit_effect_on_scheduling(const struct audit_view *entry)
 
 enum audit_effect audit_effect_on_drain(const struct audit_view *entry)
 {
-    if (entry->kind == RECORD_DRAIN) {
+    if (entry->kind == RECORD_KIND_DRAIN) {
         return field_of(entry->after, DRAIN_FIELD_PHASE).value == DRAIN_CANCELLED ? AUDIT_LIFTS : AUDIT_DECIDES;
     }
     uint64_t scheduling = scheduling_set(entry);

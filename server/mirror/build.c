@@ -121,8 +121,8 @@ static bool is_of_kind(const struct record *record, uint32_t kind)
 bool registry_version_was_replaced(const struct registry *registry, qvt_slice actor_type, qvt_slice version)
 {
     bool was_replaced = false;
-    const struct record *record = first_of(registry, RECORD_ROLLOUT);
-    for (; is_of_kind(record, RECORD_ROLLOUT); record = record->next[0]) {
+    const struct record *record = first_of(registry, RECORD_KIND_ROLLOUT);
+    for (; is_of_kind(record, RECORD_KIND_ROLLOUT); record = record->next[0]) {
         const rollout_message *rollout = image_message(record->image);
         bool is_replaced = rollout_state_of(record->image) == ROLLOUT_REPLACED;
         const rollout_type_message *type = is_replaced != was_replaced ? rollout_find_type(rollout, actor_type) : NULL;
@@ -136,8 +136,8 @@ bool registry_version_was_replaced(const struct registry *registry, qvt_slice ac
 const rollout_message *registry_next_replaced(const struct registry *registry, uint64_t number,
                                               const rollout_message *after)
 {
-    const struct record *record = first_of(registry, RECORD_ROLLOUT);
-    for (; is_of_kind(record, RECORD_ROLLOUT); record = record->next[0]) {
+    const struct record *record = first_of(registry, RECORD_KIND_ROLLOUT);
+    for (; is_of_kind(record, RECORD_KIND_ROLLOUT); record = record->next[0]) {
         const rollout_message *rollout = image_message(record->image);
         if (rollout->replaced_by == number && (after == NULL || rollout->number > after->number)) {
             return rollout;
@@ -148,14 +148,14 @@ const rollout_message *registry_next_replaced(const struct registry *registry, u
 
 bool registry_follows_builds(const struct registry *registry)
 {
-    const struct record *record = first_of(registry, RECORD_POLICY);
-    for (; is_of_kind(record, RECORD_POLICY); record = record->next[0]) {
+    const struct record *record = first_of(registry, RECORD_KIND_POLICY);
+    for (; is_of_kind(record, RECORD_KIND_POLICY); record = record->next[0]) {
         if (((const Quark__Version__V1__Policy *)image_message(record->image))->rollout != NULL) {
             return true;
         }
     }
-    record = first_of(registry, RECORD_ROLLOUT);
-    for (; is_of_kind(record, RECORD_ROLLOUT); record = record->next[0]) {
+    record = first_of(registry, RECORD_KIND_ROLLOUT);
+    for (; is_of_kind(record, RECORD_KIND_ROLLOUT); record = record->next[0]) {
         const rollout_message *rollout = image_message(record->image);
         if (rollout_is_open(rollout_state_of(record->image)) &&
             (rollout->whole_build || registry_next_replaced(registry, rollout->number, NULL) != NULL)) {

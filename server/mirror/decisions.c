@@ -148,7 +148,7 @@ static bool yield_types(struct lost_rollout *lost, const struct audit_view *entr
     bool shares_a_type = false;
     while (audit_next_rollout_type(&rest, &actor_type)) {
         shares_a_type = shares_a_type || rollout_has_type(lost->image, actor_type);
-        images_remove(&lost->states, RECORD_ACTOR_TYPE, actor_type);
+        images_remove(&lost->states, RECORD_KIND_ACTOR_TYPE, actor_type);
     }
     lost->is_followed = lost->is_followed || shares_a_type;
     return shares_a_type && (rollout_state_of(lost->image) != ROLLOUT_ROLLED_BACK || lost->states.table.count == 0);
@@ -157,11 +157,11 @@ static bool yield_types(struct lost_rollout *lost, const struct audit_view *entr
 /* Notes an entry that is not older than the rollout's last one. Returns whether nothing is left to put back. */
 static bool yield_rollout(struct lost_rollout *lost, const struct audit_view *entry)
 {
-    if (entry->event == CHANGE_STATE_FLOOR_SET) {
+    if (entry->event == CHANGE_EVENT_STATE_FLOOR_SET) {
         lost->keeps_floor = lost->keeps_floor || rollout_has_type(lost->image, entry->key);
     }
     /* An approval overrides nothing, so a freeze that the store had lost still comes back. */
-    if (entry->kind != RECORD_ROLLOUT || entry->event == CHANGE_ROLLOUT_APPROVED) {
+    if (entry->kind != RECORD_KIND_ROLLOUT || entry->event == CHANGE_EVENT_ROLLOUT_APPROVED) {
         return false;
     }
     enum audit_effect effect = audit_effect_on_rollout(entry);
@@ -204,7 +204,7 @@ void decisions_recall(struct decisions *decisions, const struct change *change)
     for (size_t i = 0; decisions->silos.count > 0 && i < change->put_count; i++) {
         struct image *image = change->puts[i];
         struct lost_silo *lost =
-            image_kind(image) == RECORD_SILO ? decisions_find_silo(decisions, image_key(image)) : NULL;
+            image_kind(image) == RECORD_KIND_SILO ? decisions_find_silo(decisions, image_key(image)) : NULL;
         if (lost != NULL && lost->has_scheduling && change->time_us >= image_origin(lost->silo).time_us &&
             operator_scheduling_of(image) != PLACEMENT_SCHEDULING_UNSPECIFIED &&
             operator_scheduling_of(image) == operator_scheduling_of(lost->silo)) {
@@ -218,7 +218,7 @@ void decisions_recall(struct decisions *decisions, const struct change *change)
 /* Without memory, the silo has to pass the readiness check again. */
 static void meet_ready(struct decisions *decisions, const struct registry_silo *now)
 {
-    struct image *known = images_find(&decisions->awaited, RECORD_SILO, now->id);
+    struct image *known = images_find(&decisions->awaited, RECORD_KIND_SILO, now->id);
     const struct registry_silo *before = known == NULL ? NULL : image_silo(known);
     bool is_due = before != NULL && !now->was_ready && qvt_slice_equal(before->versions, now->versions);
     struct lost_silo *lost = is_due ? decisions_keep_silo(decisions, known, NULL) : NULL;
@@ -231,7 +231,7 @@ static void meet_ready(struct decisions *decisions, const struct registry_silo *
  * back again. */
 static void meet_drain(struct decisions *decisions, const struct registry_silo *now)
 {
-    struct image *known = images_find(&decisions->awaited, RECORD_DRAIN, now->id);
+    struct image *known = images_find(&decisions->awaited, RECORD_KIND_DRAIN, now->id);
     bool is_due = drain_view(known).awaited_until_us > image_origin(now->image).time_us && !registry_silo_drains(now);
     struct lost_silo *lost = is_due ? decisions_keep_silo(decisions, NULL, known) : NULL;
     if (lost != NULL) {
@@ -247,8 +247,8 @@ static void decisions_meet_silo(struct decisions *decisions, struct image *image
     if (now != NULL && now->status != PLACEMENT_DEAD) {
         meet_ready(decisions, now);
         meet_drain(decisions, now);
-        images_remove(&decisions->awaited, RECORD_SILO, now->id);
-        images_remove(&decisions->awaited, RECORD_DRAIN, now->id);
+        images_remove(&decisions->awaited, RECORD_KIND_SILO, now->id);
+        images_remove(&decisions->awaited, RECORD_KIND_DRAIN, now->id);
     }
 }
 
@@ -256,7 +256,7 @@ static void await_drains(struct decisions *decisions, const struct change *chang
 {
     for (size_t i = 0; i < change->put_count; i++) {
         struct image *image = change->puts[i];
-        if (image_kind(image) == RECORD_DRAIN && drain_view(image).awaited_until_us != 0 &&
+        if (image_kind(image) == RECORD_KIND_DRAIN && drain_view(image).awaited_until_us != 0 &&
             images_put(&decisions->awaited, image) != QVT_OK) {
             return;
         }
@@ -265,19 +265,19 @@ static void await_drains(struct decisions *decisions, const struct change *chang
 
 void decisions_follow(struct decisions *decisions, const struct change *change)
 {
-    if (change->event == CHANGE_CLUSTER_DELETED) {
+    if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         decisions_deinit(decisions);
     }
-    if (change->event == CHANGE_DECISIONS_PUT_BACK) {
+    if (change->event == CHANGE_EVENT_DECISIONS_PUT_BACK) {
         await_drains(decisions, change);
     }
     if (!decisions_are_waiting(decisions) && decisions->awaited.table.count == 0) {
         return;
     }
     for (size_t i = 0; i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) == RECORD_AUDIT) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_AUDIT) {
             decisions_yield(decisions, change->puts[i]);
-        } else if (image_kind(change->puts[i]) == RECORD_SILO) {
+        } else if (image_kind(change->puts[i]) == RECORD_KIND_SILO) {
             decisions_meet_silo(decisions, change->puts[i]);
         }
     }
@@ -351,8 +351,9 @@ static qvt_status list_entry(struct loss *loss, const struct audit_view *entry)
     enum audit_effect on_scheduling = audit_effect_on_scheduling(entry);
     enum audit_effect on_drain = audit_effect_on_drain(entry);
     struct lost_silo *silo = NULL;
-    struct lost_rollout *rollout =
-        entry->kind == RECORD_ROLLOUT ? decisions_find_rollout(&loss->all, audit_rollout_identity(entry->after)) : NULL;
+    struct lost_rollout *rollout = entry->kind == RECORD_KIND_ROLLOUT
+                                       ? decisions_find_rollout(&loss->all, audit_rollout_identity(entry->after))
+                                       : NULL;
     if (rollout != NULL) {
         extend_trail(loss, &rollout->trail, entry, audit_effect_on_rollout(entry));
     }
@@ -372,20 +373,20 @@ static qvt_status list_all(struct loss *loss)
 {
     const struct registry *before = loss->before;
     struct lost_silo *listed;
-    for (struct image *image = first_of(before, RECORD_ROLLOUT); image != NULL; image = next_of(before, image)) {
+    for (struct image *image = first_of(before, RECORD_KIND_ROLLOUT); image != NULL; image = next_of(before, image)) {
         if (decisions_keep_rollout(&loss->all, image) == NULL) {
             return QVT_NO_MEMORY;
         }
     }
-    for (struct image *image = first_of(before, RECORD_SILO); image != NULL; image = next_of(before, image)) {
+    for (struct image *image = first_of(before, RECORD_KIND_SILO); image != NULL; image = next_of(before, image)) {
         QVT_TRY(operator_scheduling_of(image) == PLACEMENT_SCHEDULING_UNSPECIFIED
                     ? QVT_OK
                     : list_silo(loss, image_key(image), &listed));
     }
-    for (struct image *image = first_of(before, RECORD_DRAIN); image != NULL; image = next_of(before, image)) {
+    for (struct image *image = first_of(before, RECORD_KIND_DRAIN); image != NULL; image = next_of(before, image)) {
         QVT_TRY(list_silo(loss, image_key(image), &listed));
     }
-    for (struct image *image = first_of(before, RECORD_AUDIT); image != NULL; image = next_of(before, image)) {
+    for (struct image *image = first_of(before, RECORD_KIND_AUDIT); image != NULL; image = next_of(before, image)) {
         const struct audit_view entry = audit_view(image);
         QVT_TRY(list_entry(loss, &entry));
     }
@@ -394,7 +395,7 @@ static qvt_status list_all(struct loss *loss)
 
 static bool has_rollout(const struct registry *registry, uint64_t identity)
 {
-    const struct image *image = first_of(registry, RECORD_ROLLOUT);
+    const struct image *image = first_of(registry, RECORD_KIND_ROLLOUT);
     while (image != NULL && audit_rollout_identity(image_value(image)) != identity) {
         image = next_of(registry, image);
     }
@@ -460,7 +461,7 @@ static qvt_status choose_silo(const struct loss *loss, struct lost_silo *known)
 /* Whether the entry is about something that comes back. */
 static bool is_chosen(const struct loss *loss, const struct audit_view *entry)
 {
-    if (entry->kind == RECORD_ROLLOUT) {
+    if (entry->kind == RECORD_KIND_ROLLOUT) {
         return decisions_find_rollout(loss->decisions, audit_rollout_identity(entry->after)) != NULL;
     }
     const struct lost_silo *silo = decisions_find_silo(&loss->all, entry->key);
@@ -479,7 +480,7 @@ static qvt_status choose(struct loss *loss)
     while ((silo = table_next(&loss->all.silos, &cursor)) != NULL) {
         QVT_TRY(choose_silo(loss, silo));
     }
-    for (struct image *image = first_of(before, RECORD_AUDIT); image != NULL; image = next_of(before, image)) {
+    for (struct image *image = first_of(before, RECORD_KIND_AUDIT); image != NULL; image = next_of(before, image)) {
         const struct audit_view entry = audit_view(image);
         if (is_missing(loss, &entry) && (loss->was_emptied || is_chosen(loss, &entry))) {
             QVT_TRY(decisions_keep_entry(loss->decisions, image));
@@ -506,7 +507,7 @@ static qvt_status keep_ready(const struct loss *loss)
 static qvt_status compare(struct loss *loss)
 {
     const struct registry *after = loss->after;
-    struct image *first = first_of(after, RECORD_AUDIT);
+    struct image *first = first_of(after, RECORD_KIND_AUDIT);
     loss->first_number = first == NULL ? 0 : audit_view(first).number;
     QVT_TRY(audit_index_new(&loss->old_entries, loss->before));
     QVT_TRY(audit_index_new(&loss->new_entries, after));

@@ -34,7 +34,7 @@ struct registry_drain drain_view(struct image *image)
 
 struct registry_drain registry_drain(const struct registry *registry, qvt_slice silo_id)
 {
-    const struct record *record = records_find(registry, RECORD_DRAIN, silo_id);
+    const struct record *record = records_find(registry, RECORD_KIND_DRAIN, silo_id);
     return drain_view(record == NULL ? NULL : record->image);
 }
 
@@ -72,8 +72,8 @@ bool drain_delays(const struct registry_drain *drain, const struct registry_silo
 int64_t registry_awaited_until_us(const struct registry *registry)
 {
     int64_t first_us = 0;
-    const struct record *record = records_after(registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
-    for (; record != NULL && image_kind(record->image) == RECORD_DRAIN; record = record->next[0]) {
+    const struct record *record = records_after(registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
+    for (; record != NULL && image_kind(record->image) == RECORD_KIND_DRAIN; record = record->next[0]) {
         int64_t until_us = drain_view(record->image).awaited_until_us;
         first_us = until_us != 0 && (first_us == 0 || until_us < first_us) ? until_us : first_us;
     }

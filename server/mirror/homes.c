@@ -47,13 +47,14 @@ bool homes_are_on_hold(const struct image *setting, const struct position *head)
 
 bool registry_homes_are_on_hold(const struct registry *registry)
 {
-    const struct record *record = records_find(registry, RECORD_SETTING, qvt_slice_text(SETTING_HOMES));
+    const struct record *record = records_find(registry, RECORD_KIND_SETTING, qvt_slice_text(SETTING_HOMES));
     return homes_are_on_hold(record == NULL ? NULL : record->image, &registry->head);
 }
 
 bool registry_is_end_of_hold(const struct image *record)
 {
-    return image_kind(record) == RECORD_SETTING && qvt_slice_equal(image_key(record), qvt_slice_text(SETTING_HOMES));
+    return image_kind(record) == RECORD_KIND_SETTING &&
+           qvt_slice_equal(image_key(record), qvt_slice_text(SETTING_HOMES));
 }
 
 /* ---- slots ---- */
@@ -62,9 +63,9 @@ bool registry_is_end_of_hold(const struct image *record)
 bool registry_next_homed_type(const struct registry *registry, const struct image **cursor, qvt_slice *actor_type)
 {
     uint32_t block;
-    *cursor =
-        registry_record_after(registry, RECORD_HOMES, *cursor == NULL ? qvt_slice_make(NULL, 0) : image_key(*cursor));
-    return *cursor != NULL && image_kind(*cursor) == RECORD_HOMES &&
+    *cursor = registry_record_after(registry, RECORD_KIND_HOMES,
+                                    *cursor == NULL ? qvt_slice_make(NULL, 0) : image_key(*cursor));
+    return *cursor != NULL && image_kind(*cursor) == RECORD_KIND_HOMES &&
            home_key_read(image_key(*cursor), actor_type, &block) && block == 0;
 }
 
@@ -73,7 +74,7 @@ static qvt_status read_block(const struct registry *registry, qvt_slice actor_ty
 {
     struct buf key = BUF_INIT;
     qvt_status status = registry_has_homes(registry) ? home_key_write(&key, actor_type, block) : QVT_NOT_FOUND;
-    const struct record *record = status == QVT_OK ? records_find(registry, RECORD_HOMES, buf_slice(&key)) : NULL;
+    const struct record *record = status == QVT_OK ? records_find(registry, RECORD_KIND_HOMES, buf_slice(&key)) : NULL;
     buf_deinit(&key);
     if (record == NULL) {
         return status == QVT_OK ? QVT_NOT_FOUND : status;
@@ -152,7 +153,7 @@ static qvt_status read_homes(struct registry_homes *homes, const struct registry
         scene->rollout = state->placement.rollout;
         scene->basis_points = state->placement.basis_points;
     }
-    const struct record *setting = records_find(registry, RECORD_SETTING, qvt_slice_text(SETTING_HOMES));
+    const struct record *setting = records_find(registry, RECORD_KIND_SETTING, qvt_slice_text(SETTING_HOMES));
     scene->doubtful_term = setting == NULL ? 0 : setting_number(setting->image);
     scene->moves_from = registry->limits.moves_from;
     scene->moves_to = registry->limits.moves_to;

@@ -50,7 +50,7 @@ uint64_t setting_number(const struct image *image)
 
 const struct registry_policy *registry_policy(const struct registry *registry, qvt_slice actor_type)
 {
-    const struct record *record = records_find(registry, RECORD_POLICY, actor_type);
+    const struct record *record = records_find(registry, RECORD_KIND_POLICY, actor_type);
     return record == NULL ? NULL : &record->policy->view;
 }
 
@@ -70,7 +70,7 @@ static const struct registry_policy *as_policy(const struct record *record)
 
 const struct registry_policy *registry_policy_after(const struct registry *registry, qvt_slice after)
 {
-    return as_policy(records_after(registry, RECORD_POLICY, after));
+    return as_policy(records_after(registry, RECORD_KIND_POLICY, after));
 }
 
 const struct registry_policy *registry_policy_next(const struct registry_policy *policy)

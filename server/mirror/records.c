@@ -84,7 +84,7 @@ static void find_links(struct registry *registry, uint32_t kind, qvt_slice key, 
 
 void records_renew(struct registry *registry, struct record *record)
 {
-    if (image_kind(record->image) != RECORD_AUDIT) {
+    if (image_kind(record->image) != RECORD_KIND_AUDIT) {
         list_remove(&record->order.link);
         list_push_back(&registry->order, &record->order.link);
     }

@@ -205,7 +205,7 @@ const struct registry_counts *registry_counts(const struct registry *registry)
 
 bool registry_is_pause(const struct image *record)
 {
-    return image_kind(record) == RECORD_SETTING &&
+    return image_kind(record) == RECORD_KIND_SETTING &&
            qvt_slice_equal(image_key(record), qvt_slice_text(SETTING_EXPIRY_PAUSED));
 }
 
@@ -258,5 +258,5 @@ enum resume registry_resume(const struct registry *registry, const struct positi
 bool registry_is_deleted(const struct registry *registry)
 {
     const struct change *last = registry_change(registry, registry->head.revision);
-    return last != NULL && last->event == CHANGE_CLUSTER_DELETED;
+    return last != NULL && last->event == CHANGE_EVENT_CLUSTER_DELETED;
 }

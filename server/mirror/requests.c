@@ -119,8 +119,8 @@ struct change *requests_find(const struct requests *requests, qvt_slice request_
 
 static bool touches_silo(const struct change *change)
 {
-    bool put = change->put_count > 0 && image_kind(change->puts[0]) == RECORD_SILO;
-    return put || (change->delete_count > 0 && change->deletes[0].kind == RECORD_SILO);
+    bool put = change->put_count > 0 && image_kind(change->puts[0]) == RECORD_KIND_SILO;
+    return put || (change->delete_count > 0 && change->deletes[0].kind == RECORD_KIND_SILO);
 }
 
 qvt_status requests_inherit(struct requests *requests, const struct requests *before, uint64_t revision,

@@ -61,10 +61,10 @@ uint64_t rollout_last_number(const struct image *image)
 struct image *registry_last_rollout(const struct registry *registry, qvt_slice actor_type)
 {
     struct image *last = NULL;
-    struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
-    while (image != NULL && image_kind(image) == RECORD_ROLLOUT) {
+    struct image *image = registry_record_after(registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0));
+    while (image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT) {
         last = rollout_has_type(image, actor_type) ? image : last;
-        image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image));
+        image = registry_record_after(registry, RECORD_KIND_ROLLOUT, image_key(image));
     }
     return last;
 }
@@ -72,7 +72,7 @@ struct image *registry_last_rollout(const struct registry *registry, qvt_slice a
 struct image *registry_rollout(const struct registry *registry, uint64_t number)
 {
     char key[ROLLOUT_KEY_MAX];
-    const struct record *record = records_find(registry, RECORD_ROLLOUT, rollout_key(key, number));
+    const struct record *record = records_find(registry, RECORD_KIND_ROLLOUT, rollout_key(key, number));
     return record == NULL ? NULL : record->image;
 }
 

@@ -202,7 +202,7 @@ void silo_remove(struct registry *registry, struct silo *silo)
 
 const struct registry_silo *registry_silo(const struct registry *registry, qvt_slice silo_id)
 {
-    const struct record *record = records_find(registry, RECORD_SILO, silo_id);
+    const struct record *record = records_find(registry, RECORD_KIND_SILO, silo_id);
     return record == NULL ? NULL : &record->silo->view;
 }
 
@@ -230,7 +230,7 @@ struct incarnation registry_incarnation(const struct registry_silo *silo)
 
 const struct registry_silo *registry_silo_after(const struct registry *registry, qvt_slice after)
 {
-    return as_silo(records_after(registry, RECORD_SILO, after));
+    return as_silo(records_after(registry, RECORD_KIND_SILO, after));
 }
 
 const struct registry_silo *registry_silo_next(const struct registry_silo *silo)

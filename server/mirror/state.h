@@ -93,9 +93,9 @@ struct record {
     struct order_node order;
     uint64_t hash;
     struct image *image;
-    struct silo *silo;             /* RECORD_SILO */
-    struct policy *policy;         /* RECORD_POLICY */
-    struct type_state *type_state; /* RECORD_ACTOR_TYPE */
+    struct silo *silo;             /* RECORD_KIND_SILO */
+    struct policy *policy;         /* RECORD_KIND_POLICY */
+    struct type_state *type_state; /* RECORD_KIND_ACTOR_TYPE */
     bool pending;                  /* an apply in progress puts it */
     uint8_t levels;
     struct record *next[]; /* the ordered chain, a skip list */

@@ -79,7 +79,7 @@ const struct registry_type_state *registry_type_state(const struct registry *reg
     if (registry->type_states == 0) {
         return NULL;
     }
-    const struct record *record = records_find(registry, RECORD_ACTOR_TYPE, actor_type);
+    const struct record *record = records_find(registry, RECORD_KIND_ACTOR_TYPE, actor_type);
     return record == NULL ? NULL : &record->type_state->view;
 }
 

@@ -21,13 +21,15 @@ static uint64_t next_number(const struct draft *draft)
     const struct change *change = &draft->change;
     uint64_t last = draft->batch->last_audit;
     for (size_t i = change->put_count; i-- > 0;) {
-        if (image_kind(change->puts[i]) == RECORD_AUDIT) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_AUDIT) {
             last = audit_number(change->puts[i]);
             break;
         }
     }
-    const struct record *record = records_before(draft->batch->registry, RECORD_AUDIT + 1, qvt_slice_make(NULL, 0));
-    uint64_t stored = record != NULL && image_kind(record->image) == RECORD_AUDIT ? audit_number(record->image) : 0;
+    const struct record *record =
+        records_before(draft->batch->registry, RECORD_KIND_AUDIT + 1, qvt_slice_make(NULL, 0));
+    uint64_t stored =
+        record != NULL && image_kind(record->image) == RECORD_KIND_AUDIT ? audit_number(record->image) : 0;
     return (stored > last ? stored : last) + 1;
 }
 
@@ -52,7 +54,8 @@ static qvt_status put_record(struct buf *out, uint32_t field, struct image *imag
     }
     QVT_TRY(wire_open(out, field, &record));
     QVT_TRY(wire_open(out, image_field(image), &value));
-    QVT_TRY(image_kind(image) == RECORD_SILO ? put_silo(out, image, scope) : buf_append_slice(out, image_value(image)));
+    QVT_TRY(image_kind(image) == RECORD_KIND_SILO ? put_silo(out, image, scope)
+                                                  : buf_append_slice(out, image_value(image)));
     QVT_TRY(wire_close(out, value));
     return wire_close(out, record);
 }
@@ -62,7 +65,7 @@ static qvt_status put_value(struct draft *draft, uint64_t number)
 {
     char key[KEY_DIGITS + 1];
     (void)snprintf(key, sizeof key, "%0*" PRIu64, KEY_DIGITS, number);
-    return draft_put(draft, RECORD_AUDIT, RECORD_FIELD_AUDIT, qvt_slice_text(key), NULL);
+    return draft_put(draft, RECORD_KIND_AUDIT, RECORD_FIELD_AUDIT, qvt_slice_text(key), NULL);
 }
 
 /* after: NULL: the draft deletes the record. */
@@ -102,7 +105,7 @@ qvt_status audit_put_again(struct draft *draft, const struct image *entry)
 static bool is_deleted(const struct draft *draft, qvt_slice key)
 {
     for (size_t i = draft->change.delete_count; i-- > 0;) {
-        if (draft->change.deletes[i].kind == RECORD_AUDIT) {
+        if (draft->change.deletes[i].kind == RECORD_KIND_AUDIT) {
             return qvt_slice_compare(key, draft->change.deletes[i].key) <= 0;
         }
     }
@@ -113,16 +116,16 @@ static bool is_deleted(const struct draft *draft, qvt_slice key)
 static qvt_status forget_old(struct draft *draft, size_t most)
 {
     const struct registry_limits *limits = &draft->batch->registry->limits;
-    const struct record *record = records_after(draft->batch->registry, RECORD_AUDIT, qvt_slice_make(NULL, 0));
+    const struct record *record = records_after(draft->batch->registry, RECORD_KIND_AUDIT, qvt_slice_make(NULL, 0));
     uint64_t newest = next_number(draft) - 1;
-    for (; record != NULL && most > 0 && image_kind(record->image) == RECORD_AUDIT; record = record->next[0]) {
+    for (; record != NULL && most > 0 && image_kind(record->image) == RECORD_KIND_AUDIT; record = record->next[0]) {
         bool is_one_too_many = audit_number(record->image) + limits->audit_entries <= newest;
         if (!is_one_too_many && image_origin(record->image).time_us > draft->now_us - limits->audit_us) {
             break;
         }
-        if (!batch_has_overlay(draft->batch, RECORD_AUDIT, image_key(record->image)) &&
+        if (!batch_has_overlay(draft->batch, RECORD_KIND_AUDIT, image_key(record->image)) &&
             !is_deleted(draft, image_key(record->image))) {
-            QVT_TRY(draft_delete(draft, RECORD_AUDIT, image_key(record->image)));
+            QVT_TRY(draft_delete(draft, RECORD_KIND_AUDIT, image_key(record->image)));
             most--;
         }
     }

@@ -14,7 +14,7 @@ enum audit_scope {
 };
 
 /* Puts the entries that draft->audit asks for, after all other records, and deletes some that are too old or too
- * many. draft_commit calls it. Does nothing if the store may not have such records yet. event: enum change_event.
+ * many. draft_commit calls it. Does nothing if the store may not have such records yet. event: enum proto_change_event.
  * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_put(struct draft *draft, uint32_t event);
 

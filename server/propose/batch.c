@@ -97,7 +97,7 @@ struct image *batch_image(const struct batch *batch, uint32_t kind, qvt_slice ke
 
 const struct registry_silo *batch_silo(const struct batch *batch, qvt_slice silo_id)
 {
-    const struct overlay *overlay = find(batch, RECORD_SILO, silo_id);
+    const struct overlay *overlay = find(batch, RECORD_KIND_SILO, silo_id);
     return overlay == NULL ? registry_silo(batch->registry, silo_id) : overlay_silo(overlay);
 }
 
@@ -138,7 +138,7 @@ size_t batch_neighbours(const struct batch *batch, const struct caller *caller, 
     size_t count = 0, cursor = 0;
     *first = NULL;
     for (const struct silo *silo = begin; silo != NULL && count < 2; silo = addresses_next(begin, silo)) {
-        if (is_other_of_caller(&silo->view, at, caller) && !batch_has_overlay(batch, RECORD_SILO, silo->view.id)) {
+        if (is_other_of_caller(&silo->view, at, caller) && !batch_has_overlay(batch, RECORD_KIND_SILO, silo->view.id)) {
             *first = count++ == 0 ? &silo->view : *first;
         }
     }
@@ -173,17 +173,17 @@ static void lay_over(struct batch *batch, struct overlay *overlay)
 {
     overlay->hash = table_hash(overlay->name.key, overlay->name.kind);
     struct overlay *before = table_find(&batch->overlays, overlay->hash, has_name, &overlay->name);
-    if (overlay->name.kind == RECORD_SILO) {
+    if (overlay->name.kind == RECORD_KIND_SILO) {
         note_silo(batch, overlay, before);
-    } else if (overlay->name.kind == RECORD_POLICY) {
+    } else if (overlay->name.kind == RECORD_KIND_POLICY) {
         batch->sets_policy = true;
-    } else if (overlay->name.kind == RECORD_ROLLOUT) {
+    } else if (overlay->name.kind == RECORD_KIND_ROLLOUT) {
         batch->has_rollouts = true;
-    } else if (overlay->name.kind == RECORD_DRAIN) {
+    } else if (overlay->name.kind == RECORD_KIND_DRAIN) {
         batch->has_drains = true;
-    } else if (overlay->name.kind == RECORD_HOMES) {
+    } else if (overlay->name.kind == RECORD_KIND_HOMES) {
         batch->has_homes = true;
-    } else if (overlay->name.kind == RECORD_AUDIT && overlay->image != NULL) {
+    } else if (overlay->name.kind == RECORD_KIND_AUDIT && overlay->image != NULL) {
         uint64_t number = audit_number(overlay->image);
         batch->last_audit = number > batch->last_audit ? number : batch->last_audit;
     }

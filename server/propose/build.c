@@ -34,7 +34,7 @@ static bool has_room_for(const struct draft *draft, const type_state_message *st
 
 static const steps_message *own_steps(const struct batch *batch, qvt_slice actor_type)
 {
-    const struct image *image = batch_image(batch, RECORD_POLICY, actor_type);
+    const struct image *image = batch_image(batch, RECORD_KIND_POLICY, actor_type);
     return image == NULL ? NULL : ((const Quark__Version__V1__Policy *)image_message(image))->rollout;
 }
 
@@ -121,7 +121,7 @@ static bool takes_whole_build(const struct image *image)
 }
 
 /* Puts the rollout with an audit entry. If it is frozen beside that, the freeze gets an entry of its own. */
-static qvt_status put_rollout(struct rollout_edit *edit, enum change_event event, const char *why)
+static qvt_status put_rollout(struct rollout_edit *edit, enum proto_change_event event, const char *why)
 {
     struct draft *draft = edit->draft;
     size_t index = draft->change.put_count;
@@ -129,8 +129,8 @@ static qvt_status put_rollout(struct rollout_edit *edit, enum change_event event
     QVT_TRY(rollout_edit_put(edit, event));
     struct image *image = draft->change.puts[index];
     QVT_TRY(audit_put_by_tracker(draft, event, image, why));
-    return rollout_state_of(image) == ROLLOUT_FROZEN && !was_frozen && event != CHANGE_ROLLOUT_FROZEN
-               ? audit_put_by_tracker(draft, CHANGE_ROLLOUT_FROZEN, image, edit->rollout->reason)
+    return rollout_state_of(image) == ROLLOUT_FROZEN && !was_frozen && event != CHANGE_EVENT_ROLLOUT_FROZEN
+               ? audit_put_by_tracker(draft, CHANGE_EVENT_ROLLOUT_FROZEN, image, edit->rollout->reason)
                : QVT_OK;
 }
 
@@ -143,13 +143,13 @@ static qvt_status extend(struct rollout_edit *edit, struct image *image, const s
     QVT_TRY(rollout_check_first_silo(edit, silo));
     if (edit->rollout->n_actor_types == before) {
         bool is_same = (enum rollout_state)edit->rollout->state == rollout_state_of(image);
-        return is_same ? QVT_OK : put_rollout(edit, CHANGE_ROLLOUT_FROZEN, edit->rollout->reason);
+        return is_same ? QVT_OK : put_rollout(edit, CHANGE_EVENT_ROLLOUT_FROZEN, edit->rollout->reason);
     }
     const rollout_type_message *first = edit->rollout->actor_types[before];
     snprintf(why, sizeof why, "the build of silo \"%s\" has version %s of \"%s\"; actor types that join: %zu",
              UTF8_SHORT(silo->id), rollout_target(edit->rollout, first), UTF8_SHORT_TEXT(first->actor_type),
              edit->rollout->n_actor_types - before);
-    return put_rollout(edit, CHANGE_ROLLOUT_EXTENDED, why);
+    return put_rollout(edit, CHANGE_EVENT_ROLLOUT_EXTENDED, why);
 }
 
 /* ---- rollouts start ---- */
@@ -294,7 +294,7 @@ static qvt_status start(struct rollout_edit *edit, const struct release *release
     QVT_TRY(build_join(edit, release->silo));
     snprintf(why, sizeof why, "silo \"%s\" offers version %s of \"%s\", and the policy has steps",
              UTF8_SHORT(release->silo->id), asked.target_version, UTF8_SHORT(release->lead.actor_type));
-    return put_rollout(edit, CHANGE_ROLLOUT_STARTED, why);
+    return put_rollout(edit, CHANGE_EVENT_ROLLOUT_STARTED, why);
 }
 
 /* *event stays as it is if nothing follows from the silo's build. */
@@ -320,7 +320,7 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *s
     }
     rollout_edit_deinit(&edit);
     if (draft->change.put_count > puts) {
-        *event = is_start ? CHANGE_ROLLOUT_STARTED : CHANGE_ROLLOUT_EXTENDED;
+        *event = is_start ? CHANGE_EVENT_ROLLOUT_STARTED : CHANGE_EVENT_ROLLOUT_EXTENDED;
     }
     return status;
 }
@@ -350,7 +350,7 @@ static qvt_status give_current(struct draft *draft, const struct silo_view_versi
     if (state.actor_type == NULL || state.current_version == NULL) {
         return QVT_NO_MEMORY;
     }
-    return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, offer->actor_type, &state.base);
+    return draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, offer->actor_type, &state.base);
 }
 
 /* One audit entry stands for all types of the build. */
@@ -371,7 +371,7 @@ static qvt_status give_currents(struct draft *draft, const struct registry_silo 
     snprintf(why, sizeof why, "%s; actor types of silo \"%s\" that get their first current version: %zu",
              is_in_rollout ? "a whole build is rolled out" : "the policy has steps", UTF8_SHORT(silo->id),
              draft->change.put_count - first);
-    return audit_put_by_tracker(draft, CHANGE_CURRENT_VERSIONS_NOTED, draft->change.puts[first], why);
+    return audit_put_by_tracker(draft, CHANGE_EVENT_CURRENT_VERSIONS_NOTED, draft->change.puts[first], why);
 }
 
 /* ---- changes ---- */
@@ -384,8 +384,8 @@ static bool may_follow(const struct draft *draft)
 /* Whether the change brings the silo's versions, or lets a silo take actors that could not before. */
 static bool brings_build(const struct draft *draft, uint32_t event, const struct registry_silo *silo)
 {
-    if (event != CHANGE_SILO_UPDATED) {
-        return event == CHANGE_SILO_REGISTERED || event == CHANGE_SILO_VERSIONS_REGISTERED;
+    if (event != CHANGE_EVENT_SILO_UPDATED) {
+        return event == CHANGE_EVENT_SILO_REGISTERED || event == CHANGE_EVENT_SILO_VERSIONS_REGISTERED;
     }
     return silo_is_schedulable(silo) && !silo_is_schedulable(batch_silo(draft->batch, silo->id));
 }
@@ -393,7 +393,7 @@ static bool brings_build(const struct draft *draft, uint32_t event, const struct
 static bool has_rollout(const struct draft *draft)
 {
     for (size_t i = 0; i < draft->change.put_count; i++) {
-        if (image_kind(draft->change.puts[i]) == RECORD_ROLLOUT) {
+        if (image_kind(draft->change.puts[i]) == RECORD_KIND_ROLLOUT) {
             return true;
         }
     }
@@ -425,14 +425,14 @@ bool build_is_pending(struct draft *draft, const struct registry_silo *silo)
         read_release(&release);
     }
     return release.steps != NULL ||
-           (draft->batch->has_rollouts && batch_has_overlay(draft->batch, RECORD_SILO, silo->id));
+           (draft->batch->has_rollouts && batch_has_overlay(draft->batch, RECORD_KIND_SILO, silo->id));
 }
 
 /* Makes one change for one build. The tracker repeats the command until nothing changes. */
 qvt_status propose_follow_builds(struct draft *draft, const struct command *command, struct proposal *out)
 {
     const struct registry_silo *silo;
-    uint32_t event = CHANGE_CURRENT_VERSIONS_NOTED;
+    uint32_t event = CHANGE_EVENT_CURRENT_VERSIONS_NOTED;
     size_t cursor = 0;
     (void)command;
     while (may_follow(draft) && draft->change.put_count == 0 &&

@@ -76,7 +76,7 @@ qvt_status propose_delete_cluster(struct draft *draft, const struct command *com
         return QVT_OK;
     }
     QVT_TRY(describe(draft, request->cluster, &info));
-    qvt_status status = draft_commit(draft, CHANGE_CLUSTER_DELETED, out);
+    qvt_status status = draft_commit(draft, CHANGE_EVENT_CLUSTER_DELETED, out);
     if (status != QVT_OK) {
         image_unref(info);
         return status;

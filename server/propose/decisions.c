@@ -103,7 +103,7 @@ static qvt_status renew_drain(struct silo_edit *edit, struct registry_drain drai
 static qvt_status put_drain(struct silo_edit *edit)
 {
     const struct registry_drain known = drain_view(edit->lost->drain);
-    const struct registry_drain stored = drain_view(batch_image(edit->draft->batch, RECORD_DRAIN, known.silo_id));
+    const struct registry_drain stored = drain_view(batch_image(edit->draft->batch, RECORD_KIND_DRAIN, known.silo_id));
     if (known.phase == DRAIN_CANCELLED) {
         return cancel_drain(edit, &known, stored);
     }
@@ -175,7 +175,7 @@ static qvt_status put_state(struct draft *draft, const struct lost_rollout *lost
 {
     qvt_slice actor_type = qvt_slice_text(type->actor_type);
     const type_state_message *stored = draft_type_state(draft, actor_type);
-    const struct image *known = images_find(&lost->states, RECORD_ACTOR_TYPE, actor_type);
+    const struct image *known = images_find(&lost->states, RECORD_KIND_ACTOR_TYPE, actor_type);
     enum rollout_state phase = rollout_state_of(lost->image);
     if (is_in_another(stored, rollout->number) ||
         (known == NULL && (stored->rollout != rollout->number || rollout_is_open(phase)))) {
@@ -197,11 +197,11 @@ static qvt_status put_state(struct draft *draft, const struct lost_rollout *lost
     if (lost->keeps_floor) {
         state->state_floor = stored->state_floor;
     }
-    size_t index = draft_find_put(draft, RECORD_ACTOR_TYPE, actor_type);
+    size_t index = draft_find_put(draft, RECORD_KIND_ACTOR_TYPE, actor_type);
     if (index < draft->change.put_count) {
         draft_take_back(draft, index);
     }
-    return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, actor_type, &state->base);
+    return draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, actor_type, &state->base);
 }
 
 /* The numbers that rollouts and rollbacks have taken. */
@@ -214,9 +214,9 @@ struct numbers {
 static const struct image *find_stored(const struct registry *registry, uint64_t identity, struct numbers *numbers)
 {
     const struct image *found = NULL;
-    const struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
-    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
-         image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image))) {
+    const struct image *image = registry_record_after(registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0));
+    for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
+         image = registry_record_after(registry, RECORD_KIND_ROLLOUT, image_key(image))) {
         uint64_t number = ((const rollout_message *)image_message(image))->number;
         found = audit_rollout_identity(image_value(image)) == identity ? image : found;
         numbers->last_rollout = number > numbers->last_rollout ? number : numbers->last_rollout;
@@ -296,7 +296,7 @@ static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lo
     }
     /* With a new number, the record would seem newer than the rollout that follows it. */
     if (stored != NULL || !is_followed) {
-        QVT_TRY(draft_put_message(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
+        QVT_TRY(draft_put_message(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
                                   &rollout->base));
     }
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
@@ -350,7 +350,7 @@ qvt_status propose_put_back(struct draft *draft, const struct command *command, 
     }
     draft->change.who = qvt_slice_text("qvtd");
     draft->change.why = qvt_slice_text("the store lost writes that a tracker still knew");
-    return draft_commit(draft, has_decision ? CHANGE_DECISIONS_PUT_BACK : CHANGE_SILO_READY, out);
+    return draft_commit(draft, has_decision ? CHANGE_EVENT_DECISIONS_PUT_BACK : CHANGE_EVENT_SILO_READY, out);
 }
 
 /* ---- policies and settings ---- */
@@ -360,7 +360,7 @@ qvt_status propose_put_back(struct draft *draft, const struct command *command, 
 
 static qvt_status restore(struct draft *draft, struct image *image)
 {
-    if (image_kind(image) == RECORD_HOMES || registry_is_end_of_hold(image)) {
+    if (image_kind(image) == RECORD_KIND_HOMES || registry_is_end_of_hold(image)) {
         return QVT_OK; /* the claims of the silos bring the slots back */
     }
     bool is_newer = batch_has_overlay(draft->batch, image_kind(image), image_key(image));
@@ -379,5 +379,5 @@ qvt_status propose_restore(struct draft *draft, const struct command *command, s
     while (draft->bytes < limits->bulk_bytes && (image = table_next(&lost->table, &cursor)) != NULL) {
         QVT_TRY(restore(draft, image));
     }
-    return draft_commit(draft, CHANGE_CLUSTER_CREATED, out);
+    return draft_commit(draft, CHANGE_EVENT_CLUSTER_CREATED, out);
 }

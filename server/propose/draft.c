@@ -229,7 +229,7 @@ qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_sli
 
 qvt_status draft_put_silo(struct draft *draft, qvt_slice silo_id)
 {
-    return draft_put(draft, RECORD_SILO, RECORD_FIELD_SILO, silo_id, NULL);
+    return draft_put(draft, RECORD_KIND_SILO, RECORD_FIELD_SILO, silo_id, NULL);
 }
 
 size_t draft_find_put(const struct draft *draft, uint32_t kind, qvt_slice key)
@@ -300,7 +300,7 @@ qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t num
     if (setting.name == NULL || setting.text == NULL) {
         return QVT_NO_MEMORY;
     }
-    return draft_put_message(draft, RECORD_SETTING, RECORD_FIELD_SETTING, qvt_slice_text(name), &setting.base);
+    return draft_put_message(draft, RECORD_KIND_SETTING, RECORD_FIELD_SETTING, qvt_slice_text(name), &setting.base);
 }
 
 qvt_status draft_put_again(struct draft *draft, const struct image *image)

@@ -59,14 +59,14 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
     if (message.silo_id == NULL || message.instance_id.data == NULL) {
         return QVT_NO_MEMORY;
     }
-    return draft_put_message(draft, RECORD_DRAIN, RECORD_FIELD_DRAIN, drain->silo_id, &message.base);
+    return draft_put_message(draft, RECORD_KIND_DRAIN, RECORD_FIELD_DRAIN, drain->silo_id, &message.base);
 }
 
 /* How the open drain of the silo goes on. */
 static enum drain_phase phase_after(const struct registry_drain *drain, const struct registry_silo *now, uint32_t event)
 {
     if (now->status == PLACEMENT_DEAD || now->incarnation != drain->incarnation) {
-        return event == CHANGE_SILO_LEFT ? DRAIN_EMPTY : DRAIN_LOST;
+        return event == CHANGE_EVENT_SILO_LEFT ? DRAIN_EMPTY : DRAIN_LOST;
     }
     bool drains = registry_silo_drains(now);
     if (drain->phase == DRAIN_QUEUED) {
@@ -97,11 +97,11 @@ static qvt_status take_over_drain(struct draft *draft, const struct registry_sil
 static qvt_status follow_silo(struct draft *draft, const struct registry_silo *now, uint32_t event)
 {
     const struct registry_silo *before = batch_silo(draft->batch, now->id);
-    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, now->id));
+    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, now->id));
     bool goes_on = before != NULL && before->incarnation == now->incarnation && now->status != PLACEMENT_DEAD;
     bool drains = registry_silo_drains(now);
     if (drain.awaited_until_us != 0) {
-        if (event != CHANGE_SILO_REGISTERED || now->image != draft->change.puts[0]) {
+        if (event != CHANGE_EVENT_SILO_REGISTERED || now->image != draft->change.puts[0]) {
             return QVT_OK;
         }
         if (!drain_is_of_another(&drain, now)) {
@@ -134,8 +134,8 @@ static qvt_status delete_drains(struct draft *draft)
     size_t count = draft->change.delete_count;
     for (size_t i = 0; i < count; i++) {
         const struct change_key gone = draft->change.deletes[i];
-        if (gone.kind == RECORD_SILO && batch_image(draft->batch, RECORD_DRAIN, gone.key) != NULL) {
-            QVT_TRY(draft_delete(draft, RECORD_DRAIN, gone.key));
+        if (gone.kind == RECORD_KIND_SILO && batch_image(draft->batch, RECORD_KIND_DRAIN, gone.key) != NULL) {
+            QVT_TRY(draft_delete(draft, RECORD_KIND_DRAIN, gone.key));
         }
     }
     return QVT_OK;
@@ -144,17 +144,17 @@ static qvt_status delete_drains(struct draft *draft)
 qvt_status draft_follow_drains(struct draft *draft, uint32_t event)
 {
     size_t count = draft->change.put_count;
-    if (event == CHANGE_SILO_PURGED) {
+    if (event == CHANGE_EVENT_SILO_PURGED) {
         return delete_drains(draft);
     }
-    bool is_settled = event == CHANGE_DRAIN_CHANGED || event == CHANGE_DECISIONS_PUT_BACK ||
-                      event == CHANGE_SILO_SUSPECT || event == CHANGE_SILO_HEALTH;
+    bool is_settled = event == CHANGE_EVENT_DRAIN_CHANGED || event == CHANGE_EVENT_DECISIONS_PUT_BACK ||
+                      event == CHANGE_EVENT_SILO_SUSPECT || event == CHANGE_EVENT_SILO_HEALTH;
     if (is_settled || !draft_may_put_upgrades(draft)) {
         return QVT_OK; /* the first two events put the records themselves, the others change nothing about drains */
     }
     for (size_t i = 0; i < count; i++) {
         struct image *image = draft->change.puts[i];
-        if (image_kind(image) == RECORD_SILO) {
+        if (image_kind(image) == RECORD_KIND_SILO) {
             const struct registry_silo *now = image_silo(image);
             if (draft->batch->has_drains || registry_silo_drains(now)) {
                 QVT_TRY(follow_silo(draft, now, event));
@@ -208,14 +208,14 @@ static struct tally count_drains(const struct batch *batch, const struct registr
     struct tally tally = {.running = 0};
     size_t cursor = 0;
     const struct overlay *overlay;
-    const struct record *record = records_after(batch->registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
-    for (; record != NULL && image_kind(record->image) == RECORD_DRAIN; record = record->next[0]) {
-        if (!batch_has_overlay(batch, RECORD_DRAIN, image_key(record->image))) {
+    const struct record *record = records_after(batch->registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
+    for (; record != NULL && image_kind(record->image) == RECORD_KIND_DRAIN; record = record->next[0]) {
+        if (!batch_has_overlay(batch, RECORD_KIND_DRAIN, image_key(record->image))) {
             count_drain(&tally, batch, record->image, waiting);
         }
     }
     while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
-        if (overlay->name.kind == RECORD_DRAIN && overlay->image != NULL) {
+        if (overlay->name.kind == RECORD_KIND_DRAIN && overlay->image != NULL) {
             count_drain(&tally, batch, overlay->image, waiting);
         }
     }
@@ -265,7 +265,7 @@ static bool is_done(const struct registry_drain *last, const struct registry_sil
 static qvt_status drain_silo(struct draft *draft, const struct registry_silo *silo, const struct drain_command *command,
                              int64_t timeout_us, struct proposal *out)
 {
-    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, silo->id));
+    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
     QVT_TRY(draft_match(draft, drain.etag));
     if (is_done(&drain, silo, command)) {
         draft_keep(draft, drain.image, out);
@@ -287,7 +287,7 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
     } else {
         QVT_TRY(announce(draft, silo, &drain));
     }
-    return draft_commit(draft, CHANGE_DRAIN_CHANGED, out);
+    return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
 }
 
 /* An operator may repeat the drain of such a silo. A process that names its incarnation must learn that it is DEAD. */
@@ -305,12 +305,12 @@ qvt_status propose_drain(struct draft *draft, const struct command *command, str
     int64_t timeout_us;
     QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
     QVT_TRY(read_timeout(request->timeout, &timeout_us, draft->error));
-    QVT_TRY(draft_begin(draft, &meta, RECORD_DRAIN, silo_id, out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_DRAIN, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
     }
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
-    const struct registry_drain last = drain_view(batch_image(draft->batch, RECORD_DRAIN, silo_id));
+    const struct registry_drain last = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo_id));
     if (request->incarnation == 0 && has_left_empty(silo, &last)) {
         draft_keep(draft, last.image, out);
         return QVT_OK;
@@ -326,12 +326,12 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
-    QVT_TRY(draft_begin(draft, &meta, RECORD_DRAIN, silo_id, out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_DRAIN, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
     }
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
-    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, silo_id));
+    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo_id));
     if (drain.awaited_until_us == 0) {
         QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, 0, false, draft->error));
     }
@@ -353,7 +353,7 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
         QVT_TRY(draft_patch_silo(draft, silo, &patch));
     }
     draft->audit = AUDIT_FIRST;
-    return draft_commit(draft, CHANGE_DRAIN_CHANGED, out);
+    return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
 }
 
 /* ---- steps ---- */
@@ -361,7 +361,7 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
 /* begun: how many drains begin by this change. */
 static qvt_status take_step(struct draft *draft, const struct drain_step *step, uint32_t *begun)
 {
-    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, step->silo_id));
+    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, step->silo_id));
     if (drain.incarnation != step->incarnation || drain.announced_revision != step->announced_revision ||
         drain.phase != step->from || drain.awaited_until_us != 0) {
         return QVT_OK;
@@ -393,21 +393,22 @@ qvt_status propose_drain_steps(struct draft *draft, const struct command *comman
     for (size_t i = 0; i < steps->count; i++) {
         QVT_TRY(take_step(draft, &steps->steps[i], &begun));
     }
-    return draft_commit(draft, CHANGE_DRAIN_CHANGED, out);
+    return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
 }
 
 qvt_status propose_end_awaited_drains(struct draft *draft, const struct command *command, struct proposal *out)
 {
     (void)command;
-    const struct record *record = records_after(draft->batch->registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
+    const struct record *record = records_after(draft->batch->registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
     draft->change.who = qvt_slice_text("qvtd");
     draft->change.why = qvt_slice_text("the silo did not register again after the store had lost it");
-    for (; record != NULL && image_kind(record->image) == RECORD_DRAIN; record = record->next[0]) {
-        struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, image_key(record->image)));
+    for (; record != NULL && image_kind(record->image) == RECORD_KIND_DRAIN; record = record->next[0]) {
+        struct registry_drain drain =
+            drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, image_key(record->image)));
         if (drain.awaited_until_us != 0 && drain.awaited_until_us <= draft->now_us) {
             draft_enter_phase(draft, &drain, DRAIN_LOST);
             QVT_TRY(draft_put_drain(draft, &drain));
         }
     }
-    return draft_commit(draft, CHANGE_DRAIN_CHANGED, out);
+    return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
 }

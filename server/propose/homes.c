@@ -38,7 +38,7 @@ static uint64_t higher(uint64_t a, uint64_t b)
 
 static const struct image *setting_of(const struct batch *batch)
 {
-    return batch_image(batch, RECORD_SETTING, qvt_slice_text(SETTING_HOMES));
+    return batch_image(batch, RECORD_KIND_SETTING, qvt_slice_text(SETTING_HOMES));
 }
 
 static uint64_t recorded_term(const struct batch *batch)
@@ -79,7 +79,7 @@ static qvt_status home_edit_begin(struct home_edit **out, struct draft *draft, q
     for (uint32_t block = 0; block < HOME_BLOCKS; block++) {
         qvt_slice key;
         QVT_TRY(batch_home_key(batch, actor_type, block, &key));
-        edit->blocks[block] = batch_image(batch, RECORD_HOMES, key);
+        edit->blocks[block] = batch_image(batch, RECORD_KIND_HOMES, key);
         image_homes(edit->blocks[block], &edit->slots[(size_t)block * HOME_BLOCK_SLOTS]);
     }
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
@@ -113,7 +113,7 @@ static qvt_status put_block(struct home_edit *edit, uint32_t block)
     QVT_TRY(wire_put_uint(value, RECORD_MOD_REVISION, draft->change.position.revision));
     QVT_TRY(wire_put_text(value, RECORD_ETAG, qvt_slice_text(draft->etag)));
     QVT_TRY(batch_home_key(draft->batch, edit->actor_type, block, &key));
-    return draft_put(draft, RECORD_HOMES, RECORD_FIELD_HOMES, key, slots);
+    return draft_put(draft, RECORD_KIND_HOMES, RECORD_FIELD_HOMES, key, slots);
 }
 
 /* Replaces HOME_TERM_NEW with the next term, and puts the blocks that have changed or are missing. */
@@ -136,7 +136,7 @@ static qvt_status home_edit_delete(struct home_edit *edit)
 {
     edit->draft->deleted_term = higher(edit->draft->deleted_term, edit->last_term);
     for (uint32_t block = 0; block < HOME_BLOCKS && edit->blocks[block] != NULL; block++) {
-        QVT_TRY(draft_delete(edit->draft, RECORD_HOMES, image_key(edit->blocks[block])));
+        QVT_TRY(draft_delete(edit->draft, RECORD_KIND_HOMES, image_key(edit->blocks[block])));
     }
     return QVT_OK;
 }
@@ -340,7 +340,7 @@ static qvt_status check_others(const struct draft *draft, qvt_slice actor_type, 
         }
     }
     for (const struct overlay *overlay = batch->all; overlay != NULL; overlay = overlay->next) {
-        if (overlay->name.kind == RECORD_SILO) {
+        if (overlay->name.kind == RECORD_KIND_SILO) {
             QVT_TRY(check_other(draft, batch_silo(batch, overlay->name.key), actor_type, wants_homes));
         }
     }
@@ -370,7 +370,7 @@ static qvt_status follow_type(struct draft *draft, const struct silo_view_versio
     struct home_edit *edit;
     qvt_slice key;
     QVT_TRY(batch_home_key(draft->batch, version->actor_type, 0, &key));
-    bool switches = wants_homes != (batch_image(draft->batch, RECORD_HOMES, key) != NULL);
+    bool switches = wants_homes != (batch_image(draft->batch, RECORD_KIND_HOMES, key) != NULL);
     if (switches) {
         QVT_TRY(check_others(draft, version->actor_type, wants_homes));
     } else if (!wants_homes || claims == NULL) {
@@ -457,7 +457,7 @@ qvt_status propose_plan(struct draft *draft, const struct command *command, stru
         memcpy(edit->slots, planned->slots, sizeof edit->slots);
         QVT_TRY(home_edit_put(edit));
     }
-    return draft_commit(draft, planned->reports_overdue ? CHANGE_MOVE_OVERDUE : CHANGE_HOMES_CHANGED, out);
+    return draft_commit(draft, planned->reports_overdue ? CHANGE_EVENT_MOVE_OVERDUE : CHANGE_EVENT_HOMES_CHANGED, out);
 }
 
 qvt_status propose_end_hold(struct draft *draft, const struct command *command, struct proposal *out)
@@ -478,7 +478,7 @@ qvt_status propose_end_hold(struct draft *draft, const struct command *command, 
     }
     draft->change.why = qvt_slice_text("all silos had one lease time to say which slots they hold");
     QVT_TRY(draft_put_setting(draft, SETTING_HOMES, term, batch->head.store_id));
-    return draft_commit(draft, CHANGE_HOLD_ENDED, out);
+    return draft_commit(draft, CHANGE_EVENT_HOLD_ENDED, out);
 }
 
 static qvt_status validate_slot(uint32_t slot, const char *field, qvt_error *error)
@@ -535,7 +535,7 @@ static qvt_status commit_ends(struct home_edit *edit, const end_request *request
                       request->silo_id, kept);
     edit->draft->change.why = qvt_slice_text(kept > 0 ? why : "");
     QVT_TRY(home_edit_put(edit));
-    return draft_commit(edit->draft, kept > 0 ? CHANGE_MOVE_GIVEN_UP : CHANGE_HOMES_CHANGED, out);
+    return draft_commit(edit->draft, kept > 0 ? CHANGE_EVENT_MOVE_GIVEN_UP : CHANGE_EVENT_HOMES_CHANGED, out);
 }
 
 qvt_status propose_end_moves(struct draft *draft, const struct command *command, struct proposal *out)
@@ -545,7 +545,7 @@ qvt_status propose_end_moves(struct draft *draft, const struct command *command,
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     struct home_edit *edit;
     QVT_TRY(validate_ends_of_moves(request, draft->error));
-    QVT_TRY(draft_begin(draft, &meta, RECORD_HOMES, qvt_slice_make(NULL, 0), out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_HOMES, qvt_slice_make(NULL, 0), out));
     QVT_TRY(incarnation_check(registry_incarnation(batch_silo(draft->batch, silo_id)), silo_id, request->incarnation,
                               true, draft->error));
     QVT_TRY(home_edit_begin(&edit, draft, qvt_slice_text(request->actor_type)));
@@ -669,7 +669,7 @@ qvt_status propose_move_actor(struct draft *draft, const struct command *command
     QVT_TRY(validate_move(request, draft->error));
     uint32_t index = command_moved_slot(request);
     QVT_TRY(batch_home_key(draft->batch, actor_type, index / HOME_BLOCK_SLOTS, &key));
-    QVT_TRY(draft_begin(draft, &meta, RECORD_HOMES, key, out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_HOMES, key, out));
     if (draft->repeats) {
         return QVT_OK;
     }
@@ -685,5 +685,5 @@ qvt_status propose_move_actor(struct draft *draft, const struct command *command
                       index, request->cancel ? "cancelled" : "to ", request->to_silo_id);
     draft->change.why = qvt_slice_text(why);
     draft->audit = AUDIT_FIRST;
-    return draft_commit(draft, CHANGE_MOVE_ORDERED, out);
+    return draft_commit(draft, CHANGE_EVENT_MOVE_ORDERED, out);
 }

@@ -56,19 +56,19 @@ static qvt_status set_conditions(struct draft *draft, const struct silo_marks *c
 qvt_status propose_expire(struct draft *draft, const struct command *command, struct proposal *out)
 {
     QVT_TRY(set_conditions(draft, &command->marks, SILO_PATCH_STATUS));
-    return draft_commit(draft, CHANGE_SILO_EXPIRED, out);
+    return draft_commit(draft, CHANGE_EVENT_SILO_EXPIRED, out);
 }
 
 qvt_status propose_suspect(struct draft *draft, const struct command *command, struct proposal *out)
 {
     QVT_TRY(set_conditions(draft, &command->marks, SILO_PATCH_SUSPECT));
-    return draft_commit(draft, CHANGE_SILO_SUSPECT, out);
+    return draft_commit(draft, CHANGE_EVENT_SILO_SUSPECT, out);
 }
 
 qvt_status propose_health(struct draft *draft, const struct command *command, struct proposal *out)
 {
     QVT_TRY(set_conditions(draft, &command->marks, SILO_PATCH_UNHEALTHY));
-    return draft_commit(draft, CHANGE_SILO_HEALTH, out);
+    return draft_commit(draft, CHANGE_EVENT_SILO_HEALTH, out);
 }
 
 qvt_status propose_offer_again(struct draft *draft, const struct command *command, struct proposal *out)
@@ -87,7 +87,7 @@ qvt_status propose_offer_again(struct draft *draft, const struct command *comman
             QVT_TRY(draft_patch_silo(draft, silo, &patch));
         }
     }
-    return draft_commit(draft, CHANGE_SILO_UPDATED, out);
+    return draft_commit(draft, CHANGE_EVENT_SILO_UPDATED, out);
 }
 
 /* Deletes the silos of the list that are too old or too many. It has `count`. Silos that the batch has touched are
@@ -100,8 +100,8 @@ static qvt_status purge(struct draft *draft, const struct list *dead, bool has_o
                                 silo->view.dead_since_us, draft->now_us)) {
             break;
         }
-        if (!batch_has_overlay(draft->batch, RECORD_SILO, silo->view.id)) {
-            QVT_TRY(draft_delete(draft, RECORD_SILO, silo->view.id));
+        if (!batch_has_overlay(draft->batch, RECORD_KIND_SILO, silo->view.id)) {
+            QVT_TRY(draft_delete(draft, RECORD_KIND_SILO, silo->view.id));
             QVT_TRY(draft_note_types(draft, &silo->view));
             count--;
         }
@@ -120,13 +120,13 @@ qvt_status propose_purge(struct draft *draft, const struct command *command, str
     if (draft->change.delete_count > 0) {
         QVT_TRY(draft_put_setting(draft, SETTING_INCARNATION_FLOOR, draft->batch->last_incarnation, ""));
     }
-    return draft_commit(draft, CHANGE_SILO_PURGED, out);
+    return draft_commit(draft, CHANGE_EVENT_SILO_PURGED, out);
 }
 
 qvt_status propose_pause(struct draft *draft, const struct command *command, struct proposal *out)
 {
     const struct silo_marks *conditions = &command->marks;
-    if (batch_image(draft->batch, RECORD_SETTING, qvt_slice_text(SETTING_EXPIRY_PAUSED)) != NULL) {
+    if (batch_image(draft->batch, RECORD_KIND_SETTING, qvt_slice_text(SETTING_EXPIRY_PAUSED)) != NULL) {
         draft_keep(draft, NULL, out);
         return QVT_OK;
     }
@@ -136,16 +136,16 @@ qvt_status propose_pause(struct draft *draft, const struct command *command, str
     draft->change.why = qvt_slice_text(why);
     QVT_TRY(draft_put_setting(draft, SETTING_EXPIRY_PAUSED, (uint64_t)draft->now_us, ""));
     QVT_TRY(set_conditions(draft, conditions, SILO_PATCH_SUSPECT));
-    return draft_commit(draft, CHANGE_EXPIRY_PAUSED, out);
+    return draft_commit(draft, CHANGE_EVENT_EXPIRY_PAUSED, out);
 }
 
 static qvt_status end_pause(struct draft *draft, struct proposal *out)
 {
     qvt_slice name = qvt_slice_text(SETTING_EXPIRY_PAUSED);
-    if (batch_image(draft->batch, RECORD_SETTING, name) != NULL) {
-        QVT_TRY(draft_delete(draft, RECORD_SETTING, name));
+    if (batch_image(draft->batch, RECORD_KIND_SETTING, name) != NULL) {
+        QVT_TRY(draft_delete(draft, RECORD_KIND_SETTING, name));
     }
-    return draft_commit(draft, CHANGE_EXPIRY_RESUMED, out);
+    return draft_commit(draft, CHANGE_EVENT_EXPIRY_RESUMED, out);
 }
 
 qvt_status propose_resume(struct draft *draft, const struct command *command, struct proposal *out)
@@ -159,7 +159,7 @@ qvt_status propose_resume_on_request(struct draft *draft, const struct command *
 {
     const Quark__Version__V1__ResumeExpiryRequest *request = command->resume_expiry;
     struct write_meta meta = {&request->base, request->request_id, "", request->who, request->why};
-    QVT_TRY(draft_begin(draft, &meta, RECORD_SETTING, qvt_slice_text(SETTING_EXPIRY_PAUSED), out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SETTING, qvt_slice_text(SETTING_EXPIRY_PAUSED), out));
     if (draft->repeats) {
         return QVT_OK;
     }

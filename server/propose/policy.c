@@ -127,7 +127,7 @@ qvt_status policy_put(struct draft *draft, const policy_message *asked, char *ac
     policy.base.n_unknown_fields = 0;
     policy.base.unknown_fields = NULL;
     policy.actor_type = actor_type;
-    return draft_put_message(draft, RECORD_POLICY, RECORD_FIELD_POLICY, qvt_slice_text(actor_type), &policy.base);
+    return draft_put_message(draft, RECORD_KIND_POLICY, RECORD_FIELD_POLICY, qvt_slice_text(actor_type), &policy.base);
 }
 
 /* The cluster's default before and after the change. */
@@ -167,7 +167,7 @@ static qvt_status check_heir(const struct inheritance *step, const struct regist
 
 static bool is_in(const struct images *set, qvt_slice actor_type)
 {
-    return set != NULL && images_find(set, RECORD_POLICY, actor_type) != NULL;
+    return set != NULL && images_find(set, RECORD_KIND_POLICY, actor_type) != NULL;
 }
 
 /* Those in `set` get another policy with this change. */
@@ -176,14 +176,14 @@ static qvt_status check_heirs(const struct batch *batch, const struct inheritanc
 {
     const struct registry_policy *policy = registry_policy_after(batch->registry, qvt_slice_make(NULL, 0));
     for (; policy != NULL; policy = registry_policy_next(policy)) {
-        if (!batch_has_overlay(batch, RECORD_POLICY, policy->actor_type) && !is_in(set, policy->actor_type)) {
+        if (!batch_has_overlay(batch, RECORD_KIND_POLICY, policy->actor_type) && !is_in(set, policy->actor_type)) {
             QVT_TRY(check_heir(step, policy, error));
         }
     }
     size_t cursor = 0;
     const struct overlay *overlay;
     while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
-        if (overlay->name.kind == RECORD_POLICY && overlay->name.key.len > 0 && overlay->image != NULL &&
+        if (overlay->name.kind == RECORD_KIND_POLICY && overlay->name.key.len > 0 && overlay->image != NULL &&
             !is_in(set, overlay->name.key)) {
             struct registry_policy heir = policy_view(overlay->image);
             QVT_TRY(check_heir(step, &heir, error));
@@ -198,7 +198,7 @@ static qvt_status check_heirs(const struct batch *batch, const struct inheritanc
 static qvt_status check_inheritance(const struct batch *batch, qvt_slice actor_type, struct image *next,
                                     qvt_error *error)
 {
-    struct image *before = batch_image(batch, RECORD_POLICY, qvt_slice_make(NULL, 0));
+    struct image *before = batch_image(batch, RECORD_KIND_POLICY, qvt_slice_make(NULL, 0));
     struct image *after = actor_type.len == 0 ? next : before;
     const struct inheritance step = {policy_view(before), policy_view(after)};
     QVT_TRY(next == NULL ? QVT_OK : policy_check_range(next, after, error));
@@ -209,16 +209,16 @@ qvt_status policy_check_set(const struct batch *batch, const struct images *set,
 {
     static const struct registry_policy nothing;
     struct inheritance step;
-    struct image *image = images_find(set, RECORD_POLICY, qvt_slice_make(NULL, 0));
+    struct image *image = images_find(set, RECORD_KIND_POLICY, qvt_slice_make(NULL, 0));
     size_t cursor = 0;
-    step.before = policy_view(batch_image(batch, RECORD_POLICY, qvt_slice_make(NULL, 0)));
+    step.before = policy_view(batch_image(batch, RECORD_KIND_POLICY, qvt_slice_make(NULL, 0)));
     step.after = step.before;
     if (image != NULL) {
         step.after = policy_view(image);
         QVT_TRY(check_heirs(batch, &step, set, error));
     }
     while ((image = table_next(&set->table, &cursor)) != NULL) {
-        if (image_kind(image) != RECORD_POLICY) {
+        if (image_kind(image) != RECORD_KIND_POLICY) {
             continue;
         }
         struct registry_policy own = policy_view(image);
@@ -237,11 +237,11 @@ qvt_status propose_set_policy(struct draft *draft, const struct command *command
     qvt_slice key = {NULL, 0};
     QVT_TRY(pick_type(request, &key, draft->error));
     QVT_TRY(policy_check_asked(draft, request->policy, key, "actor_type"));
-    QVT_TRY(draft_begin(draft, &meta, RECORD_POLICY, key, out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_POLICY, key, out));
     if (draft->repeats) {
         return QVT_OK;
     }
-    struct image *image = batch_image(draft->batch, RECORD_POLICY, key);
+    struct image *image = batch_image(draft->batch, RECORD_KIND_POLICY, key);
     QVT_TRY(draft_match(draft, policy_view(image).etag));
     QVT_TRY(policy_put(draft, request->policy,
                        request->actor_type[0] != 0 ? request->actor_type : request->policy->actor_type));
@@ -251,7 +251,7 @@ qvt_status propose_set_policy(struct draft *draft, const struct command *command
         return QVT_OK;
     }
     draft->audit = AUDIT_FIRST;
-    return draft_commit(draft, CHANGE_POLICY_SET, out);
+    return draft_commit(draft, CHANGE_EVENT_POLICY_SET, out);
 }
 
 qvt_status propose_delete_policy(struct draft *draft, const struct command *command, struct proposal *out)
@@ -262,17 +262,17 @@ qvt_status propose_delete_policy(struct draft *draft, const struct command *comm
     if (key.len > 0) {
         QVT_TRY(validate_actor_type(key, "actor_type", draft->error));
     }
-    QVT_TRY(draft_begin(draft, &meta, RECORD_POLICY, key, out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_POLICY, key, out));
     if (draft->repeats) {
         return QVT_OK;
     }
-    struct image *image = batch_image(draft->batch, RECORD_POLICY, key);
+    struct image *image = batch_image(draft->batch, RECORD_KIND_POLICY, key);
     if (image == NULL) {
-        return draft_commit(draft, CHANGE_POLICY_DELETED, out);
+        return draft_commit(draft, CHANGE_EVENT_POLICY_DELETED, out);
     }
     QVT_TRY(draft_match(draft, policy_view(image).etag));
     QVT_TRY(check_inheritance(draft->batch, key, NULL, draft->error));
-    QVT_TRY(draft_delete(draft, RECORD_POLICY, key));
+    QVT_TRY(draft_delete(draft, RECORD_KIND_POLICY, key));
     draft->audit = AUDIT_FIRST;
-    return draft_commit(draft, CHANGE_POLICY_DELETED, out);
+    return draft_commit(draft, CHANGE_EVENT_POLICY_DELETED, out);
 }

@@ -62,7 +62,7 @@ static qvt_status apply_policy(struct apply *apply, const Quark__Version__V1__Po
 {
     struct draft *draft = apply->draft;
     qvt_slice key = qvt_slice_text(policy->actor_type);
-    if (images_find(&apply->listed, RECORD_POLICY, key) != NULL) {
+    if (images_find(&apply->listed, RECORD_KIND_POLICY, key) != NULL) {
         return key.len == 0
                    ? qvt_error_field(draft->error, "policy.actor_type", "the cluster's default is given twice")
                    : qvt_error_field(draft->error, "policy.actor_type", "\"%s\" is given twice", UTF8_SHORT(key));
@@ -70,7 +70,7 @@ static qvt_status apply_policy(struct apply *apply, const Quark__Version__V1__Po
     QVT_TRY(policy_check_asked(draft, policy, key, "policy.actor_type"));
     QVT_TRY(policy_put(draft, policy, policy->actor_type));
     size_t last = draft->change.put_count - 1;
-    struct image *before = batch_image(draft->batch, RECORD_POLICY, key), *after = draft->change.puts[last];
+    struct image *before = batch_image(draft->batch, RECORD_KIND_POLICY, key), *after = draft->change.puts[last];
     if (before != NULL && draft_says_nothing(draft, before)) {
         draft_take_back(draft, last);
         QVT_TRY(images_put(&apply->listed, before));
@@ -82,10 +82,10 @@ static qvt_status apply_policy(struct apply *apply, const Quark__Version__V1__Po
 
 static qvt_status prune_policy(struct apply *apply, const struct registry_policy *policy)
 {
-    if (policy == NULL || images_find(&apply->listed, RECORD_POLICY, policy->actor_type) != NULL) {
+    if (policy == NULL || images_find(&apply->listed, RECORD_KIND_POLICY, policy->actor_type) != NULL) {
         return QVT_OK;
     }
-    QVT_TRY(draft_delete(apply->draft, RECORD_POLICY, policy->actor_type));
+    QVT_TRY(draft_delete(apply->draft, RECORD_KIND_POLICY, policy->actor_type));
     return report_policy(apply, policy->actor_type, APPLY_OUTCOME_DELETED, policy->image, NULL);
 }
 
@@ -104,13 +104,13 @@ static qvt_status prune_policies(struct apply *apply)
 static qvt_status check_ranges(const struct apply *apply)
 {
     const struct draft *draft = apply->draft;
-    struct image *general = images_find(&apply->listed, RECORD_POLICY, DEFAULT_KEY);
+    struct image *general = images_find(&apply->listed, RECORD_KIND_POLICY, DEFAULT_KEY);
     if (general == NULL && !apply->request->prune) {
-        general = batch_image(draft->batch, RECORD_POLICY, DEFAULT_KEY);
+        general = batch_image(draft->batch, RECORD_KIND_POLICY, DEFAULT_KEY);
     }
     for (size_t i = 0; i < apply->request->n_policies; i++) {
         qvt_slice key = qvt_slice_text(apply->request->policies[i]->actor_type);
-        struct image *own = images_find(&apply->listed, RECORD_POLICY, key);
+        struct image *own = images_find(&apply->listed, RECORD_KIND_POLICY, key);
         QVT_TRY(name_policy(policy_check_range(own, general, draft->error), i, draft->error));
     }
     /* After pruning, no other policy is left that could inherit from the default. */
@@ -133,7 +133,7 @@ static qvt_status propose_policies(struct apply *apply, struct proposal *out)
     const Quark__Version__V1__ApplyPoliciesRequest *request = apply->request;
     const struct write_meta meta = {&request->base, "", "", request->who, request->why};
     struct draft *draft = apply->draft;
-    QVT_TRY(draft_begin(draft, &meta, RECORD_POLICY, DEFAULT_KEY, out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_POLICY, DEFAULT_KEY, out));
     for (size_t i = 0; i < request->n_policies; i++) {
         QVT_TRY(name_policy(apply_policy(apply, request->policies[i]), i, draft->error));
         QVT_TRY(check_size(apply));
@@ -141,7 +141,8 @@ static qvt_status propose_policies(struct apply *apply, struct proposal *out)
     QVT_TRY(request->prune ? prune_policies(apply) : QVT_OK);
     QVT_TRY(check_size(apply));
     QVT_TRY(check_ranges(apply));
-    return draft_commit_with_report(draft, CHANGE_POLICIES_APPLIED, request->dry_run, buf_slice(&apply->report), out);
+    return draft_commit_with_report(draft, CHANGE_EVENT_POLICIES_APPLIED, request->dry_run, buf_slice(&apply->report),
+                                    out);
 }
 
 qvt_status propose_apply_policies(struct draft *draft, const struct command *command, struct proposal *out)

@@ -113,7 +113,7 @@ static qvt_status check_rollouts(struct draft *draft, const struct registry_silo
                      state->rollout);
             return offer_refuse(draft->error, &offer, why);
         }
-        const struct image *image = batch_image(draft->batch, RECORD_ROLLOUT, rollout_key(key, state->rollout));
+        const struct image *image = batch_image(draft->batch, RECORD_KIND_ROLLOUT, rollout_key(key, state->rollout));
         if (image != NULL && state->rollout != checked) {
             checked = state->rollout;
             QVT_TRY(check_target(draft, silo, &offer, image_message(image)));
@@ -147,7 +147,7 @@ qvt_status propose_note_ready(struct draft *draft, const struct command *command
         QVT_TRY(check_rollouts(draft, silo));
         QVT_TRY(draft_patch_silo(draft, silo, &ready));
     }
-    QVT_TRY(draft_commit(draft, CHANGE_SILO_READY, out));
+    QVT_TRY(draft_commit(draft, CHANGE_EVENT_SILO_READY, out));
     image_unref(out->image); /* the answer has none */
     out->image = NULL;
     return QVT_OK;

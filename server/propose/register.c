@@ -199,7 +199,7 @@ static qvt_status commit(struct draft *draft, const struct registration *registr
     if (draft->caller != NULL && next->team == NULL && !only_adds) {
         draft->audit = AUDIT_DETAIL;
     }
-    return draft_commit(draft, CHANGE_SILO_REGISTERED, out);
+    return draft_commit(draft, CHANGE_EVENT_SILO_REGISTERED, out);
 }
 
 /* The lease of a holder never gets shorter, because the silo may miss the answer that says so. */
@@ -233,7 +233,7 @@ static qvt_status propose(struct draft *draft, struct registration *registration
     const request_message *request = registration->request;
     struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     QVT_TRY(validate_asked(registration, draft));
-    QVT_TRY(draft_begin(draft, &meta, RECORD_SILO, registration->silo_id, out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SILO, registration->silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
     }

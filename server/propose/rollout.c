@@ -29,8 +29,8 @@ static qvt_status take_next_step(struct rollout_edit *edit, struct proposal *out
 {
     uint32_t next = edit->rollout->step + 1;
     rollout_edit_begin_step(edit, next);
-    return rollout_edit_commit(edit, next == edit->rollout->n_steps ? CHANGE_ROLLOUT_COMPLETED : CHANGE_ROLLOUT_STEPPED,
-                               out);
+    return rollout_edit_commit(
+        edit, next == edit->rollout->n_steps ? CHANGE_EVENT_ROLLOUT_COMPLETED : CHANGE_EVENT_ROLLOUT_STEPPED, out);
 }
 
 /* ---- operators ---- */
@@ -72,7 +72,7 @@ static qvt_status go_on(struct rollout_edit *edit, int action, struct proposal *
         return take_next_step(edit, out);
     }
     rollout_edit_set_state(edit, ROLLOUT_RUNNING);
-    return rollout_edit_commit(edit, CHANGE_ROLLOUT_RESUMED, out);
+    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_RESUMED, out);
 }
 
 /* A completed rollout can be rolled back while it is the last one of all its types, and while the version before can
@@ -122,7 +122,7 @@ static qvt_status roll_back(struct rollout_edit *edit, struct proposal *out)
         QVT_TRY(check_completed(edit, edit->draft->error));
     }
     QVT_TRY(rollout_edit_roll_back(edit));
-    return rollout_edit_commit(edit, CHANGE_ROLLOUT_ROLLED_BACK, out);
+    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_ROLLED_BACK, out);
 }
 
 /* Stops the rollout as a finding against the type would. */
@@ -134,7 +134,7 @@ static qvt_status freeze(struct rollout_edit *edit, size_t type, char *why, stru
         return roll_back(edit, out);
     }
     rollout_edit_set_state(edit, ROLLOUT_FROZEN);
-    return rollout_edit_commit(edit, CHANGE_ROLLOUT_FROZEN, out);
+    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
 }
 
 /* Only notes the approval. The trackers end the step when it has its evidence too. */
@@ -153,7 +153,7 @@ static qvt_status approve(struct rollout_edit *edit, struct proposal *out)
                              rollout->number, rollout->step + 1, rollout->n_steps);
     }
     edit->step_state.approved = true;
-    return rollout_edit_commit(edit, CHANGE_ROLLOUT_APPROVED, out);
+    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_APPROVED, out);
 }
 
 /* Whether the rollout is as the action would leave it. A frozen one stands still already. An approval is repeated also if its
@@ -203,7 +203,7 @@ static qvt_status control(struct rollout_edit *edit, const control_request *requ
     switch (action) {
     case ACTION(PAUSE):
         rollout_edit_set_state(edit, ROLLOUT_PAUSED);
-        return rollout_edit_commit(edit, CHANGE_ROLLOUT_PAUSED, out);
+        return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_PAUSED, out);
     case ACTION(APPROVE): return approve(edit, out);
     case ACTION(FREEZE): return freeze(edit, type, request->why, out);
     default: return go_on(edit, action, out);
@@ -272,7 +272,7 @@ static qvt_status stop(struct rollout_edit *edit, const struct rollout_plan *pla
         return roll_back(edit, out);
     }
     rollout_edit_set_state(edit, ROLLOUT_FROZEN);
-    return rollout_edit_commit(edit, CHANGE_ROLLOUT_FROZEN, out);
+    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
 }
 
 /* A finding that froze the rollout stays its decision. */
@@ -305,7 +305,7 @@ static qvt_status follow_plan(struct rollout_edit *edit, const struct rollout_pl
         edit->step_state.basis_points = plan->basis_points;
     }
     QVT_TRY(rollout_note_suspicions(edit, evidence));
-    return rollout_edit_commit(edit, CHANGE_ROLLOUT_NOTED, out);
+    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_NOTED, out);
 }
 
 /* The tracker saw that something is due. The plan is made again here, on the newest silos and calls. */
@@ -327,7 +327,7 @@ qvt_status propose_move_rollout(struct draft *draft, const struct command *comma
 {
     const struct rollout_move *move_asked = &command->move_rollout;
     char key[ROLLOUT_KEY_MAX];
-    struct image *image = batch_image(draft->batch, RECORD_ROLLOUT, rollout_key(key, move_asked->number));
+    struct image *image = batch_image(draft->batch, RECORD_KIND_ROLLOUT, rollout_key(key, move_asked->number));
     struct rollout_edit edit;
     if (image == NULL || image_origin(image).revision != move_asked->mod_revision) {
         draft_keep(draft, image, out);

@@ -24,17 +24,17 @@ typedef Quark__Version__V1__Crashes crashes_message;
 struct image *batch_rollout(const struct batch *batch, uint64_t number)
 {
     char key[ROLLOUT_KEY_MAX];
-    return batch_image(batch, RECORD_ROLLOUT, rollout_key(key, number));
+    return batch_image(batch, RECORD_KIND_ROLLOUT, rollout_key(key, number));
 }
 
 struct image *batch_last_rollout(const struct batch *batch, qvt_slice actor_type)
 {
     struct image *last = registry_last_rollout(batch->registry, actor_type);
-    last = last == NULL ? NULL : batch_image(batch, RECORD_ROLLOUT, image_key(last));
+    last = last == NULL ? NULL : batch_image(batch, RECORD_KIND_ROLLOUT, image_key(last));
     size_t cursor = 0;
     const struct overlay *overlay;
     while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
-        if (overlay->name.kind == RECORD_ROLLOUT && overlay->image != NULL &&
+        if (overlay->name.kind == RECORD_KIND_ROLLOUT && overlay->image != NULL &&
             rollout_has_type(overlay->image, actor_type) &&
             (last == NULL || qvt_slice_compare(overlay->name.key, image_key(last)) > 0)) {
             last = overlay->image;
@@ -45,10 +45,10 @@ struct image *batch_last_rollout(const struct batch *batch, qvt_slice actor_type
 
 const type_state_message *draft_type_state(const struct draft *draft, qvt_slice actor_type)
 {
-    size_t index = draft_find_put(draft, RECORD_ACTOR_TYPE, actor_type);
+    size_t index = draft_find_put(draft, RECORD_KIND_ACTOR_TYPE, actor_type);
     const struct image *image = index < draft->change.put_count
                                     ? draft->change.puts[index]
-                                    : batch_image(draft->batch, RECORD_ACTOR_TYPE, actor_type);
+                                    : batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, actor_type);
     return image == NULL ? &draft->batch->no_state : image_message(image);
 }
 
@@ -130,17 +130,17 @@ qvt_status rollout_edit_open(struct rollout_edit *edit, struct image *image)
 uint64_t rollout_edit_next_number(const struct rollout_edit *edit)
 {
     const struct batch *batch = edit->draft->batch;
-    const struct image *image = registry_record_after(batch->registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
+    const struct image *image = registry_record_after(batch->registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0));
     uint64_t last = 0;
     size_t cursor = 0;
     const struct overlay *overlay;
-    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
-         image = registry_record_after(batch->registry, RECORD_ROLLOUT, image_key(image))) {
+    for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
+         image = registry_record_after(batch->registry, RECORD_KIND_ROLLOUT, image_key(image))) {
         uint64_t number = rollout_last_number(image);
         last = number > last ? number : last;
     }
     while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
-        bool is_rollout = overlay->name.kind == RECORD_ROLLOUT && overlay->image != NULL;
+        bool is_rollout = overlay->name.kind == RECORD_KIND_ROLLOUT && overlay->image != NULL;
         uint64_t number = is_rollout ? rollout_last_number(overlay->image) : 0;
         last = number > last ? number : last;
     }
@@ -366,14 +366,14 @@ static qvt_status put_records(struct rollout_edit *edit, bool is_note)
         rollout->step_spent = &edit->step_time;
         rollout->etag = draft->etag;
     }
-    QVT_TRY(
-        draft_put_note(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number), &rollout->base));
+    QVT_TRY(draft_put_note(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
+                           &rollout->base));
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         type_state_message *state = &edit->states[i];
         bool has_left = rollout->replaced_by != 0 && state->rollout != rollout->number;
         if (!has_left && (!is_note || state->basis_points != share_of(rollout, rollout->actor_types[i]))) {
             share_out(edit, rollout->actor_types[i], state);
-            QVT_TRY(draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
+            QVT_TRY(draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
                                       qvt_slice_text(state->actor_type), &state->base));
         }
     }
@@ -384,11 +384,11 @@ static qvt_status put_records(struct rollout_edit *edit, bool is_note)
 static const struct image *next_closed(const struct rollout_edit *edit, qvt_slice after)
 {
     const struct batch *batch = edit->draft->batch;
-    const struct image *image = registry_record_after(batch->registry, RECORD_ROLLOUT, after);
-    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
-         image = registry_record_after(batch->registry, RECORD_ROLLOUT, image_key(image))) {
+    const struct image *image = registry_record_after(batch->registry, RECORD_KIND_ROLLOUT, after);
+    for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
+         image = registry_record_after(batch->registry, RECORD_KIND_ROLLOUT, image_key(image))) {
         bool is_this = edit->before != NULL && qvt_slice_equal(image_key(image), image_key(edit->before));
-        if (!is_this && !batch_has_overlay(batch, RECORD_ROLLOUT, image_key(image)) &&
+        if (!is_this && !batch_has_overlay(batch, RECORD_KIND_ROLLOUT, image_key(image)) &&
             !rollout_is_open(rollout_state_of(image))) {
             return image;
         }
@@ -406,7 +406,7 @@ static qvt_status purge(struct rollout_edit *edit)
     }
     for (const struct image *old = next_closed(edit, start); closed > limit && old != NULL;
          old = next_closed(edit, image_key(old))) {
-        QVT_TRY(draft_delete(edit->draft, RECORD_ROLLOUT, image_key(old)));
+        QVT_TRY(draft_delete(edit->draft, RECORD_KIND_ROLLOUT, image_key(old)));
         closed--;
     }
     return QVT_OK;
@@ -426,25 +426,25 @@ static qvt_status put_replaced(struct rollout_edit *edit, const rollout_message 
     edit->rollout->replaced_by = next->number;
     QVT_TRY(put_records(edit, false));
     snprintf(why, sizeof why, "rollout %" PRIu64 " to version %s took its place", next->number, next->target_version);
-    return audit_put_by_tracker(draft, CHANGE_ROLLOUT_REPLACED, draft->change.puts[index], why);
+    return audit_put_by_tracker(draft, CHANGE_EVENT_ROLLOUT_REPLACED, draft->change.puts[index], why);
 }
 
-qvt_status rollout_edit_put(struct rollout_edit *edit, enum change_event event)
+qvt_status rollout_edit_put(struct rollout_edit *edit, enum proto_change_event event)
 {
-    qvt_status status = put_records(edit, event == CHANGE_ROLLOUT_NOTED);
+    qvt_status status = put_records(edit, event == CHANGE_EVENT_ROLLOUT_NOTED);
     for (size_t i = 0; status == QVT_OK && i < edit->replaced_count; i++) {
         struct rollout_edit old;
         rollout_edit_init(&old, edit->draft);
         status = put_replaced(&old, edit->replaced[i], edit->rollout);
         rollout_edit_deinit(&old);
     }
-    return status != QVT_OK || event == CHANGE_ROLLOUT_NOTED ? status : purge(edit);
+    return status != QVT_OK || event == CHANGE_EVENT_ROLLOUT_NOTED ? status : purge(edit);
 }
 
-qvt_status rollout_edit_commit(struct rollout_edit *edit, enum change_event event, struct proposal *out)
+qvt_status rollout_edit_commit(struct rollout_edit *edit, enum proto_change_event event, struct proposal *out)
 {
     QVT_TRY(rollout_edit_put(edit, event));
-    if (event != CHANGE_ROLLOUT_NOTED) {
+    if (event != CHANGE_EVENT_ROLLOUT_NOTED) {
         edit->draft->audit = AUDIT_FIRST;
     }
     return draft_commit(edit->draft, event, out);
@@ -456,7 +456,7 @@ qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *met
     qvt_slice request_id = qvt_slice_text(meta->request_id);
     const struct change *before = request_id.len == 0 ? NULL : batch_request(draft->batch, request_id);
     qvt_slice key = before == NULL || before->put_count == 0 ? qvt_slice_make(NULL, 0) : image_key(before->puts[0]);
-    return draft_begin(draft, meta, RECORD_ROLLOUT, key, out);
+    return draft_begin(draft, meta, RECORD_KIND_ROLLOUT, key, out);
 }
 
 /* ---- baselines and the calls of steps ---- */
@@ -608,7 +608,7 @@ struct crashed_rollout {
 
 static bool has_emptied_itself(const struct draft *draft, const struct registry_silo *silo)
 {
-    const struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_DRAIN, silo->id));
+    const struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
     return registry_silo_drains(silo) && drain.incarnation == silo->incarnation && drain.phase == DRAIN_EMPTY;
 }
 
@@ -710,7 +710,8 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
 qvt_status draft_follow_crashes(struct draft *draft, uint32_t event)
 {
     struct crashed_rollout *list = NULL;
-    if ((event != CHANGE_SILO_EXPIRED && event != CHANGE_SILO_REGISTERED) || draft->batch->registry->type_states == 0) {
+    if ((event != CHANGE_EVENT_SILO_EXPIRED && event != CHANGE_EVENT_SILO_REGISTERED) ||
+        draft->batch->registry->type_states == 0) {
         return QVT_OK;
     }
     for (size_t i = 0; i < draft->change.put_count; i++) {
@@ -722,16 +723,16 @@ qvt_status draft_follow_crashes(struct draft *draft, uint32_t event)
         qvt_slice versions = before->versions;
         struct silo_view_version version;
         /* While expiry is paused, the silos of a machine that died stay suspect until their successors come. */
-        bool has_expired =
-            event == CHANGE_SILO_EXPIRED || (before->suspect && registry_counts(draft->batch->registry)->expiry_paused);
+        bool has_expired = event == CHANGE_EVENT_SILO_EXPIRED ||
+                           (before->suspect && registry_counts(draft->batch->registry)->expiry_paused);
         while (silo_view_next_version(&versions, &version)) {
             QVT_TRY(count_for_type(draft, &list, before, &version, has_expired));
         }
     }
     for (; list != NULL; list = list->next) {
         char key[ROLLOUT_KEY_MAX];
-        QVT_TRY(draft_put_message(draft, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, list->rollout->number),
-                                  &list->rollout->base));
+        QVT_TRY(draft_put_message(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT,
+                                  rollout_key(key, list->rollout->number), &list->rollout->base));
     }
     return QVT_OK;
 }

@@ -69,10 +69,11 @@ QVT_MUST_CHECK qvt_status rollout_edit_roll_back(struct rollout_edit *edit);
 
 /* Puts the rollout first, then the states, then the rollouts that it replaces. Deletes the oldest closed rollouts if there
  * are too many. */
-QVT_MUST_CHECK qvt_status rollout_edit_put(struct rollout_edit *edit, enum change_event event);
+QVT_MUST_CHECK qvt_status rollout_edit_put(struct rollout_edit *edit, enum proto_change_event event);
 
 /* The same, and makes the change. */
-QVT_MUST_CHECK qvt_status rollout_edit_commit(struct rollout_edit *edit, enum change_event event, struct proposal *out);
+QVT_MUST_CHECK qvt_status rollout_edit_commit(struct rollout_edit *edit, enum proto_change_event event,
+                                              struct proposal *out);
 
 /* draft_begin for a write that changes a rollout: a repeated write is answered with the rollout as it was then. */
 QVT_MUST_CHECK qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *meta, struct proposal *out);

@@ -588,7 +588,7 @@ static qvt_status start(struct rollout_edit *edit, const start_request *request,
         return QVT_OK;
     }
     QVT_TRY(rollout_check_caller(edit->draft, edit->rollout));
-    return rollout_edit_commit(edit, CHANGE_ROLLOUT_STARTED, out);
+    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_STARTED, out);
 }
 
 qvt_status propose_start_rollout(struct draft *draft, const struct command *command, struct proposal *out)

@@ -52,7 +52,7 @@ void silo_end_displacement(const struct registry_silo *silo, struct silo_patch *
 
 static int read_action(const struct batch *batch, qvt_slice actor_type)
 {
-    struct image *image = batch_image(batch, RECORD_POLICY, actor_type);
+    struct image *image = batch_image(batch, RECORD_KIND_POLICY, actor_type);
     return policy_view(image).other_contents;
 }
 
@@ -85,7 +85,7 @@ struct contents_search {
 static bool is_other_and_unchanged(const void *data, const struct registry_silo *silo)
 {
     const struct contents_search *search = data;
-    return !qvt_slice_equal(silo->id, search->silo_id) && !batch_has_overlay(search->batch, RECORD_SILO, silo->id);
+    return !qvt_slice_equal(silo->id, search->silo_id) && !batch_has_overlay(search->batch, RECORD_KIND_SILO, silo->id);
 }
 
 /* Another living silo whose contents differ, in the registry or in the batch; NULL: none. */
@@ -414,7 +414,7 @@ static qvt_status update(struct draft *draft, const update_request *request, str
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     QVT_TRY(check_silo_id(request, draft->error));
     QVT_TRY(validate_values(patch, draft));
-    QVT_TRY(draft_begin(draft, &meta, RECORD_SILO, silo_id, out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SILO, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
     }
@@ -433,7 +433,7 @@ static qvt_status update(struct draft *draft, const update_request *request, str
     bool is_moved = moves(silo, patch, &arrival);
     silo_end_displacement(silo, patch, is_moved);
     return draft_commit_patch(draft, silo, patch, is_moved && !leaves ? &arrival : NULL,
-                              leaves ? CHANGE_SILO_LEFT : CHANGE_SILO_UPDATED, out);
+                              leaves ? CHANGE_EVENT_SILO_LEFT : CHANGE_EVENT_SILO_UPDATED, out);
 }
 
 qvt_status propose_update(struct draft *draft, const struct command *command, struct proposal *out)
@@ -460,7 +460,7 @@ qvt_status propose_unregister(struct draft *draft, const struct command *command
     if (request->homes_ended && request->incarnation == 0) {
         return qvt_error_field(draft->error, "incarnation", "missing: homes_ended is true only for one incarnation");
     }
-    QVT_TRY(draft_begin(draft, &meta, RECORD_SILO, silo_id, out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SILO, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
     }
@@ -477,7 +477,7 @@ qvt_status propose_unregister(struct draft *draft, const struct command *command
         patch.fields |= SILO_PATCH_STATUS;
     }
     draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, true);
-    return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_SILO_LEFT, out);
+    return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_EVENT_SILO_LEFT, out);
 }
 
 /* ---- RegisterSiloVersions ---- */
@@ -505,7 +505,7 @@ static qvt_status replace_versions(struct draft *draft, const versions_request *
     }
     QVT_TRY(validate_versions(versions, &draft->batch->registry->limits, "actor_type_versions", draft->error));
     QVT_TRY(draft_check_types(draft, versions, "actor_type_versions"));
-    QVT_TRY(draft_begin(draft, &meta, RECORD_SILO, silo_id, out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SILO, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
     }
@@ -515,7 +515,7 @@ static qvt_status replace_versions(struct draft *draft, const versions_request *
     QVT_TRY(check_homed(draft, silo, versions));
     draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, false);
     struct silo_patch patch = {.fields = SILO_PATCH_VERSIONS, .versions = *versions};
-    return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_SILO_VERSIONS_REGISTERED, out);
+    return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_EVENT_SILO_VERSIONS_REGISTERED, out);
 }
 
 qvt_status propose_versions(struct draft *draft, const struct command *command, struct proposal *out)

@@ -40,10 +40,10 @@ struct restore {
 static uint32_t kind_of(const record_message *record)
 {
     switch (record->value_case) {
-    case QUARK__VERSION__V1__RECORD__VALUE_SILO: return RECORD_SILO;
-    case QUARK__VERSION__V1__RECORD__VALUE_POLICY: return RECORD_POLICY;
-    case QUARK__VERSION__V1__RECORD__VALUE_SETTING: return RECORD_SETTING;
-    case QUARK__VERSION__V1__RECORD__VALUE_ACTOR_TYPE: return RECORD_ACTOR_TYPE;
+    case QUARK__VERSION__V1__RECORD__VALUE_SILO: return RECORD_KIND_SILO;
+    case QUARK__VERSION__V1__RECORD__VALUE_POLICY: return RECORD_KIND_POLICY;
+    case QUARK__VERSION__V1__RECORD__VALUE_SETTING: return RECORD_KIND_SETTING;
+    case QUARK__VERSION__V1__RECORD__VALUE_ACTOR_TYPE: return RECORD_KIND_ACTOR_TYPE;
     default: return (uint32_t)record->kind;
     }
 }
@@ -102,7 +102,7 @@ static qvt_status restore_policy(struct restore *restore, const record_message *
     if (key.len > 0) {
         QVT_TRY(validate_actor_type(key, "snapshot.records.record.key", draft->error));
     }
-    const struct image *current = batch_image(draft->batch, RECORD_POLICY, key);
+    const struct image *current = batch_image(draft->batch, RECORD_KIND_POLICY, key);
     QVT_TRY(policy_put(draft, record->policy, record->key));
     *out = settle_put(restore, current, current != NULL && is_newer(restore, current));
     return QVT_OK;
@@ -113,7 +113,7 @@ static qvt_status restore_type(struct restore *restore, const record_message *re
     struct draft *draft = restore->draft;
     qvt_slice key = qvt_slice_text(record->key);
     QVT_TRY(validate_actor_type(key, "snapshot.records.record.key", draft->error));
-    const struct image *current = batch_image(draft->batch, RECORD_ACTOR_TYPE, key);
+    const struct image *current = batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, key);
     QVT_TRY(type_state_put(draft, record->actor_type, record->key));
     *out = settle_put(restore, current, current != NULL && is_newer(restore, current));
     return QVT_OK;
@@ -135,7 +135,7 @@ static qvt_status restore_setting(struct restore *restore, const record_message 
     }
     *out = RESTORE_OUTCOME_UNCHANGED;
     if (number > draft->batch->last_incarnation) {
-        *out = batch_image(draft->batch, RECORD_SETTING, qvt_slice_text(record->key)) == NULL
+        *out = batch_image(draft->batch, RECORD_KIND_SETTING, qvt_slice_text(record->key)) == NULL
                    ? RESTORE_OUTCOME_CREATED
                    : RESTORE_OUTCOME_REPLACED;
         return draft_put_setting(draft, record->key, number, "");
@@ -302,7 +302,7 @@ static qvt_status propose(struct restore *restore, struct proposal *out)
         QVT_TRY(restore_one(restore, request->snapshot->records[i]));
     }
     QVT_TRY(check(restore));
-    return draft_commit_with_report(restore->draft, CHANGE_SNAPSHOT_RESTORED, request->dry_run,
+    return draft_commit_with_report(restore->draft, CHANGE_EVENT_SNAPSHOT_RESTORED, request->dry_run,
                                     buf_slice(&restore->report), out);
 }
 

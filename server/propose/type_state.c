@@ -30,25 +30,25 @@ static qvt_status put_shares(struct draft *draft, const struct registry_type_sta
     if (changed.target_version == NULL) {
         return QVT_NO_MEMORY;
     }
-    return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, state->actor_type, &changed.base);
+    return draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, state->actor_type, &changed.base);
 }
 
 /* Types that do not fit into the change, or that the batch has changed, are left for the next command. */
 qvt_status propose_shares(struct draft *draft, const struct command *command, struct proposal *out)
 {
     const struct registry *registry = draft->batch->registry;
-    const struct record *record = records_after(registry, RECORD_ACTOR_TYPE, qvt_slice_make(NULL, 0));
+    const struct record *record = records_after(registry, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
     for (; record != NULL && record->type_state != NULL && draft->bytes < registry->limits.bulk_bytes;
          record = record->next[0]) {
         const struct registry_type_state *state = &record->type_state->view;
         const struct type_shares shares = type_shares_make(registry, state, command->may_overflow);
         if (type_shares_are_news(&shares, state) &&
-            !batch_has_overlay(draft->batch, RECORD_ACTOR_TYPE, state->actor_type)) {
+            !batch_has_overlay(draft->batch, RECORD_KIND_ACTOR_TYPE, state->actor_type)) {
             QVT_TRY(put_shares(draft, state, &shares));
         }
     }
     draft->change.who = qvt_slice_text("qvtd");
-    return draft_commit(draft, CHANGE_SHARES_CHANGED, out);
+    return draft_commit(draft, CHANGE_EVENT_SHARES_CHANGED, out);
 }
 
 static qvt_status put_version(struct draft *draft, const struct registry_type_state *state, qvt_slice version)
@@ -58,7 +58,7 @@ static qvt_status put_version(struct draft *draft, const struct registry_type_st
     if (changed.current_version == NULL) {
         return QVT_NO_MEMORY;
     }
-    return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, state->actor_type, &changed.base);
+    return draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, state->actor_type, &changed.base);
 }
 
 qvt_status propose_change_current(struct draft *draft, const struct command *command, struct proposal *out)
@@ -67,7 +67,7 @@ qvt_status propose_change_current(struct draft *draft, const struct command *com
     const struct registry *registry = draft->batch->registry;
     const struct registry_type_state *state = registry_type_state(registry, asked->actor_type);
     bool is_as_seen = state != NULL && state->mod_revision == asked->mod_revision && state->placement.current != NULL &&
-                      !batch_has_overlay(draft->batch, RECORD_ACTOR_TYPE, asked->actor_type);
+                      !batch_has_overlay(draft->batch, RECORD_KIND_ACTOR_TYPE, asked->actor_type);
     if (!is_as_seen || registry_version_is_offered(registry, asked->actor_type, state->placement.current)) {
         draft_keep(draft, NULL, out);
         return QVT_OK;
@@ -79,7 +79,7 @@ qvt_status propose_change_current(struct draft *draft, const struct command *com
         QVT_TRY(put_version(draft, state, next));
     }
     draft->audit = AUDIT_FIRST;
-    return draft_commit(draft, CHANGE_CURRENT_VERSION_CHANGED, out);
+    return draft_commit(draft, CHANGE_EVENT_CURRENT_VERSION_CHANGED, out);
 }
 
 /* ---- the state floor ---- */
@@ -97,12 +97,12 @@ static qvt_status put_floor(struct draft *draft, const floor_request *request, c
 {
     type_state_message state = *before;
     if (request->state_floor == 0 && is_empty(before)) {
-        return draft_delete(draft, RECORD_ACTOR_TYPE, qvt_slice_text(request->actor_type));
+        return draft_delete(draft, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(request->actor_type));
     }
     state.actor_type = request->actor_type;
     state.state_floor = request->state_floor;
-    return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(request->actor_type),
-                             &state.base);
+    return draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
+                             qvt_slice_text(request->actor_type), &state.base);
 }
 
 static qvt_status change_floor(struct draft *draft, const floor_request *request, struct image *image,
@@ -115,7 +115,7 @@ static qvt_status change_floor(struct draft *draft, const floor_request *request
     }
     QVT_TRY(put_floor(draft, request, before));
     draft->audit = AUDIT_FIRST;
-    return draft_commit(draft, CHANGE_STATE_FLOOR_SET, out);
+    return draft_commit(draft, CHANGE_EVENT_STATE_FLOOR_SET, out);
 }
 
 qvt_status propose_state_floor(struct draft *draft, const struct command *command, struct proposal *out)
@@ -125,12 +125,12 @@ qvt_status propose_state_floor(struct draft *draft, const struct command *comman
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     type_state_message none;
     QVT_TRY(validate_actor_type(actor_type, "actor_type", draft->error));
-    QVT_TRY(draft_begin(draft, &meta, RECORD_ACTOR_TYPE, actor_type, out));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_ACTOR_TYPE, actor_type, out));
     if (draft->repeats) {
         return QVT_OK;
     }
     QVT_TRY(draft_need_upgrades(draft));
-    struct image *image = batch_image(draft->batch, RECORD_ACTOR_TYPE, actor_type);
+    struct image *image = batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, actor_type);
     quark__version__v1__actor_type_state__init(&none);
     return change_floor(draft, request, image, image == NULL ? &none : image_message(image), out);
 }
@@ -182,13 +182,13 @@ static qvt_status put_restored(struct draft *draft, const type_state_message *as
     }
     state.actor_type = actor_type;
     state.state_floor = asked->state_floor;
-    return draft_put_message(draft, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(actor_type),
+    return draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(actor_type),
                              &state.base);
 }
 
 qvt_status type_state_put(struct draft *draft, const type_state_message *asked, char *actor_type)
 {
-    const struct image *image = batch_image(draft->batch, RECORD_ACTOR_TYPE, qvt_slice_text(actor_type));
+    const struct image *image = batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(actor_type));
     QVT_TRY(check_state(asked, draft->error));
     return put_restored(draft, asked, actor_type, image == NULL ? NULL : image_message(image));
 }

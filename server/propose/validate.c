@@ -148,7 +148,7 @@ qvt_status draft_check_type(const struct draft *draft, qvt_slice actor_type, con
     const struct registry *registry = draft->batch->registry;
     qvt_status status = validate_new_type(actor_type, registry->limits.type_bytes, field, draft->error);
     if (status != QVT_OK && (version_index_type(&registry->index, actor_type) != NULL ||
-                             batch_image(draft->batch, RECORD_POLICY, actor_type) != NULL)) {
+                             batch_image(draft->batch, RECORD_KIND_POLICY, actor_type) != NULL)) {
         qvt_error_clear(draft->error);
         return QVT_OK;
     }

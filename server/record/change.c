@@ -115,7 +115,7 @@ void change_unref(struct change *change)
 
 static bool decides_offers(uint32_t kind)
 {
-    return kind == RECORD_SILO || kind == RECORD_POLICY || kind == RECORD_ACTOR_TYPE;
+    return kind == RECORD_KIND_SILO || kind == RECORD_KIND_POLICY || kind == RECORD_KIND_ACTOR_TYPE;
 }
 
 bool change_moves_offers(const struct change *change)
@@ -127,7 +127,7 @@ bool change_moves_offers(const struct change *change)
     for (size_t i = 0; i < change->delete_count && !moves; i++) {
         moves = decides_offers(change->deletes[i].kind);
     }
-    return moves && change->event != CHANGE_SILO_HEALTH && change->event != CHANGE_SILO_READY;
+    return moves && change->event != CHANGE_EVENT_SILO_HEALTH && change->event != CHANGE_EVENT_SILO_READY;
 }
 
 bool changes_are_for_builds(struct change *const *changes, size_t count)

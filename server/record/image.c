@@ -24,11 +24,11 @@ struct image {
 static const ProtobufCMessageDescriptor *message_type(uint32_t kind)
 {
     switch (kind) {
-    case RECORD_POLICY: return &quark__version__v1__policy__descriptor;
-    case RECORD_SETTING: return &quark__version__v1__setting__descriptor;
-    case RECORD_ROLLOUT: return &quark__version__v1__rollout__descriptor;
-    case RECORD_DRAIN: return &quark__version__v1__drain__descriptor;
-    case RECORD_ACTOR_TYPE: return &quark__version__v1__actor_type_state__descriptor;
+    case RECORD_KIND_POLICY: return &quark__version__v1__policy__descriptor;
+    case RECORD_KIND_SETTING: return &quark__version__v1__setting__descriptor;
+    case RECORD_KIND_ROLLOUT: return &quark__version__v1__rollout__descriptor;
+    case RECORD_KIND_DRAIN: return &quark__version__v1__drain__descriptor;
+    case RECORD_KIND_ACTOR_TYPE: return &quark__version__v1__actor_type_state__descriptor;
     default: return NULL;
     }
 }
@@ -37,16 +37,17 @@ qvt_status image_new_encoded(struct image **out, uint32_t kind, uint32_t field, 
                              const void *source, struct image_origin origin)
 {
     union home_groups_room room;
-    const struct home_groups *groups = kind == RECORD_HOMES && source != NULL ? home_groups_make(&room, source) : NULL;
+    const struct home_groups *groups =
+        kind == RECORD_KIND_HOMES && source != NULL ? home_groups_make(&room, source) : NULL;
     const ProtobufCMessage *message = groups == NULL ? source : NULL;
     QVT_ASSERT(message == NULL || message->descriptor == message_type(kind));
     QVT_ASSERT(key.len < UINT32_MAX && value.len < UINT32_MAX);
     qvt_blob *blob = NULL;
     uint8_t *memory = NULL;
     const size_t parsed_at = (sizeof(struct image) + key.len + 1 + value.len + 7) & ~(size_t)7;
-    const size_t parsed_size = kind == RECORD_SILO ? sizeof(struct registry_silo)
-                               : groups != NULL    ? home_groups_size(groups)
-                                                   : message_copy_size(message);
+    const size_t parsed_size = kind == RECORD_KIND_SILO ? sizeof(struct registry_silo)
+                               : groups != NULL         ? home_groups_size(groups)
+                                                        : message_copy_size(message);
     QVT_TRY(qvt_blob_new(&blob, parsed_at + parsed_size, &memory));
     struct image *image = (struct image *)(void *)memory;
     image->blob = blob;
@@ -65,7 +66,7 @@ qvt_status image_new_encoded(struct image **out, uint32_t kind, uint32_t field, 
     if (value.len > 0) {
         memcpy(image->bytes + key.len + 1, value.data, value.len);
     }
-    if (kind == RECORD_SILO) {
+    if (kind == RECORD_KIND_SILO) {
         struct registry_silo *silo = (struct registry_silo *)(void *)(memory + parsed_at);
         image->parsed = silo_view_parse(silo, image) == QVT_OK ? silo : NULL;
     }
@@ -93,7 +94,7 @@ qvt_status image_new(struct image **out, uint32_t kind, uint32_t field, qvt_slic
     const ProtobufCMessageDescriptor *type = message_type(kind);
     if (type == NULL) {
         struct home_slot slots[HOME_BLOCK_SLOTS];
-        const bool has_slots = kind == RECORD_HOMES && home_block_read(value, slots);
+        const bool has_slots = kind == RECORD_KIND_HOMES && home_block_read(value, slots);
         return image_new_encoded(out, kind, field, key, value, has_slots ? slots : NULL, origin);
     }
     bool lacks_memory = false;
@@ -152,7 +153,7 @@ qvt_blob *image_blob(const struct image *image)
 
 const struct registry_silo *image_silo(const struct image *image)
 {
-    return image->kind == RECORD_SILO ? image->parsed : NULL;
+    return image->kind == RECORD_KIND_SILO ? image->parsed : NULL;
 }
 
 size_t image_size_bytes(const struct image *image)
@@ -167,14 +168,14 @@ const void *image_message(const struct image *image)
 
 void image_homes(const struct image *image, struct home_slot slots[HOME_BLOCK_SLOTS])
 {
-    QVT_ASSERT(image == NULL || image->kind == RECORD_HOMES);
+    QVT_ASSERT(image == NULL || image->kind == RECORD_KIND_HOMES);
     home_groups_spread(image == NULL ? NULL : image->parsed, slots);
 }
 
 bool image_is_damaged(const struct image *image)
 {
     return image->parsed == NULL &&
-           (image->kind == RECORD_SILO || image->kind == RECORD_HOMES || message_type(image->kind) != NULL);
+           (image->kind == RECORD_KIND_SILO || image->kind == RECORD_KIND_HOMES || message_type(image->kind) != NULL);
 }
 
 static bool rollout_is_for_builds(const Quark__Version__V1__Rollout *rollout)
@@ -193,8 +194,8 @@ static bool rollout_is_for_builds(const Quark__Version__V1__Rollout *rollout)
 bool image_is_for_builds(const struct image *image)
 {
     const void *message = image_message(image);
-    if (message != NULL && image_kind(image) == RECORD_POLICY) {
+    if (message != NULL && image_kind(image) == RECORD_KIND_POLICY) {
         return ((const Quark__Version__V1__Policy *)message)->rollout != NULL;
     }
-    return message != NULL && image_kind(image) == RECORD_ROLLOUT && rollout_is_for_builds(message);
+    return message != NULL && image_kind(image) == RECORD_KIND_ROLLOUT && rollout_is_for_builds(message);
 }

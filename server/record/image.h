@@ -12,17 +12,17 @@
 #include "qvt/status.h"
 #include "rules/home.h"
 
-/* The values of the contract's RecordKind; kinds above are kept as they come. */
-enum record_kind {
-    RECORD_SILO = RECORD_KIND_SILO,             /* key: silo id; value: SiloInfo without its volatile fields */
-    RECORD_POLICY = RECORD_KIND_POLICY,         /* key: actor type, "" for the cluster's default; value: Policy */
-    RECORD_SETTING = RECORD_KIND_SETTING,       /* key: name; value: Setting */
-    RECORD_ROLLOUT = RECORD_KIND_ROLLOUT,       /* key: the rollout's number, 20 digits; value: Rollout */
-    RECORD_DRAIN = RECORD_KIND_DRAIN,           /* key: silo id; value: Drain */
-    RECORD_ACTOR_TYPE = RECORD_KIND_ACTOR_TYPE, /* key: actor type; value: ActorTypeState */
-    RECORD_AUDIT = RECORD_KIND_AUDIT,           /* key: the entry's number, 20 digits; value: AuditEntry */
-    RECORD_HOMES = RECORD_KIND_HOMES            /* key: block and actor type (rules/home.h); value: HomeBlock */
-};
+/* The kinds of records (enum proto_record_kind). A record of another kind is kept as it comes.
+ *
+ *   kind        key                                        value
+ *   SILO        silo id                                    SiloInfo, without what heartbeats change
+ *   POLICY      actor type; "" for the cluster's default   Policy
+ *   SETTING     name                                       Setting
+ *   ROLLOUT     the rollout's number, 20 digits            Rollout
+ *   DRAIN       silo id                                    Drain
+ *   ACTOR_TYPE  actor type                                 ActorTypeState
+ *   AUDIT       the entry's number, 20 digits              AuditEntry
+ *   HOMES       block and actor type (rules/home.h)        HomeBlock */
 
 /* These two fields have the same numbers in the values of all records. */
 enum { RECORD_MOD_REVISION = SETTING_FIELD_MOD_REVISION, RECORD_ETAG = SETTING_FIELD_ETAG };
@@ -30,7 +30,7 @@ enum { RECORD_MOD_REVISION = SETTING_FIELD_MOD_REVISION, RECORD_ETAG = SETTING_F
 /* Whether trackers and libraries of commit d63d2b7 do not know the kind. */
 static inline bool record_is_for_upgrades(uint32_t kind)
 {
-    return kind > RECORD_SETTING;
+    return kind > RECORD_KIND_SETTING;
 }
 
 /* Shared by reference count, one thread. The value of a silo, policy or setting holds its mod_revision and etag. */

@@ -3,20 +3,11 @@
 #define QVT_SERVER_RECORD_SILO_VIEW_H
 
 #include "base/wire.h"
+#include "quark/version/v1/homes.fields.h"
 #include "quark/version/v1/silo.fields.h"
 #include "rules/incarnation.h"
 #include "rules/placement.h"
 #include "server/record/image.h"
-
-/* Field numbers for the tests of stores. */
-enum {
-    SILO_SILO_ID = SILO_INFO_FIELD_SILO_ID,
-    SILO_INCARNATION = SILO_INFO_FIELD_INCARNATION,
-    SILO_STATUS = SILO_INFO_FIELD_STATUS,
-    SILO_LEASE_TTL = SILO_INFO_FIELD_LEASE_TTL
-};
-
-enum proto_homed { HOMED_UNSPECIFIED, HOMED_STOP, HOMED_CONTINUE };
 
 /* The actors of the type have no homes. */
 #define HOMED_NOT HOMED_UNSPECIFIED
@@ -77,12 +68,6 @@ struct silo_view_version {
 
 /* Reads the image, which the view then borrows from. DATA_LOSS: its value is no SiloInfo. */
 QVT_MUST_CHECK qvt_status silo_view_parse(struct registry_silo *out, struct image *image);
-
-static inline const struct registry_silo *silo_view_of(struct image *image, struct registry_silo *room)
-{
-    (void)room;
-    return image_silo(image);
-}
 
 /* registry_silo.address_hash of a silo at this address and port. */
 uint64_t silo_address_hash(qvt_slice address, uint32_t port);

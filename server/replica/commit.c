@@ -15,7 +15,7 @@
  * - Uncertain: the store may have written it. Those commands get UNCERTAIN, and the mirror is loaded again. */
 #include <stdlib.h>
 
-#include "server/mirror/key_list.h"
+#include "server/mirror/registry.h"
 #include "server/record/silo_view.h"
 #include "server/record/table.h"
 #include "server/replica/replica_state.h"
@@ -86,12 +86,11 @@ static struct pending *take_first_pending(struct list *list)
 /* A registration that changes nothing still renews the lease. */
 static void renew_unchanged(struct replica *replica, const struct pending *pending)
 {
-    struct registry_silo room;
     bool unchanged = pending->refusal == NULL && pending->proposal.change == NULL && pending->proposal.image != NULL;
     if (pending->command.kind != COMMAND_REGISTER_SILO || !unchanged) {
         return;
     }
-    const struct registry_silo *asked = silo_view_of(pending->proposal.image, &room);
+    const struct registry_silo *asked = image_silo(pending->proposal.image);
     const struct registry_silo *silo = asked == NULL ? NULL : registry_silo(replica->registry, asked->id);
     if (silo != NULL && silo->incarnation == asked->incarnation && silo->status != PLACEMENT_DEAD) {
         replica_hear_again(replica, silo);
@@ -186,9 +185,10 @@ static void add_put(struct replica *replica, const struct change *change, struct
     if (silo->status == PLACEMENT_DEAD) {
         replica->ends[replica->append.end_count++] = silo->incarnation;
     }
-    if (change->event == CHANGE_SILO_EXPIRED) {
+    if (change->event == CHANGE_EVENT_SILO_EXPIRED) {
         replica->lapsed[replica->append.lapsed_count++] = silo->incarnation;
-    } else if (change->event == CHANGE_SILO_REGISTERED && image == change->puts[0] && silo->status != PLACEMENT_DEAD) {
+    } else if (change->event == CHANGE_EVENT_SILO_REGISTERED && image == change->puts[0] &&
+               silo->status != PLACEMENT_DEAD) {
         /* The other puts are silos that it displaced. */
         add_registered(replica, silo, batch_silo(replica->batch, silo->id));
     }
@@ -239,7 +239,7 @@ static qvt_status prepare_append(struct replica *replica)
             add_put(replica, changes[i], changes[i]->puts[k]);
         }
         for (size_t k = 0; store_is_shared(replica->store) && k < changes[i]->delete_count; k++) {
-            if (changes[i]->deletes[k].kind == RECORD_SILO) {
+            if (changes[i]->deletes[k].kind == RECORD_KIND_SILO) {
                 add_deleted(replica, changes[i]->deletes[k].key);
             }
         }

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/record/silo_versions.h"
+#include "server/record/silo_view.h"
 #include "server/replica/replica_state.h"
 
 /* ---- how long moves and rests last ---- */
@@ -296,10 +296,10 @@ void planner_begin(struct replica *replica)
 static bool outdate_types(struct replica *replica, const struct registry_silo *silo)
 {
     bool knows = false;
-    struct silo_versions versions = silo_versions_of(silo);
-    struct silo_view_version version;
-    while (silo_versions_next(&versions, &version)) {
-        knows |= outdate(replica, version.actor_type);
+    qvt_slice versions = silo->versions;
+    qvt_slice actor_type;
+    while (silo_view_next_type(&versions, &actor_type)) {
+        knows |= outdate(replica, actor_type);
     }
     return knows;
 }
@@ -322,9 +322,9 @@ static void note_record(struct replica *replica, uint32_t kind, qvt_slice key)
 {
     qvt_slice name;
     uint32_t block;
-    if (kind == RECORD_ACTOR_TYPE) {
+    if (kind == RECORD_KIND_ACTOR_TYPE) {
         (void)outdate(replica, key);
-    } else if (kind == RECORD_HOMES && home_key_read(key, &name, &block) && !outdate(replica, name)) {
+    } else if (kind == RECORD_KIND_HOMES && home_key_read(key, &name, &block) && !outdate(replica, name)) {
         replica->planner.must_list = true;
         replica->planner.due_us = 0;
     }
@@ -332,11 +332,11 @@ static void note_record(struct replica *replica, uint32_t kind, qvt_slice key)
 
 void planner_note_change(struct replica *replica, const struct change *change)
 {
-    if (change->position.revision == 1 || change->event == CHANGE_CLUSTER_DELETED) {
+    if (change->position.revision == 1 || change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         planner_begin(replica);
         return;
     }
-    if (change->event == CHANGE_HOLD_ENDED) {
+    if (change->event == CHANGE_EVENT_HOLD_ENDED) {
         replica->planner.due_us = 0;
     }
     for (size_t i = 0; i < change->put_count; i++) {

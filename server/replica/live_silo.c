@@ -280,10 +280,10 @@ void replica_end_lease(struct replica *replica, const struct live_silo *live)
 static void end_live_silo(struct replica *replica, const struct change *change, const struct registry_silo *before)
 {
     struct live_silo *live = lives(before) ? live_silos_find(&replica->live_silos, before->incarnation) : NULL;
-    if (live != NULL && change->event == CHANGE_SILO_EXPIRED) {
+    if (live != NULL && change->event == CHANGE_EVENT_SILO_EXPIRED) {
         replica_note_expired(replica, live);
     }
-    if (live != NULL && change->event == CHANGE_CLUSTER_DELETED) {
+    if (live != NULL && change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         replica_end_lease(replica, live);
     }
     if (live != NULL) {
@@ -308,7 +308,7 @@ void replica_note_silo(void *data, const struct change *change, const struct reg
     }
     live->ttl_ms = now->lease_ttl_ms;
     live->leaving = now->status == PLACEMENT_SHUTTING_DOWN;
-    if (change->event == CHANGE_SILO_REGISTERED && now->image == change->puts[0]) {
+    if (change->event == CHANGE_EVENT_SILO_REGISTERED && now->image == change->puts[0]) {
         replica_note_registered(replica, now->id);
         live->heard_here = false;
         live_silo_hear(&replica->live_silos, live, now_us, store_wall_us(replica->store));
@@ -317,7 +317,7 @@ void replica_note_silo(void *data, const struct change *change, const struct reg
 
 void replica_note_before(struct replica *replica, const struct change *change)
 {
-    if (change->event == CHANGE_SILO_EXPIRED && !registry_counts(replica->registry)->expiry_paused) {
+    if (change->event == CHANGE_EVENT_SILO_EXPIRED && !registry_counts(replica->registry)->expiry_paused) {
         /* Done here too, because a replica that is always slower than another one never judges lapsed leases. */
         replica_forget_old_lapses(replica);
     }
@@ -325,9 +325,9 @@ void replica_note_before(struct replica *replica, const struct change *change)
 
 void replica_note_after(struct replica *replica, const struct change *change)
 {
-    if (change->event == CHANGE_EXPIRY_PAUSED) {
+    if (change->event == CHANGE_EVENT_EXPIRY_PAUSED) {
         replica_begin_pause(replica);
-    } else if (change->event == CHANGE_EXPIRY_RESUMED) {
+    } else if (change->event == CHANGE_EVENT_EXPIRY_RESUMED) {
         replica_end_pause(replica);
     }
     planner_note_change(replica, change);

@@ -16,9 +16,9 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/mirror/drain_view.h"
+#include "server/mirror/drain.h"
 #include "server/mirror/homes.h"
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/rollout.h"
 #include "server/record/silo_view.h"
 #include "server/replica/replica_state.h"
 
@@ -132,23 +132,24 @@ int64_t replica_next_view_us(const struct replica *replica)
 
 static bool is_decided(uint32_t kind)
 {
-    return kind == RECORD_ROLLOUT || kind == RECORD_DRAIN || kind == RECORD_ACTOR_TYPE || kind == RECORD_AUDIT;
+    return kind == RECORD_KIND_ROLLOUT || kind == RECORD_KIND_DRAIN || kind == RECORD_KIND_ACTOR_TYPE ||
+           kind == RECORD_KIND_AUDIT;
 }
 
 /* Whether the silo is alive, and its scheduling differs from that in the view. With homes, it must also be the same
  * incarnation, because the view's slots name incarnations. */
 static bool is_scheduled_anew(const struct registry *view, struct image *image)
 {
-    struct registry_silo room;
     const struct registry_silo *shown = registry_silo(view, image_key(image));
-    const struct registry_silo *silo = shown == NULL ? NULL : silo_view_of(image, &room);
+    const struct registry_silo *silo = shown == NULL ? NULL : image_silo(image);
     return silo != NULL && silo->status != PLACEMENT_DEAD && silo->scheduling != shown->scheduling &&
            (silo->incarnation == shown->incarnation || !registry_has_homes(view));
 }
 
 static qvt_status show(struct registry *view, struct image *image)
 {
-    bool is_shown = image_kind(image) == RECORD_SILO ? is_scheduled_anew(view, image) : is_decided(image_kind(image));
+    bool is_shown =
+        image_kind(image) == RECORD_KIND_SILO ? is_scheduled_anew(view, image) : is_decided(image_kind(image));
     return is_shown ? registry_put_record(view, image) : QVT_OK;
 }
 
@@ -210,7 +211,7 @@ void replica_renew_view(struct replica *replica)
 /* Whether the change is that of `qvtctl store reset`. */
 static bool is_reset(const struct change *change)
 {
-    return change->event == CHANGE_CLUSTER_CREATED && change->position.revision == 1;
+    return change->event == CHANGE_EVENT_CLUSTER_CREATED && change->position.revision == 1;
 }
 
 struct span {
@@ -234,7 +235,8 @@ static struct span span_of(const struct registry *registry)
 static bool empties_since(struct change *const *changes, size_t count, int64_t since_us)
 {
     for (size_t i = 0; i < count; i++) {
-        if ((changes[i]->event == CHANGE_CLUSTER_DELETED || is_reset(changes[i])) && changes[i]->time_us >= since_us) {
+        if ((changes[i]->event == CHANGE_EVENT_CLUSTER_DELETED || is_reset(changes[i])) &&
+            changes[i]->time_us >= since_us) {
             return true;
         }
     }
@@ -306,7 +308,7 @@ static qvt_status keep_decisions(struct replica *replica, const struct store_sna
 void replica_follow_decisions(struct replica *replica, const struct change *change)
 {
     decisions_follow(&replica->put_back.decisions, change);
-    if (change->event == CHANGE_DECISIONS_PUT_BACK) {
+    if (change->event == CHANGE_EVENT_DECISIONS_PUT_BACK) {
         time_awaited_drains(replica, replica->registry);
     }
 }
@@ -390,7 +392,7 @@ const struct change *replica_find_anew(const struct replica *replica, const stru
         return NULL;
     }
     const struct change *first = snapshot->history[0];
-    bool knew = first->event == CHANGE_CLUSTER_CREATED;
+    bool knew = first->event == CHANGE_EVENT_CLUSTER_CREATED;
     return knew == (first->position.revision > 1) ? first : NULL;
 }
 
@@ -399,10 +401,10 @@ const struct change *replica_find_anew(const struct replica *replica, const stru
 
 void replica_note_beginning(struct replica *replica, const struct change *change)
 {
-    if (change->event == CHANGE_CLUSTER_DELETED || is_reset(change)) {
+    if (change->event == CHANGE_EVENT_CLUSTER_DELETED || is_reset(change)) {
         replica->found_empty = false;
     }
-    if (change->position.revision == 1 || change->event == CHANGE_CLUSTER_CREATED) {
+    if (change->position.revision == 1 || change->event == CHANGE_EVENT_CLUSTER_CREATED) {
         int64_t since_us = store_wall_us(replica->store) - change->time_us;
         replica->began_us = replica_now_us(replica) - (since_us < 0 ? 0 : since_us);
     }
@@ -419,18 +421,19 @@ uint64_t replica_keep_from(const struct replica *replica)
 static bool is_refilled(const struct registry *registry, const struct image *image)
 {
     uint32_t kind = image_kind(image);
-    return kind != RECORD_SILO && !registry_is_pause(image) &&
-           !(kind == RECORD_DRAIN && registry_drain_holds(registry, image_key(image)));
+    return kind != RECORD_KIND_SILO && !registry_is_pause(image) &&
+           !(kind == RECORD_KIND_DRAIN && registry_drain_holds(registry, image_key(image)));
 }
 
 /* Whether COMMAND_RESTORE brings the record back, if another replica has begun the new history. */
 static bool is_restored(const struct registry *registry, const struct image *image)
 {
     uint32_t kind = image_kind(image);
-    if (kind == RECORD_ACTOR_TYPE) {
+    if (kind == RECORD_KIND_ACTOR_TYPE) {
         return registry_last_rollout(registry, image_key(image)) == NULL;
     }
-    return kind != RECORD_ROLLOUT && kind != RECORD_DRAIN && kind != RECORD_AUDIT && is_refilled(registry, image);
+    return kind != RECORD_KIND_ROLLOUT && kind != RECORD_KIND_DRAIN && kind != RECORD_KIND_AUDIT &&
+           is_refilled(registry, image);
 }
 
 /* Adds the wanted records that changed at this revision or later. */
@@ -512,7 +515,7 @@ qvt_status replica_note_lost(struct replica *replica, const struct store_snapsho
 void replica_settle_lost(struct replica *replica, const struct change *change)
 {
     struct images *images = &replica->lost;
-    if (change->event == CHANGE_CLUSTER_DELETED) {
+    if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         images_deinit(images);
     }
     for (size_t i = 0; images->table.count > 0 && i < change->put_count; i++) {
@@ -583,7 +586,7 @@ static qvt_status make_change(struct replica *replica, const struct images *kept
     images_list(kept, puts);
     struct change draft = {
         .position = {.revision = lost->revision + 1, .token = entropy_u64(replica->entropy)},
-        .event = CHANGE_CLUSTER_CREATED,
+        .event = CHANGE_EVENT_CLUSTER_CREATED,
         .time_us = store_wall_us(replica->store),
         .who = qvt_slice_text("qvtd"),
         .why = qvt_slice_text("the store was emptied: what a replica had of it, without silos"),

@@ -15,7 +15,7 @@
 #include "base/utf8.h"
 #include "server/mirror/audit.h"
 #include "server/propose/rollout_edit.h"
-#include "server/record/silo_versions.h"
+#include "server/record/silo_view.h"
 #include "server/service/service_impl.h"
 
 enum { TYPES_MAX = 256, FIELDS_MAX = 16 };
@@ -27,43 +27,43 @@ static const struct {
     bool each; /* one line for each silo or policy, else one for the change */
 } EVENTS[] = {
     {"change", LOG_DEBUG, false},
-    [CHANGE_CLUSTER_CREATED] = {"cluster created", LOG_INFO, false},
-    [CHANGE_SILO_REGISTERED] = {"silo registered", LOG_DEBUG, true},
-    [CHANGE_SILO_UPDATED] = {"silo updated", LOG_INFO, true},
-    [CHANGE_SILO_VERSIONS_REGISTERED] = {"silo versions registered", LOG_DEBUG, true},
-    [CHANGE_SILO_LEFT] = {"silo left", LOG_INFO, true},
-    [CHANGE_SILO_EXPIRED] = {"silo expired", LOG_WARN, true},
-    [CHANGE_SILO_SUSPECT] = {"silo suspect", LOG_INFO, true},
-    [CHANGE_SILO_HEALTH] = {"silo health", LOG_INFO, true},
-    [CHANGE_SILO_PURGED] = {"silo purged", LOG_DEBUG, true},
-    [CHANGE_EXPIRY_PAUSED] = {"expiry paused", LOG_WARN, false},
-    [CHANGE_EXPIRY_RESUMED] = {"expiry resumed", LOG_WARN, false},
-    [CHANGE_POLICY_SET] = {"policy set", LOG_INFO, true},
-    [CHANGE_POLICY_DELETED] = {"policy deleted", LOG_INFO, true},
+    [CHANGE_EVENT_CLUSTER_CREATED] = {"cluster created", LOG_INFO, false},
+    [CHANGE_EVENT_SILO_REGISTERED] = {"silo registered", LOG_DEBUG, true},
+    [CHANGE_EVENT_SILO_UPDATED] = {"silo updated", LOG_INFO, true},
+    [CHANGE_EVENT_SILO_VERSIONS_REGISTERED] = {"silo versions registered", LOG_DEBUG, true},
+    [CHANGE_EVENT_SILO_LEFT] = {"silo left", LOG_INFO, true},
+    [CHANGE_EVENT_SILO_EXPIRED] = {"silo expired", LOG_WARN, true},
+    [CHANGE_EVENT_SILO_SUSPECT] = {"silo suspect", LOG_INFO, true},
+    [CHANGE_EVENT_SILO_HEALTH] = {"silo health", LOG_INFO, true},
+    [CHANGE_EVENT_SILO_PURGED] = {"silo purged", LOG_DEBUG, true},
+    [CHANGE_EVENT_EXPIRY_PAUSED] = {"expiry paused", LOG_WARN, false},
+    [CHANGE_EVENT_EXPIRY_RESUMED] = {"expiry resumed", LOG_WARN, false},
+    [CHANGE_EVENT_POLICY_SET] = {"policy set", LOG_INFO, true},
+    [CHANGE_EVENT_POLICY_DELETED] = {"policy deleted", LOG_INFO, true},
     [CHANGE_EVENT_POLICIES_APPLIED] = {"policies applied", LOG_INFO, true},
-    [CHANGE_SNAPSHOT_RESTORED] = {"snapshot restored", LOG_INFO, false},
-    [CHANGE_CLUSTER_DELETED] = {"cluster deleted", LOG_INFO, false},
-    [CHANGE_ROLLOUT_STARTED] = {"rollout started", LOG_INFO, false},
-    [CHANGE_ROLLOUT_STEPPED] = {"rollout stepped", LOG_INFO, false},
-    [CHANGE_ROLLOUT_PAUSED] = {"rollout paused", LOG_INFO, false},
-    [CHANGE_ROLLOUT_RESUMED] = {"rollout resumed", LOG_INFO, false},
-    [CHANGE_ROLLOUT_APPROVED] = {"rollout approved", LOG_INFO, false},
-    [CHANGE_ROLLOUT_FROZEN] = {"rollout frozen", LOG_WARN, false},
-    [CHANGE_ROLLOUT_COMPLETED] = {"rollout completed", LOG_INFO, false},
-    [CHANGE_ROLLOUT_ROLLED_BACK] = {"rollout rolled back", LOG_WARN, false},
-    [CHANGE_CURRENT_VERSION_CHANGED] = {"current version changed", LOG_WARN, false},
-    [CHANGE_SILO_READY] = {"silo ready", LOG_DEBUG, true},
-    [CHANGE_HOMES_CHANGED] = {"homes changed", LOG_DEBUG, false},
-    [CHANGE_MOVE_ORDERED] = {"move ordered", LOG_INFO, false},
-    [CHANGE_MOVE_OVERDUE] = {"move overdue", LOG_WARN, false},
-    [CHANGE_HOLD_ENDED] = {"hold of homes ended", LOG_INFO, false},
-    [CHANGE_MOVE_GIVEN_UP] = {"move given up", LOG_WARN, false},
-    [CHANGE_ROLLOUT_NOTED] = {"rollout noted", LOG_DEBUG, false},
-    [CHANGE_ROLLOUT_REPLACED] = {"rollout replaced", LOG_INFO, false},
-    [CHANGE_ROLLOUT_EXTENDED] = {"rollout extended", LOG_INFO, false},
-    [CHANGE_CURRENT_VERSIONS_NOTED] = {"current versions noted", LOG_INFO, false},
-    [CHANGE_SHARES_CHANGED] = {"shares changed", LOG_DEBUG, false},
-    [CHANGE_DECISIONS_PUT_BACK] = {"decisions put back", LOG_WARN, false},
+    [CHANGE_EVENT_SNAPSHOT_RESTORED] = {"snapshot restored", LOG_INFO, false},
+    [CHANGE_EVENT_CLUSTER_DELETED] = {"cluster deleted", LOG_INFO, false},
+    [CHANGE_EVENT_ROLLOUT_STARTED] = {"rollout started", LOG_INFO, false},
+    [CHANGE_EVENT_ROLLOUT_STEPPED] = {"rollout stepped", LOG_INFO, false},
+    [CHANGE_EVENT_ROLLOUT_PAUSED] = {"rollout paused", LOG_INFO, false},
+    [CHANGE_EVENT_ROLLOUT_RESUMED] = {"rollout resumed", LOG_INFO, false},
+    [CHANGE_EVENT_ROLLOUT_APPROVED] = {"rollout approved", LOG_INFO, false},
+    [CHANGE_EVENT_ROLLOUT_FROZEN] = {"rollout frozen", LOG_WARN, false},
+    [CHANGE_EVENT_ROLLOUT_COMPLETED] = {"rollout completed", LOG_INFO, false},
+    [CHANGE_EVENT_ROLLOUT_ROLLED_BACK] = {"rollout rolled back", LOG_WARN, false},
+    [CHANGE_EVENT_CURRENT_VERSION_CHANGED] = {"current version changed", LOG_WARN, false},
+    [CHANGE_EVENT_SILO_READY] = {"silo ready", LOG_DEBUG, true},
+    [CHANGE_EVENT_HOMES_CHANGED] = {"homes changed", LOG_DEBUG, false},
+    [CHANGE_EVENT_MOVE_ORDERED] = {"move ordered", LOG_INFO, false},
+    [CHANGE_EVENT_MOVE_OVERDUE] = {"move overdue", LOG_WARN, false},
+    [CHANGE_EVENT_HOLD_ENDED] = {"hold of homes ended", LOG_INFO, false},
+    [CHANGE_EVENT_MOVE_GIVEN_UP] = {"move given up", LOG_WARN, false},
+    [CHANGE_EVENT_ROLLOUT_NOTED] = {"rollout noted", LOG_DEBUG, false},
+    [CHANGE_EVENT_ROLLOUT_REPLACED] = {"rollout replaced", LOG_INFO, false},
+    [CHANGE_EVENT_ROLLOUT_EXTENDED] = {"rollout extended", LOG_INFO, false},
+    [CHANGE_EVENT_CURRENT_VERSIONS_NOTED] = {"current versions noted", LOG_INFO, false},
+    [CHANGE_EVENT_SHARES_CHANGED] = {"shares changed", LOG_DEBUG, false},
+    [CHANGE_EVENT_DECISIONS_PUT_BACK] = {"decisions put back", LOG_WARN, false},
 };
 
 static const char *const STATUSES[] = {
@@ -87,11 +87,10 @@ static uint32_t event_of(const struct change *change)
  * before. */
 static bool is_held_back(const struct change *change)
 {
-    struct registry_silo room;
-    if (change->event != CHANGE_SILO_REGISTERED || change->put_count == 0) {
+    if (change->event != CHANGE_EVENT_SILO_REGISTERED || change->put_count == 0) {
         return false;
     }
-    const struct registry_silo *silo = silo_view_of(change->puts[0], &room);
+    const struct registry_silo *silo = image_silo(change->puts[0]);
     return silo != NULL && silo->scheduling > PLACEMENT_SCHEDULABLE;
 }
 
@@ -101,7 +100,6 @@ static enum log_level level_of(const struct change *change)
     return level < LOG_INFO && is_held_back(change) ? LOG_INFO : level;
 }
 
-/* Reads the record only if that can make a difference. */
 static bool is_logged(const struct log *log, const struct change *change)
 {
     return EVENTS[event_of(change)].level >= log->level || (log->level <= LOG_INFO && is_held_back(change));
@@ -122,20 +120,19 @@ static void add_field(struct line *line, struct log_field field)
 /* Writes the silo's actor types with commas between. If there is no room for all, the text ends with "…". */
 static void list_types(char out[TYPES_MAX], const struct registry_silo *silo)
 {
-    struct silo_versions versions = silo_versions_of(silo);
-    struct silo_view_version version;
+    qvt_slice versions = silo->versions;
+    qvt_slice actor_type;
     bool fits = true;
     out[0] = '\0';
-    while (fits && silo_versions_next(&versions, &version)) {
-        fits = utf8_append(out, TYPES_MAX, "%s%.*s", out[0] == '\0' ? "" : ",", (int)version.actor_type.len,
-                           (const char *)version.actor_type.data);
+    while (fits && silo_view_next_type(&versions, &actor_type)) {
+        fits = utf8_append(out, TYPES_MAX, "%s%.*s", out[0] == '\0' ? "" : ",", (int)actor_type.len,
+                           (const char *)actor_type.data);
     }
 }
 
 static void add_silo(struct line *line, struct image *image, char types[TYPES_MAX])
 {
-    struct registry_silo room;
-    const struct registry_silo *silo = image_kind(image) == RECORD_SILO ? silo_view_of(image, &room) : NULL;
+    const struct registry_silo *silo = image_silo(image);
     if (silo == NULL) {
         return;
     }
@@ -151,7 +148,7 @@ static void add_rollout(struct line *line, const struct change *change, qvt_slic
     const rollout_message *rollout = NULL;
     bool fits = true;
     for (size_t i = 0; i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) == RECORD_ROLLOUT && qvt_slice_equal(image_key(change->puts[i]), key)) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT && qvt_slice_equal(image_key(change->puts[i]), key)) {
             rollout = image_message(change->puts[i]);
         }
     }
@@ -186,10 +183,10 @@ static size_t count_records(const struct change *change)
 {
     size_t count = 0;
     for (size_t i = 0; i < change->put_count; i++) {
-        count += image_kind(change->puts[i]) != RECORD_AUDIT;
+        count += image_kind(change->puts[i]) != RECORD_KIND_AUDIT;
     }
     for (size_t i = 0; i < change->delete_count; i++) {
-        count += change->deletes[i].kind != RECORD_AUDIT;
+        count += change->deletes[i].kind != RECORD_KIND_AUDIT;
     }
     return count;
 }
@@ -216,7 +213,7 @@ static void write_line(const struct log *log, const char *cluster, const struct 
 /* A change of silos may also put a setting, which is of no interest. */
 static bool has_line(uint32_t kind)
 {
-    return kind == RECORD_SILO || kind == RECORD_POLICY;
+    return kind == RECORD_KIND_SILO || kind == RECORD_KIND_POLICY;
 }
 
 static void write_each(const struct log *log, const char *cluster, const struct change *change,
@@ -241,7 +238,7 @@ static void write_change(const struct log *log, const char *cluster, const struc
         write_each(log, cluster, change, caller);
         return;
     }
-    bool puts = change->put_count > 0 && image_kind(change->puts[0]) != RECORD_AUDIT;
+    bool puts = change->put_count > 0 && image_kind(change->puts[0]) != RECORD_KIND_AUDIT;
     qvt_slice key = puts                       ? image_key(change->puts[0])
                     : change->delete_count > 0 ? change->deletes[0].key
                                                : qvt_slice_make(NULL, 0);
@@ -314,7 +311,7 @@ static void write_drain(const struct cluster *cluster, const struct change *chan
 void drain_log_note(const struct cluster *cluster, const struct change *change)
 {
     for (size_t i = 0; i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) == RECORD_DRAIN) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_DRAIN) {
             const struct registry_drain drain = drain_view(change->puts[i]);
             write_drain(cluster, change, &drain);
         }
@@ -365,7 +362,7 @@ static void write_overflow(const struct cluster *cluster, enum log_level level, 
 
 static bool is_kept(const struct image *image)
 {
-    if (image_kind(image) == RECORD_ROLLOUT) {
+    if (image_kind(image) == RECORD_KIND_ROLLOUT) {
         return rollout_is_open(rollout_state_of(image));
     }
     return ((const type_state_message *)image_message(image))->rollout == PLACEMENT_OVERFLOW;
@@ -375,10 +372,10 @@ static bool is_kept(const struct image *image)
 static void write_news(const struct cluster *cluster, uint32_t event, const struct image *before,
                        const struct image *now)
 {
-    if (image_kind(now) == RECORD_ROLLOUT) {
-        if (before != NULL && event == CHANGE_ROLLOUT_NOTED) {
+    if (image_kind(now) == RECORD_KIND_ROLLOUT) {
+        if (before != NULL && event == CHANGE_EVENT_ROLLOUT_NOTED) {
             write_suspicions(cluster, image_message(before), image_message(now));
-        } else if (before != NULL && (event == CHANGE_SILO_EXPIRED || event == CHANGE_SILO_REGISTERED)) {
+        } else if (before != NULL && (event == CHANGE_EVENT_SILO_EXPIRED || event == CHANGE_EVENT_SILO_REGISTERED)) {
             write_crash(cluster, image_message(before), image_message(now));
         }
     } else if (before == NULL && is_kept(now)) {
@@ -449,16 +446,17 @@ static void write_entry(const struct cluster *cluster, const struct change *chan
 
 void rollout_log_note(struct cluster *cluster, const struct change *change)
 {
-    if (change == NULL || change->event == CHANGE_CLUSTER_DELETED) {
+    if (change == NULL || change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         rollout_log_forget(cluster);
-        keep_all(cluster, RECORD_ROLLOUT);
-        keep_all(cluster, RECORD_ACTOR_TYPE);
+        keep_all(cluster, RECORD_KIND_ROLLOUT);
+        keep_all(cluster, RECORD_KIND_ACTOR_TYPE);
         return;
     }
     for (size_t i = 0; i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) == RECORD_ROLLOUT || image_kind(change->puts[i]) == RECORD_ACTOR_TYPE) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT ||
+            image_kind(change->puts[i]) == RECORD_KIND_ACTOR_TYPE) {
             note_put(cluster, change->event, change->puts[i]);
-        } else if (image_kind(change->puts[i]) == RECORD_AUDIT) {
+        } else if (image_kind(change->puts[i]) == RECORD_KIND_AUDIT) {
             write_entry(cluster, change, change->puts[i]);
         }
     }

@@ -61,8 +61,8 @@ qvt_status cluster_look_up(const struct service *service, const char *requested,
 
 static void count_expired(struct cluster *cluster, const struct change *change)
 {
-    for (size_t i = 0; change->event == CHANGE_SILO_EXPIRED && i < change->put_count; i++) {
-        cluster->silos_expired += image_kind(change->puts[i]) == RECORD_SILO ? 1 : 0;
+    for (size_t i = 0; change->event == CHANGE_EVENT_SILO_EXPIRED && i < change->put_count; i++) {
+        cluster->silos_expired += image_kind(change->puts[i]) == RECORD_KIND_SILO ? 1 : 0;
     }
 }
 

@@ -11,9 +11,9 @@
 
 #include "base/array.h"
 #include "base/check.h"
-#include "server/mirror/drain_view.h"
-#include "server/mirror/rollout_record.h"
-#include "server/mirror/type_shares.h"
+#include "server/mirror/drain.h"
+#include "server/mirror/rollout.h"
+#include "server/mirror/type_state.h"
 #include "server/propose/rollout_edit.h"
 #include "server/service/service_impl.h"
 
@@ -116,18 +116,18 @@ static size_t count_watchers(const struct cluster *cluster)
 
 static void count_rollouts(const struct registry *registry, struct service_cluster *out)
 {
-    struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
-    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
-         image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image))) {
+    struct image *image = registry_record_after(registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0));
+    for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
+         image = registry_record_after(registry, RECORD_KIND_ROLLOUT, image_key(image))) {
         out->rollouts[rollout_state_of(image)]++;
     }
 }
 
 static void count_drains(const struct registry *registry, struct service_cluster *out)
 {
-    struct image *image = registry_record_after(registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
-    for (; image != NULL && image_kind(image) == RECORD_DRAIN;
-         image = registry_record_after(registry, RECORD_DRAIN, image_key(image))) {
+    struct image *image = registry_record_after(registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
+    for (; image != NULL && image_kind(image) == RECORD_KIND_DRAIN;
+         image = registry_record_after(registry, RECORD_KIND_DRAIN, image_key(image))) {
         const struct registry_silo *silo = registry_silo(registry, image_key(image));
         const struct registry_drain drain = drain_view(image);
         bool is_drained = drain.phase == DRAIN_EMPTY && registry_silo_drains(silo);
@@ -252,9 +252,9 @@ static qvt_status add_types(struct rollout_metrics *metrics, const struct cluste
 static qvt_status add_rollouts(struct rollout_metrics *metrics, const struct cluster *cluster)
 {
     const struct registry *registry = replica_registry(cluster->replica);
-    const struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
-    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
-         image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image))) {
+    const struct image *image = registry_record_after(registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0));
+    for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
+         image = registry_record_after(registry, RECORD_KIND_ROLLOUT, image_key(image))) {
         struct rollout_status status;
         qvt_status result = rollouts_status(upgrade_rollouts(cluster->upgrade), image_message(image), &status);
         if (result != QVT_NO_MEMORY) {
@@ -300,9 +300,9 @@ static void keep_last_rollouts(struct rollout_metrics *metrics)
 static qvt_status add_currents(struct rollout_metrics *metrics, const struct cluster *cluster)
 {
     const struct registry *registry = replica_registry(cluster->replica);
-    const struct image *image = registry_record_after(registry, RECORD_ACTOR_TYPE, qvt_slice_make(NULL, 0));
-    for (; image != NULL && image_kind(image) == RECORD_ACTOR_TYPE;
-         image = registry_record_after(registry, RECORD_ACTOR_TYPE, image_key(image))) {
+    const struct image *image = registry_record_after(registry, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
+    for (; image != NULL && image_kind(image) == RECORD_KIND_ACTOR_TYPE;
+         image = registry_record_after(registry, RECORD_KIND_ACTOR_TYPE, image_key(image))) {
         const struct registry_type_state *state = registry_type_state(registry, image_key(image));
         const type_state_message *record = image_message(image);
         if (state == NULL || state->placement.current == NULL) {

@@ -149,9 +149,10 @@ static void note_contents(const struct cluster *cluster, const struct registry_s
 void conflicts_note(struct cluster *cluster, const struct change *change)
 {
     const struct registry *registry = replica_registry(cluster->replica);
-    bool brings_versions = change->event == CHANGE_SILO_REGISTERED || change->event == CHANGE_SILO_VERSIONS_REGISTERED;
+    bool brings_versions =
+        change->event == CHANGE_EVENT_SILO_REGISTERED || change->event == CHANGE_EVENT_SILO_VERSIONS_REGISTERED;
     for (size_t i = 0; i < change->put_count; i++) {
-        bool is_silo = image_kind(change->puts[i]) == RECORD_SILO;
+        bool is_silo = image_kind(change->puts[i]) == RECORD_KIND_SILO;
         const struct registry_silo *silo = is_silo ? registry_silo(registry, image_key(change->puts[i])) : NULL;
         if (silo != NULL && i == 0 && brings_versions) {
             note_contents(cluster, silo);

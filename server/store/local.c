@@ -86,14 +86,13 @@ qvt_status local_load(struct store_log *log, const struct images *records)
     struct image *image;
     size_t cursor = 0;
     while ((image = table_next(&records->table, &cursor)) != NULL) {
-        struct registry_silo silo;
-        if (image_kind(image) != RECORD_SILO || silo_view_parse(&silo, image) != QVT_OK ||
-            silo.status == PLACEMENT_DEAD || leases_has(log->leases, silo.incarnation)) {
+        const struct registry_silo *silo = image_silo(image);
+        if (!silo_lives(silo) || leases_has(log->leases, silo->incarnation)) {
             continue;
         }
         QVT_TRY(leases_reserve(log->leases, 1));
         log->renewed_us = store_monotonic_us(log->store);
-        leases_grant(log->leases, silo.incarnation, silo.lease_ttl_ms, log->renewed_us);
+        leases_grant(log->leases, silo->incarnation, silo->lease_ttl_ms, log->renewed_us);
     }
     local_log_of(log)->loaded = true;
     return QVT_OK;

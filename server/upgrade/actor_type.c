@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/array.h"
-#include "server/mirror/type_shares.h"
+#include "server/mirror/type_state.h"
 #include "server/mirror/version_facts.h"
 
 #define LOOK_EVERY_US INT64_C(50000)
@@ -165,9 +165,9 @@ void actor_types_turn(struct actor_types *types, int64_t now_us)
     }
     types->next_us = INT64_MAX;
     types->may_look_us = now_us + LOOK_EVERY_US;
-    const struct image *image = registry_record_after(registry, RECORD_ACTOR_TYPE, qvt_slice_make(NULL, 0));
-    for (; image != NULL && image_kind(image) == RECORD_ACTOR_TYPE;
-         image = registry_record_after(registry, RECORD_ACTOR_TYPE, image_key(image))) {
+    const struct image *image = registry_record_after(registry, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
+    for (; image != NULL && image_kind(image) == RECORD_KIND_ACTOR_TYPE;
+         image = registry_record_after(registry, RECORD_KIND_ACTOR_TYPE, image_key(image))) {
         const struct registry_type_state *state = registry_type_state(registry, image_key(image));
         look_at_shares(types, state, now_us);
         look_at_current(types, state, now_us);

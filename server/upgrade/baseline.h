@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_UPGRADE_BASELINE_H
 #define QVT_SERVER_UPGRADE_BASELINE_H
 
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/rollout.h"
 #include "server/record/table.h"
 #include "server/upgrade/exchange.h"
 

@@ -12,9 +12,9 @@ void builds_init(struct builds *builds, struct replica *replica, struct store *s
 
 static bool changes_rules(const struct change *change)
 {
-    for (size_t i = 0; change->event != CHANGE_ROLLOUT_NOTED && i < change->put_count; i++) {
+    for (size_t i = 0; change->event != CHANGE_EVENT_ROLLOUT_NOTED && i < change->put_count; i++) {
         uint32_t kind = image_kind(change->puts[i]);
-        if (kind == RECORD_POLICY || kind == RECORD_ROLLOUT) {
+        if (kind == RECORD_KIND_POLICY || kind == RECORD_KIND_ROLLOUT) {
             return true;
         }
     }

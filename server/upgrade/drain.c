@@ -113,14 +113,14 @@ static bool open_drains_note(struct open_drains *drains, const struct change *ch
     bool concerns = change == NULL;
     drains->is_stale = drains->is_stale || change == NULL;
     for (size_t i = 0; change != NULL && i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) == RECORD_DRAIN) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_DRAIN) {
             concerns = true;
             drains->is_stale = drains->is_stale || take_record(drains, change->puts[i], true) != QVT_OK;
         }
     }
     for (size_t i = 0; change != NULL && i < change->delete_count; i++) {
         struct open_drain *open =
-            change->deletes[i].kind == RECORD_DRAIN ? open_drains_find(drains, change->deletes[i].key) : NULL;
+            change->deletes[i].kind == RECORD_KIND_DRAIN ? open_drains_find(drains, change->deletes[i].key) : NULL;
         if (open != NULL) {
             drop_open(drains, open);
         }
@@ -132,15 +132,15 @@ static bool open_drains_note(struct open_drains *drains, const struct change *ch
 static void open_drains_refresh(struct open_drains *drains)
 {
     const struct registry *registry = replica_registry(drains->replica);
-    struct image *image = registry_record_after(registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
+    struct image *image = registry_record_after(registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
     if (!drains->is_stale) {
         return;
     }
     drop_all(drains);
     drains->is_stale = false;
-    while (image != NULL && image_kind(image) == RECORD_DRAIN) {
+    while (image != NULL && image_kind(image) == RECORD_KIND_DRAIN) {
         drains->is_stale = take_record(drains, image, false) != QVT_OK || drains->is_stale;
-        image = registry_record_after(registry, RECORD_DRAIN, image_key(image));
+        image = registry_record_after(registry, RECORD_KIND_DRAIN, image_key(image));
     }
 }
 

@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_UPGRADE_DRAIN_H
 #define QVT_SERVER_UPGRADE_DRAIN_H
 
-#include "server/mirror/drain_view.h"
+#include "server/mirror/drain.h"
 #include "server/record/table.h"
 #include "server/replica/replica.h"
 #include "server/upgrade/acks.h"

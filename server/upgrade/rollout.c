@@ -493,11 +493,11 @@ static void drop_gone(struct rollouts *rollouts, const struct registry *registry
 static void read_all(struct rollouts *rollouts)
 {
     const struct registry *registry = replica_registry(rollouts->replica);
-    struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
+    struct image *image = registry_record_after(registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0));
     rollouts->is_stale = false;
     drop_gone(rollouts, registry);
-    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
-         image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image))) {
+    for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
+         image = registry_record_after(registry, RECORD_KIND_ROLLOUT, image_key(image))) {
         take(rollouts, image, true);
     }
 }
@@ -505,12 +505,12 @@ static void read_all(struct rollouts *rollouts)
 void rollouts_note(struct rollouts *rollouts, const struct change *change)
 {
     rollouts->has_news = true;
-    if (change == NULL || change->event == CHANGE_CLUSTER_DELETED) {
+    if (change == NULL || change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         read_all(rollouts);
         return;
     }
     for (size_t i = 0; i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) == RECORD_ROLLOUT) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT) {
             const rollout_message *rollout = image_message(change->puts[i]);
             take(rollouts, change->puts[i], timestamp_us(rollout->started_at) != change->time_us);
         }

@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_UPGRADE_ROLLOUT_H
 #define QVT_SERVER_UPGRADE_ROLLOUT_H
 
-#include "server/mirror/rollout_view.h"
+#include "server/mirror/rollout.h"
 #include "server/upgrade/calls.h"
 #include "server/upgrade/demand.h"
 

@@ -14,8 +14,8 @@
 #include "base/array.h"
 #include "base/check.h"
 #include "rules/rollout.h"
-#include "server/mirror/rollout_record.h"
-#include "server/mirror/type_shares.h"
+#include "server/mirror/rollout.h"
+#include "server/mirror/type_state.h"
 #include "server/upgrade/type_silos.h"
 
 struct stop_shares {

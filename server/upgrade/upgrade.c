@@ -72,7 +72,7 @@ static void note_history(struct upgrade *upgrade, const struct change *change)
 {
     const char *store_id = registry_head(replica_registry(upgrade->options.replica))->store_id;
     bool is_another = upgrade->store_id[0] != '\0' && strcmp(upgrade->store_id, store_id) != 0;
-    if (is_another || (change != NULL && change->event == CHANGE_CLUSTER_DELETED)) {
+    if (is_another || (change != NULL && change->event == CHANGE_EVENT_CLUSTER_DELETED)) {
         baseline_forget(&upgrade->calls.baseline);
     }
     memcpy(upgrade->store_id, store_id, sizeof upgrade->store_id);

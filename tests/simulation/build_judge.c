@@ -22,7 +22,7 @@ static const rollout_message *stored_to(const struct build_judge *judge, const c
 static void check_start(struct build_judge *judge, const struct change *change, const rollout_message *rollout)
 {
     const rollout_message *earlier = stored_to(judge, rollout->target_version);
-    const bool is_by_silo = image_kind(change->puts[0]) == RECORD_SILO;
+    const bool is_by_silo = image_kind(change->puts[0]) == RECORD_KIND_SILO;
     judge->started += rollout->automatic != 0;
     judge->allowed[release_minor(rollout->target_version)] = 0;
     if (earlier != NULL && !(state_of(earlier) == ROLLOUT_REPLACED && is_by_silo && !judge->replaced_frozen)) {
@@ -54,15 +54,15 @@ static void note_share(struct build_judge *judge, const rollout_message *rollout
 void build_judge_append(struct build_judge *judge, const struct change *change)
 {
     for (size_t i = 0; i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) != RECORD_ROLLOUT) {
+        if (image_kind(change->puts[i]) != RECORD_KIND_ROLLOUT) {
             continue;
         }
         const rollout_message *rollout = image_message(change->puts[i]);
         if (release_starts_rollout(&judge->world->release, change, change->puts[i])) {
             check_start(judge, change, rollout);
         } else if (state_of(rollout) == ROLLOUT_REPLACED && !change_restores(change)) {
-            check_replacement(
-                judge, image_message(server_record(&judge->world->server, RECORD_ROLLOUT, image_key(change->puts[i]))));
+            check_replacement(judge, image_message(server_record(&judge->world->server, RECORD_KIND_ROLLOUT,
+                                                                 image_key(change->puts[i]))));
         }
         note_share(judge, rollout);
     }
@@ -74,7 +74,7 @@ void build_judge_changed(struct build_judge *judge)
     const struct truth *truth = &judge->world->server.primary;
     unsigned open = 0;
     for (size_t i = 0; i < truth->record_count; i++) {
-        open += image_kind(truth->records[i]) == RECORD_ROLLOUT &&
+        open += image_kind(truth->records[i]) == RECORD_KIND_ROLLOUT &&
                 rollout_is_open(state_of(image_message(truth->records[i])));
     }
     if (open > 1) {
@@ -102,7 +102,7 @@ static bool has_fit_silo(const struct build_judge *judge, unsigned minor)
     struct registry_silo silo;
     struct silo_view_version offer;
     for (size_t i = 0; i < truth->record_count; i++) {
-        if (image_kind(truth->records[i]) == RECORD_SILO && silo_view_parse(&silo, truth->records[i]) == QVT_OK &&
+        if (image_kind(truth->records[i]) == RECORD_KIND_SILO && silo_view_parse(&silo, truth->records[i]) == QVT_OK &&
             silo.status == PLACEMENT_ACTIVE && silo.scheduling == PLACEMENT_SCHEDULABLE && !silo.suspect &&
             silo_view_next_version(&silo.versions, &offer) && release_minor((const char *)offer.text.data) == minor) {
             return true;

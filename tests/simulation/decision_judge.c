@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "server/mirror/drain_view.h"
+#include "server/mirror/drain.h"
 #include "server/record/silo_view.h"
 #include "tests/simulation/world.h"
 
@@ -45,11 +45,11 @@ static void follow_rollout(struct decision_judge *judge, const struct change *ch
     const qvt_slice target = qvt_slice_text(((const rollout_message *)image_message(image))->target_version);
     if (release_starts_rollout(&judge->world->release, change, image)) {
         decide(judge, DECISION_START, target);
-    } else if (change->event == CHANGE_ROLLOUT_PAUSED || change->event == CHANGE_ROLLOUT_FROZEN) {
+    } else if (change->event == CHANGE_EVENT_ROLLOUT_PAUSED || change->event == CHANGE_EVENT_ROLLOUT_FROZEN) {
         decide(judge, DECISION_STOP, target);
-    } else if (change->event == CHANGE_ROLLOUT_ROLLED_BACK) {
+    } else if (change->event == CHANGE_EVENT_ROLLOUT_ROLLED_BACK) {
         decide(judge, DECISION_ROLLBACK, target);
-    } else if (change->event == CHANGE_ROLLOUT_RESUMED) {
+    } else if (change->event == CHANGE_EVENT_ROLLOUT_RESUMED) {
         lift(judge, DECISION_STOP, target);
         lift(judge, DECISION_ROLLBACK, target);
     }
@@ -59,12 +59,12 @@ static void follow_rollout(struct decision_judge *judge, const struct change *ch
 static void follow_silo(struct decision_judge *judge, const struct change *change, struct image *image)
 {
     struct registry_silo silo;
-    bool is_by_operator = change->event == CHANGE_SILO_UPDATED && change->request_id.len > 0;
-    if (image_kind(image) == RECORD_SILO && is_by_operator && silo_view_parse(&silo, image) == QVT_OK) {
+    bool is_by_operator = change->event == CHANGE_EVENT_SILO_UPDATED && change->request_id.len > 0;
+    if (image_kind(image) == RECORD_KIND_SILO && is_by_operator && silo_view_parse(&silo, image) == QVT_OK) {
         (silo.mark == PLACEMENT_CORDONED ? decide : lift)(judge, DECISION_CORDON, silo.id);
-    } else if (image_kind(image) == RECORD_DRAIN && !drain_is_open(drain_view(image).phase)) {
+    } else if (image_kind(image) == RECORD_KIND_DRAIN && !drain_is_open(drain_view(image).phase)) {
         lift(judge, DECISION_DRAIN, image_key(image));
-    } else if (image_kind(image) == RECORD_DRAIN && change->event == CHANGE_DRAIN_CHANGED &&
+    } else if (image_kind(image) == RECORD_KIND_DRAIN && change->event == CHANGE_EVENT_DRAIN_CHANGED &&
                change->request_id.len > 0) {
         decide(judge, DECISION_DRAIN, image_key(image));
     }
@@ -76,11 +76,11 @@ static bool is_stored(const struct decision_judge *judge, const struct decision 
     const qvt_slice subject = qvt_slice_text(decision->subject);
     struct registry_silo silo;
     if (decision->kind == DECISION_CORDON) {
-        struct image *image = server_record(server, RECORD_SILO, subject);
+        struct image *image = server_record(server, RECORD_KIND_SILO, subject);
         return image != NULL && silo_view_parse(&silo, image) == QVT_OK && silo.mark == PLACEMENT_CORDONED;
     }
     if (decision->kind == DECISION_DRAIN) {
-        return drain_is_open(drain_view(server_record(server, RECORD_DRAIN, subject)).phase);
+        return drain_is_open(drain_view(server_record(server, RECORD_KIND_DRAIN, subject)).phase);
     }
     const rollout_message *rollout = release_rollout_to(&judge->world->release, release_minor(decision->subject));
     if (rollout == NULL || decision->kind == DECISION_START) {
@@ -164,14 +164,14 @@ static void check_step(struct decision_judge *judge)
 
 void decision_judge_append(struct decision_judge *judge, const struct change *change)
 {
-    if (change->event == CHANGE_ROLLOUT_STEPPED || change->event == CHANGE_ROLLOUT_COMPLETED) {
+    if (change->event == CHANGE_EVENT_ROLLOUT_STEPPED || change->event == CHANGE_EVENT_ROLLOUT_COMPLETED) {
         check_step(judge);
     }
     for (size_t i = 0; i < change->put_count; i++) {
         if (release_starts_rollout(&judge->world->release, change, change->puts[i])) {
             check_step(judge);
         }
-        if (image_kind(change->puts[i]) == RECORD_ROLLOUT) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT) {
             follow_rollout(judge, change, change->puts[i]);
         }
         follow_silo(judge, change, change->puts[i]);

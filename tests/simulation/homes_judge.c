@@ -164,7 +164,7 @@ static uint32_t check_owners(struct homes_judge *judge, bool is_end)
 /* Rule: the terms of a slot only grow, and its silos change only with its terms. */
 static void check_block(struct homes_judge *judge, const struct image *image)
 {
-    const struct image *old = server_record(&judge->world->server, RECORD_HOMES, image_key(image));
+    const struct image *old = server_record(&judge->world->server, RECORD_KIND_HOMES, image_key(image));
     struct home_slot before[HOME_BLOCK_SLOTS], now[HOME_BLOCK_SLOTS];
     bool is_read = home_block_read(old == NULL ? qvt_slice_make(NULL, 0) : image_value(old), before) &&
                    home_block_read(image_value(image), now);
@@ -182,7 +182,7 @@ void homes_judge_append(struct homes_judge *judge, const struct change *change)
 {
     judge->is_store_to_blame |= judge->is_loss_unnoticed;
     for (size_t i = 0; i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) == RECORD_HOMES) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_HOMES) {
             check_block(judge, change->puts[i]);
         }
     }

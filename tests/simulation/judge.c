@@ -157,12 +157,12 @@ static void check_silo(struct judge *judge, const struct change *change, struct 
 {
     struct registry_silo silo;
     struct registry_silo old;
-    struct image *before = server_record(&judge->world->server, RECORD_SILO, image_key(image));
+    struct image *before = server_record(&judge->world->server, RECORD_KIND_SILO, image_key(image));
     qvt_status status = silo_view_parse(&silo, image);
     QVT_ASSERT(status == QVT_OK);
     world_trace(judge->world, "  %.*s incarnation %" PRIu64 " status %d", (int)silo.id.len, (const char *)silo.id.data,
                 silo.incarnation, silo.status);
-    if (change->event == CHANGE_SILO_EXPIRED) {
+    if (change->event == CHANGE_EVENT_SILO_EXPIRED) {
         check_expired(judge, &silo);
     }
     if (before == NULL) {
@@ -195,11 +195,11 @@ static void settle_policy(struct judge *judge, qvt_slice key)
 
 static void settle_policies(struct judge *judge, const struct change *change)
 {
-    if (change->event == CHANGE_POLICY_SET) {
+    if (change->event == CHANGE_EVENT_POLICY_SET) {
         settle_policy(judge, image_key(change->puts[0]));
-    } else if (change->event == CHANGE_CLUSTER_DELETED) {
+    } else if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         judge->policy_count = 0;
-    } else if (change->event == CHANGE_POLICY_DELETED) {
+    } else if (change->event == CHANGE_EVENT_POLICY_DELETED) {
         settle_policy(judge, change->deletes[0].key);
     }
 }
@@ -215,7 +215,7 @@ void judge_append(struct judge *judge, const struct change *change)
     check_condition(judge, change);
     settle_policies(judge, change);
     for (size_t i = 0; i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) == RECORD_SILO) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_SILO) {
             check_silo(judge, change, change->puts[i]);
         }
     }
@@ -253,9 +253,10 @@ void judge_mirror(struct judge *judge, const struct tracker *tracker, const stru
 void witness_init(struct witness *witness, struct world *world, const struct ask *ask)
 {
     bool policy = ask->kind == ASK_SET_POLICY || ask->kind == ASK_DELETE_POLICY || ask->kind == ASK_GET_POLICY;
-    struct image *record = ask->kind >= ASK_FIND ? NULL /* the answer is about more than one record */
-                                                 : server_record(&world->server, policy ? RECORD_POLICY : RECORD_SILO,
-                                                                 qvt_slice_text(ask->key));
+    struct image *record =
+        ask->kind >= ASK_FIND
+            ? NULL /* the answer is about more than one record */
+            : server_record(&world->server, policy ? RECORD_KIND_POLICY : RECORD_KIND_SILO, qvt_slice_text(ask->key));
     witness->head = world->server.primary.head;
     witness->record = record == NULL ? NULL : image_ref(record);
     witness->epoch = world->judge.epoch;
@@ -326,7 +327,7 @@ static void check_refusal(struct judge *judge, const struct ask *ask, const stru
         BROKEN(judge, "if_match %s of %s is refused, and was right all the time", ask->if_match, ask->key);
     }
     struct registry_silo silo;
-    if (witness->record != NULL && image_kind(witness->record) == RECORD_SILO &&
+    if (witness->record != NULL && image_kind(witness->record) == RECORD_KIND_SILO &&
         silo_view_parse(&silo, witness->record) == QVT_OK && (ask_is_write(ask) || ask->kind == ASK_HEARTBEAT)) {
         check_silo_refusal(judge, ask, reply, &silo);
     }
@@ -462,7 +463,7 @@ void judge_emptying(struct judge *judge)
     }
     for (size_t i = 0; i < truth->record_count; i++) {
         qvt_slice key = image_key(truth->records[i]);
-        if (image_kind(truth->records[i]) != RECORD_POLICY) {
+        if (image_kind(truth->records[i]) != RECORD_KIND_POLICY) {
             continue;
         }
         settle_policy(judge, key);
@@ -491,7 +492,7 @@ static void check_policies(struct judge *judge)
     for (size_t i = 0; i < judge->policy_count; i++) {
         const struct lost_policy *lost = &judge->policies[i];
         if (has_survivor(judge, lost->known_by, lost->boots) &&
-            server_record(&judge->world->server, RECORD_POLICY, qvt_slice_text(lost->key)) == NULL) {
+            server_record(&judge->world->server, RECORD_KIND_POLICY, qvt_slice_text(lost->key)) == NULL) {
             BROKEN(judge, "the policy of %s was lost, and a replica knew it", lost->key);
         }
     }
@@ -502,7 +503,7 @@ static bool is_living(const struct truth *truth, uint64_t incarnation)
     struct registry_silo silo;
     size_t i = 0;
     while (i < truth->record_count &&
-           (image_kind(truth->records[i]) != RECORD_SILO || silo_view_parse(&silo, truth->records[i]) != QVT_OK ||
+           (image_kind(truth->records[i]) != RECORD_KIND_SILO || silo_view_parse(&silo, truth->records[i]) != QVT_OK ||
             silo.incarnation != incarnation || silo.status == PLACEMENT_DEAD)) {
         i++;
     }

@@ -20,7 +20,7 @@ const rollout_message *release_rollout_to(const struct release *release, unsigne
     const rollout_message *last = NULL;
     for (size_t i = 0; i < truth->record_count; i++) {
         const rollout_message *rollout =
-            image_kind(truth->records[i]) == RECORD_ROLLOUT ? image_message(truth->records[i]) : NULL;
+            image_kind(truth->records[i]) == RECORD_KIND_ROLLOUT ? image_message(truth->records[i]) : NULL;
         bool fits = rollout != NULL && (minor == MINORS || release_minor(rollout->target_version) == minor);
         last = fits && (last == NULL || rollout->number > last->number) ? rollout : last;
     }
@@ -34,19 +34,20 @@ const rollout_message *release_rollout(const struct release *release)
 
 const Quark__Version__V1__ActorTypeState *release_type_state(const struct release *release)
 {
-    const struct image *image = server_record(&release->world->server, RECORD_ACTOR_TYPE, qvt_slice_text(RELEASE_TYPE));
+    const struct image *image =
+        server_record(&release->world->server, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(RELEASE_TYPE));
     return image == NULL ? NULL : image_message(image);
 }
 
 bool release_has_policy(const struct release *release)
 {
-    return server_record(&release->world->server, RECORD_POLICY, qvt_slice_text("")) != NULL;
+    return server_record(&release->world->server, RECORD_KIND_POLICY, qvt_slice_text("")) != NULL;
 }
 
 bool release_starts_rollout(const struct release *release, const struct change *change, const struct image *put)
 {
-    return image_kind(put) == RECORD_ROLLOUT && !change_restores(change) &&
-           server_record(&release->world->server, RECORD_ROLLOUT, image_key(put)) == NULL;
+    return image_kind(put) == RECORD_KIND_ROLLOUT && !change_restores(change) &&
+           server_record(&release->world->server, RECORD_KIND_ROLLOUT, image_key(put)) == NULL;
 }
 
 /* The share that the type's state gives to the version, if the version has a pod. */

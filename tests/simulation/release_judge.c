@@ -53,12 +53,13 @@ static void check_finding(struct release_judge *judge, const rollout_message *ro
 
 void release_judge_append(struct release_judge *judge, const struct change *change)
 {
-    bool stops = change->event == CHANGE_ROLLOUT_FROZEN || change->event == CHANGE_ROLLOUT_ROLLED_BACK;
-    judge->suspected_us = change->event == CHANGE_SILO_SUSPECT ? judge->world->timeline.now_us : judge->suspected_us;
-    judge->has_completed |= change->event == CHANGE_ROLLOUT_COMPLETED;
-    judge->was_rolled_back |= change->event == CHANGE_ROLLOUT_ROLLED_BACK;
+    bool stops = change->event == CHANGE_EVENT_ROLLOUT_FROZEN || change->event == CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
+    judge->suspected_us =
+        change->event == CHANGE_EVENT_SILO_SUSPECT ? judge->world->timeline.now_us : judge->suspected_us;
+    judge->has_completed |= change->event == CHANGE_EVENT_ROLLOUT_COMPLETED;
+    judge->was_rolled_back |= change->event == CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
     for (size_t i = 0; i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) != RECORD_ROLLOUT) {
+        if (image_kind(change->puts[i]) != RECORD_KIND_ROLLOUT) {
             continue;
         }
         check_evidence(judge, image_message(change->puts[i]));

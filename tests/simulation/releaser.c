@@ -79,7 +79,8 @@ static void uncordon_one(struct releaser *releaser)
     struct registry_silo silo;
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
         struct image *image =
-            pod_runs(pod) ? server_record(&releaser->world->server, RECORD_SILO, qvt_slice_text(pod->silo.id)) : NULL;
+            pod_runs(pod) ? server_record(&releaser->world->server, RECORD_KIND_SILO, qvt_slice_text(pod->silo.id))
+                          : NULL;
         if (image != NULL && silo_view_parse(&silo, image) == QVT_OK && silo.scheduling == PLACEMENT_CORDONED) {
             send(releaser, (struct ask){.kind = ASK_UPDATE, .scheduling = PLACEMENT_SCHEDULABLE}, pod->silo.id);
             return;
@@ -104,7 +105,7 @@ static void act_freely(struct releaser *releaser, const rollout_message *rollout
 static bool standby_has_type(const struct truth *standby)
 {
     for (size_t i = 0; i < standby->record_count; i++) {
-        if (image_kind(standby->records[i]) == RECORD_ACTOR_TYPE) {
+        if (image_kind(standby->records[i]) == RECORD_KIND_ACTOR_TYPE) {
             return true;
         }
     }

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "server/mirror/drain_view.h"
-#include "server/mirror/rollout_record.h"
+#include "server/mirror/drain.h"
+#include "server/mirror/rollout.h"
 #include "server/record/silo_view.h"
 #include "tests/simulation/world.h"
 
@@ -91,7 +91,7 @@ static uint64_t last_number(const struct truth *truth)
 {
     uint64_t last = 0;
     for (size_t i = 0; i < truth->record_count; i++) {
-        if (image_kind(truth->records[i]) == RECORD_ROLLOUT && rollout_last_number(truth->records[i]) > last) {
+        if (image_kind(truth->records[i]) == RECORD_KIND_ROLLOUT && rollout_last_number(truth->records[i]) > last) {
             last = rollout_last_number(truth->records[i]);
         }
     }
@@ -122,12 +122,12 @@ static void check_time(struct upgrade_judge *judge, const Quark__Version__V1__Ro
 static void check_step(struct upgrade_judge *judge, const struct change *change,
                        const Quark__Version__V1__Rollout *before, const Quark__Version__V1__Rollout *after)
 {
-    bool completes = change->event == CHANGE_ROLLOUT_COMPLETED;
-    bool steps = change->event == CHANGE_ROLLOUT_STEPPED || completes;
-    uint32_t expected = before->step + (change->event == CHANGE_ROLLOUT_STEPPED ? 1 : 0);
+    bool completes = change->event == CHANGE_EVENT_ROLLOUT_COMPLETED;
+    bool steps = change->event == CHANGE_EVENT_ROLLOUT_STEPPED || completes;
+    uint32_t expected = before->step + (change->event == CHANGE_EVENT_ROLLOUT_STEPPED ? 1 : 0);
     bool was_open = rollout_is_open((enum rollout_state)before->state);
     if (after->step != expected || (completes && before->step + 1 != before->n_steps) ||
-        (!was_open && change->event != CHANGE_ROLLOUT_ROLLED_BACK)) {
+        (!was_open && change->event != CHANGE_EVENT_ROLLOUT_ROLLED_BACK)) {
         BROKEN(judge, "rollout %" PRIu64 " goes from step %u, state %d, to step %u, state %d", before->number,
                before->step, (int)before->state, after->step, (int)after->state);
     }
@@ -141,7 +141,7 @@ static void check_step(struct upgrade_judge *judge, const struct change *change,
 
 static void check_rollout(struct upgrade_judge *judge, const struct change *change, struct image *image)
 {
-    struct image *old = server_record(&judge->world->server, RECORD_ROLLOUT, image_key(image));
+    struct image *old = server_record(&judge->world->server, RECORD_KIND_ROLLOUT, image_key(image));
     Quark__Version__V1__Rollout *after = read_rollout(image);
     int64_t *began_us = &judge->step_began_us[after->number % UPGRADE_JUDGE_ROLLOUTS];
     world_trace(judge->world, "  rollout %" PRIu64 " to %s: step %u, state %d", after->number, after->target_version,
@@ -283,7 +283,7 @@ static void check_question(struct upgrade_judge *judge, qvt_slice silo_id, size_
     size_t others = 0;
     struct registry_silo silo;
     for (size_t i = 0; i < truth->record_count; i++) {
-        if (image_kind(truth->records[i]) == RECORD_SILO && silo_view_parse(&silo, truth->records[i]) == QVT_OK &&
+        if (image_kind(truth->records[i]) == RECORD_KIND_SILO && silo_view_parse(&silo, truth->records[i]) == QVT_OK &&
             serves(&silo, type, minor)) {
             bool is_it = qvt_slice_equal(silo.id, silo_id);
             had_it = had_it || is_it;
@@ -330,7 +330,7 @@ static void check_phase(struct upgrade_judge *judge, const struct registry_drain
 static void check_drain(struct upgrade_judge *judge, const struct change *change, struct image *image)
 {
     const struct registry_drain before =
-        drain_view(server_record(&judge->world->server, RECORD_DRAIN, image_key(image)));
+        drain_view(server_record(&judge->world->server, RECORD_KIND_DRAIN, image_key(image)));
     const struct registry_drain after = drain_view(image);
     world_trace(judge->world, "  drain of %.*s: %s", (int)after.silo_id.len, (const char *)after.silo_id.data,
                 drain_phase_name(after.phase));
@@ -342,7 +342,7 @@ static void check_drain(struct upgrade_judge *judge, const struct change *change
         *drain = (struct upgrade_drain){.incarnation = after.incarnation,
                                         .announced_us = now(judge),
                                         .announced_revision = after.announced_revision};
-        if (change->event == CHANGE_DRAIN_CHANGED) {
+        if (change->event == CHANGE_EVENT_DRAIN_CHANGED) {
             check_begin(judge, change, &after);
         }
     } else if (after.phase == DRAIN_UNREACHABLE) {
@@ -378,31 +378,31 @@ void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const
 
 bool change_restores(const struct change *change)
 {
-    return change->event == CHANGE_SNAPSHOT_RESTORED || change->event == CHANGE_CLUSTER_CREATED ||
-           change->event == CHANGE_DECISIONS_PUT_BACK;
+    return change->event == CHANGE_EVENT_SNAPSHOT_RESTORED || change->event == CHANGE_EVENT_CLUSTER_CREATED ||
+           change->event == CHANGE_EVENT_DECISIONS_PUT_BACK;
 }
 
 void upgrade_judge_append(struct upgrade_judge *judge, const struct change *change)
 {
     bool is_restored = change_restores(change);
     follow_epoch(judge);
-    if (change->event == CHANGE_CLUSTER_DELETED) {
+    if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         forget_records(judge);
     }
     for (size_t i = 0; i < change->put_count; i++) {
         struct image *image = change->puts[i];
         switch (image_kind(image)) {
-        case RECORD_ROLLOUT:
+        case RECORD_KIND_ROLLOUT:
             if (!is_restored) {
                 check_rollout(judge, change, image);
             }
             break;
-        case RECORD_DRAIN:
+        case RECORD_KIND_DRAIN:
             if (!is_restored) {
                 check_drain(judge, change, image);
             }
             break;
-        case RECORD_ACTOR_TYPE: note_state(judge, change, image); break;
+        case RECORD_KIND_ACTOR_TYPE: note_state(judge, change, image); break;
         default: break;
         }
     }

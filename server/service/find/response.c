@@ -1,10 +1,9 @@
 #include "server/service/find/response.h"
 
+#include "quark/version/v1/homes.fields.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/homes.h"
 #include "server/mirror/many.h"
-
-enum { HOME_FIELD_SLOT = 1, HOME_FIELD_TERM, HOME_FIELD_MOVING, HOME_FIELD_TARGET_SILO_ID };
 
 /* Adds the version as the silo wrote it, if older programs need it in another form. */
 static void encode_typed(struct encoder *encoder, uint32_t number, const struct registry_version *version)

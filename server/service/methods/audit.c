@@ -19,8 +19,8 @@ typedef Quark__Version__V1__ListAuditEntriesRequest list_request;
 /* The entry after this key; NULL: there is none. */
 static const struct image *entry_after(const struct registry *registry, qvt_slice key)
 {
-    const struct image *entry = registry_record_after(registry, RECORD_AUDIT, key);
-    return entry != NULL && image_kind(entry) == RECORD_AUDIT ? entry : NULL;
+    const struct image *entry = registry_record_after(registry, RECORD_KIND_AUDIT, key);
+    return entry != NULL && image_kind(entry) == RECORD_KIND_AUDIT ? entry : NULL;
 }
 
 /* ---- the list ---- */
@@ -77,21 +77,22 @@ static bool is_about_type(const struct audit_view *entry, qvt_slice actor_type)
 {
     qvt_slice rest = entry->after, named;
     uint32_t block;
-    while (entry->kind == RECORD_ROLLOUT && audit_next_rollout_type(&rest, &named)) {
+    while (entry->kind == RECORD_KIND_ROLLOUT && audit_next_rollout_type(&rest, &named)) {
         if (qvt_slice_equal(named, actor_type)) {
             return true;
         }
     }
-    if (entry->kind == RECORD_HOMES) {
+    if (entry->kind == RECORD_KIND_HOMES) {
         return home_key_read(entry->key, &named, &block) && qvt_slice_equal(named, actor_type);
     }
-    return (entry->kind == RECORD_POLICY || entry->kind == RECORD_ACTOR_TYPE) &&
+    return (entry->kind == RECORD_KIND_POLICY || entry->kind == RECORD_KIND_ACTOR_TYPE) &&
            qvt_slice_equal(entry->key, actor_type);
 }
 
 static bool is_about_silo(const struct audit_view *entry, qvt_slice silo_id)
 {
-    return (entry->kind == RECORD_SILO || entry->kind == RECORD_DRAIN) && qvt_slice_equal(entry->key, silo_id);
+    return (entry->kind == RECORD_KIND_SILO || entry->kind == RECORD_KIND_DRAIN) &&
+           qvt_slice_equal(entry->key, silo_id);
 }
 
 static bool passes(const struct filter *filter, const struct image *image)
@@ -145,7 +146,7 @@ static const struct image *find_in_timeline(const struct registry *registry, qvt
     const struct image *image = entry_after(registry, after);
     for (; image != NULL; image = entry_after(registry, image_key(image))) {
         const struct audit_view entry = audit_view(image);
-        if (entry.kind == RECORD_ROLLOUT && audit_rollout_identity(entry.after) == identity) {
+        if (entry.kind == RECORD_KIND_ROLLOUT && audit_rollout_identity(entry.after) == identity) {
             break;
         }
     }

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/identity/guard.h"
-#include "server/mirror/cluster_info.h"
+#include "server/mirror/cluster.h"
 #include "server/service/find/demand.h"
 #include "server/service/handlers.h"
 #include "server/service/methods/rollout_warnings.h"

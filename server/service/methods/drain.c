@@ -182,9 +182,9 @@ static int compare(const void *a, const void *b)
 static size_t collect(const struct registry *registry, qvt_slice after, struct listed *out)
 {
     size_t count = 0;
-    struct image *image = registry_record_after(registry, RECORD_DRAIN, qvt_slice_text(""));
-    for (; image != NULL && image_kind(image) == RECORD_DRAIN;
-         image = registry_record_after(registry, RECORD_DRAIN, image_key(image))) {
+    struct image *image = registry_record_after(registry, RECORD_KIND_DRAIN, qvt_slice_text(""));
+    for (; image != NULL && image_kind(image) == RECORD_KIND_DRAIN;
+         image = registry_record_after(registry, RECORD_KIND_DRAIN, image_key(image))) {
         const struct registry_drain drain = drain_view(image);
         struct listed listed = {.image = image};
         if (!drain_is_open(drain.phase) && !drain_is_stuck(&drain, registry_silo(registry, drain.silo_id))) {

@@ -242,9 +242,9 @@ static qvt_status find_rollout(const struct registry *registry, const get_reques
     if (has_version && semver_parse(&version, qvt_slice_text(request->version), &why) != QVT_OK) {
         return qvt_error_field(error, "version", "\"%s\" is no version: %s", UTF8_SHORT_TEXT(request->version), why);
     }
-    struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
-    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
-         image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image))) {
+    struct image *image = registry_record_after(registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0));
+    for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
+         image = registry_record_after(registry, RECORD_KIND_ROLLOUT, image_key(image))) {
         *out = is_asked_for(image_message(image), request, has_version ? &version : NULL) ? image : *out;
     }
     return *out != NULL ? QVT_OK : refuse_missing(request, error);
@@ -272,9 +272,9 @@ static qvt_status list_rollouts(struct read *read, const void *message, qvt_erro
     struct page page;
     uint64_t fingerprint = page_fingerprint(read, request->open_only ? PAGE_OPEN_ROLLOUTS : PAGE_ROLLOUTS);
     QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, fingerprint, error));
-    struct image *image = registry_record_after(read->registry, RECORD_ROLLOUT, page.after);
-    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT;
-         image = registry_record_after(read->registry, RECORD_ROLLOUT, image_key(image))) {
+    struct image *image = registry_record_after(read->registry, RECORD_KIND_ROLLOUT, page.after);
+    for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
+         image = registry_record_after(read->registry, RECORD_KIND_ROLLOUT, image_key(image))) {
         if (request->open_only && !rollout_is_open(rollout_state_of(image))) {
             continue;
         }

@@ -9,8 +9,8 @@
 
 #include "base/utf8.h"
 #include "rules/range.h"
-#include "server/mirror/type_shares.h"
 #include "server/mirror/build.h"
+#include "server/mirror/type_state.h"
 #include "server/mirror/version_facts.h"
 #include "server/upgrade/versions.h"
 
@@ -219,9 +219,9 @@ void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct
 
 void rollout_warn_of_types(struct encoder *encoder, uint32_t field, const struct registry *registry)
 {
-    const struct image *image = registry_record_after(registry, RECORD_ACTOR_TYPE, qvt_slice_make(NULL, 0));
-    for (unsigned named = 0; named < TYPES_NAMED && image != NULL && image_kind(image) == RECORD_ACTOR_TYPE;
-         image = registry_record_after(registry, RECORD_ACTOR_TYPE, image_key(image))) {
+    const struct image *image = registry_record_after(registry, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
+    for (unsigned named = 0; named < TYPES_NAMED && image != NULL && image_kind(image) == RECORD_KIND_ACTOR_TYPE;
+         image = registry_record_after(registry, RECORD_KIND_ACTOR_TYPE, image_key(image))) {
         const struct registry_type_state *state = registry_type_state(registry, image_key(image));
         size_t len = encoder->out->len;
         if (registry_type_size(registry, state) > 0) {

@@ -67,17 +67,16 @@ static qvt_status silo_reasons_add(struct silo_reasons *reasons, const struct re
 /* Whether an operator made the change. Registrations and changes of the tracker itself keep what operators set. */
 static bool is_operators(const struct change *change)
 {
-    return change->event == CHANGE_SILO_UPDATED || change->event == CHANGE_SNAPSHOT_RESTORED;
+    return change->event == CHANGE_EVENT_SILO_UPDATED || change->event == CHANGE_EVENT_SNAPSHOT_RESTORED;
 }
 
 static qvt_status note_put(struct silo_reasons *reasons, struct change *change, struct image *image)
 {
     struct reason *reason = find_reason(reasons, image_key(image));
-    struct registry_silo room;
     if (reason == NULL) {
         return QVT_OK;
     }
-    const struct registry_silo *then = silo_view_of(image, &room);
+    const struct registry_silo *then = image_silo(image);
     if (then == NULL) {
         return QVT_DATA_LOSS;
     }
@@ -97,7 +96,7 @@ static qvt_status silo_reasons_read(struct silo_reasons *reasons, const struct r
     for (; revision <= last; revision++) {
         struct change *change = registry_change(registry, revision);
         for (size_t i = 0; change != NULL && i < change->put_count; i++) {
-            if (image_kind(change->puts[i]) == RECORD_SILO) {
+            if (image_kind(change->puts[i]) == RECORD_KIND_SILO) {
                 QVT_TRY(note_put(reasons, change, change->puts[i]));
             }
         }
@@ -127,7 +126,7 @@ static const struct change *silo_reasons_find(const struct silo_reasons *reasons
 
 static void encode_silo(struct encoder *encoder, const struct registry_silo *silo)
 {
-    encode_uint(encoder, RECORD_FIELD_KIND, RECORD_SILO);
+    encode_uint(encoder, RECORD_FIELD_KIND, RECORD_KIND_SILO);
     encode_bytes(encoder, RECORD_FIELD_KEY, silo->id);
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, SILO_INFO_FIELD_SILO_ID, silo->id);
@@ -143,7 +142,7 @@ static void encode_type(struct encoder *encoder, const struct image *image)
 {
     qvt_slice rest = image_value(image);
     struct wire_field field;
-    encode_uint(encoder, RECORD_FIELD_KIND, RECORD_ACTOR_TYPE);
+    encode_uint(encoder, RECORD_FIELD_KIND, RECORD_KIND_ACTOR_TYPE);
     encode_bytes(encoder, RECORD_FIELD_KEY, image_key(image));
     size_t offset = encode_begin(encoder);
     while (wire_next(&rest, &field)) {
@@ -183,7 +182,7 @@ static void encode_item(struct encoder *encoder, const struct registry *registry
 {
     size_t item = encode_begin(encoder);
     size_t offset = encode_begin(encoder);
-    if (image_kind(image) == RECORD_ACTOR_TYPE) {
+    if (image_kind(image) == RECORD_KIND_ACTOR_TYPE) {
         encode_type(encoder, image);
     } else {
         encode_note(encoder, change_encode_record(image, encoder->out));
@@ -198,9 +197,10 @@ static void encode_item(struct encoder *encoder, const struct registry *registry
 static void encode_others(struct encoder *encoder, const struct registry *registry)
 {
     /* No silo id has this byte, because it is not UTF-8. */
-    const struct image *image = registry_record_after(registry, RECORD_SILO, qvt_slice_text("\xff"));
+    const struct image *image = registry_record_after(registry, RECORD_KIND_SILO, qvt_slice_text("\xff"));
     for (; image != NULL; image = registry_record_after(registry, image_kind(image), image_key(image))) {
-        bool is_of_operators = !record_is_for_upgrades(image_kind(image)) || image_kind(image) == RECORD_ACTOR_TYPE;
+        bool is_of_operators =
+            !record_is_for_upgrades(image_kind(image)) || image_kind(image) == RECORD_KIND_ACTOR_TYPE;
         if (!registry_is_pause(image) && !registry_is_end_of_hold(image) && is_of_operators) {
             encode_item(encoder, registry, image);
         }

@@ -21,9 +21,9 @@ static bool is_stalled(struct encoder *encoder, const struct cluster *cluster, c
 
 static void warn_of_rollouts(struct encoder *encoder, const struct cluster *cluster, const struct registry *registry)
 {
-    const struct image *image = registry_record_after(registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0));
-    for (unsigned named = 0; named < NAMED_MAX && image != NULL && image_kind(image) == RECORD_ROLLOUT;
-         image = registry_record_after(registry, RECORD_ROLLOUT, image_key(image))) {
+    const struct image *image = registry_record_after(registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0));
+    for (unsigned named = 0; named < NAMED_MAX && image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
+         image = registry_record_after(registry, RECORD_KIND_ROLLOUT, image_key(image))) {
         const rollout_message *rollout = image_message(image);
         enum rollout_state state = rollout_state_of(image);
         if (state == ROLLOUT_FROZEN || (state == ROLLOUT_RUNNING && is_stalled(encoder, cluster, rollout))) {
@@ -38,9 +38,9 @@ static void warn_of_rollouts(struct encoder *encoder, const struct cluster *clus
 
 static void warn_of_drains(struct encoder *encoder, const struct registry *registry)
 {
-    struct image *image = registry_record_after(registry, RECORD_DRAIN, qvt_slice_make(NULL, 0));
-    for (unsigned named = 0; named < NAMED_MAX && image != NULL && image_kind(image) == RECORD_DRAIN;
-         image = registry_record_after(registry, RECORD_DRAIN, image_key(image))) {
+    struct image *image = registry_record_after(registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
+    for (unsigned named = 0; named < NAMED_MAX && image != NULL && image_kind(image) == RECORD_KIND_DRAIN;
+         image = registry_record_after(registry, RECORD_KIND_DRAIN, image_key(image))) {
         const struct registry_drain drain = drain_view(image);
         if (drain_is_stuck(&drain, registry_silo(registry, drain.silo_id))) {
             WARN(encoder, WARNINGS,

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "rules/home.h"
-#include "server/record/silo_versions.h"
+#include "server/record/silo_view.h"
 
 /* Filters of about one size share their room, so the largest ones cannot keep the usual ones out. A small filter costs no
  * more than its watch does anyway, and always fits. */
@@ -134,10 +134,10 @@ static bool is_by_type(const struct watch_filter *filter)
 
 static bool has_wanted_type(const struct watch_filter *filter, const struct image *image)
 {
-    struct silo_versions versions = silo_versions_in(image);
-    struct silo_view_version version;
-    while (silo_versions_next(&versions, &version)) {
-        if (watch_names_type(filter->names, version.actor_type)) {
+    qvt_slice versions = image_silo(image) != NULL ? image_silo(image)->versions : image_value(image);
+    qvt_slice actor_type;
+    while (silo_view_next_type(&versions, &actor_type)) {
+        if (watch_names_type(filter->names, actor_type)) {
             return true;
         }
     }
@@ -147,17 +147,17 @@ static bool has_wanted_type(const struct watch_filter *filter, const struct imag
 /* A filter by type also delivers those types' policies, floors and homes, and what concerns the whole cluster. */
 static bool takes_other(const struct watch_filter *filter, uint32_t kind, qvt_slice key)
 {
-    if (kind == RECORD_DRAIN && watch_names_silo(filter->names, key)) {
+    if (kind == RECORD_KIND_DRAIN && watch_names_silo(filter->names, key)) {
         return true;
     }
     if (!is_by_type(filter)) {
         return false;
     }
-    if (kind == RECORD_HOMES) {
+    if (kind == RECORD_KIND_HOMES) {
         uint32_t block;
         return home_key_read(key, &key, &block) && watch_names_type(filter->names, key);
     }
-    bool of_a_type = (kind == RECORD_POLICY || kind == RECORD_ACTOR_TYPE) && key.len > 0;
+    bool of_a_type = (kind == RECORD_KIND_POLICY || kind == RECORD_KIND_ACTOR_TYPE) && key.len > 0;
     return !of_a_type || watch_names_type(filter->names, key);
 }
 
@@ -196,7 +196,7 @@ bool watch_filter_takes_any_type(const struct watch_filter *filter, const qvt_sl
 enum watch_report watch_filter_report(const struct watch_filter *filter, uint32_t kind, qvt_slice key,
                                       const struct image *image, bool had_type)
 {
-    if (kind == RECORD_SILO) {
+    if (kind == RECORD_KIND_SILO) {
         bool has_type = image != NULL && is_by_type(filter) && has_wanted_type(filter, image);
         return watch_names_report(filter->names, &(struct watch_silo){key, image != NULL, has_type, had_type});
     }

@@ -78,7 +78,7 @@ static void select_records(const struct watch_filter *filter, const struct chang
     for (size_t i = 0; i < change->put_count; i++) {
         struct image *image = change->puts[i];
         /* A silo that registers may displace another one, which keeps its types. */
-        bool is_displaced = i > 0 && change->event == CHANGE_SILO_REGISTERED;
+        bool is_displaced = i > 0 && change->event == CHANGE_EVENT_SILO_REGISTERED;
         select_record(filter, (struct change_key){image_kind(image), image_key(image)}, image,
                       had_type && !is_displaced, part);
     }

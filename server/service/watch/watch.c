@@ -114,8 +114,8 @@ static qvt_status check_known_kind(const struct watcher *watcher, const struct i
     }
     qvt_slice actor_type = image_key(image);
     uint32_t block;
-    bool is_state = image_kind(image) == RECORD_ACTOR_TYPE ||
-                    (image_kind(image) == RECORD_HOMES && home_key_read(actor_type, &actor_type, &block));
+    bool is_state = image_kind(image) == RECORD_KIND_ACTOR_TYPE ||
+                    (image_kind(image) == RECORD_KIND_HOMES && home_key_read(actor_type, &actor_type, &block));
     return is_state && watch_filter_takes_type(watcher->filter, actor_type) ? QVT_UNIMPLEMENTED : QVT_OK;
 }
 
@@ -232,8 +232,8 @@ static const char *explain(qvt_status status)
 
 void watcher_take_counts(struct watcher *watcher, Quark__Version__V1__DemandCount *const *counts, size_t count)
 {
-    bool knows_states = watch_filter_knows(watcher->filter, RECORD_ACTOR_TYPE);
-    bool knows_homes = watch_filter_knows(watcher->filter, RECORD_HOMES);
+    bool knows_states = watch_filter_knows(watcher->filter, RECORD_KIND_ACTOR_TYPE);
+    bool knows_homes = watch_filter_knows(watcher->filter, RECORD_KIND_HOMES);
     watcher->lacks_kinds |= count > 0 && !(knows_states && knows_homes);
     for (size_t i = 0; watcher->lacks_kinds && i < count; i++) {
         const struct registry *registry = watcher_registry(watcher);

@@ -105,8 +105,7 @@ void lease_views_cut(struct lease_views *views, int64_t now_us)
 
 static void take_silo(struct lease_views *views, struct image *image, bool registered, int64_t now_us)
 {
-    struct registry_silo room;
-    const struct registry_silo *silo = image_kind(image) == RECORD_SILO ? silo_view_of(image, &room) : NULL;
+    const struct registry_silo *silo = image_silo(image);
     if (silo == NULL) {
         return;
     }
@@ -129,10 +128,10 @@ void lease_views_follow(struct lease_views *views, struct change *const *changes
 {
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < changes[i]->put_count; k++) {
-            take_silo(views, changes[i]->puts[k], changes[i]->event == CHANGE_SILO_REGISTERED, now_us);
+            take_silo(views, changes[i]->puts[k], changes[i]->event == CHANGE_EVENT_SILO_REGISTERED, now_us);
         }
         for (size_t k = 0; k < changes[i]->delete_count; k++) {
-            if (changes[i]->deletes[k].kind == RECORD_SILO) {
+            if (changes[i]->deletes[k].kind == RECORD_KIND_SILO) {
                 drop(views, find_by_id(views, changes[i]->deletes[k].key));
             }
         }

@@ -394,7 +394,7 @@ static size_t register_two_in_one_batch(bool holds_builds)
         const struct command command = command_register(&given);
         CU_ASSERT_EQUAL_FATAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &scene.error),
                               QVT_OK);
-        count += proposal.change->put_count > 1 && image_kind(proposal.change->puts[1]) == RECORD_ROLLOUT;
+        count += proposal.change->put_count > 1 && image_kind(proposal.change->puts[1]) == RECORD_KIND_ROLLOUT;
         proposal_deinit(&proposal);
     }
     batch_free(batch);

@@ -149,12 +149,12 @@ static void meet_both(struct scene *one, struct scene *other, struct scene *stor
 
 /* ---- what the store has ---- */
 
-static unsigned count_entries(const struct scene *store, enum change_event event)
+static unsigned count_entries(const struct scene *store, enum proto_change_event event)
 {
     unsigned count = 0;
     uint64_t number = 0;
-    struct image *entry = registry_record_after(store->registry, RECORD_AUDIT, qvt_slice_make(NULL, 0));
-    for (; entry != NULL; entry = registry_record_after(store->registry, RECORD_AUDIT, image_key(entry))) {
+    struct image *entry = registry_record_after(store->registry, RECORD_KIND_AUDIT, qvt_slice_make(NULL, 0));
+    for (; entry != NULL; entry = registry_record_after(store->registry, RECORD_KIND_AUDIT, image_key(entry))) {
         CU_ASSERT_EQUAL(audit_view(entry).number, ++number);
         count += audit_view(entry).event == (uint32_t)event ? 1 : 0;
     }
@@ -179,11 +179,11 @@ static void a_stop_comes_back_although_the_rollout_has_completed_since(void)
 {
     static const struct {
         int action;
-        enum change_event event;
+        enum proto_change_event event;
         const char *expected;
     } STOPS[] = {
-        {ACTION(ROLL_BACK), CHANGE_ROLLOUT_ROLLED_BACK, "1 ROLLED_BACK 0 0 1.0.0> 0"},
-        {ACTION(PAUSE), CHANGE_ROLLOUT_PAUSED, "1 PAUSED 0 1000 1.0.0>2.0.0 0"},
+        {ACTION(ROLL_BACK), CHANGE_EVENT_ROLLOUT_ROLLED_BACK, "1 ROLLED_BACK 0 0 1.0.0> 0"},
+        {ACTION(PAUSE), CHANGE_EVENT_ROLLOUT_PAUSED, "1 PAUSED 0 1000 1.0.0>2.0.0 0"},
     };
     for (size_t i = 0; i < sizeof STOPS / sizeof STOPS[0]; i++) {
         struct scene tracker, twin, store;
@@ -196,7 +196,7 @@ static void a_stop_comes_back_although_the_rollout_has_completed_since(void)
         meet_both(&tracker, &twin, &store, false, false);
         scene_expect_rollout(&store, "Order", STOPS[i].expected);
         CU_ASSERT_EQUAL(count_entries(&store, STOPS[i].event), 1);
-        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_ROLLOUT_COMPLETED), 1);
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_COMPLETED), 1);
         scene_deinit(&store);
     }
 }
@@ -232,7 +232,7 @@ static void an_approval_comes_back_only_for_its_own_step(void)
         scene_expect_rollout(&store, "Order",
                              went_on ? "1 RUNNING 1 10000 1.0.0>2.0.0 0" : "1 RUNNING 0 1000 1.0.0>2.0.0 0");
         CU_ASSERT_EQUAL(lacks_approval(&store), went_on);
-        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_ROLLOUT_APPROVED), 1);
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_APPROVED), 1);
         scene_deinit(&store);
     }
 }
@@ -276,8 +276,8 @@ static void a_resume_wins_whichever_tracker_comes_first(void)
         control(&all, ACTION(RESUME));
         meet_both(&paused, &all, &store, round % 2 == 1, was_emptied);
         scene_expect_rollout(&store, "Order", "1 RUNNING 0 1000 1.0.0>2.0.0 0");
-        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_ROLLOUT_PAUSED), 1);
-        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_ROLLOUT_RESUMED), 1);
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_PAUSED), 1);
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 1);
         scene_deinit(&store);
     }
 }
@@ -308,7 +308,7 @@ static void a_lost_resume_does_not_end_a_pause_that_the_store_kept(void)
     control(&tracker, ACTION(RESUME));
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "1 PAUSED 0 1000 1.0.0>2.0.0 0");
-    CU_ASSERT_EQUAL(count_entries(&store, CHANGE_ROLLOUT_RESUMED), 0);
+    CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 0);
     scene_deinit(&store);
 }
 
@@ -341,7 +341,7 @@ static void a_rollout_whose_number_was_given_again_gets_the_next_one(void)
     meet(&twin, &store, false);
     scene_expect_rollout(&store, "Order", "2 ROLLED_BACK 0 0 1.0.0> 0");
     scene_expect_rollout(&store, "Cart", "1 RUNNING 0 1000 1.0.0>3.0.0 0");
-    CU_ASSERT_EQUAL(count_entries(&store, CHANGE_ROLLOUT_STARTED), 2);
+    CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_STARTED), 2);
     scene_deinit(&store);
 }
 
@@ -407,8 +407,9 @@ static void the_end_of_a_rollout_comes_back_with_the_next_one(void)
     control(&tracker, ACTION(ROLL_BACK));
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "2 ROLLED_BACK 0 0 2.0.0> 0");
-    CU_ASSERT_EQUAL(rollout_state_of(registry_record_after(store.registry, RECORD_ROLLOUT, qvt_slice_make(NULL, 0))),
-                    ROLLOUT_COMPLETED);
+    CU_ASSERT_EQUAL(
+        rollout_state_of(registry_record_after(store.registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0))),
+        ROLLOUT_COMPLETED);
     scene_deinit(&store);
 }
 
@@ -454,7 +455,7 @@ static void cordons_come_back_unless_a_tracker_knows_a_later_uncordon(void)
         meet_both(&all, &twin, &store, false, was_emptied);
         register_as(&store, 1);
         expect_silo(&store, "SCHEDULABLE -");
-        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_SILO_UPDATED), 2);
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_SILO_UPDATED), 2);
         scene_deinit(&store);
     }
 }
@@ -622,7 +623,7 @@ static void many_cordons_come_back_in_several_changes(void)
     CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, true), QVT_OK);
     CU_ASSERT_EQUAL(put_back(&decisions, &store), 3);
     CU_ASSERT_EQUAL(registry_counts(store.registry)->dead_marked, 3);
-    CU_ASSERT_EQUAL(count_entries(&store, CHANGE_SILO_UPDATED), 3);
+    CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_SILO_UPDATED), 3);
     decisions_deinit(&decisions);
     scene_deinit(&tracker);
     scene_deinit(&store);
@@ -648,7 +649,7 @@ static void a_comparison_without_memory_can_be_repeated(void)
         (void)put_back(&decisions, &store);
         scene_expect_rollout(&store, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
         expect_silo(&store, "DRAINING ANNOUNCED");
-        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_ROLLOUT_ROLLED_BACK), 1);
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_ROLLED_BACK), 1);
         decisions_deinit(&decisions);
         scene_deinit(&tracker);
         scene_deinit(&store);

@@ -78,7 +78,7 @@ static void an_update_that_drains_a_silo_keeps_its_record_in_the_same_change(voi
     uint64_t revision = scene_revision(&scene);
     CU_ASSERT_EQUAL(schedule(&scene, "silo1", PLACEMENT_DRAINING), QVT_OK);
     CU_ASSERT_EQUAL(scene_revision(&scene), revision + 1);
-    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_SILO);
+    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_KIND_SILO);
     CU_ASSERT_TRUE(scene.last.change->ack_wanted);
     struct registry_drain drain = drain_of(&scene, "silo1");
     expect_phase(&scene, "silo1", "ANNOUNCED");
@@ -136,7 +136,7 @@ static void careful_drains_wait_for_room_and_others_do_not(void)
     struct scene scene;
     begin(&scene, 4);
     CU_ASSERT_EQUAL(drain(&scene, "silo1", true), QVT_OK);
-    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_DRAIN);
+    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_KIND_DRAIN);
     expect_phase(&scene, "silo1", "ANNOUNCED");
     CU_ASSERT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
     expect_phase(&scene, "silo2", "QUEUED");
@@ -217,7 +217,7 @@ static void a_cancelled_silo_is_scheduled_as_before(void)
     CU_ASSERT_EQUAL(cancel(&scene, "silo2"), QVT_OK);
     expect_phase(&scene, "silo2", "CANCELLED");
     CU_ASSERT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
-    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_DRAIN);
+    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_KIND_DRAIN);
     CU_ASSERT_EQUAL(scene_silo(&scene, "silo1")->scheduling, PLACEMENT_CORDONED);
     scene_deinit(&scene);
 }
@@ -259,7 +259,7 @@ static void a_repeated_request_gets_the_same_drain(void)
     CU_ASSERT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
     CU_ASSERT_EQUAL(drain_with(&scene, &request, false), QVT_OK);
     CU_ASSERT_EQUAL(scene.last.position.revision, 2);
-    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_DRAIN);
+    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_KIND_DRAIN);
     expect_phase(&scene, "silo1", "CANCELLED");
     scene_deinit(&scene);
 }

@@ -163,7 +163,7 @@ static void expiry_makes_many_silos_dead_in_one_change(void)
     (void)scene_register(&scene, "c", 1, "Order=1");
     (void)scene_unregister(&scene, "c");
     CU_ASSERT_EQUAL(run_marks(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_SILO_EXPIRED);
+    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_EXPIRED);
     CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
     CU_ASSERT_EQUAL(registry_counts(scene.registry)->silos_by_status[PLACEMENT_DEAD], 3);
     CU_ASSERT_EQUAL(run_marks(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
@@ -250,13 +250,13 @@ static void suspect_and_unhealthy_are_committed_facts(void)
     (void)scene_register(&scene, "a", 1, "Order=1");
     (void)scene_register(&scene, "b", 1, "Order=1");
     CU_ASSERT_EQUAL(run_marks(&scene, COMMAND_MARK_SUSPECT, ids, 1, true), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_SILO_SUSPECT);
+    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_SUSPECT);
     EXPECT_TEXT(scene_find(&scene, "Order", ""), "b");
     CU_ASSERT_EQUAL(registry_counts(scene.registry)->suspect, 1);
     (void)run_marks(&scene, COMMAND_MARK_SUSPECT, ids, 1, false);
     CU_ASSERT_EQUAL(registry_counts(scene.registry)->suspect, 0);
     CU_ASSERT_EQUAL(run_marks(&scene, COMMAND_MARK_HEALTH, ids, 2, true), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_SILO_HEALTH);
+    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_HEALTH);
     CU_ASSERT_EQUAL(registry_counts(scene.registry)->unhealthy, 2);
     (void)scene_register(&scene, "a", 2, "Order=1");
     CU_ASSERT_FALSE(scene_silo(&scene, "a")->unhealthy);
@@ -283,7 +283,7 @@ static void dead_records_go_after_seven_days_and_oldest_first_above_a_thousand(v
     }
     uint64_t last = scene_silo(&scene, "c")->incarnation;
     CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_SILO_PURGED);
+    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_PURGED);
     CU_ASSERT_EQUAL(scene.last.change->delete_count, 1);
     EXPECT_SLICE(scene.last.change->previous_types[0], "Order");
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "a"));

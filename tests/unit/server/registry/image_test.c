@@ -70,7 +70,7 @@ static void record_from_the_store_is_parsed_once_and_keeps_unknown_fields(void)
     CU_ASSERT_EQUAL(wire_put_text(&value, ROLLED_BACK_VERSIONS, qvt_slice_text("3.0.0")), QVT_OK);
     CU_ASSERT_EQUAL(wire_put_text(&value, UNKNOWN, qvt_slice_text("of a newer tracker")), QVT_OK);
     parsed = 0;
-    struct image *image = read_image(RECORD_ACTOR_TYPE, buf_slice(&value));
+    struct image *image = read_image(RECORD_KIND_ACTOR_TYPE, buf_slice(&value));
     buf_deinit(&value);
     expect_message_encodes_as_value(image);
     CU_ASSERT_EQUAL(parsed, 1);
@@ -85,7 +85,7 @@ static void record_of_homes_keeps_its_slots(void)
         slots[i] = (struct home_slot){.holder = 1 + i % 5, .term = 7, .is_pinned = i == 31};
     }
     CU_ASSERT_EQUAL(home_block_write(&value, slots), QVT_OK);
-    struct image *image = read_image(RECORD_HOMES, buf_slice(&value));
+    struct image *image = read_image(RECORD_KIND_HOMES, buf_slice(&value));
     image_homes(image, kept);
     for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
         CU_ASSERT_TRUE(home_slot_equal(&slots[i], &kept[i]));
@@ -96,8 +96,8 @@ static void record_of_homes_keeps_its_slots(void)
 
 static void registry_refuses_damaged_records(void)
 {
-    static const uint32_t kinds[] = {RECORD_POLICY, RECORD_SETTING,    RECORD_ROLLOUT,
-                                     RECORD_DRAIN,  RECORD_ACTOR_TYPE, RECORD_HOMES};
+    static const uint32_t kinds[] = {RECORD_KIND_POLICY, RECORD_KIND_SETTING,    RECORD_KIND_ROLLOUT,
+                                     RECORD_KIND_DRAIN,  RECORD_KIND_ACTOR_TYPE, RECORD_KIND_HOMES};
     struct scene scene;
     scene_init(&scene);
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {

@@ -78,7 +78,7 @@ static void homes_come_and_go_with_every_failing_allocation(void)
     given_silo(&given, "b");
     given_types(&given, "A=1");
     sweep(&scene, &command);
-    CU_ASSERT_PTR_NULL(registry_record_after(scene.registry, RECORD_HOMES, qvt_slice_text("")));
+    CU_ASSERT_PTR_NULL(registry_record_after(scene.registry, RECORD_KIND_HOMES, qvt_slice_text("")));
     scene_deinit(&scene);
 }
 

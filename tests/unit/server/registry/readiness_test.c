@@ -276,11 +276,11 @@ static void oldest_closed_rollouts_are_deleted_and_numbers_go_on(void)
         CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     }
     unsigned count = 0;
-    struct image *image = registry_record_after(scene.registry, RECORD_ROLLOUT, qvt_slice_text(""));
+    struct image *image = registry_record_after(scene.registry, RECORD_KIND_ROLLOUT, qvt_slice_text(""));
     snprintf(id, sizeof id, "%020d", 1);
     EXPECT_SLICE(image_key(image), id);
-    for (; image != NULL && image_kind(image) == RECORD_ROLLOUT; count++) {
-        image = registry_record_after(scene.registry, RECORD_ROLLOUT, image_key(image));
+    for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT; count++) {
+        image = registry_record_after(scene.registry, RECORD_KIND_ROLLOUT, image_key(image));
     }
     CU_ASSERT_EQUAL(count, 101);
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);

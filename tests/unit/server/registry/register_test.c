@@ -489,7 +489,7 @@ static void the_first_registration_creates_the_cluster_at_revision_1(void)
     (void)scene_register(&scene, "a", 1, "");
     CU_ASSERT_EQUAL(scene_revision(&scene), 1);
     CU_ASSERT_EQUAL(strlen(registry_head(scene.registry)->store_id), STORE_ID_LEN);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_SILO_REGISTERED);
+    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_REGISTERED);
     scene_deinit(&scene);
 }
 

@@ -97,7 +97,7 @@ static void repeated_request_gets_the_same_rollout(void)
     CU_ASSERT_PTR_NULL(scene.last.change);
     CU_ASSERT_EQUAL(scene.last.position.revision, revision);
     CU_ASSERT_PTR_NOT_NULL_FATAL(scene.last.image);
-    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_ROLLOUT);
+    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_KIND_ROLLOUT);
     scene_deinit(&scene);
 }
 

@@ -183,7 +183,7 @@ static void a_patch_replaces_adds_and_removes_in_order_and_keeps_the_rest(void)
                                      .address = qvt_slice_text("10.0.0.1"),
                                      .port = 2};
     CU_ASSERT_EQUAL_FATAL(
-        image_new(&image, RECORD_SILO, RECORD_FIELD_SILO, qvt_slice_text("s"), buf_slice(&old), origin), QVT_OK);
+        image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text("s"), buf_slice(&old), origin), QVT_OK);
     CU_ASSERT_EQUAL(silo_patch_encode(image, &patch, 7, "7.x", &out), QVT_OK);
     CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&out), buf_slice(&expected)));
     image_unref(image);
@@ -203,7 +203,8 @@ static void a_patch_has_room_for_fields_that_the_record_did_not_have(void)
         buf_clear(&old);
         put(&old, SILO_INFO_FIELD_REGION_ID, region);
         CU_ASSERT_EQUAL_FATAL(
-            image_new(&image, RECORD_SILO, RECORD_FIELD_SILO, qvt_slice_text("s"), buf_slice(&old), origin), QVT_OK);
+            image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text("s"), buf_slice(&old), origin),
+            QVT_OK);
         CU_ASSERT_EQUAL(silo_patch_encode(image, &nothing, UINT64_MAX, "7.x", &out), QVT_OK);
         CU_ASSERT_EQUAL(out.len, old.len + 12 + 6);
 

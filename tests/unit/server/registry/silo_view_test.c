@@ -151,7 +151,7 @@ static void the_view_of_a_record_says_what_was_encoded(void)
         CU_ASSERT_EQUAL_FATAL(map_collect_versions(&silo.versions, &given.silo), QVT_OK);
         buf_clear(&bytes);
         CU_ASSERT_EQUAL_FATAL(new_silo_encode(&silo, &bytes), QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_SILO, RECORD_FIELD_SILO, qvt_slice_text(given.silo.silo_id),
+        CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text(given.silo.silo_id),
                                         buf_slice(&bytes), origin),
                               QVT_OK);
         memset(bytes.data, 0xff, bytes.len);
@@ -244,7 +244,8 @@ static void a_record_that_is_no_silo_info_has_no_view(void)
     struct image *image;
     const struct image_origin origin = {.revision = 1};
     CU_ASSERT_EQUAL_FATAL(
-        image_new(&image, RECORD_SILO, RECORD_FIELD_SILO, qvt_slice_text("a"), qvt_slice_text("\xff"), origin), QVT_OK);
+        image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text("a"), qvt_slice_text("\xff"), origin),
+        QVT_OK);
     CU_ASSERT_PTR_NULL(image_silo(image));
     CU_ASSERT_TRUE(image_is_damaged(image));
     image_unref(image);

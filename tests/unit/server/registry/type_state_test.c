@@ -12,7 +12,7 @@
 static qvt_status apply(struct scene *scene, const char *actor_type, struct image *image)
 {
     struct change *change;
-    struct change_key gone = {RECORD_ACTOR_TYPE, qvt_slice_text(actor_type)};
+    struct change_key gone = {RECORD_KIND_ACTOR_TYPE, qvt_slice_text(actor_type)};
     struct change draft = {
         .position = *registry_head(scene->registry),
         .previous_token = registry_head(scene->registry)->token,
@@ -35,7 +35,7 @@ static qvt_status put_state(struct scene *scene, const Quark__Version__V1__Actor
     struct image *image;
     CU_ASSERT_EQUAL_FATAL(buf_reserve(&value, protobuf_c_message_get_packed_size(&state->base) + 1), QVT_OK);
     value.len = protobuf_c_message_pack(&state->base, value.data);
-    CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
+    CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
                                     qvt_slice_text(state->actor_type), buf_slice(&value),
                                     (struct image_origin){.revision = scene_revision(scene) + 1}),
                           QVT_OK);

@@ -16,13 +16,13 @@ static void a_batch_that_lacks_upgrades_names_the_command_that_allows_them(void)
     CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
     draft_init(&draft, batch, scene.now_us, &scene.entropy, &scene.error);
     qvt_error_clear(&scene.error);
-    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("a"), NULL), QVT_OK);
+    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_KIND_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("a"), NULL), QVT_OK);
     batch_leave_out_upgrades(batch);
-    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("b"), NULL),
+    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_KIND_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("b"), NULL),
                     QVT_FAILED_PRECONDITION);
     CU_ASSERT_STRING_EQUAL(scene.error.reason, "STORE_FORMAT");
     CU_ASSERT_PTR_NOT_NULL(strstr(scene.error.message, "qvtctl store upgrade --yes"));
-    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_POLICY, RECORD_FIELD_POLICY, qvt_slice_text("c"), NULL), QVT_OK);
+    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_KIND_POLICY, RECORD_FIELD_POLICY, qvt_slice_text("c"), NULL), QVT_OK);
     CU_ASSERT_EQUAL(draft.change.put_count, 2);
     draft_deinit(&draft);
     batch_free(batch);
@@ -38,7 +38,8 @@ static size_t restore(bool lacks_upgrades)
     struct images lost = {.table = {NULL, 0, 0}};
     const struct command command = {.kind = COMMAND_RESTORE, .lost = &lost};
     scene_init(&scene);
-    for (uint32_t kind = RECORD_POLICY; kind <= RECORD_DRAIN; kind += RECORD_DRAIN - RECORD_POLICY) {
+    for (uint32_t kind = RECORD_KIND_POLICY; kind <= RECORD_KIND_DRAIN;
+         kind += RECORD_KIND_DRAIN - RECORD_KIND_POLICY) {
         struct image *image;
         CU_ASSERT_EQUAL_FATAL(image_new(&image, kind, kind + 2, qvt_slice_text("a"), qvt_slice_make(NULL, 0),
                                         (struct image_origin){1, 1}),

@@ -49,12 +49,12 @@ static const char *types_of(uint64_t i)
 
 static size_t key_index(uint32_t kind, qvt_slice key)
 {
-    for (size_t i = 0; (kind == RECORD_SILO || kind == RECORD_DRAIN) && i < IDS; i++) {
+    for (size_t i = 0; (kind == RECORD_KIND_SILO || kind == RECORD_KIND_DRAIN) && i < IDS; i++) {
         if (qvt_slice_equal(key, qvt_slice_text(id_of(i)))) {
-            return kind == RECORD_SILO ? i : IDS + 4 + i;
+            return kind == RECORD_KIND_SILO ? i : IDS + 4 + i;
         }
     }
-    if (kind == RECORD_POLICY) {
+    if (kind == RECORD_KIND_POLICY) {
         return key.len == 0 ? IDS : IDS + 1;
     }
     return key.len > 0 && key.data[0] == 'e' ? IDS + 2 : IDS + 3;
@@ -224,7 +224,7 @@ static void step_live(struct model *model, struct watcher *watcher)
     CU_ASSERT_PTR_NOT_NULL_FATAL(change);
     CU_ASSERT_EQUAL(change->previous_token, watcher->at.token);
     for (size_t i = 0; i < change->put_count; i++) {
-        if (image_kind(change->puts[i]) != RECORD_AUDIT) { /* walks do not pass audit entries */
+        if (image_kind(change->puts[i]) != RECORD_KIND_AUDIT) { /* walks do not pass audit entries */
             hear(watcher, change->puts[i]);
         }
     }
@@ -378,7 +378,7 @@ static void load_dead_as(struct registry *registry, const char *id, int number, 
     CU_ASSERT_EQUAL(wire_put_time_us(&value, SILO_INFO_FIELD_DEAD_SINCE, dead_since_us), QVT_OK);
     struct image_origin origin = {(uint64_t)number + 1, dead_since_us};
     CU_ASSERT_EQUAL_FATAL(
-        image_new(&image, RECORD_SILO, RECORD_FIELD_SILO, qvt_slice_text(id), buf_slice(&value), origin), QVT_OK);
+        image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text(id), buf_slice(&value), origin), QVT_OK);
     CU_ASSERT_EQUAL(registry_load_record(registry, image), QVT_OK);
     image_unref(image);
     buf_deinit(&value);

@@ -302,7 +302,7 @@ static void status_only_moves_forward(void)
     CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", PLACEMENT_SHUTTING_DOWN), QVT_OK);
     CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", PLACEMENT_ACTIVE), QVT_FAILED_PRECONDITION);
     CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", PLACEMENT_DEAD), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_SILO_LEFT);
+    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_LEFT);
     CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, PLACEMENT_DEAD);
     scene_deinit(&scene);
 }
@@ -348,7 +348,7 @@ static void operators_cordon_and_stage_a_silo_id_that_is_dead(void)
     (void)scene_unregister(&scene, "a");
     for (size_t i = 0; i < sizeof choices / sizeof choices[0]; i++) {
         CU_ASSERT_EQUAL(scene_update(&scene, "a", "scheduling", (int)choices[i]), QVT_OK);
-        CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_SILO_UPDATED);
+        CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_UPDATED);
         CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, choices[i]);
     }
     scene_deinit(&scene);
@@ -478,7 +478,7 @@ static void unregistering_is_final_once_and_harmless_again(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1.0.0");
     CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_SILO_LEFT);
+    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_LEFT);
     EXPECT_TEXT(scene_find(&scene, "Order", ""), "");
     CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);

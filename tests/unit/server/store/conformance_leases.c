@@ -29,7 +29,7 @@ static enum store_append_outcome append(const struct store_lease *grants, size_t
 {
     struct position next = head;
     struct appended answer;
-    struct change *change = scene_put(&scene, &next, RECORD_POLICY, "k", "v");
+    struct change *change = scene_put(&scene, &next, RECORD_KIND_POLICY, "k", "v");
     struct store_append asked = {.expected = &head,
                                  .changes = &change,
                                  .change_count = 1,
@@ -407,7 +407,7 @@ void a_commit_ends_leases_after_its_grants(void)
     grant(7, 2000);
     struct position next = head;
     struct appended answer;
-    struct change *change = scene_put(&scene, &next, RECORD_POLICY, "k", "v");
+    struct change *change = scene_put(&scene, &next, RECORD_KIND_POLICY, "k", "v");
     struct store_append asked = {.expected = &head,
                                  .changes = &change,
                                  .change_count = 1,

@@ -42,14 +42,14 @@ static void commit(struct store_log *log, const struct position *expected, struc
 static void put(struct store_log *log, struct position *head, const char *key, const char *value)
 {
     struct position before = *head;
-    commit(log, &before, scene_put(&scene, head, RECORD_POLICY, key, value));
+    commit(log, &before, scene_put(&scene, head, RECORD_KIND_POLICY, key, value));
 }
 
 static void expect_value(struct store_log *log, const char *key, const char *expected)
 {
     struct loaded loaded;
     scene_load(&scene, log, &loaded);
-    const char *value = loaded_value(&loaded, RECORD_POLICY, key);
+    const char *value = loaded_value(&loaded, RECORD_KIND_POLICY, key);
     if (expected == NULL) {
         CU_ASSERT_PTR_NULL(value);
     } else {
@@ -142,9 +142,9 @@ void a_put_replaces_and_a_delete_removes_one_record(void)
     put(log_one, &head, "b", "1");
     put(log_one, &head, "a", "2");
     struct position before = head;
-    commit(log_one, &before, scene_delete(&scene, &head, RECORD_POLICY, "b"));
+    commit(log_one, &before, scene_delete(&scene, &head, RECORD_KIND_POLICY, "b"));
     before = head;
-    commit(log_one, &before, scene_delete(&scene, &head, RECORD_SETTING, "a"));
+    commit(log_one, &before, scene_delete(&scene, &head, RECORD_KIND_SETTING, "a"));
     restart();
     expect_value(log_one, "a", "2");
     expect_value(log_one, "b", NULL);
@@ -162,7 +162,7 @@ void an_append_on_an_old_head_conflicts_with_what_was_missed(void)
     put(log_one, &head, "a", "2");
     put(log_one, &head, "a", "3");
     struct position mine = old;
-    struct change *change = scene_put(&scene, &mine, RECORD_POLICY, "a", "mine");
+    struct change *change = scene_put(&scene, &mine, RECORD_KIND_POLICY, "a", "mine");
     struct store_append append = {.expected = &old, .changes = &change, .change_count = 1};
     scene_append(&scene, log_one, &append, &answer);
     CU_ASSERT_EQUAL(answer.outcome, STORE_CONFLICT);
@@ -188,7 +188,7 @@ void an_append_on_another_history_conflicts_with_nothing(void)
     other.token ^= 1;
     put(log_one, &head, "a", "2");
     struct position mine = other;
-    struct change *change = scene_put(&scene, &mine, RECORD_POLICY, "a", "mine");
+    struct change *change = scene_put(&scene, &mine, RECORD_KIND_POLICY, "a", "mine");
     struct store_append append = {.expected = &other, .changes = &change, .change_count = 1};
     scene_append(&scene, log_one, &append, &answer);
     CU_ASSERT_EQUAL(answer.outcome, STORE_CONFLICT);
@@ -212,8 +212,8 @@ void a_refused_append_applies_nothing(void)
     struct position mine = {.revision = 0};
     begin();
     put(log_one, &head, "a", "1");
-    struct change *changes[2] = {scene_put(&scene, &mine, RECORD_POLICY, "b", "2"),
-                                 scene_delete(&scene, &mine, RECORD_POLICY, "a")};
+    struct change *changes[2] = {scene_put(&scene, &mine, RECORD_KIND_POLICY, "b", "2"),
+                                 scene_delete(&scene, &mine, RECORD_KIND_POLICY, "a")};
     CU_ASSERT_EQUAL(scene_commit(&scene, log_one, &none, changes, 2), STORE_CONFLICT);
     restart();
     expect_value(log_one, "a", "1");
@@ -233,18 +233,18 @@ void a_change_with_many_records_is_applied_whole(void)
     begin();
     put(log_one, &head, "old", "1");
     for (size_t i = 0; i < 3; i++) {
-        CU_ASSERT_EQUAL(image_new(&puts[i], RECORD_POLICY, 4, qvt_slice_text(keys[i]), qvt_slice_text("1"),
+        CU_ASSERT_EQUAL(image_new(&puts[i], RECORD_KIND_POLICY, 4, qvt_slice_text(keys[i]), qvt_slice_text("1"),
                                   (struct image_origin){head.revision + 1, 5}),
                         QVT_OK);
     }
-    struct change_key gone = {RECORD_POLICY, qvt_slice_text("old")};
+    struct change_key gone = {RECORD_KIND_POLICY, qvt_slice_text("old")};
     struct position before = head;
     commit(log_one, &before, scene_change(&scene, &head, puts, 3, &gone, 1));
     restart();
     struct loaded loaded;
     scene_load(&scene, log_one, &loaded);
     CU_ASSERT_EQUAL(loaded.record_count, 3);
-    CU_ASSERT_PTR_NULL(loaded_value(&loaded, RECORD_POLICY, "old"));
+    CU_ASSERT_PTR_NULL(loaded_value(&loaded, RECORD_KIND_POLICY, "old"));
     CU_ASSERT_EQUAL(loaded.history[1]->put_count, 3);
     CU_ASSERT_EQUAL(loaded.history[1]->delete_count, 1);
     loaded_deinit(&loaded);
@@ -268,7 +268,7 @@ void clusters_do_not_see_each_other(void)
     expect_value(log_one, "b", NULL);
     expect_value(other, "a", "two");
     struct position before = other_head;
-    commit(other, &before, scene_delete(&scene, &other_head, RECORD_POLICY, "a"));
+    commit(other, &before, scene_delete(&scene, &other_head, RECORD_KIND_POLICY, "a"));
     expect_value(log_one, "a", "one");
     store_close_log(other);
     end();
@@ -343,7 +343,7 @@ static enum store_append_outcome append_and_keep(struct position *head, uint64_t
 {
     struct position before = *head;
     struct appended answer;
-    struct change *change = scene_put(&scene, head, RECORD_POLICY, "k", "v");
+    struct change *change = scene_put(&scene, head, RECORD_KIND_POLICY, "k", "v");
     struct store_append append = {.expected = &before, .changes = &change, .change_count = 1, .keep_from = keep_from};
     scene_append(&scene, log_one, &append, &answer);
     appended_deinit(&answer);
@@ -392,7 +392,7 @@ void an_append_on_a_trimmed_head_conflicts_with_nothing(void)
         CU_ASSERT_EQUAL(append_and_keep(&head, 4), STORE_APPENDED);
     }
     struct position mine = old;
-    struct change *change = scene_put(&scene, &mine, RECORD_POLICY, "a", "mine");
+    struct change *change = scene_put(&scene, &mine, RECORD_KIND_POLICY, "a", "mine");
     struct store_append append = {.expected = &old, .changes = &change, .change_count = 1};
     scene_append(&scene, log_one, &append, &answer);
     CU_ASSERT_EQUAL(answer.outcome, STORE_CONFLICT);
@@ -431,8 +431,8 @@ void other_logs_are_told_every_change_once_and_in_order(void)
     CU_ASSERT_EQUAL(loaded.head.revision, 1);
     for (int i = 0; i < 5; i++) {
         struct position before = head;
-        struct change *changes[2] = {scene_put(&scene, &head, RECORD_POLICY, "a", "2"),
-                                     scene_put(&scene, &head, RECORD_POLICY, "b", "3")};
+        struct change *changes[2] = {scene_put(&scene, &head, RECORD_KIND_POLICY, "a", "2"),
+                                     scene_put(&scene, &head, RECORD_KIND_POLICY, "b", "3")};
         CU_ASSERT_EQUAL(scene_commit(&scene, log_one, &before, changes, 2), STORE_APPENDED);
         change_unref(changes[0]);
         change_unref(changes[1]);
@@ -497,7 +497,7 @@ void a_log_may_be_closed_from_its_own_callbacks(void)
     scene_wait(&scene, &closers[0].done);
     CU_ASSERT_EQUAL_FATAL(store_open_log(scene.store, "one", close_on_changes, &closers[1], &closers[1].log), QVT_OK);
     scene_load(&scene, closers[1].log, &loaded);
-    struct change *change = scene_put(&scene, &head, RECORD_POLICY, "a", "1");
+    struct change *change = scene_put(&scene, &head, RECORD_KIND_POLICY, "a", "1");
     struct store_append append = {.expected = &none, .changes = &change, .change_count = 1};
     closers[2].log = log_one;
     store_append(log_one, &append, close_on_append, &closers[2]);
@@ -537,7 +537,7 @@ struct model {
 
 static uint32_t model_kind(size_t kind)
 {
-    return kind == 0 ? RECORD_POLICY : RECORD_SETTING;
+    return kind == 0 ? RECORD_KIND_POLICY : RECORD_KIND_SETTING;
 }
 
 static struct change *random_change(struct model *model, uint64_t *seed)
@@ -652,7 +652,7 @@ void running_out_of_memory_applies_nothing(void)
         struct position next = head;
         struct position seen;
         struct raw_answer answer = {.done = false};
-        struct change *change = scene_put(&scene, &next, RECORD_POLICY, "a", "2");
+        struct change *change = scene_put(&scene, &next, RECORD_KIND_POLICY, "a", "2");
         struct store_append append = {.expected = &head,
                                       .changes = &change,
                                       .change_count = 1,

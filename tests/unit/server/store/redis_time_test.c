@@ -30,7 +30,7 @@ static enum store_append_outcome append(const struct store_lease *grant, const u
 {
     struct position next = head;
     struct appended answer;
-    struct change *change = scene_put(&scene, &next, RECORD_POLICY, "k", "v");
+    struct change *change = scene_put(&scene, &next, RECORD_KIND_POLICY, "k", "v");
     struct store_append asked = {.expected = &head,
                                  .changes = &change,
                                  .change_count = 1,
@@ -247,7 +247,7 @@ static void a_turn_left_by_a_loser_makes_others_wait_until_it_is_over(void)
     (void)redis_child_ask("HSET", "{qvt:one}:records", "turn", turn, NULL);
     struct position next = head;
     struct appended answer;
-    struct change *change = scene_put(&scene, &next, RECORD_POLICY, "k", "w");
+    struct change *change = scene_put(&scene, &next, RECORD_KIND_POLICY, "k", "w");
     struct store_append asked = {.expected = &head, .changes = &change, .change_count = 1};
     scene_append_start(log_one, &asked, &answer);
     for (int i = 0; i < 20; i++) {
@@ -275,7 +275,7 @@ static void anothers_turn_is_over_by_the_monotonic_clock(void)
     old.token ^= 1;
     struct position next = old;
     struct appended answer;
-    struct change *change = scene_put(&scene, &next, RECORD_POLICY, "k", "w");
+    struct change *change = scene_put(&scene, &next, RECORD_KIND_POLICY, "k", "w");
     struct store_append asked = {.expected = &old, .changes = &change, .change_count = 1};
     int64_t until_us = INT64_MIN;
     scene_append_start(log_one, &asked, &answer);

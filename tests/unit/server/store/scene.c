@@ -345,7 +345,7 @@ struct change *scene_change(struct scene *scene, struct position *head, struct i
 {
     struct image *put_copies[8];
     struct change_key delete_copies[8];
-    struct change draft = {.event = CHANGE_SILO_UPDATED, .time_us = clock_wall_us(&scene->clock.clock)};
+    struct change draft = {.event = CHANGE_EVENT_SILO_UPDATED, .time_us = clock_wall_us(&scene->clock.clock)};
     QVT_ASSERT(put_count <= 8 && delete_count <= 8);
     for (size_t i = 0; i < put_count; i++) {
         put_copies[i] = puts[i];
@@ -395,11 +395,11 @@ struct change *scene_silo(struct scene *scene, struct position *head, const char
                           bool dead)
 {
     struct buf value = BUF_INIT;
-    QVT_ASSERT(wire_put_text(&value, SILO_SILO_ID, qvt_slice_text(id)) == QVT_OK);
-    QVT_ASSERT(wire_put_varint(&value, SILO_INCARNATION, lease.incarnation) == QVT_OK);
-    QVT_ASSERT(wire_put_varint(&value, SILO_STATUS, dead ? PLACEMENT_DEAD : PLACEMENT_ACTIVE) == QVT_OK);
-    QVT_ASSERT(wire_put_time_us(&value, SILO_LEASE_TTL, (int64_t)lease.ttl_ms * 1000) == QVT_OK);
-    struct change *change = put_value(scene, head, RECORD_SILO, id, buf_slice(&value));
+    QVT_ASSERT(wire_put_text(&value, SILO_INFO_FIELD_SILO_ID, qvt_slice_text(id)) == QVT_OK);
+    QVT_ASSERT(wire_put_varint(&value, SILO_INFO_FIELD_INCARNATION, lease.incarnation) == QVT_OK);
+    QVT_ASSERT(wire_put_varint(&value, SILO_INFO_FIELD_STATUS, dead ? PLACEMENT_DEAD : PLACEMENT_ACTIVE) == QVT_OK);
+    QVT_ASSERT(wire_put_time_us(&value, SILO_INFO_FIELD_LEASE_TTL, (int64_t)lease.ttl_ms * 1000) == QVT_OK);
+    struct change *change = put_value(scene, head, RECORD_KIND_SILO, id, buf_slice(&value));
     buf_deinit(&value);
     return change;
 }

@@ -46,7 +46,7 @@ static void append_next(struct writer *writer)
     writer->next = writer->head;
     (void)snprintf(key, sizeof key, "k%u", (unsigned)(writer->head.revision % 50));
     (void)snprintf(value, sizeof value, "%01999llu", (unsigned long long)writer->head.revision + 1);
-    writer->change = scene_put(writer->scene, &writer->next, RECORD_POLICY, key, value);
+    writer->change = scene_put(writer->scene, &writer->next, RECORD_KIND_POLICY, key, value);
     writer->append = (struct store_append){.expected = &writer->head, .changes = &writer->change, .change_count = 1};
     writer->append.keep_from = writer->head.revision > 200 ? writer->head.revision - 200 : 1;
     store_append(writer->log, &writer->append, on_append, writer);

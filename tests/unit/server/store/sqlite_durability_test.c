@@ -118,7 +118,7 @@ static struct change *big_change(struct position *head, const char *key, char le
 {
     static char value[20001];
     memset(value, letter, sizeof value - 1);
-    return scene_put(&scene, head, RECORD_POLICY, key, value);
+    return scene_put(&scene, head, RECORD_KIND_POLICY, key, value);
 }
 
 static void append_big(struct store_log *log, struct position *head, struct appended *answer)
@@ -353,7 +353,7 @@ static void appends_that_wait_share_one_commit(void)
         struct position head = {.revision = 0};
         (void)snprintf(name, sizeof name, "g%u", i);
         logs[i] = scene_log(&scene, name);
-        changes[i] = scene_put(&scene, &head, RECORD_POLICY, "k", "v");
+        changes[i] = scene_put(&scene, &head, RECORD_KIND_POLICY, "k", "v");
         appends[i] = (struct store_append){.expected = &none, .changes = &changes[i], .change_count = 1};
         scene_append_start(logs[i], &appends[i], &answers[i]);
         CU_ASSERT_FALSE(answers[i].done);
@@ -380,7 +380,7 @@ static void a_conflict_in_a_group_does_not_harm_the_others(void)
     begin();
     struct store_log *logs[3] = {scene_log(&scene, "same"), scene_log(&scene, "same"), scene_log(&scene, "other")};
     for (unsigned i = 0; i < 3; i++) {
-        changes[i] = scene_put(&scene, &heads[i], RECORD_POLICY, "k", "v");
+        changes[i] = scene_put(&scene, &heads[i], RECORD_KIND_POLICY, "k", "v");
         appends[i] = (struct store_append){.expected = &none, .changes = &changes[i], .change_count = 1};
         scene_append_start(logs[i], &appends[i], &answers[i]);
     }
@@ -418,7 +418,7 @@ static void no_renewal_is_confirmed_while_the_end_of_the_lease_is_written(void)
     begin();
     struct store_log *log = scene_log(&scene, "c");
     struct position before = head;
-    struct change *change = scene_put(&scene, &head, RECORD_POLICY, "k", "v");
+    struct change *change = scene_put(&scene, &head, RECORD_KIND_POLICY, "k", "v");
     struct store_append grant = {.expected = &before, .changes = &change, .change_count = 1};
     grant.grants = &lease;
     grant.grant_count = 1;
@@ -427,7 +427,7 @@ static void no_renewal_is_confirmed_while_the_end_of_the_lease_is_written(void)
     change_unref(change);
     virtual_clock_advance_ms(&scene.clock, 1000);
     before = head;
-    change = scene_put(&scene, &head, RECORD_POLICY, "k", "dead");
+    change = scene_put(&scene, &head, RECORD_KIND_POLICY, "k", "dead");
     struct store_append expire = {.expected = &before, .changes = &change, .change_count = 1};
     expire.lapsed = &over;
     expire.lapsed_count = 1;

@@ -31,7 +31,7 @@ static void append_one(const char *key, struct position *head)
 {
     struct store_log *log = scene_log(&scene, "c");
     struct position before = *head;
-    struct change *change = scene_put(&scene, head, RECORD_POLICY, key, "value");
+    struct change *change = scene_put(&scene, head, RECORD_KIND_POLICY, key, "value");
     CU_ASSERT_EQUAL(scene_commit(&scene, log, &before, &change, 1), STORE_APPENDED);
     change_unref(change);
     store_close_log(log);
@@ -325,7 +325,7 @@ static void an_older_copy_put_back_goes_on_under_other_tokens(void)
     CU_ASSERT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
     struct store_log *log = scene_log(&scene, "c");
     struct position mine = head;
-    struct change *change = scene_put(&scene, &mine, RECORD_POLICY, "b", "value");
+    struct change *change = scene_put(&scene, &mine, RECORD_KIND_POLICY, "b", "value");
     struct store_append append = {.expected = &head, .changes = &change, .change_count = 1};
     struct appended answer;
     scene_append(&scene, log, &append, &answer);

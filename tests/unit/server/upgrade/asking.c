@@ -5,8 +5,8 @@
 
 #include <CUnit/CUnit.h>
 
+#include "quark/version/v1/change.fields.h"
 #include "quark/version/v1/upgrade.pb-c.h"
-#include "server/record/change_fields.h"
 #include "server/store/memory.h"
 
 enum { TEXT_MAX = 512 };
@@ -91,7 +91,7 @@ void asking_overflow(struct asking *asking, uint32_t size)
     state.rollout = PLACEMENT_OVERFLOW;
     state.basis_points = 5000;
     state.size = size;
-    asking_put(asking, RECORD_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(actor_type), &state.base);
+    asking_put(asking, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(actor_type), &state.base);
 }
 
 static enum placement_mode mode_of(const char *name)

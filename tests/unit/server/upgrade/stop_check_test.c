@@ -5,8 +5,8 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/record/change_fields.h"
-#include "server/mirror/rollout_record.h"
+#include "quark/version/v1/change.fields.h"
+#include "server/mirror/rollout.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/rollout_scene.h"
 #include "tests/unit/server/upgrade/asking.h"
@@ -349,7 +349,7 @@ static void pass_step(void)
     quark__version__v1__step_state__init(&step);
     step.passed = true;
     rollout.step_state = &step;
-    asking_put(&asking, RECORD_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout.number), &rollout.base);
+    asking_put(&asking, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout.number), &rollout.base);
 }
 
 static void the_last_old_silo_may_make_room_for_the_last_step(void)

@@ -1,1 +1,0 @@
-#include "server/mirror/cluster.h"

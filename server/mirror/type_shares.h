@@ -1,1 +1,0 @@
-#include "server/mirror/type_state.h"

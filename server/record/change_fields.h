@@ -1,8 +1,0 @@
-#ifndef QVT_SERVER_RECORD_CHANGE_FIELDS_H
-#define QVT_SERVER_RECORD_CHANGE_FIELDS_H
-
-#include "quark/version/v1/change.fields.h"
-
-enum { CHANGE_POSITION = CHANGE_FIELD_POSITION, POSITION_TOKEN = POSITION_FIELD_TOKEN };
-
-#endif
