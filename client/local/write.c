@@ -43,7 +43,7 @@ static struct incarnation incarnation_of(const struct local_entry *entry)
         .registered_at_us = info->registered_at_us,
         .status = (enum placement_status)info->status,
         .scheduling = scheduling,
-        .mark = incarnation_mark(scheduling, PLACEMENT_SCHEDULING_UNSPECIFIED),
+        .operator_scheduling = incarnation_operator_scheduling(scheduling, PLACEMENT_SCHEDULING_UNSPECIFIED),
         .suspect = info->suspect && !is_displaced(entry),
         .unhealthy = info->unhealthy,
     };
@@ -186,7 +186,7 @@ static qvt_status commit_registration(struct local_request *request, const qvt_s
         other.scheduling = QVT_SCHEDULING_DRAINING;
         other.suspect = true;
         const struct local_next next = {&other, silo->instance_id};
-        displaced->operator_scheduling = incarnation_of(displaced).mark;
+        displaced->operator_scheduling = incarnation_of(displaced).operator_scheduling;
         snprintf(displaced->displaced_by, sizeof displaced->displaced_by, "%s", info->silo_id);
         QVT_TRY(commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, &next));
     }

@@ -59,14 +59,15 @@ static enum placement_status asked_status(const struct incarnation_claim *claim)
 static struct incarnation begin_another(const struct incarnation_claim *claim, struct incarnation before, bool is_held)
 {
     enum placement_scheduling by_operator =
-        before.number == 0 ? incarnation_mark(claim->scheduling, PLACEMENT_SCHEDULING_UNSPECIFIED) : before.mark;
+        before.number == 0 ? incarnation_operator_scheduling(claim->scheduling, PLACEMENT_SCHEDULING_UNSPECIFIED)
+                           : before.operator_scheduling;
     struct incarnation begun = {
         .instance_id = claim->instance_id,
         .number = is_held ? claim->held : next_number(claim),
         .registered_at_us = claim->now_us,
         .status = asked_status(claim),
         .scheduling = by_operator == PLACEMENT_SCHEDULING_UNSPECIFIED ? PLACEMENT_SCHEDULABLE : by_operator,
-        .mark = by_operator,
+        .operator_scheduling = by_operator,
     };
     if (is_held && claim->scheduling == PLACEMENT_DRAINING) {
         begun.scheduling = PLACEMENT_DRAINING;
@@ -103,7 +104,8 @@ qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_
     return QVT_OK;
 }
 
-enum placement_scheduling incarnation_mark(enum placement_scheduling scheduling, enum placement_scheduling after_drain)
+enum placement_scheduling incarnation_operator_scheduling(enum placement_scheduling scheduling,
+                                                          enum placement_scheduling after_drain)
 {
     enum placement_scheduling by_operator = scheduling == PLACEMENT_DRAINING ? after_drain : scheduling;
     return by_operator == PLACEMENT_STAGED || by_operator == PLACEMENT_CORDONED ? by_operator

@@ -13,7 +13,7 @@ struct incarnation {
     int64_t registered_at_us;
     enum placement_status status;
     enum placement_scheduling scheduling;
-    enum placement_scheduling mark; /* STAGED or CORDONED by operators, even while it drains; else 0 */
+    enum placement_scheduling operator_scheduling; /* STAGED or CORDONED by operators, even while it drains; else 0 */
     bool suspect;
     bool unhealthy;
 };
@@ -41,7 +41,8 @@ QVT_MUST_CHECK qvt_status incarnation_decide(struct incarnation *out, const stru
 
 /* What operators have set for a record with this scheduling: STAGED, CORDONED or UNSPECIFIED. A DRAINING record
  * keeps that in `after_drain`. */
-enum placement_scheduling incarnation_mark(enum placement_scheduling scheduling, enum placement_scheduling after_drain);
+enum placement_scheduling incarnation_operator_scheduling(enum placement_scheduling scheduling,
+                                                          enum placement_scheduling after_drain);
 
 /* NOT_FOUND SILO_NOT_FOUND: the answer of every operation to a silo id without record. */
 QVT_MUST_CHECK qvt_status incarnation_refuse_unknown(qvt_slice silo_id, qvt_error *error);

@@ -196,7 +196,7 @@ static void decisions_yield(struct decisions *decisions, struct image *image)
 static enum placement_scheduling operator_scheduling_of(struct image *image)
 {
     const struct registry_silo *silo = image == NULL ? NULL : image_silo(image);
-    return silo == NULL ? PLACEMENT_SCHEDULING_UNSPECIFIED : silo->mark;
+    return silo == NULL ? PLACEMENT_SCHEDULING_UNSPECIFIED : silo->operator_scheduling;
 }
 
 void decisions_recall(struct decisions *decisions, const struct change *change)
@@ -434,8 +434,8 @@ static qvt_status choose_silo(const struct loss *loss, struct lost_silo *known)
 {
     const struct registry_silo *stored = registry_silo(loss->after, lost_silo_id(known));
     enum placement_scheduling by_operator = operator_scheduling_of(known->silo);
-    bool lacks_scheduling =
-        by_operator != PLACEMENT_SCHEDULING_UNSPECIFIED && (stored == NULL || stored->mark != by_operator);
+    bool lacks_scheduling = by_operator != PLACEMENT_SCHEDULING_UNSPECIFIED &&
+                            (stored == NULL || stored->operator_scheduling != by_operator);
     bool lacks_drain = registry_drain_holds(loss->before, lost_silo_id(known)) && !registry_silo_drains(stored);
     known->has_scheduling =
         known->silo != NULL && (is_lost(&known->scheduling_trail) || (loss->is_other_history && lacks_scheduling));

@@ -64,7 +64,7 @@ static void count_silo(struct registry *registry, const struct silo *silo, bool 
     counts->living_by_team[silo->view.team] += dead ? 0 : one;
     counts->suspect += silo->view.suspect && !dead ? one : 0;
     counts->unhealthy += silo->view.unhealthy && !dead ? one : 0;
-    counts->dead_marked += silo->view.mark != 0 && dead ? one : 0;
+    counts->dead_marked += silo->view.operator_scheduling != 0 && dead ? one : 0;
     counts->actor_types = (uint32_t)registry->index.types.count;
 }
 
@@ -96,7 +96,7 @@ static void leave_set(struct registry *registry, const struct silo *silo)
  * registry_load_end sorts them: until then each silo goes to the end. */
 void silo_link_dead(struct registry *registry, struct silo *silo)
 {
-    struct list *dead = silo->view.mark != 0 ? &registry->dead_marked : &registry->dead;
+    struct list *dead = silo->view.operator_scheduling != 0 ? &registry->dead_marked : &registry->dead;
     struct list *before = dead->prev;
     bool loading = registry->head.revision == 0;
     while (!loading && before != dead &&
@@ -222,7 +222,7 @@ struct incarnation registry_incarnation(const struct registry_silo *silo)
         .registered_at_us = silo->registered_at_us,
         .status = silo->status,
         .scheduling = silo->scheduling,
-        .mark = silo->mark,
+        .operator_scheduling = silo->operator_scheduling,
         .suspect = silo->suspect,
         .unhealthy = silo->unhealthy,
     };

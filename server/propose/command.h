@@ -19,9 +19,9 @@ enum command_kind {
     COMMAND_SET_POLICY,
     COMMAND_DELETE_POLICY,
     COMMAND_APPLY_POLICIES,
-    COMMAND_EXPIRE, /* silos whose lease is over become DEAD; silo_mark.value: the store cannot have lost a renewal */
-    COMMAND_MARK_SUSPECT, /* or clears it: silo_mark.value */
-    COMMAND_MARK_HEALTH,  /* sets or clears unhealthy: silo_mark.value */
+    COMMAND_EXPIRE, /* silos whose lease is over become DEAD; silo_condition.value: the store cannot have lost a renewal */
+    COMMAND_SET_SUSPECT,  /* or clears it: silo_condition.value */
+    COMMAND_SET_HEALTH,   /* sets or clears unhealthy: silo_condition.value */
     COMMAND_OFFER_AGAIN,  /* displaced silos that sent a heartbeat: rules/address.h */
     COMMAND_PURGE,        /* deletes DEAD records that are too old or too many */
     COMMAND_PAUSE_EXPIRY, /* and makes the lapsed silos suspect, in the same change */
@@ -61,14 +61,14 @@ enum batching {
 enum batching command_batching(enum command_kind kind);
 
 /* One silo of a bulk command. It is skipped if the silo has another incarnation by now, or if nothing would change. */
-struct silo_mark {
+struct silo_condition {
     qvt_slice silo_id;
     uint64_t incarnation;
     bool value;
 };
 
-struct silo_marks {
-    const struct silo_mark *silos;
+struct silo_conditions {
+    const struct silo_condition *silos;
     size_t count; /* each silo once; those that do not fit into one change are left out */
 };
 
@@ -142,8 +142,8 @@ struct command {
         const Quark__Version__V1__DeletePolicyRequest *delete_policy;
         const Quark__Version__V1__ApplyPoliciesRequest *apply_policies;
         const Quark__Version__V1__ResumeExpiryRequest *resume_expiry;
-        struct silo_marks marks;   /* EXPIRE, MARK_SUSPECT, MARK_HEALTH, OFFER_AGAIN, PAUSE_EXPIRY */
-        const struct images *lost; /* RESTORE; may change until it is proposed */
+        struct silo_conditions conditions; /* EXPIRE, MARK_SUSPECT, MARK_HEALTH, OFFER_AGAIN, PAUSE_EXPIRY */
+        const struct images *lost;         /* RESTORE; may change until it is proposed */
         struct put_back put_back;
         const Quark__Version__V1__RestoreSnapshotRequest *restore_snapshot;
         const Quark__Version__V1__DeleteClusterRequest *delete_cluster;

@@ -119,7 +119,8 @@ static qvt_status put_drain(struct silo_edit *edit)
 static qvt_status put_dead_silo(struct draft *draft, const struct registry_silo *known)
 {
     const struct silo_patch patch = {.fields = SILO_PATCH_STATUS, .status = PLACEMENT_DEAD};
-    return known->mark == PLACEMENT_SCHEDULING_UNSPECIFIED ? QVT_OK : draft_patch_silo(draft, known, &patch);
+    return known->operator_scheduling == PLACEMENT_SCHEDULING_UNSPECIFIED ? QVT_OK
+                                                                          : draft_patch_silo(draft, known, &patch);
 }
 
 static qvt_status patch_silo(const struct silo_edit *edit)
@@ -127,15 +128,15 @@ static qvt_status patch_silo(const struct silo_edit *edit)
     const struct lost_silo *lost = edit->lost;
     struct registry_silo silo = *edit->stored;
     struct silo_patch patch = {.fields = 0, .was_ready = true};
-    silo.mark = lost->has_scheduling ? edit->known->mark : silo.mark;
+    silo.operator_scheduling = lost->has_scheduling ? edit->known->operator_scheduling : silo.operator_scheduling;
     if (edit->drains != registry_silo_drains(&silo)) {
         patch.fields = SILO_PATCH_SCHEDULING;
-        patch.scheduling = edit->drains ? PLACEMENT_DRAINING : address_scheduling_after(silo.mark);
+        patch.scheduling = edit->drains ? PLACEMENT_DRAINING : address_scheduling_after(silo.operator_scheduling);
         silo_end_displacement(&silo, &patch, false);
-    } else if (silo.mark != edit->stored->mark) {
+    } else if (silo.operator_scheduling != edit->stored->operator_scheduling) {
         patch.fields = SILO_PATCH_SCHEDULING;
-        patch.scheduling =
-            silo.scheduling == PLACEMENT_DRAINING ? PLACEMENT_DRAINING : address_scheduling_after(silo.mark);
+        patch.scheduling = silo.scheduling == PLACEMENT_DRAINING ? PLACEMENT_DRAINING
+                                                                 : address_scheduling_after(silo.operator_scheduling);
     }
     if (lost->has_ready && !silo.was_ready && qvt_slice_equal(silo.versions, edit->known->versions)) {
         patch.fields |= SILO_PATCH_WAS_READY;

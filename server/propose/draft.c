@@ -319,16 +319,16 @@ qvt_status draft_put_again(struct draft *draft, const struct image *image)
 qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *silo, const struct silo_patch *patch)
 {
     struct silo_patch full = *patch;
-    full.mark = silo->mark;
+    full.operator_scheduling = silo->operator_scheduling;
     if ((patch->fields & SILO_PATCH_SCHEDULING) == 0) {
         full.scheduling = silo->scheduling;
     }
     if ((patch->fields & SILO_PATCH_STATUS) != 0 && patch->status == PLACEMENT_DEAD) {
         full.dead_since_us = draft->now_us;
-        if (full.scheduling == PLACEMENT_DRAINING && silo->mark != PLACEMENT_SCHEDULING_UNSPECIFIED) {
+        if (full.scheduling == PLACEMENT_DRAINING && silo->operator_scheduling != PLACEMENT_SCHEDULING_UNSPECIFIED) {
             /* The drain ends with the incarnation, and what operators had set holds again. */
             full.fields |= SILO_PATCH_SCHEDULING;
-            full.scheduling = silo->mark;
+            full.scheduling = silo->operator_scheduling;
         }
     }
     QVT_TRY(silo_patch_encode(silo->image, &full, draft->change.position.revision, draft->etag, draft_value(draft)));

@@ -349,7 +349,7 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
     QVT_TRY(draft_put_drain(draft, &drain));
     if (is_draining) {
         const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING,
-                                         .scheduling = address_scheduling_after(silo->mark)};
+                                         .scheduling = address_scheduling_after(silo->operator_scheduling)};
         QVT_TRY(draft_patch_silo(draft, silo, &patch));
     }
     draft->audit = AUDIT_FIRST;

@@ -21,7 +21,7 @@ static bool has_room(const struct draft *draft, size_t bytes)
 }
 
 /* Whether the condition changes the record. It does not if its incarnation was superseded or is DEAD. */
-static bool is_news(const struct registry_silo *silo, const struct silo_mark *condition, unsigned field)
+static bool is_news(const struct registry_silo *silo, const struct silo_condition *condition, unsigned field)
 {
     if (silo == NULL || silo->incarnation != condition->incarnation || silo->status == PLACEMENT_DEAD) {
         return false;
@@ -30,10 +30,10 @@ static bool is_news(const struct registry_silo *silo, const struct silo_mark *co
            condition->value != (field == SILO_PATCH_SUSPECT ? silo->suspect : silo->unhealthy);
 }
 
-static qvt_status set_conditions(struct draft *draft, const struct silo_marks *conditions, unsigned field)
+static qvt_status set_conditions(struct draft *draft, const struct silo_conditions *conditions, unsigned field)
 {
     for (size_t i = 0; i < conditions->count; i++) {
-        const struct silo_mark *condition = &conditions->silos[i];
+        const struct silo_condition *condition = &conditions->silos[i];
         const struct registry_silo *silo = batch_silo(draft->batch, condition->silo_id);
         bool ends_homes = field == SILO_PATCH_STATUS && condition->value && registry_silo_homed(silo) != HOMED_NOT;
         const struct silo_patch patch = {
@@ -55,25 +55,25 @@ static qvt_status set_conditions(struct draft *draft, const struct silo_marks *c
 
 qvt_status propose_expire(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    QVT_TRY(set_conditions(draft, &command->marks, SILO_PATCH_STATUS));
+    QVT_TRY(set_conditions(draft, &command->conditions, SILO_PATCH_STATUS));
     return draft_commit(draft, CHANGE_EVENT_SILO_EXPIRED, out);
 }
 
 qvt_status propose_suspect(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    QVT_TRY(set_conditions(draft, &command->marks, SILO_PATCH_SUSPECT));
+    QVT_TRY(set_conditions(draft, &command->conditions, SILO_PATCH_SUSPECT));
     return draft_commit(draft, CHANGE_EVENT_SILO_SUSPECT, out);
 }
 
 qvt_status propose_health(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    QVT_TRY(set_conditions(draft, &command->marks, SILO_PATCH_UNHEALTHY));
+    QVT_TRY(set_conditions(draft, &command->conditions, SILO_PATCH_UNHEALTHY));
     return draft_commit(draft, CHANGE_EVENT_SILO_HEALTH, out);
 }
 
 qvt_status propose_offer_again(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    const struct silo_marks *conditions = &command->marks;
+    const struct silo_conditions *conditions = &command->conditions;
     draft->change.who = qvt_slice_text("qvtd");
     draft->change.why = qvt_slice_text("it sent a heartbeat after another silo had registered at its address");
     for (size_t i = 0; i < conditions->count; i++) {
@@ -82,7 +82,7 @@ qvt_status propose_offer_again(struct draft *draft, const struct command *comman
             address_is_displaced(silo->scheduling, silo->displaced_by)) {
             const struct silo_patch patch = {
                 .fields = SILO_PATCH_SCHEDULING | SILO_PATCH_SUSPECT | SILO_PATCH_DISPLACED_BY,
-                .scheduling = address_scheduling_after(silo->mark),
+                .scheduling = address_scheduling_after(silo->operator_scheduling),
             };
             QVT_TRY(draft_patch_silo(draft, silo, &patch));
         }
@@ -125,7 +125,7 @@ qvt_status propose_purge(struct draft *draft, const struct command *command, str
 
 qvt_status propose_pause(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    const struct silo_marks *conditions = &command->marks;
+    const struct silo_conditions *conditions = &command->conditions;
     if (batch_image(draft->batch, RECORD_KIND_SETTING, qvt_slice_text(SETTING_EXPIRY_PAUSED)) != NULL) {
         draft_keep(draft, NULL, out);
         return QVT_OK;

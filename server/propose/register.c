@@ -121,7 +121,7 @@ static qvt_status decide(const struct registration *registration, const struct d
     struct incarnation before = registry_incarnation(silo);
     if (silo != NULL && address_is_displaced(silo->scheduling, silo->displaced_by)) {
         /* A registration ends a displacement, as a heartbeat does. */
-        before.scheduling = address_scheduling_after(silo->mark);
+        before.scheduling = address_scheduling_after(silo->operator_scheduling);
         before.suspect = false;
     }
     return incarnation_decide(out, &claim, before, draft->error);

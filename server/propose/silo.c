@@ -42,7 +42,7 @@ void silo_end_displacement(const struct registry_silo *silo, struct silo_patch *
     if (!address_is_displaced(silo->scheduling, silo->displaced_by) || (!is_scheduled && !is_moved)) {
         return;
     }
-    patch->scheduling = is_scheduled ? patch->scheduling : address_scheduling_after(silo->mark);
+    patch->scheduling = is_scheduled ? patch->scheduling : address_scheduling_after(silo->operator_scheduling);
     patch->fields |= SILO_PATCH_SCHEDULING | SILO_PATCH_SUSPECT | SILO_PATCH_DISPLACED_BY;
 }
 
@@ -165,7 +165,7 @@ qvt_status contents_check(struct draft *draft, const struct registry_silo *silo,
     }
     const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING, .scheduling = PLACEMENT_CORDONED};
     struct registry_silo cordoned = now;
-    cordoned.mark = PLACEMENT_CORDONED;
+    cordoned.operator_scheduling = PLACEMENT_CORDONED;
     QVT_TRY(draft_patch_silo(draft, &cordoned, &patch));
     draft_take_back(draft, draft->change.put_count - 2);
     draft->change.why = qvt_slice_text(why);

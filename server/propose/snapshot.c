@@ -171,11 +171,13 @@ static qvt_status put_known(struct restore *restore, const struct registry_silo 
                             enum placement_scheduling by_operator, bool drains, enum proto_restore_outcome *out)
 {
     struct registry_silo restored = *silo;
-    restored.mark = by_operator == PLACEMENT_SCHEDULING_UNSPECIFIED ? silo->mark : by_operator;
+    restored.operator_scheduling =
+        by_operator == PLACEMENT_SCHEDULING_UNSPECIFIED ? silo->operator_scheduling : by_operator;
     drains = drains || silo->scheduling == PLACEMENT_DRAINING;
     const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING,
-                                     .scheduling = drains ? PLACEMENT_DRAINING : restored.mark};
-    bool has_another = silo->mark != PLACEMENT_SCHEDULING_UNSPECIFIED && silo->mark != restored.mark;
+                                     .scheduling = drains ? PLACEMENT_DRAINING : restored.operator_scheduling};
+    bool has_another = silo->operator_scheduling != PLACEMENT_SCHEDULING_UNSPECIFIED &&
+                       silo->operator_scheduling != restored.operator_scheduling;
     bool is_set = restore->taken_revision > 0 || has_another;
     QVT_TRY(draft_patch_silo(restore->draft, &restored, &patch));
     *out = settle_put(restore, silo->image, is_set && is_newer(restore, silo->image));
@@ -190,8 +192,8 @@ static qvt_status restore_silo(struct restore *restore, const record_message *re
     QVT_TRY(validate_silo_id(silo_id, "snapshot.records.record.key", draft->error));
     QVT_TRY(
         validate_scheduling((int)asked->scheduling, false, "snapshot.records.record.silo.scheduling", draft->error));
-    enum placement_scheduling by_operator = incarnation_mark((enum placement_scheduling)asked->scheduling,
-                                                             (enum placement_scheduling)asked->scheduling_after_drain);
+    enum placement_scheduling by_operator = incarnation_operator_scheduling(
+        (enum placement_scheduling)asked->scheduling, (enum placement_scheduling)asked->scheduling_after_drain);
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     bool drained = asked->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
     bool drains = drained && silo_lives(silo) && silo->incarnation == asked->incarnation;

@@ -180,7 +180,7 @@ qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
     record.status = (Quark__Version__V1__SiloStatus)incarnation->status;
     record.scheduling = (Quark__Version__V1__Scheduling)incarnation->scheduling;
     record.scheduling_after_drain =
-        (Quark__Version__V1__Scheduling)after_drain(incarnation->scheduling, incarnation->mark);
+        (Quark__Version__V1__Scheduling)after_drain(incarnation->scheduling, incarnation->operator_scheduling);
     record.suspect = incarnation->suspect;
     record.unhealthy = incarnation->unhealthy;
     record.lease_ttl = &lease_ttl;
@@ -211,7 +211,7 @@ static qvt_status put_patch(struct buf *out, const struct silo_patch *patch, uin
         QVT_TRY(wire_put_time_us(out, SILO_INFO_FIELD_DEAD_SINCE, patch->dead_since_us));
     }
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN,
-                          (uint64_t)after_drain(patch->scheduling, patch->mark)));
+                          (uint64_t)after_drain(patch->scheduling, patch->operator_scheduling)));
     QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_DISPLACED_BY, patch->displaced_by));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_WAS_READY, patch->was_ready));
     return wire_put_uint(out, SILO_INFO_FIELD_LEASE_OVER, true);

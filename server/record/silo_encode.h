@@ -69,7 +69,7 @@ struct silo_patch {
     enum placement_status status;
     int64_t dead_since_us; /* wall clock; for the status DEAD, else 0 */
     enum placement_scheduling scheduling;
-    enum placement_scheduling mark; /* what holds again after a drain */
+    enum placement_scheduling operator_scheduling; /* what holds again after a drain */
     bool suspect;
     bool unhealthy;
     struct map labels;

@@ -22,7 +22,9 @@ static void read_varint(struct registry_silo *out, const struct wire_field *fiel
     case SILO_INFO_FIELD_WAS_READY: out->was_ready = field->value != 0; break;
     case SILO_INFO_FIELD_PEER_PORT: out->peer_port = (uint32_t)field->value; break;
     case SILO_INFO_FIELD_LEASE_OVER: out->is_lease_over = field->value != 0; break;
-    case SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN: out->mark = (enum placement_scheduling)field->value; break;
+    case SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN:
+        out->operator_scheduling = (enum placement_scheduling)field->value;
+        break;
     default: break;
     }
 }
@@ -197,7 +199,7 @@ static enum proto_homed find_homed(qvt_slice versions)
 static void complete(struct registry_silo *silo)
 {
     silo->address_hash = silo_address_hash(silo->address, silo->port);
-    silo->mark = incarnation_mark(silo->scheduling, silo->mark);
+    silo->operator_scheduling = incarnation_operator_scheduling(silo->scheduling, silo->operator_scheduling);
     silo->homed = silo->peer_port == 0 ? HOMED_NOT : find_homed(silo->versions);
     if (silo->status == PLACEMENT_DEAD && silo->dead_since_us == 0) {
         silo->dead_since_us = image_origin(silo->image).time_us;

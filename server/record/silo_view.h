@@ -38,9 +38,10 @@ struct registry_silo {
     uint32_t lease_ttl_ms;
     enum placement_status status;
     enum placement_scheduling scheduling;
-    enum placement_scheduling mark; /* what operators set for the id, also while it drains: STAGED, CORDONED, or 0 */
-    enum proto_homed homed; /* HOMED_STOP if any of its types stops without a lease; HOMED_NOT if none has homes */
-    uint8_t team;           /* silo_view_team of the team's name */
+    enum placement_scheduling
+        operator_scheduling; /* what operators set for the id, also while it drains: STAGED, CORDONED, or 0 */
+    enum proto_homed homed;  /* HOMED_STOP if any of its types stops without a lease; HOMED_NOT if none has homes */
+    uint8_t team;            /* silo_view_team of the team's name */
     bool suspect;
     bool unhealthy;
     bool was_ready;      /* a readiness check succeeded for this id with these versions */

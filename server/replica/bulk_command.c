@@ -7,7 +7,7 @@ void bulk_command_free(struct bulk_command *bulk)
     for (size_t i = 0; i < bulk->count; i++) {
         image_unref(bulk->images[i]);
     }
-    free(bulk->marks);
+    free(bulk->conditions);
     free(bulk->images);
     free(bulk);
 }
@@ -38,9 +38,9 @@ struct bulk_command *bulk_command_new(struct replica *replica, bool *running, si
     if (bulk == NULL) {
         return NULL;
     }
-    bulk->marks = malloc((capacity + 1) * sizeof *bulk->marks);
+    bulk->conditions = malloc((capacity + 1) * sizeof *bulk->conditions);
     bulk->images = malloc((capacity + 1) * sizeof *bulk->images);
-    if (bulk->marks == NULL || bulk->images == NULL) {
+    if (bulk->conditions == NULL || bulk->images == NULL) {
         bulk_command_free(bulk);
         return NULL;
     }
@@ -54,14 +54,14 @@ void bulk_command_add(struct bulk_command *bulk, const struct live_silo *live, b
     const struct registry_silo *silo = replica_find_silo(bulk->replica, live);
     if (silo != NULL) {
         bulk->images[bulk->count] = image_ref(silo->image);
-        bulk->marks[bulk->count] = (struct silo_mark){image_key(silo->image), live->incarnation, value};
+        bulk->conditions[bulk->count] = (struct silo_condition){image_key(silo->image), live->incarnation, value};
         bulk->count++;
     }
 }
 
 void bulk_command_submit(struct bulk_command *bulk, enum command_kind kind)
 {
-    struct command command = {.kind = kind, .marks = {bulk->marks, bulk->count}};
+    struct command command = {.kind = kind, .conditions = {bulk->conditions, bulk->count}};
     *bulk->running = true;
     replica_submit(bulk->replica, &command, on_outcome, bulk);
 }

@@ -52,7 +52,7 @@ void replica_retry_conditions(struct bulk_command *bulk)
 {
     struct replica *replica = bulk->replica;
     for (size_t i = 0; i < bulk->count; i++) {
-        struct live_silo *live = replica_find_living(replica, bulk->marks[i].incarnation);
+        struct live_silo *live = replica_find_living(replica, bulk->conditions[i].incarnation);
         for (enum condition kind = 0; live != NULL && kind < CONDITION_COUNT; kind++) {
             struct wanted_condition *condition = &live->conditions[kind];
             if (has_condition(replica_find_silo(replica, live), kind) != condition->wanted &&
@@ -98,7 +98,7 @@ static void send_conditions(struct replica *replica, enum condition kind)
     if (bulk->count == 0) {
         bulk_command_free(bulk);
     } else {
-        bulk_command_submit(bulk, kind == CONDITION_SUSPECT ? COMMAND_MARK_SUSPECT : COMMAND_MARK_HEALTH);
+        bulk_command_submit(bulk, kind == CONDITION_SUSPECT ? COMMAND_SET_SUSPECT : COMMAND_SET_HEALTH);
     }
 }
 

@@ -91,8 +91,9 @@ static void doubt_recent_leases(const struct replica *replica, struct bulk_comma
 {
     int64_t connected_for_us = replica_now_us(replica) - store_connected_us(replica->log);
     for (size_t i = 0; store_is_shared(replica->store) && i < bulk->count; i++) {
-        bulk->marks[i].value =
-            connected_for_us > (int64_t)registry_silo(replica->registry, bulk->marks[i].silo_id)->lease_ttl_ms * 1000;
+        bulk->conditions[i].value =
+            connected_for_us >
+            (int64_t)registry_silo(replica->registry, bulk->conditions[i].silo_id)->lease_ttl_ms * 1000;
     }
 }
 

@@ -23,8 +23,8 @@ struct beat {
     uint64_t incarnation;
     bool checked; /* the mirror has caught up, so a refusal is final */
     struct report report;
-    struct silo_mark mark; /* for the command that offers a displaced silo again */
-    uint32_t remaining_ms; /* of the lease, kept until that command has ended */
+    struct silo_condition condition; /* for the command that offers a displaced silo again */
+    uint32_t remaining_ms;           /* of the lease, kept until that command has ended */
     replica_on_heartbeat on_heartbeat;
     void *data;
     size_t id_len;
@@ -96,8 +96,8 @@ static void end_renewed(struct beat *beat, const struct registry_silo *silo, uin
         return;
     }
     beat->remaining_ms = remaining_ms;
-    beat->mark = (struct silo_mark){qvt_slice_make(beat->silo_id, beat->id_len), beat->incarnation, true};
-    const struct command command = {.kind = COMMAND_OFFER_AGAIN, .marks = {&beat->mark, 1}};
+    beat->condition = (struct silo_condition){qvt_slice_make(beat->silo_id, beat->id_len), beat->incarnation, true};
+    const struct command command = {.kind = COMMAND_OFFER_AGAIN, .conditions = {&beat->condition, 1}};
     replica_submit(beat->replica, &command, on_offered, beat);
 }
 

@@ -92,7 +92,7 @@ void conflicts_note_heartbeat(struct cluster *cluster, qvt_slice silo_id, uint64
 
 /* A command that outlives the change that led to it. */
 struct offer {
-    struct silo_mark mark;
+    struct silo_condition condition;
     char silo_id[];
 };
 
@@ -111,8 +111,8 @@ static void offer_again(struct cluster *cluster, const struct registry_silo *sil
         return;
     }
     memcpy(offer->silo_id, silo->id.data, silo->id.len);
-    offer->mark = (struct silo_mark){qvt_slice_make(offer->silo_id, silo->id.len), silo->incarnation, true};
-    const struct command command = {.kind = COMMAND_OFFER_AGAIN, .marks = {&offer->mark, 1}};
+    offer->condition = (struct silo_condition){qvt_slice_make(offer->silo_id, silo->id.len), silo->incarnation, true};
+    const struct command command = {.kind = COMMAND_OFFER_AGAIN, .conditions = {&offer->condition, 1}};
     replica_submit(cluster->replica, &command, on_offered, offer);
 }
 

@@ -61,7 +61,7 @@ static void follow_silo(struct decision_judge *judge, const struct change *chang
     struct registry_silo silo;
     bool is_by_operator = change->event == CHANGE_EVENT_SILO_UPDATED && change->request_id.len > 0;
     if (image_kind(image) == RECORD_KIND_SILO && is_by_operator && silo_view_parse(&silo, image) == QVT_OK) {
-        (silo.mark == PLACEMENT_CORDONED ? decide : lift)(judge, DECISION_CORDON, silo.id);
+        (silo.operator_scheduling == PLACEMENT_CORDONED ? decide : lift)(judge, DECISION_CORDON, silo.id);
     } else if (image_kind(image) == RECORD_KIND_DRAIN && !drain_is_open(drain_view(image).phase)) {
         lift(judge, DECISION_DRAIN, image_key(image));
     } else if (image_kind(image) == RECORD_KIND_DRAIN && change->event == CHANGE_EVENT_DRAIN_CHANGED &&
@@ -77,7 +77,8 @@ static bool is_stored(const struct decision_judge *judge, const struct decision 
     struct registry_silo silo;
     if (decision->kind == DECISION_CORDON) {
         struct image *image = server_record(server, RECORD_KIND_SILO, subject);
-        return image != NULL && silo_view_parse(&silo, image) == QVT_OK && silo.mark == PLACEMENT_CORDONED;
+        return image != NULL && silo_view_parse(&silo, image) == QVT_OK &&
+               silo.operator_scheduling == PLACEMENT_CORDONED;
     }
     if (decision->kind == DECISION_DRAIN) {
         return drain_is_open(drain_view(server_record(server, RECORD_KIND_DRAIN, subject)).phase);

@@ -38,7 +38,7 @@ struct reason {
 static bool silo_reasons_concern(const struct registry_silo *silo)
 {
     bool drains = silo->scheduling == PLACEMENT_DRAINING && silo->status != PLACEMENT_DEAD;
-    return drains || silo->mark != PLACEMENT_SCHEDULING_UNSPECIFIED;
+    return drains || silo->operator_scheduling != PLACEMENT_SCHEDULING_UNSPECIFIED;
 }
 
 static bool is_of(const void *item, const void *key)
@@ -80,7 +80,8 @@ static qvt_status note_put(struct silo_reasons *reasons, struct change *change, 
     if (then == NULL) {
         return QVT_DATA_LOSS;
     }
-    if (then->scheduling != reason->silo->scheduling || then->mark != reason->silo->mark) {
+    if (then->scheduling != reason->silo->scheduling ||
+        then->operator_scheduling != reason->silo->operator_scheduling) {
         change_unref(reason->change);
         reason->change = NULL;
     } else if (reason->change == NULL && is_operators(change)) {
@@ -133,7 +134,7 @@ static void encode_silo(struct encoder *encoder, const struct registry_silo *sil
     encode_uint(encoder, SILO_INFO_FIELD_INCARNATION, silo->incarnation);
     encode_uint(encoder, SILO_INFO_FIELD_SCHEDULING, (uint64_t)silo->scheduling);
     encode_uint(encoder, SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN,
-                silo->scheduling == PLACEMENT_DRAINING ? (uint64_t)silo->mark : 0);
+                silo->scheduling == PLACEMENT_DRAINING ? (uint64_t)silo->operator_scheduling : 0);
     encode_end(encoder, RECORD_FIELD_SILO, offset);
 }
 

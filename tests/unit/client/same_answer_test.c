@@ -79,12 +79,12 @@ static void register_silo(struct scene *scene, const char *id)
     (void)scene_run(scene, &command);
 }
 
-static void mark_silo(struct scene *scene, const char *id, enum command_kind kind)
+static void set_condition(struct scene *scene, const char *id, enum command_kind kind)
 {
     const struct registry_silo *silo = scene_silo(scene, id);
     if (silo != NULL) {
-        struct silo_mark mark = {qvt_slice_text(id), silo->incarnation, pick(2) == 0};
-        struct command command = {.kind = kind, .marks = {&mark, 1}};
+        struct silo_condition condition = {qvt_slice_text(id), silo->incarnation, pick(2) == 0};
+        struct command command = {.kind = kind, .conditions = {&condition, 1}};
         (void)scene_run(scene, &command);
     }
 }
@@ -144,8 +144,8 @@ static void change_something(struct scene *scene)
     case 1: (void)scene_update(scene, id, "status", 1 + (int)pick(3)); break;
     case 2:
     case 3: (void)scene_update(scene, id, "scheduling", 1 + (int)pick(4)); break;
-    case 4: mark_silo(scene, id, COMMAND_MARK_SUSPECT); break;
-    case 5: mark_silo(scene, id, COMMAND_MARK_HEALTH); break;
+    case 4: set_condition(scene, id, COMMAND_SET_SUSPECT); break;
+    case 5: set_condition(scene, id, COMMAND_SET_HEALTH); break;
     case 6: set_policy(scene); break;
     case 7: delete_policy(scene); break;
     case 8: start_rollout(scene); break;

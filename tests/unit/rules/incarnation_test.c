@@ -149,14 +149,14 @@ static void what_operators_set_outlives_a_drain(void)
     struct incarnation next;
     struct incarnation before = known(PLACEMENT_ACTIVE);
     struct incarnation_claim claim = claim_of(ours, 0);
-    before.scheduling = before.mark = PLACEMENT_CORDONED;
+    before.scheduling = before.operator_scheduling = PLACEMENT_CORDONED;
     claim.scheduling = PLACEMENT_DRAINING;
     CU_ASSERT_EQUAL(incarnation_decide(&drained, &claim, before, NULL), QVT_OK);
-    CU_ASSERT(drained.scheduling == PLACEMENT_DRAINING && drained.mark == PLACEMENT_CORDONED);
+    CU_ASSERT(drained.scheduling == PLACEMENT_DRAINING && drained.operator_scheduling == PLACEMENT_CORDONED);
     claim.instance_id = theirs;
     CU_ASSERT_EQUAL(incarnation_decide(&next, &claim, drained, NULL), QVT_OK);
-    CU_ASSERT(next.scheduling == PLACEMENT_CORDONED && next.mark == PLACEMENT_CORDONED);
-    drained.mark = PLACEMENT_SCHEDULING_UNSPECIFIED;
+    CU_ASSERT(next.scheduling == PLACEMENT_CORDONED && next.operator_scheduling == PLACEMENT_CORDONED);
+    drained.operator_scheduling = PLACEMENT_SCHEDULING_UNSPECIFIED;
     CU_ASSERT_EQUAL(incarnation_decide(&next, &claim, drained, NULL), QVT_OK);
     CU_ASSERT(next.scheduling == PLACEMENT_SCHEDULABLE);
 }

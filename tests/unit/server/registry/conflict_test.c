@@ -26,8 +26,8 @@ static void arrive(const char *silo_id, uint8_t instance, const char *address, u
 /* What the tracker does when the silo sends a heartbeat. */
 static void offer_again(const char *silo_id)
 {
-    struct silo_mark mark = {qvt_slice_text(silo_id), scene_silo(&scene, silo_id)->incarnation, true};
-    struct command command = {.kind = COMMAND_OFFER_AGAIN, .marks = {&mark, 1}};
+    struct silo_condition condition = {qvt_slice_text(silo_id), scene_silo(&scene, silo_id)->incarnation, true};
+    struct command command = {.kind = COMMAND_OFFER_AGAIN, .conditions = {&condition, 1}};
     CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
 }
 

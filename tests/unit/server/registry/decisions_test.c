@@ -430,7 +430,7 @@ static void decisions_outlast_a_second_loss_before_they_are_back(void)
     (void)put_back(&decisions, &second);
     scene_expect_rollout(&second, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
     expect_silo(&second, "DRAINING ANNOUNCED");
-    CU_ASSERT_EQUAL(scene_silo(&second, "s")->mark, PLACEMENT_CORDONED);
+    CU_ASSERT_EQUAL(scene_silo(&second, "s")->operator_scheduling, PLACEMENT_CORDONED);
     decisions_deinit(&decisions);
     scene_deinit(&tracker);
     scene_deinit(&first);

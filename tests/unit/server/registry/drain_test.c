@@ -100,8 +100,8 @@ static void the_end_of_the_silo_is_the_end_of_its_drain(void)
     }
     CU_ASSERT_EQUAL(scene_unregister(&scene, "silo1"), QVT_OK);
     expect_phase(&scene, "silo1", "EMPTY");
-    const struct silo_mark mark = {qvt_slice_text("silo2"), scene_silo(&scene, "silo2")->incarnation, true};
-    const struct command expire = {.kind = COMMAND_EXPIRE, .marks = {&mark, 1}};
+    const struct silo_condition condition = {qvt_slice_text("silo2"), scene_silo(&scene, "silo2")->incarnation, true};
+    const struct command expire = {.kind = COMMAND_EXPIRE, .conditions = {&condition, 1}};
     CU_ASSERT_EQUAL(scene_run(&scene, &expire), QVT_OK);
     expect_phase(&scene, "silo2", "LOST");
     CU_ASSERT_EQUAL(scene_register(&scene, "silo3", 2, "Order=1.0.0"), QVT_OK);

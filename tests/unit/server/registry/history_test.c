@@ -9,15 +9,15 @@
 #include "tests/support/suite.h"
 #include "tests/unit/server/registry/scene.h"
 
-static qvt_status run_marks(struct scene *scene, enum command_kind kind, const char *const *ids, size_t count,
-                            bool value)
+static qvt_status run_conditions(struct scene *scene, enum command_kind kind, const char *const *ids, size_t count,
+                                 bool value)
 {
-    struct silo_mark marks[64];
+    struct silo_condition conditions[64];
     for (size_t i = 0; i < count; i++) {
         const struct registry_silo *silo = scene_silo(scene, ids[i]);
-        marks[i] = (struct silo_mark){qvt_slice_text(ids[i]), silo == NULL ? 0 : silo->incarnation, value};
+        conditions[i] = (struct silo_condition){qvt_slice_text(ids[i]), silo == NULL ? 0 : silo->incarnation, value};
     }
-    struct command command = {.kind = kind, .marks = {marks, count}};
+    struct command command = {.kind = kind, .conditions = {conditions, count}};
     return scene_run(scene, &command);
 }
 
@@ -162,11 +162,11 @@ static void expiry_makes_many_silos_dead_in_one_change(void)
     (void)scene_register(&scene, "b", 1, "Order=1");
     (void)scene_register(&scene, "c", 1, "Order=1");
     (void)scene_unregister(&scene, "c");
-    CU_ASSERT_EQUAL(run_marks(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
+    CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
     CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_EXPIRED);
     CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
     CU_ASSERT_EQUAL(registry_counts(scene.registry)->silos_by_status[PLACEMENT_DEAD], 3);
-    CU_ASSERT_EQUAL(run_marks(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
+    CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
 }
@@ -176,9 +176,9 @@ static void expiry_skips_a_superseded_incarnation(void)
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
-    struct silo_mark mark = {qvt_slice_text("a"), scene_silo(&scene, "a")->incarnation, true};
+    struct silo_condition condition = {qvt_slice_text("a"), scene_silo(&scene, "a")->incarnation, true};
     (void)scene_register(&scene, "a", 2, "");
-    struct command command = {.kind = COMMAND_EXPIRE, .marks = {&mark, 1}};
+    struct command command = {.kind = COMMAND_EXPIRE, .conditions = {&condition, 1}};
     CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
@@ -195,7 +195,7 @@ static void bulk_changes_stop_at_their_limits(void)
     for (size_t i = 0; i < 3; i++) {
         (void)scene_register(&scene, ids[i], 1, "");
     }
-    (void)run_marks(&scene, COMMAND_EXPIRE, ids, 3, true);
+    (void)run_conditions(&scene, COMMAND_EXPIRE, ids, 3, true);
     CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
     limits.bulk_silos = 100;
     limits.bulk_bytes = 1;
@@ -203,7 +203,7 @@ static void bulk_changes_stop_at_their_limits(void)
     for (size_t i = 0; i < 3; i++) {
         (void)scene_register(&scene, ids[i], 1, "");
     }
-    (void)run_marks(&scene, COMMAND_EXPIRE, ids, 3, true);
+    (void)run_conditions(&scene, COMMAND_EXPIRE, ids, 3, true);
     CU_ASSERT_EQUAL(scene.last.change->put_count, 1);
     scene_deinit(&scene);
 }
@@ -231,12 +231,12 @@ static void bulk_changes_are_never_longer_than_their_bytes(void)
     for (size_t i = 0; i < 4; i++) {
         (void)scene_register(&scene, ids[i], 1, "Order=1.0.0 Cart=1.0.0 Invoice=1.0.0");
     }
-    (void)run_marks(&scene, COMMAND_MARK_SUSPECT, ids, 4, true);
+    (void)run_conditions(&scene, COMMAND_SET_SUSPECT, ids, 4, true);
     CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
     CU_ASSERT(bytes_of(scene.last.change) <= limits.bulk_bytes);
-    (void)run_marks(&scene, COMMAND_MARK_HEALTH, ids, 4, true);
+    (void)run_conditions(&scene, COMMAND_SET_HEALTH, ids, 4, true);
     CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
-    (void)run_marks(&scene, COMMAND_EXPIRE, ids, 4, true);
+    (void)run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true);
     CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
     CU_ASSERT(bytes_of(scene.last.change) <= limits.bulk_bytes);
     scene_deinit(&scene);
@@ -249,13 +249,13 @@ static void suspect_and_unhealthy_are_committed_facts(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1");
     (void)scene_register(&scene, "b", 1, "Order=1");
-    CU_ASSERT_EQUAL(run_marks(&scene, COMMAND_MARK_SUSPECT, ids, 1, true), QVT_OK);
+    CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_SET_SUSPECT, ids, 1, true), QVT_OK);
     CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_SUSPECT);
     EXPECT_TEXT(scene_find(&scene, "Order", ""), "b");
     CU_ASSERT_EQUAL(registry_counts(scene.registry)->suspect, 1);
-    (void)run_marks(&scene, COMMAND_MARK_SUSPECT, ids, 1, false);
+    (void)run_conditions(&scene, COMMAND_SET_SUSPECT, ids, 1, false);
     CU_ASSERT_EQUAL(registry_counts(scene.registry)->suspect, 0);
-    CU_ASSERT_EQUAL(run_marks(&scene, COMMAND_MARK_HEALTH, ids, 2, true), QVT_OK);
+    CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_SET_HEALTH, ids, 2, true), QVT_OK);
     CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_HEALTH);
     CU_ASSERT_EQUAL(registry_counts(scene.registry)->unhealthy, 2);
     (void)scene_register(&scene, "a", 2, "Order=1");
@@ -351,12 +351,12 @@ static void a_pause_is_one_change_with_its_suspects(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_register(&scene, "b", 1, "");
-    CU_ASSERT_EQUAL(run_marks(&scene, COMMAND_PAUSE_EXPIRY, ids, 1, true), QVT_OK);
+    CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_PAUSE_EXPIRY, ids, 1, true), QVT_OK);
     CU_ASSERT_TRUE(registry_counts(scene.registry)->expiry_paused);
     CU_ASSERT_EQUAL(registry_counts(scene.registry)->expiry_paused_since_us, scene.now_us);
     CU_ASSERT_TRUE(scene_silo(&scene, "a")->suspect);
     CU_ASSERT_FALSE(scene_silo(&scene, "b")->suspect);
-    CU_ASSERT_EQUAL(run_marks(&scene, COMMAND_RESUME_EXPIRY, ids, 0, true), QVT_OK);
+    CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_RESUME_EXPIRY, ids, 0, true), QVT_OK);
     CU_ASSERT_FALSE(registry_counts(scene.registry)->expiry_paused);
     scene_deinit(&scene);
 }

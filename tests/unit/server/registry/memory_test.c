@@ -89,9 +89,9 @@ static void bulk_commands_survive_every_failing_allocation(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "A=1");
     (void)scene_register(&scene, "b", 1, "A=1");
-    struct silo_mark marks[] = {{qvt_slice_text("a"), scene_silo(&scene, "a")->incarnation, true},
-                                {qvt_slice_text("b"), scene_silo(&scene, "b")->incarnation, true}};
-    struct command command = {.kind = COMMAND_EXPIRE, .marks = {marks, 2}};
+    struct silo_condition conditions[] = {{qvt_slice_text("a"), scene_silo(&scene, "a")->incarnation, true},
+                                          {qvt_slice_text("b"), scene_silo(&scene, "b")->incarnation, true}};
+    struct command command = {.kind = COMMAND_EXPIRE, .conditions = {conditions, 2}};
     sweep(&scene, &command);
     CU_ASSERT_EQUAL(registry_walk_begin(scene.registry, &walk), QVT_OK);
     scene.now_us += scene.limits.dead_us;

@@ -230,8 +230,8 @@ static void expect_counts(const struct scene *scene, const struct semver *versio
 static void change_silo(struct scene *scene, const char *id, unsigned choice)
 {
     const struct registry_silo *silo = scene_silo(scene, id);
-    const struct silo_mark mark = {qvt_slice_text(id), silo == NULL ? 0 : silo->incarnation, choice % 2 == 0};
-    const struct command suspect = {.kind = COMMAND_MARK_SUSPECT, .marks = {&mark, 1}};
+    const struct silo_condition condition = {qvt_slice_text(id), silo == NULL ? 0 : silo->incarnation, choice % 2 == 0};
+    const struct command suspect = {.kind = COMMAND_SET_SUSPECT, .conditions = {&condition, 1}};
     switch (choice / 2) {
     case 0: (void)scene_register(scene, id, 0, "Order=1.0.0"); break;
     case 1: (void)scene_register(scene, id, 0, "Order=2.0.0 Cart=1.0.0"); break;

@@ -273,7 +273,7 @@ static void what_operators_set_outlives_a_drain_and_the_restart_after_it(void)
         (void)scene_update(&scene, "a", "scheduling", (int)schedulings[i]);
         CU_ASSERT_EQUAL(scene_update(&scene, "a", "scheduling", PLACEMENT_DRAINING), QVT_OK);
         CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_DRAINING);
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->mark, schedulings[i]);
+        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->operator_scheduling, schedulings[i]);
         (void)scene_register(&scene, "a", 1, "Order=1.0.0");
         CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_DRAINING);
         (void)scene_update(&scene, "a", "status", PLACEMENT_SHUTTING_DOWN);

@@ -48,7 +48,7 @@ static void encode(const silo_info *asked, struct buf *out)
                                             .registered_at_us = REGISTERED_US,
                                             .status = PLACEMENT_ACTIVE,
                                             .scheduling = PLACEMENT_DRAINING,
-                                            .mark = PLACEMENT_CORDONED,
+                                            .operator_scheduling = PLACEMENT_CORDONED,
                                             .suspect = true,
                                             .unhealthy = true};
     CU_ASSERT_EQUAL_FATAL(map_collect_labels(&silo.labels, asked), QVT_OK);

@@ -80,7 +80,7 @@ static struct new_silo roll_image(const struct given_silo *given, struct texts *
         .registered_at_us = (int64_t)roll(INT64_C(4000000000000000)),
         .status = (enum placement_status)(PLACEMENT_JOINING + roll(PLACEMENT_DEAD)),
         .scheduling = (enum placement_scheduling)roll(PLACEMENT_DRAINING + 1),
-        .mark = (enum placement_scheduling)roll(PLACEMENT_DRAINING + 1),
+        .operator_scheduling = (enum placement_scheduling)roll(PLACEMENT_DRAINING + 1),
         .suspect = roll(2) == 0,
         .unhealthy = roll(2) == 0,
     };
@@ -129,7 +129,8 @@ static void expect_view(const struct registry_silo *view, const struct new_silo 
     CU_ASSERT_EQUAL(view->lease_ttl_ms, silo->lease_ttl_ms);
     CU_ASSERT_EQUAL(view->status, incarnation->status);
     CU_ASSERT_EQUAL(view->scheduling, incarnation->scheduling);
-    CU_ASSERT_EQUAL(view->mark, incarnation_mark(incarnation->scheduling, incarnation->mark));
+    CU_ASSERT_EQUAL(view->operator_scheduling,
+                    incarnation_operator_scheduling(incarnation->scheduling, incarnation->operator_scheduling));
     CU_ASSERT_EQUAL(view->suspect, incarnation->suspect);
     CU_ASSERT_EQUAL(view->unhealthy, incarnation->unhealthy);
     CU_ASSERT_EQUAL(view->was_ready, silo->was_ready);

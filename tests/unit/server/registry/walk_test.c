@@ -82,18 +82,18 @@ static void delete_policy(struct model *model)
     (void)scene_run(&model->scene, &command);
 }
 
-static void mark(struct model *model)
+static void set_conditions(struct model *model)
 {
-    static const enum command_kind kinds[] = {COMMAND_EXPIRE,       COMMAND_MARK_SUSPECT,  COMMAND_MARK_HEALTH,
+    static const enum command_kind kinds[] = {COMMAND_EXPIRE,       COMMAND_SET_SUSPECT,   COMMAND_SET_HEALTH,
                                               COMMAND_PAUSE_EXPIRY, COMMAND_RESUME_EXPIRY, COMMAND_PURGE};
-    struct silo_mark marks[IDS];
+    struct silo_condition conditions[IDS];
     size_t count = 0;
     for (uint64_t i = roll(model, IDS); i < IDS; i += 1 + roll(model, 3)) {
         bool current = roll(model, 4) > 0;
-        marks[count++] =
-            (struct silo_mark){qvt_slice_text(id_of(i)), current ? model->incarnation[i] : 1, roll(model, 2) == 0};
+        conditions[count++] =
+            (struct silo_condition){qvt_slice_text(id_of(i)), current ? model->incarnation[i] : 1, roll(model, 2) == 0};
     }
-    struct command command = {.kind = kinds[roll(model, 6)], .marks = {marks, count}};
+    struct command command = {.kind = kinds[roll(model, 6)], .conditions = {conditions, count}};
     CU_ASSERT_EQUAL(scene_run(&model->scene, &command), QVT_OK);
 }
 
@@ -109,7 +109,7 @@ static void act(struct model *model)
     case 4: (void)scene_update(&model->scene, id, "scheduling", (int)roll(model, 6)); break;
     case 5: (void)scene_versions(&model->scene, id, types_of(roll(model, 6))); break;
     case 6: roll(model, 3) == 0 ? delete_policy(model) : set_policy(model); break;
-    default: mark(model); break;
+    default: set_conditions(model); break;
     }
 }
 
