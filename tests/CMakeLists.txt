@@ -16,7 +16,9 @@ set(suites
     unit/rpc/codec
     unit/rpc/standard
     unit/generator
-    unit/server/registry
+    unit/server/record
+    unit/server/mirror
+    unit/server/propose
     unit/server/identity
     unit/server/store
     unit/server/replica

@@ -12,7 +12,7 @@
 #include "client/codec/watch_message.h"
 #include "nanopb/quark/version/v1/change.pb.h"
 #include "tests/support/suite.h"
-#include "tests/unit/server/registry/rollout_scene.h"
+#include "tests/unit/server/propose/rollout_scene.h"
 #include "rules/placement_request.h"
 
 enum { CASES = 100000, SILOS = 12, HOSTS_MAX = 64, CASES_A_CHANGE = 10 };

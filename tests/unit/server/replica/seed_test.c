@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "server/replica/replica.h"
-#include "tests/unit/server/registry/seed_rules.h"
+#include "tests/unit/server/propose/seed_rules.h"
 #include "tests/unit/server/store/scene.h"
 
 struct durable {

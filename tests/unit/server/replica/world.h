@@ -5,7 +5,7 @@
 #include "server/replica/replica.h"
 #include "server/store/memory.h"
 #include "tests/support/virtual_clock.h"
-#include "tests/unit/server/registry/requests.h"
+#include "tests/unit/server/propose/requests.h"
 
 struct world {
     struct virtual_clock clock;

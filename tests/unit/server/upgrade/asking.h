@@ -4,7 +4,7 @@
 
 #include "server/upgrade/demand.h"
 #include "tests/support/virtual_clock.h"
-#include "tests/unit/server/registry/scene.h"
+#include "tests/unit/server/propose/scene.h"
 
 struct asking {
     struct scene scene;

@@ -8,7 +8,7 @@
 #include "quark/version/v1/change.fields.h"
 #include "server/mirror/rollout.h"
 #include "tests/support/suite.h"
-#include "tests/unit/server/registry/rollout_scene.h"
+#include "tests/unit/server/propose/rollout_scene.h"
 #include "tests/unit/server/upgrade/asking.h"
 
 enum { IDS_MAX = 8, TEXT_MAX = 1024 };

@@ -1,0 +1,8 @@
+foreach(module IN ITEMS conflict decisions history many memory type_state walk)
+    qvt_test(server_mirror_${module}_test SOURCES ${module}_test.c LINK registry_scene test_support)
+endforeach()
+
+target_link_libraries(server_mirror_decisions_test PRIVATE test_alloc)
+target_link_libraries(server_mirror_many_test PRIVATE test_alloc)
+target_link_libraries(server_mirror_memory_test PRIVATE test_alloc)
+qvt_repeat_without_memory(server_mirror_memory_test)

@@ -1,0 +1,681 @@
+/* Which lost decisions come back. One scene is the store, and the others are the mirrors of trackers. */
+#include <stdio.h>
+
+#include <CUnit/CUnit.h>
+
+#include "server/mirror/audit.h"
+#include "server/mirror/drain.h"
+#include "server/mirror/rollout.h"
+#include "tests/support/alloc.h"
+#include "tests/support/suite.h"
+#include "tests/unit/server/propose/rollout_scene.h"
+
+#define SECOND_US INT64_C(1000000)
+#define TYPES "Order=1.0.0 Cart=1.0.0"
+
+/* ---- one clock for all scenes ---- */
+
+static int64_t clock_us;
+
+static struct scene *later(struct scene *scene)
+{
+    clock_us = (clock_us > scene->now_us ? clock_us : scene->now_us) + SECOND_US;
+    scene->now_us = clock_us;
+    return scene;
+}
+
+/* ---- operators ---- */
+
+static void start(struct scene *scene, const char *actor_type, const char *other_type, const char *target)
+{
+    struct start request;
+    given_start(&request, target, actor_type);
+    given_step(&request, 1000, 60);
+    given_step(&request, 10000, 60);
+    if (other_type != NULL) {
+        request.type[request.rollout.n_actor_types++].actor_type = text(other_type);
+    }
+    CU_ASSERT_EQUAL(scene_start(later(scene), &request), QVT_OK);
+}
+
+static void control(struct scene *scene, int action)
+{
+    CU_ASSERT_EQUAL(scene_control(later(scene), "Order", action), QVT_OK);
+}
+
+static void complete(struct scene *scene)
+{
+    control(scene, ACTION(ADVANCE));
+    control(scene, ACTION(ADVANCE));
+}
+
+static void schedule(struct scene *scene, enum placement_scheduling scheduling)
+{
+    CU_ASSERT_EQUAL(scene_update(later(scene), "s", "scheduling", (int)scheduling), QVT_OK);
+}
+
+/* An outdated stop check sends a careful drain to the queue. */
+static void drain(struct scene *scene, bool is_queued)
+{
+    Quark__Version__V1__DrainSiloRequest request;
+    quark__version__v1__drain_silo_request__init(&request);
+    request.silo_id = text("s");
+    request.careful = is_queued;
+    const struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {.request = &request}};
+    CU_ASSERT_EQUAL(scene_run(later(scene), &command), QVT_OK);
+}
+
+static void cancel(struct scene *scene)
+{
+    Quark__Version__V1__CancelDrainRequest request;
+    quark__version__v1__cancel_drain_request__init(&request);
+    request.silo_id = text("s");
+    const struct command command = {.kind = COMMAND_CANCEL_DRAIN, .cancel_drain = &request};
+    CU_ASSERT_EQUAL(scene_run(later(scene), &command), QVT_OK);
+}
+
+static void register_as(struct scene *scene, uint8_t instance)
+{
+    CU_ASSERT_EQUAL(scene_register(later(scene), "s", instance, TYPES), QVT_OK);
+}
+
+/* ---- losses ---- */
+
+static void begin(struct scene *scene)
+{
+    scene_init(scene);
+    register_as(scene, 1);
+}
+
+/* A store that was emptied, and that somebody else has begun anew. */
+static void begin_empty(struct scene *store)
+{
+    scene_init(store);
+    store->seed = (uint64_t)clock_us;
+    CU_ASSERT_EQUAL(scene_register(later(store), "other", 2, TYPES), QVT_OK);
+}
+
+/* The records of the scene under another store id: a dump, or the mirror of a tracker that sees nothing more. */
+static void copy(struct scene *out, struct scene *scene)
+{
+    struct position head = *registry_head(scene->registry);
+    struct image *image = registry_record_after(scene->registry, 0, qvt_slice_make(NULL, 0));
+    scene_init(out);
+    for (; image != NULL; image = registry_record_after(scene->registry, image_kind(image), image_key(image))) {
+        struct image *own;
+        CU_ASSERT_EQUAL_FATAL(image_new(&own, image_kind(image), image_field(image), image_key(image),
+                                        image_value(image), image_origin(image)),
+                              QVT_OK);
+        CU_ASSERT_EQUAL_FATAL(registry_load_record(out->registry, own), QVT_OK);
+        image_unref(own);
+    }
+    position_make_store_id(head.store_id, &scene->entropy);
+    CU_ASSERT_EQUAL_FATAL(registry_load_end(out->registry, &head), QVT_OK);
+}
+
+/* Returns how many commands it took. */
+static unsigned put_back(struct decisions *decisions, struct scene *store)
+{
+    unsigned count = 0;
+    bool is_whole = false;
+    const struct command command = {.kind = COMMAND_PUT_BACK, .put_back = {decisions, &is_whole}};
+    while (!is_whole) {
+        count++;
+        CU_ASSERT_EQUAL_FATAL(scene_run(later(store), &command), QVT_OK);
+        if (store->last.change != NULL) {
+            decisions_follow(decisions, store->last.change);
+        }
+    }
+    decisions_settle(decisions);
+    return count;
+}
+
+/* The tracker finds the store, puts back what it knows, and ends. */
+static void meet(struct scene *tracker, struct scene *store, bool was_emptied)
+{
+    struct decisions decisions = {.rollout_count = 0};
+    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker->registry, store->registry, was_emptied), QVT_OK);
+    scene_deinit(tracker);
+    (void)put_back(&decisions, store);
+    decisions_deinit(&decisions);
+}
+
+/* The two trackers find the store in this order, or the other way round. */
+static void meet_both(struct scene *one, struct scene *other, struct scene *store, bool is_reversed, bool was_emptied)
+{
+    meet(is_reversed ? other : one, store, was_emptied);
+    meet(is_reversed ? one : other, store, was_emptied);
+}
+
+/* ---- what the store has ---- */
+
+static unsigned count_entries(const struct scene *store, enum proto_change_event event)
+{
+    unsigned count = 0;
+    uint64_t number = 0;
+    struct image *entry = registry_record_after(store->registry, RECORD_KIND_AUDIT, qvt_slice_make(NULL, 0));
+    for (; entry != NULL; entry = registry_record_after(store->registry, RECORD_KIND_AUDIT, image_key(entry))) {
+        CU_ASSERT_EQUAL(audit_view(entry).number, ++number);
+        count += audit_view(entry).event == (uint32_t)event ? 1 : 0;
+    }
+    return count;
+}
+
+/* `scheduling phase` of the silo s; `-` for what it lacks. */
+static void expect_silo(const struct scene *store, const char *expected)
+{
+    static const char *const NAMES[] = {"-", "SCHEDULABLE", "STAGED", "CORDONED", "DRAINING"};
+    char found[64];
+    const struct registry_silo *silo = scene_silo(store, "s");
+    const struct registry_drain last = registry_drain(store->registry, qvt_slice_text("s"));
+    (void)snprintf(found, sizeof found, "%s %s", NAMES[silo == NULL ? 0 : silo->scheduling],
+                   last.image == NULL ? "-" : drain_phase_name(last.phase));
+    EXPECT_TEXT(found, expected);
+}
+
+/* ---- rollouts ---- */
+
+static void a_stop_comes_back_although_the_rollout_has_completed_since(void)
+{
+    static const struct {
+        int action;
+        enum proto_change_event event;
+        const char *expected;
+    } STOPS[] = {
+        {ACTION(ROLL_BACK), CHANGE_EVENT_ROLLOUT_ROLLED_BACK, "1 ROLLED_BACK 0 0 1.0.0> 0"},
+        {ACTION(PAUSE), CHANGE_EVENT_ROLLOUT_PAUSED, "1 PAUSED 0 1000 1.0.0>2.0.0 0"},
+    };
+    for (size_t i = 0; i < sizeof STOPS / sizeof STOPS[0]; i++) {
+        struct scene tracker, twin, store;
+        begin(&tracker);
+        start(&tracker, "Order", NULL, "2.0.0");
+        copy(&store, &tracker);
+        control(&tracker, STOPS[i].action);
+        copy(&twin, &tracker);
+        complete(&store);
+        meet_both(&tracker, &twin, &store, false, false);
+        scene_expect_rollout(&store, "Order", STOPS[i].expected);
+        CU_ASSERT_EQUAL(count_entries(&store, STOPS[i].event), 1);
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_COMPLETED), 1);
+        scene_deinit(&store);
+    }
+}
+
+/* Both steps need an approval. */
+static void begin_with_approvals(struct scene *scene)
+{
+    struct start request;
+    given_start(&request, "2.0.0", "Order");
+    given_step(&request, 1000, 60);
+    given_step(&request, 10000, 60);
+    request.step[0].approval = request.step[1].approval = true;
+    begin(scene);
+    CU_ASSERT_EQUAL(scene_start(later(scene), &request), QVT_OK);
+}
+
+static bool lacks_approval(const struct scene *store)
+{
+    return rollout_lacks_approval(image_message(registry_last_rollout(store->registry, qvt_slice_text("Order"))));
+}
+
+static void an_approval_comes_back_only_for_its_own_step(void)
+{
+    for (int went_on = 0; went_on < 2; went_on++) {
+        struct scene tracker, store;
+        begin_with_approvals(&tracker);
+        copy(&store, &tracker);
+        control(&tracker, ACTION(APPROVE));
+        if (went_on) {
+            control(&tracker, ACTION(ADVANCE));
+        }
+        meet(&tracker, &store, false);
+        scene_expect_rollout(&store, "Order",
+                             went_on ? "1 RUNNING 1 10000 1.0.0>2.0.0 0" : "1 RUNNING 0 1000 1.0.0>2.0.0 0");
+        CU_ASSERT_EQUAL(lacks_approval(&store), went_on);
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_APPROVED), 1);
+        scene_deinit(&store);
+    }
+}
+
+static void an_approval_does_not_undo_a_lost_pause(void)
+{
+    struct scene tracker, store;
+    begin_with_approvals(&tracker);
+    copy(&store, &tracker);
+    control(&tracker, ACTION(PAUSE));
+    control(&store, ACTION(APPROVE));
+    meet(&tracker, &store, false);
+    scene_expect_rollout(&store, "Order", "1 PAUSED 0 1000 1.0.0>2.0.0 0");
+    scene_deinit(&store);
+}
+
+static void the_rollback_of_a_completed_rollout_comes_back(void)
+{
+    struct scene tracker, store;
+    begin(&tracker);
+    start(&tracker, "Order", NULL, "2.0.0");
+    complete(&tracker);
+    copy(&store, &tracker);
+    control(&tracker, ACTION(ROLL_BACK));
+    meet(&tracker, &store, false);
+    scene_expect_rollout(&store, "Order", "1 ROLLED_BACK 1 0 1.0.0> 0");
+    CU_ASSERT_EQUAL(registry_type_state(store.registry, qvt_slice_text("Order"))->placement.rolled_back_count, 1);
+    scene_deinit(&store);
+}
+
+static void a_resume_wins_whichever_tracker_comes_first(void)
+{
+    for (int round = 0; round < 4; round++) {
+        struct scene all, paused, store;
+        bool was_emptied = round >= 2;
+        begin(&all);
+        start(&all, "Order", NULL, "2.0.0");
+        was_emptied ? begin_empty(&store) : copy(&store, &all);
+        control(&all, ACTION(PAUSE));
+        copy(&paused, &all);
+        control(&all, ACTION(RESUME));
+        meet_both(&paused, &all, &store, round % 2 == 1, was_emptied);
+        scene_expect_rollout(&store, "Order", "1 RUNNING 0 1000 1.0.0>2.0.0 0");
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_PAUSED), 1);
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 1);
+        scene_deinit(&store);
+    }
+}
+
+static void a_new_start_wins_whichever_tracker_comes_first(void)
+{
+    for (int round = 0; round < 2; round++) {
+        struct scene all, rolled_back, store;
+        begin(&all);
+        start(&all, "Order", NULL, "2.0.0");
+        copy(&store, &all);
+        control(&all, ACTION(ROLL_BACK));
+        copy(&rolled_back, &all);
+        start(&all, "Order", NULL, "2.0.0");
+        meet_both(&rolled_back, &all, &store, round == 1, false);
+        scene_expect_rollout(&store, "Order", "3 RUNNING 0 1000 1.0.0>2.0.0 0");
+        scene_deinit(&store);
+    }
+}
+
+static void a_lost_resume_does_not_end_a_pause_that_the_store_kept(void)
+{
+    struct scene tracker, store;
+    begin(&tracker);
+    start(&tracker, "Order", NULL, "2.0.0");
+    control(&tracker, ACTION(PAUSE));
+    copy(&store, &tracker);
+    control(&tracker, ACTION(RESUME));
+    meet(&tracker, &store, false);
+    scene_expect_rollout(&store, "Order", "1 PAUSED 0 1000 1.0.0>2.0.0 0");
+    CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 0);
+    scene_deinit(&store);
+}
+
+static void a_later_pause_does_not_undo_a_rollback(void)
+{
+    struct scene tracker, store;
+    begin(&tracker);
+    start(&tracker, "Order", NULL, "2.0.0");
+    copy(&store, &tracker);
+    control(&tracker, ACTION(ROLL_BACK));
+    control(&store, ACTION(PAUSE));
+    meet(&tracker, &store, false);
+    scene_expect_rollout(&store, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
+    scene_deinit(&store);
+}
+
+static void a_rollout_whose_number_was_given_again_gets_the_next_one(void)
+{
+    struct scene tracker, twin, store;
+    begin(&tracker);
+    copy(&store, &tracker);
+    start(&tracker, "Order", NULL, "2.0.0");
+    control(&tracker, ACTION(PAUSE));
+    copy(&twin, &tracker);
+    control(&twin, ACTION(ROLL_BACK));
+    start(&store, "Cart", NULL, "3.0.0");
+    meet(&tracker, &store, false);
+    scene_expect_rollout(&store, "Order", "2 PAUSED 0 1000 1.0.0>2.0.0 0");
+    CU_ASSERT_EQUAL(registry_type_state(store.registry, qvt_slice_text("Order"))->placement.rollout, 2);
+    meet(&twin, &store, false);
+    scene_expect_rollout(&store, "Order", "2 ROLLED_BACK 0 0 1.0.0> 0");
+    scene_expect_rollout(&store, "Cart", "1 RUNNING 0 1000 1.0.0>3.0.0 0");
+    CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_STARTED), 2);
+    scene_deinit(&store);
+}
+
+static void a_later_start_takes_only_its_own_types_from_a_rollback(void)
+{
+    struct scene tracker, store;
+    begin(&tracker);
+    start(&tracker, "Order", "Cart", "2.0.0");
+    copy(&store, &tracker);
+    control(&tracker, ACTION(ROLL_BACK));
+    complete(&store);
+    start(&store, "Cart", NULL, "3.0.0");
+    meet(&tracker, &store, false);
+    scene_expect_rollout(&store, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
+    scene_expect_rollout(&store, "Cart", "2 RUNNING 0 1000 2.0.0>3.0.0 0");
+    scene_deinit(&store);
+}
+
+static void start_build(struct scene *scene, const char *target)
+{
+    struct start request;
+    given_start(&request, target, "Order");
+    request.rollout.whole_build = request.request.replace = true;
+    CU_ASSERT_EQUAL(scene_start(later(scene), &request), QVT_OK);
+}
+
+static void a_replacement_comes_back_with_the_target_of_each_type(void)
+{
+    struct scene tracker, store;
+    begin(&tracker);
+    CU_ASSERT_EQUAL(scene_register(later(&tracker), "new", 2, "Order=2.0.0 Cart=1.1.0"), QVT_OK);
+    start_build(&tracker, "2.0.0");
+    copy(&store, &tracker);
+    CU_ASSERT_EQUAL(scene_register(later(&tracker), "fix", 3, "Order=2.0.1 Cart=1.2.0"), QVT_OK);
+    start_build(&tracker, "2.0.1");
+    meet(&tracker, &store, false);
+    CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(store.registry, 1)), ROLLOUT_REPLACED);
+    scene_expect_rollout(&store, "Cart", "2 RUNNING 0 100 1.0.0>1.2.0 0");
+    scene_deinit(&store);
+}
+
+static void a_type_that_joined_after_the_loss_leaves_with_the_rollback(void)
+{
+    struct scene tracker, store;
+    begin(&tracker);
+    start_build(&tracker, "2.0.0");
+    copy(&store, &tracker);
+    control(&tracker, ACTION(ROLL_BACK));
+    CU_ASSERT_EQUAL(scene_register(later(&store), "new", 2, "Order=2.0.0 Cart=1.1.0"), QVT_OK);
+    meet(&tracker, &store, false);
+    scene_expect_rollout(&store, "Cart", "1 ROLLED_BACK 0 0 1.0.0> 0");
+    scene_deinit(&store);
+}
+
+static void the_end_of_a_rollout_comes_back_with_the_next_one(void)
+{
+    struct scene tracker, store;
+    begin(&tracker);
+    start(&tracker, "Order", NULL, "2.0.0");
+    copy(&store, &tracker);
+    complete(&tracker);
+    start(&tracker, "Order", NULL, "3.0.0");
+    control(&tracker, ACTION(ROLL_BACK));
+    meet(&tracker, &store, false);
+    scene_expect_rollout(&store, "Order", "2 ROLLED_BACK 0 0 2.0.0> 0");
+    CU_ASSERT_EQUAL(
+        rollout_state_of(registry_record_after(store.registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0))),
+        ROLLOUT_COMPLETED);
+    scene_deinit(&store);
+}
+
+static void decisions_outlast_a_second_loss_before_they_are_back(void)
+{
+    struct scene tracker, first, second;
+    struct decisions decisions = {.rollout_count = 0};
+    begin(&tracker);
+    start(&tracker, "Order", NULL, "2.0.0");
+    copy(&first, &tracker);
+    copy(&second, &tracker);
+    control(&tracker, ACTION(ROLL_BACK));
+    drain(&tracker, false);
+    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, first.registry, false), QVT_OK);
+    schedule(&first, PLACEMENT_CORDONED);
+    decisions_follow(&decisions, first.last.change);
+    CU_ASSERT_EQUAL(decisions_compare(&decisions, first.registry, second.registry, false), QVT_OK);
+    (void)put_back(&decisions, &second);
+    scene_expect_rollout(&second, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
+    expect_silo(&second, "DRAINING ANNOUNCED");
+    CU_ASSERT_EQUAL(scene_silo(&second, "s")->operator_scheduling, PLACEMENT_CORDONED);
+    decisions_deinit(&decisions);
+    scene_deinit(&tracker);
+    scene_deinit(&first);
+    scene_deinit(&second);
+}
+
+/* ---- silos ---- */
+
+static void cordons_come_back_unless_a_tracker_knows_a_later_uncordon(void)
+{
+    for (int round = 0; round < 4; round++) {
+        struct scene all, cordoned, twin, store;
+        bool was_emptied = round >= 2;
+        begin(&all);
+        was_emptied ? begin_empty(&store) : copy(&store, &all);
+        schedule(&all, round % 2 == 0 ? PLACEMENT_CORDONED : PLACEMENT_STAGED);
+        copy(&cordoned, &all);
+        copy(&twin, &all);
+        schedule(&all, PLACEMENT_SCHEDULABLE);
+        meet(&cordoned, &store, was_emptied);
+        expect_silo(&store, round % 2 == 0 ? "CORDONED -" : "STAGED -");
+        meet_both(&all, &twin, &store, false, was_emptied);
+        register_as(&store, 1);
+        expect_silo(&store, "SCHEDULABLE -");
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_SILO_UPDATED), 2);
+        scene_deinit(&store);
+    }
+}
+
+static void a_cancel_wins_whichever_tracker_comes_first(void)
+{
+    for (int round = 0; round < 4; round++) {
+        struct scene all, draining, store;
+        bool was_emptied = round >= 2;
+        begin(&all);
+        was_emptied ? begin_empty(&store) : copy(&store, &all);
+        drain(&all, false);
+        copy(&draining, &all);
+        cancel(&all);
+        meet_both(&draining, &all, &store, round % 2 == 1, was_emptied);
+        register_as(&store, 1);
+        expect_silo(&store, round % 2 == 0 ? "SCHEDULABLE CANCELLED" : "SCHEDULABLE -");
+        scene_deinit(&store);
+    }
+}
+
+/* The store is emptied while the silo s drains or waits in the queue. */
+static void lose_drain(struct scene *store, bool is_queued)
+{
+    struct scene tracker;
+    begin(&tracker);
+    drain(&tracker, is_queued);
+    begin_empty(store);
+    meet(&tracker, store, true);
+    expect_silo(store, is_queued ? "- QUEUED" : "- ANNOUNCED");
+}
+
+static void a_drain_holds_for_the_next_registration_unless_it_names_another_instance(void)
+{
+    static const struct {
+        bool is_queued;
+        uint8_t instance;
+        const char *expected;
+    } CASES[] = {
+        {false, 1, "DRAINING ANNOUNCED"}, {false, 0, "DRAINING ANNOUNCED"}, {false, 3, "SCHEDULABLE LOST"},
+        {true, 1, "SCHEDULABLE QUEUED"},  {true, 3, "SCHEDULABLE LOST"},
+    };
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+        struct scene store;
+        lose_drain(&store, CASES[i].is_queued);
+        register_as(&store, CASES[i].instance);
+        CU_ASSERT_PTR_EQUAL(store.last.image, scene_silo(&store, "s")->image);
+        expect_silo(&store, CASES[i].expected);
+        CU_ASSERT_EQUAL(registry_awaited_until_us(store.registry), 0);
+        scene_deinit(&store);
+    }
+}
+
+static void a_drain_also_holds_if_the_silo_has_registered_first(void)
+{
+    for (uint8_t instance = 1; instance <= 3; instance += 2) {
+        struct scene tracker, store;
+        begin(&tracker);
+        drain(&tracker, false);
+        begin_empty(&store);
+        register_as(&store, instance);
+        meet(&tracker, &store, true);
+        expect_silo(&store, instance == 1 ? "DRAINING ANNOUNCED" : "SCHEDULABLE LOST");
+        scene_deinit(&store);
+    }
+}
+
+static void a_drain_whose_silo_has_not_come_back_delays_no_other(void)
+{
+    for (int is_queued = 0; is_queued <= 1; is_queued++) {
+        struct scene store;
+        Quark__Version__V1__DrainSiloRequest request;
+        lose_drain(&store, is_queued != 0);
+        CU_ASSERT_EQUAL(scene_register(&store, "other", 2, "Order=1.0.0"), QVT_OK);
+        quark__version__v1__drain_silo_request__init(&request);
+        request.silo_id = text("other");
+        request.careful = request.force = true;
+        const struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {.request = &request}};
+        CU_ASSERT_EQUAL(scene_run(&store, &command), QVT_OK);
+        CU_ASSERT_EQUAL(registry_drain(store.registry, qvt_slice_text("other")).phase, DRAIN_ANNOUNCED);
+        scene_deinit(&store);
+    }
+}
+
+static void a_drain_is_lost_after_a_lease_time_and_not_before(void)
+{
+    struct scene store;
+    const struct command end = {.kind = COMMAND_END_AWAITED_DRAINS};
+    lose_drain(&store, false);
+    const struct drain_step step = {qvt_slice_text("s"),
+                                    registry_drain(store.registry, qvt_slice_text("s")).incarnation,
+                                    DRAIN_ANNOUNCED,
+                                    DRAIN_LOST,
+                                    0,
+                                    registry_drain(store.registry, qvt_slice_text("s")).announced_revision};
+    const struct command steps = {.kind = COMMAND_DRAIN_STEPS, .drain_steps = {&step, 1}};
+    store.now_us += (int64_t)store.limits.lease_default_ms * 1000 - 1;
+    CU_ASSERT_EQUAL(scene_run(&store, &steps), QVT_OK);
+    CU_ASSERT_EQUAL(scene_run(&store, &end), QVT_OK);
+    expect_silo(&store, "- ANNOUNCED");
+    store.now_us++;
+    CU_ASSERT_EQUAL(scene_run(&store, &end), QVT_OK);
+    register_as(&store, 1);
+    expect_silo(&store, "SCHEDULABLE LOST");
+    scene_deinit(&store);
+}
+
+static void a_drain_that_waits_for_its_silo_can_be_cancelled_or_lost_again(void)
+{
+    struct scene store, twin, again;
+    lose_drain(&store, false);
+    copy(&twin, &store);
+    cancel(&store);
+    register_as(&store, 1);
+    expect_silo(&store, "SCHEDULABLE CANCELLED");
+    begin_empty(&again);
+    meet(&twin, &again, true);
+    register_as(&again, 1);
+    expect_silo(&again, "DRAINING ANNOUNCED");
+    scene_deinit(&store);
+    scene_deinit(&again);
+}
+
+static void a_silo_is_ready_again_only_with_the_same_versions(void)
+{
+    for (int is_same = 0; is_same < 2; is_same++) {
+        struct scene tracker, store;
+        struct decisions decisions = {.rollout_count = 0};
+        Quark__Version__V1__CheckSiloReadyRequest request;
+        quark__version__v1__check_silo_ready_request__init(&request);
+        request.silo_id = text("s");
+        const struct command ready = {.kind = COMMAND_NOTE_READY, .note_ready = &request};
+        begin(&tracker);
+        CU_ASSERT_EQUAL(scene_run(later(&tracker), &ready), QVT_OK);
+        begin_empty(&store);
+        CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, true), QVT_OK);
+        CU_ASSERT_FALSE(decisions_are_waiting(&decisions));
+        CU_ASSERT_EQUAL(scene_register(later(&store), "s", 1, is_same ? TYPES : "Order=2.0.0"), QVT_OK);
+        decisions_follow(&decisions, store.last.change);
+        (void)put_back(&decisions, &store);
+        CU_ASSERT_EQUAL(scene_silo(&store, "s")->was_ready, is_same);
+        decisions_deinit(&decisions);
+        scene_deinit(&tracker);
+        scene_deinit(&store);
+    }
+}
+
+/* ---- limits ---- */
+
+static void many_cordons_come_back_in_several_changes(void)
+{
+    struct scene tracker, store;
+    struct decisions decisions = {.rollout_count = 0};
+    begin(&tracker);
+    scene_register_many(&tracker, "silo", 3, TYPES);
+    for (char silo_id[] = "silo1"; silo_id[4] <= '3'; silo_id[4]++) {
+        CU_ASSERT_EQUAL(scene_update(later(&tracker), silo_id, "scheduling", PLACEMENT_CORDONED), QVT_OK);
+    }
+    scene_init(&store);
+    registry_free(store.registry);
+    store.seed++;
+    store.limits.bulk_bytes = 1;
+    CU_ASSERT_EQUAL_FATAL(registry_new(&store.registry, &store.limits), QVT_OK);
+    register_as(&store, 1);
+    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, true), QVT_OK);
+    CU_ASSERT_EQUAL(put_back(&decisions, &store), 3);
+    CU_ASSERT_EQUAL(registry_counts(store.registry)->dead_marked, 3);
+    CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_SILO_UPDATED), 3);
+    decisions_deinit(&decisions);
+    scene_deinit(&tracker);
+    scene_deinit(&store);
+}
+
+static void a_comparison_without_memory_can_be_repeated(void)
+{
+    bool failed = true;
+    for (unsigned long nth = 1; failed; nth++) {
+        struct scene tracker, store;
+        struct decisions decisions = {.rollout_count = 0};
+        begin(&tracker);
+        start(&tracker, "Order", NULL, "2.0.0");
+        copy(&store, &tracker);
+        control(&tracker, ACTION(ROLL_BACK));
+        drain(&tracker, false);
+        alloc_fail_at(nth);
+        qvt_status status = decisions_compare(&decisions, tracker.registry, store.registry, false);
+        failed = alloc_failed();
+        alloc_fail_at(0);
+        CU_ASSERT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
+        CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, false), QVT_OK);
+        (void)put_back(&decisions, &store);
+        scene_expect_rollout(&store, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
+        expect_silo(&store, "DRAINING ANNOUNCED");
+        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_ROLLED_BACK), 1);
+        decisions_deinit(&decisions);
+        scene_deinit(&tracker);
+        scene_deinit(&store);
+    }
+}
+
+SUITE_MAIN("server/mirror/decisions", SUITE_CASE(a_stop_comes_back_although_the_rollout_has_completed_since),
+           SUITE_CASE(an_approval_comes_back_only_for_its_own_step), SUITE_CASE(an_approval_does_not_undo_a_lost_pause),
+           SUITE_CASE(the_rollback_of_a_completed_rollout_comes_back),
+           SUITE_CASE(a_resume_wins_whichever_tracker_comes_first),
+           SUITE_CASE(a_new_start_wins_whichever_tracker_comes_first),
+           SUITE_CASE(a_lost_resume_does_not_end_a_pause_that_the_store_kept),
+           SUITE_CASE(a_later_pause_does_not_undo_a_rollback),
+           SUITE_CASE(a_rollout_whose_number_was_given_again_gets_the_next_one),
+           SUITE_CASE(a_later_start_takes_only_its_own_types_from_a_rollback),
+           SUITE_CASE(a_replacement_comes_back_with_the_target_of_each_type),
+           SUITE_CASE(a_type_that_joined_after_the_loss_leaves_with_the_rollback),
+           SUITE_CASE(the_end_of_a_rollout_comes_back_with_the_next_one),
+           SUITE_CASE(decisions_outlast_a_second_loss_before_they_are_back),
+           SUITE_CASE(cordons_come_back_unless_a_tracker_knows_a_later_uncordon),
+           SUITE_CASE(a_cancel_wins_whichever_tracker_comes_first),
+           SUITE_CASE(a_drain_holds_for_the_next_registration_unless_it_names_another_instance),
+           SUITE_CASE(a_drain_also_holds_if_the_silo_has_registered_first),
+           SUITE_CASE(a_drain_whose_silo_has_not_come_back_delays_no_other),
+           SUITE_CASE(a_drain_is_lost_after_a_lease_time_and_not_before),
+           SUITE_CASE(a_drain_that_waits_for_its_silo_can_be_cancelled_or_lost_again),
+           SUITE_CASE(a_silo_is_ready_again_only_with_the_same_versions),
+           SUITE_CASE(many_cordons_come_back_in_several_changes),
+           SUITE_CASE(a_comparison_without_memory_can_be_repeated))

@@ -1,0 +1,210 @@
+/* What reads of many silos rely on: groups and the order of all silos hold the same silos as the registry, whatever happens,
+ * and a pin keeps them as they were. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <CUnit/CUnit.h>
+
+#include "server/mirror/many.h"
+#include "tests/support/alloc.h"
+#include "tests/support/suite.h"
+#include "tests/unit/server/propose/scene.h"
+
+enum { IDS = 3000, STEPS = 12000 };
+
+static struct scene scene;
+
+static const char *id_of(uint64_t number)
+{
+    static char id[32];
+    (void)snprintf(id, sizeof(id), "silo-%llu", (unsigned long long)number);
+    return id;
+}
+
+static uint64_t roll(uint64_t sides)
+{
+    return entropy_u64(&scene.entropy) % sides;
+}
+
+/* Most silos have the same versions. */
+static const char *pick_types(void)
+{
+    static const char *const types[] = {"A=1.0.0",         "A=1.0.0", "A=1.0.0", "A=1.1.0 B=2.0.0",
+                                        "A=1.1.0 B=2.0.0", "B=2.0.0", ""};
+    return types[roll(sizeof(types) / sizeof(types[0]))];
+}
+
+static void change_something(void)
+{
+    const char *id = id_of(roll(IDS));
+    switch (roll(8)) {
+    case 0: (void)scene_unregister(&scene, id); break;
+    case 1: (void)scene_update(&scene, id, "scheduling", (int)(PLACEMENT_SCHEDULABLE + roll(3))); break;
+    default: (void)scene_register(&scene, id, (uint8_t)(1 + roll(3)), pick_types()); break;
+    }
+}
+
+static int compare_silos(const void *a, const void *b)
+{
+    uintptr_t left = (uintptr_t) * (const struct registry_silo *const *)a;
+    uintptr_t right = (uintptr_t) * (const struct registry_silo *const *)b;
+    return (left > right) - (left < right);
+}
+
+static void check_everyone(void)
+{
+    const struct registry_silo **silos = NULL;
+    size_t count = 0;
+    size_t i = 0;
+    CU_ASSERT_EQUAL_FATAL(registry_all_silos(scene.registry, qvt_slice_text("silo-2"), &silos, &count), QVT_OK);
+    const struct registry_silo *silo = registry_silo_after(scene.registry, qvt_slice_text("silo-2"));
+    for (; silo != NULL; silo = registry_silo_next(silo)) {
+        CU_ASSERT_TRUE_FATAL(i < count && silos[i] == silo);
+        i++;
+    }
+    CU_ASSERT_EQUAL(i, count);
+    free(silos);
+}
+
+/* Each group has its silos in order, and describes all of them. */
+static uint32_t take_group(const struct registry_group *group, const struct placement_candidate *candidate,
+                           const struct registry_silo **out)
+{
+    uint32_t count = registry_group_silos(group, UINT32_MAX, out);
+    CU_ASSERT_EQUAL(count, group->count);
+    CU_ASSERT_TRUE(qvt_slice_equal(out[0]->id, candidate->silo_id));
+    for (uint32_t i = 0; i < count; i++) {
+        CU_ASSERT_TRUE(i == 0 || qvt_slice_compare(out[i - 1]->id, out[i]->id) < 0);
+        CU_ASSERT_EQUAL(out[i]->status, candidate->status);
+        CU_ASSERT_EQUAL(out[i]->scheduling, candidate->scheduling);
+        CU_ASSERT_EQUAL(out[i]->suspect, candidate->suspect);
+        CU_ASSERT_EQUAL(out[i]->unhealthy, candidate->unhealthy);
+    }
+    return count;
+}
+
+static void check_groups(const char *actor_type)
+{
+    qvt_slice type = qvt_slice_text(actor_type);
+    uint32_t count = registry_candidate_count(scene.registry, type);
+    uint32_t group_count = registry_group_count(scene.registry, type);
+    struct placement_candidate *candidates = calloc(count + 1, sizeof(*candidates));
+    struct registry_host *hosts = calloc(count + 1, sizeof(*hosts));
+    struct registry_group *groups = calloc(group_count + 1, sizeof(*groups));
+    const struct registry_silo **expected = calloc(count + 1, sizeof(*expected));
+    const struct registry_silo **grouped = calloc(count + 1, sizeof(*grouped));
+    uint32_t taken = 0;
+    registry_candidates(scene.registry, type, candidates, hosts);
+    for (uint32_t i = 0; i < count; i++) {
+        expected[i] = hosts[i].silo;
+    }
+    registry_groups(scene.registry, type, candidates, groups);
+    for (uint32_t i = 0; i < group_count; i++) {
+        taken += take_group(&groups[i], &candidates[i], grouped + taken);
+    }
+    CU_ASSERT_EQUAL_FATAL(taken, count);
+    qsort(expected, count, sizeof(*expected), compare_silos);
+    qsort(grouped, count, sizeof(*grouped), compare_silos);
+    CU_ASSERT_EQUAL(memcmp(expected, grouped, count * sizeof(*expected)), 0);
+    free(candidates);
+    free(hosts);
+    free(groups);
+    free(expected);
+    free(grouped);
+}
+
+static void groups_and_order_follow_every_change(void)
+{
+    scene_init(&scene);
+    scene.limits.silos = IDS;
+    for (unsigned i = 0; i < STEPS; i++) {
+        change_something();
+        if (i % 500 == 0) {
+            check_everyone();
+            check_groups("A");
+            check_groups("B");
+        }
+    }
+    CU_ASSERT_TRUE(registry_group_count(scene.registry, qvt_slice_text("A")) < 50);
+    CU_ASSERT_TRUE(registry_candidate_count(scene.registry, qvt_slice_text("A")) > 1000);
+    scene_deinit(&scene);
+}
+
+/* Registers a silo; an allocation of the apply fails, and if that refuses the change, it is applied again. */
+static void register_without_memory(void)
+{
+    struct given_silo given;
+    struct batch *batch = NULL;
+    struct proposal proposal = {.change = NULL};
+    given_silo(&given, id_of(roll(IDS)));
+    given_types(&given, pick_types());
+    struct command command = command_register(&given);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+    if (batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &scene.error) == QVT_OK &&
+        proposal.change != NULL) {
+        alloc_fail_at(1 + (unsigned long)roll(12));
+        qvt_status status = registry_apply(scene.registry, proposal.change, scene.now_us);
+        alloc_fail_at(0);
+        if (status != QVT_OK) {
+            CU_ASSERT_EQUAL_FATAL(registry_apply(scene.registry, proposal.change, scene.now_us), QVT_OK);
+        }
+    }
+    batch_free(batch);
+    proposal_deinit(&proposal);
+}
+
+/* If there is no memory for the order of the silos, the change is made without it. The registry orders them again when there are
+ * more silos. */
+static void changes_without_memory_lose_no_silo(void)
+{
+    scene_init(&scene);
+    scene.limits.silos = IDS;
+    for (unsigned i = 0; i < STEPS; i++) {
+        register_without_memory();
+        if (i % 300 == 0) {
+            check_everyone();
+            check_groups("A");
+            check_groups("B");
+        }
+    }
+    CU_ASSERT_TRUE(registry_candidate_count(scene.registry, qvt_slice_text("A")) > 500);
+    scene_deinit(&scene);
+}
+
+static void a_pin_keeps_silos_as_they_were(void)
+{
+    struct registry_pin *first = NULL;
+    struct registry_pin *second = NULL;
+    scene_init(&scene);
+    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0"), QVT_OK);
+    const struct registry_silo *before = scene_silo(&scene, "a");
+    CU_ASSERT_EQUAL_FATAL(registry_pin_new(&first, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL(scene_register(&scene, "a", 2, "A=2.0.0"), QVT_OK);
+    const struct registry_silo *after = scene_silo(&scene, "a");
+    CU_ASSERT_EQUAL_FATAL(registry_pin_new(&second, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
+    CU_ASSERT_FALSE(registry_silo_is_current(before));
+    CU_ASSERT_TRUE(qvt_slice_equal(before->id, qvt_slice_text("a")));
+    CU_ASSERT_TRUE(before->incarnation < after->incarnation);
+    registry_pin_free(first);
+    CU_ASSERT_EQUAL(after->status, PLACEMENT_ACTIVE);
+    CU_ASSERT_TRUE(qvt_slice_equal(after->id, qvt_slice_text("a")));
+    registry_pin_free(second);
+    scene_deinit(&scene);
+}
+
+static void a_pin_keeps_the_registry(void)
+{
+    struct registry_pin *pin = NULL;
+    scene_init(&scene);
+    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0"), QVT_OK);
+    const struct registry_silo *silo = scene_silo(&scene, "a");
+    CU_ASSERT_EQUAL_FATAL(registry_pin_new(&pin, scene.registry), QVT_OK);
+    scene_deinit(&scene);
+    CU_ASSERT_TRUE(qvt_slice_equal(silo->id, qvt_slice_text("a")));
+    registry_pin_free(pin);
+}
+
+SUITE_MAIN("server/mirror/many", SUITE_CASE(groups_and_order_follow_every_change),
+           SUITE_CASE(changes_without_memory_lose_no_silo), SUITE_CASE(a_pin_keeps_silos_as_they_were),
+           SUITE_CASE(a_pin_keeps_the_registry))

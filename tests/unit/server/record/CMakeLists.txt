@@ -1,0 +1,5 @@
+foreach(module IN ITEMS image silo_encode silo_view table)
+    qvt_test(server_record_${module}_test SOURCES ${module}_test.c LINK registry_scene test_support)
+endforeach()
+
+target_link_options(server_record_image_test PRIVATE -Wl,--wrap=protobuf_c_message_unpack)

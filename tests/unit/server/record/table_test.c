@@ -1,0 +1,41 @@
+/* The hash table, against a plain array. */
+#include <CUnit/CUnit.h>
+
+#include "base/entropy.h"
+#include "server/record/table.h"
+#include "tests/support/suite.h"
+
+static bool is_item(const void *item, const void *key)
+{
+    return item == key;
+}
+
+static void the_table_finds_what_was_added_and_not_what_was_removed(void)
+{
+    enum { ITEMS = 300 };
+    static int items[ITEMS];
+    bool inside[ITEMS] = {false};
+    struct table table = {NULL, 0, 0};
+    uint64_t state = suite_seed();
+    struct entropy dice = entropy_seeded(&state);
+    size_t count = 0;
+    for (int step = 0; step < 20000; step++) {
+        size_t i = (size_t)(entropy_u64(&dice) % ITEMS);
+        uint64_t hash = i % 40; /* long runs of equal hashes */
+        if (inside[i]) {
+            table_remove(&table, hash, &items[i]);
+            count--;
+        } else {
+            CU_ASSERT_EQUAL(table_reserve(&table, 1), QVT_OK);
+            table_add(&table, hash, &items[i]);
+            count++;
+        }
+        inside[i] = !inside[i];
+        size_t probe = (size_t)(entropy_u64(&dice) % ITEMS);
+        CU_ASSERT_EQUAL(table_find(&table, probe % 40, is_item, &items[probe]) != NULL, inside[probe]);
+        CU_ASSERT_EQUAL(table.count, count);
+    }
+    table_deinit(&table);
+}
+
+SUITE_MAIN("server/record/table", SUITE_CASE(the_table_finds_what_was_added_and_not_what_was_removed))
