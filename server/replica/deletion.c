@@ -44,7 +44,7 @@ static bool free_live_silos(struct replica *replica, size_t count)
 void replica_free_some_deleted(struct replica *replica)
 {
     struct deleted_cluster *deleted = &replica->deleted;
-    if (!replica_has_remains(replica) || deleted->next_us > replica_now_us(replica)) {
+    if (!replica_is_freeing_silos(replica) || deleted->next_us > replica_now_us(replica)) {
         return;
     }
     if (registry_is_pinned(deleted->registry)) {
@@ -57,7 +57,7 @@ void replica_free_some_deleted(struct replica *replica)
     replica_wake(replica);
 }
 
-bool replica_has_remains(const struct replica *replica)
+bool replica_is_freeing_silos(const struct replica *replica)
 {
     return replica->deleted.registry != NULL;
 }

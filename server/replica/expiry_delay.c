@@ -341,17 +341,17 @@ static int64_t longest_new_lease_us(const struct replica *replica)
     return longest_us;
 }
 
-struct replica_rest replica_rest(const struct replica *replica)
+struct replica_expiry_delay replica_expiry_delay(const struct replica *replica)
 {
     if (replica_is_degraded(replica)) {
-        return (struct replica_rest){REPLICA_REST_STORE_SILENT, 0};
+        return (struct replica_expiry_delay){EXPIRY_DELAY_STORE_SILENT, 0};
     }
     if (registry_counts(replica->registry)->expiry_paused) {
         int64_t left_us = replica->expiry_delay.paused_us + replica->limits.preserve_max_us - replica_now_us(replica);
-        return (struct replica_rest){REPLICA_REST_SILENT_SILOS, left_us > 0 ? left_us : 0};
+        return (struct replica_expiry_delay){EXPIRY_DELAY_SILENT_SILOS, left_us > 0 ? left_us : 0};
     }
     int64_t left_us = longest_new_lease_us(replica);
-    return (struct replica_rest){left_us > 0 ? REPLICA_REST_NEW_LEASES : REPLICA_REST_NONE, left_us};
+    return (struct replica_expiry_delay){left_us > 0 ? EXPIRY_DELAY_NEW_LEASES : EXPIRY_DELAY_NONE, left_us};
 }
 
 int64_t replica_renewed_us(const struct replica *replica)

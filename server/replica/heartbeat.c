@@ -271,7 +271,8 @@ static qvt_status append_fields(const struct replica *replica, const struct regi
     return wire_put_varint(out, SILO_INFO_FIELD_LEASE_REMAINING_MS, remaining_ms);
 }
 
-qvt_status replica_append_volatile(const struct replica *replica, const struct registry_silo *silo, struct buf *out)
+qvt_status replica_append_heartbeat_fields(const struct replica *replica, const struct registry_silo *silo,
+                                           struct buf *out)
 {
     const struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
     size_t before = out->len;

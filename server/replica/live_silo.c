@@ -69,7 +69,7 @@ static void begin(struct live_silos *live_silos, struct live_silo *live, uint64_
 qvt_status live_silos_add(struct live_silos *live_silos, uint64_t incarnation, qvt_slice silo_id, uint32_t ttl_ms,
                           int64_t now_us, struct live_silo **out)
 {
-    QVT_TRY(table_reserve_apart(&live_silos->table, 1, TABLE_OF_PULSES));
+    QVT_TRY(table_reserve_apart(&live_silos->table, 1, TABLE_OF_LIVE_SILOS));
     QVT_TRY(deadlines_reserve(&live_silos->late, live_silos->table.count + 1));
     struct live_silo *live = malloc(sizeof *live + silo_id.len);
     if (live == NULL) {

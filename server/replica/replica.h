@@ -85,20 +85,20 @@ typedef void (*replica_on_synced)(void *data, qvt_status status, const qvt_error
 void replica_sync(struct replica *replica, const struct position *least, replica_on_synced on_synced, void *data);
 
 /* Why silos expire later than their lease time says. */
-enum replica_rest_reason {
-    REPLICA_REST_NONE = EXPIRY_PAUSE_UNSPECIFIED,
-    REPLICA_REST_SILENT_SILOS = EXPIRY_PAUSE_SILENT_SILOS, /* too many fell silent at once */
-    REPLICA_REST_STORE_SILENT = EXPIRY_PAUSE_STORE_SILENT,
-    REPLICA_REST_NEW_LEASES = EXPIRY_PAUSE_NEW_LEASES /* the store restarted all leases */
+enum expiry_delay_reason {
+    EXPIRY_DELAY_NONE = EXPIRY_PAUSE_UNSPECIFIED,
+    EXPIRY_DELAY_SILENT_SILOS = EXPIRY_PAUSE_SILENT_SILOS, /* too many fell silent at once */
+    EXPIRY_DELAY_STORE_SILENT = EXPIRY_PAUSE_STORE_SILENT,
+    EXPIRY_DELAY_NEW_LEASES = EXPIRY_PAUSE_NEW_LEASES /* the store restarted all leases */
 };
 
-struct replica_rest {
-    enum replica_rest_reason reason;
+struct replica_expiry_delay {
+    enum expiry_delay_reason reason;
     int64_t left_us; /* how long it can still last; 0: nobody knows */
 };
 
 /* O(silos). */
-struct replica_rest replica_rest(const struct replica *replica);
+struct replica_expiry_delay replica_expiry_delay(const struct replica *replica);
 
 /* As store_renewed_us. */
 int64_t replica_renewed_us(const struct replica *replica);
@@ -107,7 +107,7 @@ int64_t replica_renewed_us(const struct replica *replica);
 size_t replica_lease_count(const struct replica *replica);
 
 /* Whether silos of a deleted cluster are still being freed. */
-bool replica_has_remains(const struct replica *replica);
+bool replica_is_freeing_silos(const struct replica *replica);
 
 /* How long an incarnation with homed types that has ended may still believe in its lease. 0: it is gone. */
 int64_t replica_last_lease_left_us(const struct replica *replica, uint64_t incarnation);
@@ -156,8 +156,8 @@ void replica_heartbeat(struct replica *replica, const Quark__Version__V1__Heartb
 /* Appends the fields of SiloInfo that change with heartbeats: last_heartbeat, health, activity and
  * lease_remaining_ms. GetSilo and ListSilos answer with the record, followed by these bytes. A registration counts
  * as a heartbeat. Heartbeats from before this process started are unknown. NO_MEMORY leaves `out` as it was. */
-QVT_MUST_CHECK qvt_status replica_append_volatile(const struct replica *replica, const struct registry_silo *silo,
-                                                  struct buf *out);
+QVT_MUST_CHECK qvt_status replica_append_heartbeat_fields(const struct replica *replica,
+                                                          const struct registry_silo *silo, struct buf *out);
 
 /* How many actors the silo had at its last heartbeat to this tracker; 0: it did not say. */
 uint32_t replica_actors(const struct replica *replica, const struct registry_silo *silo);

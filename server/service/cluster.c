@@ -356,7 +356,7 @@ static bool is_idle(const struct cluster *cluster)
 {
     return !cluster->listed && cluster->known_empty && replica_ready(cluster->replica, NULL) == QVT_OK &&
            registry_head(replica_registry(cluster->replica))->revision == 0 && list_is_empty(&cluster->watchers) &&
-           !is_being_created(cluster) && cluster->reading == 0 && !replica_has_remains(cluster->replica);
+           !is_being_created(cluster) && cluster->reading == 0 && !replica_is_freeing_silos(cluster->replica);
 }
 
 static int64_t earlier(int64_t a_us, int64_t b_us)

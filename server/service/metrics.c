@@ -152,7 +152,7 @@ void service_cluster_at(const struct service *service, size_t index, struct serv
         .watchers = count_watchers(cluster),
         .silos_expired = cluster->silos_expired,
         .age_ms = replica_age_ms(cluster->replica),
-        .rest = replica_rest(cluster->replica),
+        .expiry_delay = replica_expiry_delay(cluster->replica),
         .slots = registry_count_homes(registry),
     };
     count_rollouts(registry, out);

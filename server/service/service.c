@@ -105,10 +105,11 @@ static void note_new_leases(struct cluster *cluster)
     if (cluster->renewed_us == renewed_us || replica_ready(cluster->replica, NULL) != QVT_OK) {
         return;
     }
-    struct replica_rest rest = replica_rest(cluster->replica);
-    if (rest.reason == REPLICA_REST_NEW_LEASES) {
+    struct replica_expiry_delay expiry_delay = replica_expiry_delay(cluster->replica);
+    if (expiry_delay.reason == EXPIRY_DELAY_NEW_LEASES) {
         log_write(cluster->service->options.log, LOG_INFO, "leases began anew", log_text("cluster", cluster->name),
-                  log_text("why", "silos could not be heard before"), log_int("ends_in_ms", rest.left_us / 1000));
+                  log_text("why", "silos could not be heard before"),
+                  log_int("ends_in_ms", expiry_delay.left_us / 1000));
     }
     cluster->renewed_us = renewed_us;
 }

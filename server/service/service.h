@@ -145,7 +145,7 @@ struct service_cluster {
     size_t watchers;
     uint64_t silos_expired; /* since this tracker started */
     uint32_t age_ms;        /* 0: the store answers */
-    struct replica_rest rest;
+    struct replica_expiry_delay expiry_delay;
     struct registry_home_counts slots;
     uint32_t rollouts[ROLLOUT_ROLLED_BACK + 1]; /* by enum rollout_state */
     uint32_t contested_ids;                     /* that two processes have used in the last 10 minutes */

@@ -14,6 +14,7 @@ qvt_library(qvt_store
         leases.c
         local.c
         memory.c
+        published.c
         redis/append.c
         redis/call.c
         redis/command.c
@@ -29,7 +30,6 @@ qvt_library(qvt_store
         redis/sentinels.c
         redis/stream.c
         redis/url.c
-        soft.c
         sqlite/file.c
         sqlite/log.c
         sqlite/sqlite.c

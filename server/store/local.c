@@ -36,7 +36,7 @@ static struct local_cluster *new_cluster(struct table *clusters, size_t size, co
     cluster->name = copy;
     list_init(&cluster->logs);
     leases_init(&cluster->leases);
-    soft_init(&cluster->soft);
+    published_init(&cluster->published);
     cluster->clusters = clusters;
     table_add(clusters, hash_of(name), cluster);
     return cluster;
@@ -47,7 +47,7 @@ void local_free_cluster(struct local_cluster *cluster)
     QVT_ASSERT(list_is_empty(&cluster->logs));
     table_remove(cluster->clusters, hash_of(cluster->name), cluster);
     leases_deinit(&cluster->leases);
-    soft_deinit(&cluster->soft);
+    published_deinit(&cluster->published);
     free(cluster->name);
     free(cluster);
 }
@@ -212,11 +212,11 @@ const struct store_lease_ops local_lease_ops = {
 
 qvt_status local_publish(struct store_log *log, const char *replica, const char *key, qvt_slice value, uint32_t ttl_ms)
 {
-    struct soft *soft = &local_log_of(log)->cluster->soft;
-    return soft_publish(soft, replica, key, value, ttl_ms, store_monotonic_us(log->store));
+    struct published *published = &local_log_of(log)->cluster->published;
+    return published_publish(published, replica, key, value, ttl_ms, store_monotonic_us(log->store));
 }
 
 void local_collect(struct store_log *log, const char *key, store_on_collect on_collect, void *data)
 {
-    soft_collect(&local_log_of(log)->cluster->soft, key, store_monotonic_us(log->store), on_collect, data);
+    published_collect(&local_log_of(log)->cluster->published, key, store_monotonic_us(log->store), on_collect, data);
 }

@@ -4,7 +4,7 @@
 #define QVT_SERVER_STORE_LOCAL_H
 
 #include "server/store/changes.h"
-#include "server/store/soft.h"
+#include "server/store/published.h"
 #include "server/store/store_base.h"
 
 /* First member of an implementation's own struct, which starts from zeros. */
@@ -12,7 +12,7 @@ struct local_cluster {
     struct table *clusters; /* of its store */
     struct list logs;       /* local_log.link */
     struct leases leases;
-    struct soft soft;
+    struct published published;
     char *name;
 };
 

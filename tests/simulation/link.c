@@ -665,7 +665,7 @@ static qvt_status publish(struct store_log *base, const char *replica, const cha
     struct link *link = link_of(base);
     struct server *server = server_of(link);
     return link->dead || !server->up ? QVT_UNAVAILABLE
-                                     : soft_publish(&server->soft, replica, key, value, ttl_ms, now(link));
+                                     : published_publish(&server->published, replica, key, value, ttl_ms, now(link));
 }
 
 static void collect(struct store_log *base, const char *key, store_on_collect on_collect, void *data)
@@ -675,7 +675,7 @@ static void collect(struct store_log *base, const char *key, store_on_collect on
     if (link->dead || !server->up) {
         on_collect(data, QVT_UNAVAILABLE, NULL, 0);
     } else {
-        soft_collect(&server->soft, key, now(link), on_collect, data);
+        published_collect(&server->published, key, now(link), on_collect, data);
     }
 }
 

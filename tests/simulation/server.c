@@ -181,14 +181,14 @@ void server_init(struct server *server)
 {
     memset(server, 0, sizeof *server);
     list_init(&server->behind);
-    soft_init(&server->soft);
+    published_init(&server->published);
     server->up = true;
 }
 
 void server_deinit(struct server *server)
 {
     forget_behind(server);
-    soft_deinit(&server->soft);
+    published_deinit(&server->published);
     clear_truth(&server->primary);
     clear_truth(&server->standby);
 }
@@ -418,8 +418,8 @@ void server_fail_over(struct server *server, int64_t timeline_us)
 
 void server_empty(struct server *server)
 {
-    soft_deinit(&server->soft);
-    soft_init(&server->soft);
+    published_deinit(&server->published);
+    published_init(&server->published);
     forget_behind(server);
     clear_truth(&server->primary);
     clear_truth(&server->standby);

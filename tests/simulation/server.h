@@ -5,7 +5,7 @@
 
 #include "base/list.h"
 #include "server/record/history.h"
-#include "server/store/soft.h"
+#include "server/store/published.h"
 
 #define SERVER_RECORDS 1024u
 #define SERVER_LEASES 256u
@@ -43,11 +43,11 @@ struct server {
     struct truth standby;
     struct list behind; /* writes that the standby has not made yet */
     struct server_turn turn;
-    struct soft soft;   /* by the timeline */
-    int64_t clock_us;   /* its clock is the timeline plus this */
-    int64_t hurried_us; /* all steps of that clock forward */
-    int64_t lag_us;     /* of the standby */
-    bool stepped;       /* its clock was set and nobody has ticked since */
+    struct published published; /* by the timeline */
+    int64_t clock_us;           /* its clock is the timeline plus this */
+    int64_t hurried_us;         /* all steps of that clock forward */
+    int64_t lag_us;             /* of the standby */
+    bool stepped;               /* its clock was set and nobody has ticked since */
     bool up;
     void (*on_changed)(void *data);                       /* something was appended, or the data is another one */
     bool (*on_append)(void *data, struct change *change); /* before it is made; false: it must not be */

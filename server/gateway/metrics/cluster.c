@@ -81,22 +81,22 @@ static void write_expired(struct prometheus *prometheus, const struct service_cl
 
 static void write_expiry_pauses(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
 {
-    static const char *const REASONS[] = {[REPLICA_REST_SILENT_SILOS] = "silent_silos",
-                                          [REPLICA_REST_STORE_SILENT] = "store_silent",
-                                          [REPLICA_REST_NEW_LEASES] = "new_leases"};
+    static const char *const REASONS[] = {[EXPIRY_DELAY_SILENT_SILOS] = "silent_silos",
+                                          [EXPIRY_DELAY_STORE_SILENT] = "store_silent",
+                                          [EXPIRY_DELAY_NEW_LEASES] = "new_leases"};
     prometheus_family(prometheus, "qvt_expiry_pause", PROMETHEUS_GAUGE,
                       "1 for the reason why silos expire later than their lease time says.");
     for (size_t i = 0; i < count; i++) {
-        for (unsigned reason = REPLICA_REST_SILENT_SILOS; reason <= REPLICA_REST_NEW_LEASES; reason++) {
+        for (unsigned reason = EXPIRY_DELAY_SILENT_SILOS; reason <= EXPIRY_DELAY_NEW_LEASES; reason++) {
             prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}, {"reason", REASONS[reason]}),
-                            clusters[i].rest.reason == reason ? 1 : 0);
+                            clusters[i].expiry_delay.reason == reason ? 1 : 0);
         }
     }
     prometheus_family(prometheus, "qvt_expiry_pause_left_seconds", PROMETHEUS_GAUGE,
                       "How long that can still last; 0: nobody knows, or it is over.");
     for (size_t i = 0; i < count; i++) {
         prometheus_time_us(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}),
-                           (uint64_t)clusters[i].rest.left_us);
+                           (uint64_t)clusters[i].expiry_delay.left_us);
     }
 }
 

@@ -150,13 +150,13 @@ SERVICE_HANDLER(handle_list_clusters, ListClusters)
 
 static void encode_expiry_pause(struct read *read)
 {
-    struct replica_rest rest = {.reason = REPLICA_REST_NONE};
+    struct replica_expiry_delay expiry_delay = {.reason = EXPIRY_DELAY_NONE};
     if (read->cluster != NULL) {
-        rest = replica_rest(read->cluster->replica);
+        expiry_delay = replica_expiry_delay(read->cluster->replica);
     }
-    encode_uint(&read->encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSE, rest.reason);
-    if (rest.left_us > 0) {
-        encode_time_us(&read->encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSE_LEFT, rest.left_us);
+    encode_uint(&read->encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSE, expiry_delay.reason);
+    if (expiry_delay.left_us > 0) {
+        encode_time_us(&read->encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSE_LEFT, expiry_delay.left_us);
     }
 }
 

@@ -47,9 +47,9 @@ static void a_deleted_cluster_is_empty_at_once_and_freed_later(void)
     delete_cluster();
     CU_ASSERT_EQUAL(world_counts(&world)->silos, 0);
     CU_ASSERT_PTR_NULL(world_silo(&world, "s0"));
-    CU_ASSERT_TRUE(replica_has_remains(world.replica));
+    CU_ASSERT_TRUE(replica_is_freeing_silos(world.replica));
     world_settle(&world);
-    CU_ASSERT_FALSE(replica_has_remains(world.replica));
+    CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
     CU_ASSERT_EQUAL(replica_lease_count(world.replica), 0);
     world_deinit(&world);
 }
@@ -60,10 +60,10 @@ static void silos_register_again_while_the_old_ones_are_freed(void)
     uint64_t before = world_silo(&world, "s7")->incarnation;
     delete_cluster();
     replica_turn(world.replica);
-    CU_ASSERT_TRUE(replica_has_remains(world.replica));
+    CU_ASSERT_TRUE(replica_is_freeing_silos(world.replica));
     CU_ASSERT_EQUAL(world_register(&world, "s7", 2, 15000), QVT_OK);
     world_settle(&world);
-    CU_ASSERT_FALSE(replica_has_remains(world.replica));
+    CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
     CU_ASSERT_EQUAL(world_counts(&world)->silos, 1);
     CU_ASSERT_EQUAL(replica_lease_count(world.replica), 1);
     CU_ASSERT(world_silo(&world, "s7")->incarnation > before);
@@ -93,7 +93,7 @@ static void a_silo_keeps_its_incarnation_and_gets_a_new_lease(void)
     CU_ASSERT_EQUAL(world_silo(&world, "s7")->incarnation, before);
     registry_pin_free(pin);
     world_advance_ms(&world, 5000);
-    CU_ASSERT_FALSE(replica_has_remains(world.replica));
+    CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
     CU_ASSERT_EQUAL(replica_lease_count(world.replica), 1);
     CU_ASSERT_EQUAL(world_beat(&world, "s7", -1), QVT_OK);
     world_deinit(&world);
@@ -111,13 +111,13 @@ static void a_long_read_keeps_the_silos_of_the_deleted_cluster(void)
     delete_cluster();
     world_advance_ms(&world, 5000);
     CU_ASSERT_EQUAL_FATAL(count, SILOS);
-    CU_ASSERT_TRUE(replica_has_remains(world.replica));
+    CU_ASSERT_TRUE(replica_is_freeing_silos(world.replica));
     for (size_t i = 0; i < count; i++) {
         CU_ASSERT_EQUAL(silos[i]->type_count, 1);
     }
     registry_pin_free(pin);
     world_advance_ms(&world, 5000);
-    CU_ASSERT_FALSE(replica_has_remains(world.replica));
+    CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
     free(silos);
     world_deinit(&world);
 }

@@ -202,7 +202,7 @@ static Quark__Version__V1__SiloInfo *get(const struct world *world, const char *
     struct buf bytes = BUF_INIT;
     const struct registry_silo *silo = world_silo(world, silo_id);
     CU_ASSERT_EQUAL(buf_append_slice(&bytes, image_value(silo->image)), QVT_OK);
-    CU_ASSERT_EQUAL(replica_append_volatile(world->replica, silo, &bytes), QVT_OK);
+    CU_ASSERT_EQUAL(replica_append_heartbeat_fields(world->replica, silo, &bytes), QVT_OK);
     Quark__Version__V1__SiloInfo *info = quark__version__v1__silo_info__unpack(NULL, bytes.len, bytes.data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(info);
     buf_deinit(&bytes);

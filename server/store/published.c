@@ -1,9 +1,9 @@
-#include "server/store/soft.h"
+#include "server/store/published.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-struct soft_entry {
+struct published_entry {
     struct list link;
     int64_t end_us;
     const char *replica; /* these three point behind the struct */
@@ -12,29 +12,29 @@ struct soft_entry {
     char bytes[];
 };
 
-void soft_init(struct soft *soft)
+void published_init(struct published *published)
 {
-    list_init(&soft->entries);
+    list_init(&published->entries);
 }
 
-static void drop(struct soft_entry *entry)
+static void drop(struct published_entry *entry)
 {
     list_remove(&entry->link);
     free(entry);
 }
 
-void soft_deinit(struct soft *soft)
+void published_deinit(struct published *published)
 {
-    while (!list_is_empty(&soft->entries)) {
-        drop(LIST_ENTRY(soft->entries.next, struct soft_entry, link));
+    while (!list_is_empty(&published->entries)) {
+        drop(LIST_ENTRY(published->entries.next, struct published_entry, link));
     }
 }
 
-static struct soft_entry *make(const char *replica, const char *key, qvt_slice value)
+static struct published_entry *make(const char *replica, const char *key, qvt_slice value)
 {
     size_t replica_len = strlen(replica) + 1;
     size_t key_len = strlen(key) + 1;
-    struct soft_entry *entry = malloc(sizeof *entry + replica_len + key_len + value.len);
+    struct published_entry *entry = malloc(sizeof *entry + replica_len + key_len + value.len);
     if (entry == NULL) {
         return NULL;
     }
@@ -49,10 +49,10 @@ static struct soft_entry *make(const char *replica, const char *key, qvt_slice v
 }
 
 /* Forgets what has expired and, when `replica` is given, its value under the key. */
-static void sweep(struct soft *soft, const char *replica, const char *key, int64_t now_us)
+static void sweep(struct published *published, const char *replica, const char *key, int64_t now_us)
 {
-    for (struct list *node = soft->entries.next; node != &soft->entries;) {
-        struct soft_entry *entry = LIST_ENTRY(node, struct soft_entry, link);
+    for (struct list *node = published->entries.next; node != &published->entries;) {
+        struct published_entry *entry = LIST_ENTRY(node, struct published_entry, link);
         node = node->next;
         bool replaced = replica != NULL && strcmp(entry->replica, replica) == 0 && strcmp(entry->key, key) == 0;
         if (replaced || entry->end_us <= now_us) {
@@ -61,25 +61,26 @@ static void sweep(struct soft *soft, const char *replica, const char *key, int64
     }
 }
 
-qvt_status soft_publish(struct soft *soft, const char *replica, const char *key, qvt_slice value, uint32_t ttl_ms,
-                        int64_t now_us)
+qvt_status published_publish(struct published *published, const char *replica, const char *key, qvt_slice value,
+                             uint32_t ttl_ms, int64_t now_us)
 {
-    struct soft_entry *entry = make(replica, key, value);
+    struct published_entry *entry = make(replica, key, value);
     if (entry == NULL) {
         return QVT_NO_MEMORY;
     }
-    sweep(soft, replica, key, now_us);
+    sweep(published, replica, key, now_us);
     entry->end_us = now_us + (int64_t)ttl_ms * 1000;
-    list_push_back(&soft->entries, &entry->link);
+    list_push_back(&published->entries, &entry->link);
     return QVT_OK;
 }
 
-void soft_collect(struct soft *soft, const char *key, int64_t now_us, store_on_collect on_collect, void *data)
+void published_collect(struct published *published, const char *key, int64_t now_us, store_on_collect on_collect,
+                       void *data)
 {
     size_t count = 0;
     size_t capacity = 1;
-    sweep(soft, NULL, NULL, now_us);
-    for (struct list *node = soft->entries.next; node != &soft->entries; node = node->next) {
+    sweep(published, NULL, NULL, now_us);
+    for (struct list *node = published->entries.next; node != &published->entries; node = node->next) {
         capacity++;
     }
     struct store_value *values = malloc(capacity * sizeof *values);
@@ -87,8 +88,8 @@ void soft_collect(struct soft *soft, const char *key, int64_t now_us, store_on_c
         on_collect(data, QVT_NO_MEMORY, NULL, 0);
         return;
     }
-    for (struct list *node = soft->entries.next; node != &soft->entries; node = node->next) {
-        struct soft_entry *entry = LIST_ENTRY(node, struct soft_entry, link);
+    for (struct list *node = published->entries.next; node != &published->entries; node = node->next) {
+        struct published_entry *entry = LIST_ENTRY(node, struct published_entry, link);
         if (strcmp(entry->key, key) == 0) {
             values[count++] = (struct store_value){entry->replica, entry->value};
         }
