@@ -12,7 +12,7 @@
 #include "client/core/loop.h"
 #include "client/cache/readers.h"
 #include "client/core/text_map.h"
-#include "rules/slot_key.h"
+#include "rules/slot_hash.h"
 
 struct found;
 

@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 #include "server/service/service_impl.h"
-#include "server/service/watch.h"
+#include "server/service/watch/watch.h"
 #include "server/service/write.h"
 
 /* ---- finding a cluster ---- */

@@ -18,7 +18,7 @@
 #include "server/service/handlers.h"
 #include "server/service/read.h"
 #include "server/service/service_impl.h"
-#include "server/service/watch.h"
+#include "server/service/watch/watch.h"
 #include "server/service/write.h"
 
 #define LIST_EVERY_US INT64_C(1000000)

@@ -8,7 +8,7 @@
 #include "qvt/error.h"
 #include "rules/watch_names.h"
 #include "server/record/change.h"
-#include "server/service/watch.h"
+#include "server/service/watch/watch.h"
 
 enum { WATCH_FILTER_FORMATS = 3 };
 

@@ -11,7 +11,7 @@
 #include "server/service/answer.h"
 #include "server/service/find/demand.h"
 #include "server/service/handlers.h"
-#include "server/service/watch.h"
+#include "server/service/watch/watch.h"
 
 typedef Quark__Version__V1__WatchRequest watch_request;
 

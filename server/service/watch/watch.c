@@ -14,7 +14,7 @@
 #include "server/identity/guard.h"
 #include "server/service/answer.h"
 #include "server/service/service_impl.h"
-#include "server/service/watch.h"
+#include "server/service/watch/watch.h"
 #include "server/service/watch/filter.h"
 #include "server/service/watch/message.h"
 

@@ -7,7 +7,7 @@
 #include "base/buf.h"
 #include "quark/version/v1/version_tracker.pb-c.h"
 #include "server/service/service.h"
-#include "server/service/watch.h"
+#include "server/service/watch/watch.h"
 #include "tests/support/virtual_clock.h"
 
 struct fixture {

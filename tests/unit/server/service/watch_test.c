@@ -1,4 +1,4 @@
-#include "server/service/watch.h"
+#include "server/service/watch/watch.h"
 
 #include <stdio.h>
 

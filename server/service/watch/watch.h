@@ -1,7 +1,7 @@
 /* A watcher is a cursor in a cluster's history. If the history does not reach back far enough, it walks through the
  * records first. gRPC and HTTP use the same watchers. A slow watcher delays nobody else. */
-#ifndef QVT_SERVER_SERVICE_WATCH_H
-#define QVT_SERVER_SERVICE_WATCH_H
+#ifndef QVT_SERVER_SERVICE_WATCH_WATCH_H
+#define QVT_SERVER_SERVICE_WATCH_WATCH_H
 
 #include <stdbool.h>
 

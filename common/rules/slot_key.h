@@ -1,1 +1,0 @@
-#include "rules/slot_hash.h"
