@@ -23,7 +23,7 @@ struct registry_limits {
     uint32_t bulk_bytes;
     uint32_t dead_silos;    /* kept, of those that operators did not cordon or stage */
     int64_t dead_us;        /* how long they are kept */
-    uint32_t dead_marked;   /* kept, because operators cordoned or staged them */
+    uint32_t dead_cordoned; /* kept, because operators cordoned or staged them */
     uint32_t audit_entries; /* kept */
     int64_t audit_us;       /* how long they are kept */
     uint32_t history_changes;
@@ -45,7 +45,7 @@ struct registry_limits {
         .silos = 100000, .silo_types = 16384, .type_bytes = 4096, .labels = 256, .label_bytes = 16384,                 \
         .registration_bytes = 4u << 20, .lease_default_ms = 15000, .lease_min_ms = 2000, .lease_max_ms = 600000,       \
         .suspect_missed = 2, .recover_renewals = 3, .unhealthy_below = 50, .bulk_silos = 1000, .bulk_bytes = 1u << 20, \
-        .dead_silos = 1000, .dead_us = INT64_C(604800000000), .dead_marked = 10000, .history_changes = 10000,          \
+        .dead_silos = 1000, .dead_us = INT64_C(604800000000), .dead_cordoned = 10000, .history_changes = 10000,        \
         .history_us = INT64_C(3600000000), .history_bytes = 64u << 20, .preserve_silos = 3, .preserve_percent = 15,    \
         .preserve_max_us = INT64_C(600000000), .closed_rollouts = 100, .audit_entries = 10000,                         \
         .audit_us = INT64_C(7776000000000), .home_lease_ms = 30000, .moves_from = 128, .moves_to = 128,                \
@@ -64,7 +64,7 @@ static inline uint32_t limits_clamp_lease(const struct registry_limits *limits, 
 static inline bool limits_forget_dead(const struct registry_limits *limits, bool has_operator_scheduling,
                                       uint32_t count, int64_t dead_since_us, int64_t now_us)
 {
-    return has_operator_scheduling ? count > limits->dead_marked
+    return has_operator_scheduling ? count > limits->dead_cordoned
                                    : count > limits->dead_silos || dead_since_us <= now_us - limits->dead_us;
 }
 

@@ -48,11 +48,11 @@ static uint32_t follow_silos(const struct rollout_plan_question *question)
     return share > question->basis_points ? share : question->basis_points;
 }
 
-/* Names the first type that has one of the marks. */
-static bool find_marked(const struct rollout_plan_question *question, unsigned marks, struct rollout_plan *plan)
+/* Names the first type that has one of the flags. */
+static bool find_flagged(const struct rollout_plan_question *question, unsigned flags, struct rollout_plan *plan)
 {
     for (size_t i = 0; i < question->count; i++) {
-        if ((question->types[i].marks & marks) != 0) {
+        if ((question->types[i].flags & flags) != 0) {
             plan->type = i;
             return true;
         }
@@ -63,12 +63,12 @@ static bool find_marked(const struct rollout_plan_question *question, unsigned m
 /* An objection to the target version stops the rollout at once, even if the step has time left. */
 static bool find_objection(const struct rollout_plan_question *question, struct rollout_plan *plan)
 {
-    if (!question->one_way && find_marked(question, ROLLOUT_UNREADABLE, plan)) {
+    if (!question->one_way && find_flagged(question, ROLLOUT_UNREADABLE, plan)) {
         plan->next = ROLLOUT_FREEZES;
         plan->objection = ROLLOUT_UNREADABLE;
-    } else if (find_marked(question, ROLLOUT_WORSE, plan) || find_marked(question, ROLLOUT_CRASHES, plan)) {
+    } else if (find_flagged(question, ROLLOUT_WORSE, plan) || find_flagged(question, ROLLOUT_CRASHES, plan)) {
         plan->next = question->rolls_back ? ROLLOUT_ROLLS_BACK : ROLLOUT_FREEZES;
-        plan->objection = question->types[plan->type].marks & ROLLOUT_WORSE ? ROLLOUT_WORSE : ROLLOUT_CRASHES;
+        plan->objection = question->types[plan->type].flags & ROLLOUT_WORSE ? ROLLOUT_WORSE : ROLLOUT_CRASHES;
     }
     return plan->next != ROLLOUT_STAYS;
 }
@@ -80,10 +80,10 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (question->lacks_reports) {
         return ROLLOUT_WAITS_FOR_REPORTS;
     }
-    if (find_marked(question, ROLLOUT_UNHEARD, plan)) {
+    if (find_flagged(question, ROLLOUT_UNHEARD, plan)) {
         return ROLLOUT_WAITS_FOR_EXPIRY;
     }
-    if (find_marked(question, ROLLOUT_SUSPECTED, plan)) {
+    if (find_flagged(question, ROLLOUT_SUSPECTED, plan)) {
         return ROLLOUT_WAITS_FOR_FRESH_CALLS;
     }
     if (!question->has_passed && lacks_silos) {
@@ -92,10 +92,10 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (!question->has_passed && question->left_us > 0) {
         return ROLLOUT_WAITS_FOR_TIME;
     }
-    if (find_marked(question, ROLLOUT_SILENT, plan)) {
+    if (find_flagged(question, ROLLOUT_SILENT, plan)) {
         return ROLLOUT_WAITS_FOR_ANSWERS;
     }
-    if (question->require_comparison && !question->has_passed && find_marked(question, ROLLOUT_UNCOMPARED, plan)) {
+    if (question->require_comparison && !question->has_passed && find_flagged(question, ROLLOUT_UNCOMPARED, plan)) {
         return ROLLOUT_WAITS_FOR_COMPARISON;
     }
     /* The approval comes last, so that nobody is asked for it while the step still lacks evidence. */
@@ -125,7 +125,7 @@ struct rollout_plan rollout_plan_make(const struct rollout_plan_question *questi
     if (!rollout_is_open(question->state)) {
         return plan;
     }
-    if (find_marked(question, ROLLOUT_UNDONE, &plan)) {
+    if (find_flagged(question, ROLLOUT_UNDONE, &plan)) {
         plan.next = ROLLOUT_ROLLS_BACK;
         plan.objection = ROLLOUT_UNDONE;
     } else if (question->state == ROLLOUT_FROZEN || find_objection(question, &plan)) {

@@ -25,7 +25,7 @@ static inline bool rollout_is_open(enum rollout_state state)
 }
 
 /* What is known of the target version of one actor type. */
-enum rollout_mark {
+enum rollout_flag {
     ROLLOUT_UNREADABLE = 1, /* the current version cannot read the states that it writes */
     ROLLOUT_WORSE = 2,      /* there is a finding about its calls */
     ROLLOUT_CRASHES = 4,    /* its silos crash too often */
@@ -42,7 +42,7 @@ struct rollout_plan_type {
     uint32_t min_ready; /* of the type's policy */
     struct shares_silos target;
     struct shares_silos current;
-    unsigned marks; /* enum rollout_mark */
+    unsigned flags; /* enum rollout_flag */
 };
 
 struct rollout_plan_question {
@@ -92,7 +92,7 @@ static inline bool rollout_may_stall(enum rollout_wait wait)
 struct rollout_plan {
     enum rollout_next next;
     enum rollout_wait waits_for;
-    enum rollout_mark objection; /* for FREEZES and ROLLS_BACK */
+    enum rollout_flag objection; /* for FREEZES and ROLLS_BACK */
     size_t type;                 /* the index of the type that decides */
     uint32_t silos;              /* of the target, for the type that lacks the most */
     uint32_t needed;             /* how many of them that type needs now */

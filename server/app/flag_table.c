@@ -227,7 +227,7 @@ const struct flag flag_table[] = {
     DURATION_US("keep-dead", service.limits.dead_us, 0, 3650 * DAY, "how long dead silos stay on record"),
     COUNT("max-dead", service.limits.dead_silos, 0, 1000000,
           "how many dead silos of a cluster stay on record; the oldest are deleted first"),
-    COUNT("max-dead-cordoned", service.limits.dead_marked, 0, 1000000,
+    COUNT("max-dead-cordoned", service.limits.dead_cordoned, 0, 1000000,
           "how many dead silos stay on record, whatever their age, because operators cordoned or staged them; the "
           "oldest are deleted first"),
     DURATION_US("keep-audit", service.limits.audit_us, 0, 3650 * DAY,

@@ -28,7 +28,7 @@ qvt_status registry_new(struct registry **out, const struct registry_limits *lim
     list_init(&registry->pins);
     list_init(&registry->retired);
     list_init(&registry->dead);
-    list_init(&registry->dead_marked);
+    list_init(&registry->dead_cordoned);
     *out = registry;
     return QVT_OK;
 }

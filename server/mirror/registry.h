@@ -259,10 +259,10 @@ struct change_key *registry_take_keys(const struct registry *registry);
 
 struct registry_counts {
     uint32_t silos_by_status[PLACEMENT_DEAD + 1];
-    uint32_t silos;       /* DEAD ones too */
-    uint32_t suspect;     /* not DEAD */
-    uint32_t unhealthy;   /* not DEAD */
-    uint32_t dead_marked; /* DEAD, and operators had cordoned or staged them */
+    uint32_t silos;         /* DEAD ones too */
+    uint32_t suspect;       /* not DEAD */
+    uint32_t unhealthy;     /* not DEAD */
+    uint32_t dead_cordoned; /* DEAD, and operators had cordoned or staged them */
     uint32_t living_by_team[SILO_TEAMS];
     uint32_t actor_types;
     uint32_t policies;

@@ -260,10 +260,10 @@ qvt_status rollout_read_type(const struct registry *registry, const rollout_mess
         .min_ready = rules.min_ready,
         .target = facts.silos,
         .current = before.silos,
-        .marks = version_schema_reads(&before.schema, facts.schema.writes) ? 0 : ROLLOUT_UNREADABLE,
+        .flags = version_schema_reads(&before.schema, facts.schema.writes) ? 0 : ROLLOUT_UNREADABLE,
     };
     if (registry_counts(registry)->expiry_paused && facts.silos.eligible < facts.silos.offered) {
-        out->marks |= ROLLOUT_UNHEARD;
+        out->flags |= ROLLOUT_UNHEARD;
     }
     return QVT_OK;
 }
@@ -329,9 +329,9 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
     view->has_news = evidence != NULL && is_time_to_note(rollout, evidence);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         QVT_TRY(rollout_read_type(registry, rollout, i, &view->types[i]));
-        view->types[i].marks |= crashes | (rollout->actor_types[i]->suspicion != NULL ? ROLLOUT_SUSPECTED : 0u);
+        view->types[i].flags |= crashes | (rollout->actor_types[i]->suspicion != NULL ? ROLLOUT_SUSPECTED : 0u);
         if (evidence != NULL) {
-            view->types[i].marks |= mark_evidence(rollout->actor_types[i], &evidence->types[i]);
+            view->types[i].flags |= mark_evidence(rollout->actor_types[i], &evidence->types[i]);
             view->has_news |= evidence->types[i].verdict.move != VERDICT_STAYS;
         }
     }

@@ -64,7 +64,7 @@ static void count_silo(struct registry *registry, const struct silo *silo, bool 
     counts->living_by_team[silo->view.team] += dead ? 0 : one;
     counts->suspect += silo->view.suspect && !dead ? one : 0;
     counts->unhealthy += silo->view.unhealthy && !dead ? one : 0;
-    counts->dead_marked += silo->view.operator_scheduling != 0 && dead ? one : 0;
+    counts->dead_cordoned += silo->view.operator_scheduling != 0 && dead ? one : 0;
     counts->actor_types = (uint32_t)registry->index.types.count;
 }
 
@@ -96,7 +96,7 @@ static void leave_set(struct registry *registry, const struct silo *silo)
  * registry_load_end sorts them: until then each silo goes to the end. */
 void silo_link_dead(struct registry *registry, struct silo *silo)
 {
-    struct list *dead = silo->view.operator_scheduling != 0 ? &registry->dead_marked : &registry->dead;
+    struct list *dead = silo->view.operator_scheduling != 0 ? &registry->dead_cordoned : &registry->dead;
     struct list *before = dead->prev;
     bool loading = registry->head.revision == 0;
     while (!loading && before != dead &&
@@ -267,10 +267,10 @@ static bool has_forgotten(const struct registry *registry, const struct list *de
 
 bool registry_must_purge(const struct registry *registry, int64_t now_us)
 {
-    uint32_t held_back = registry->counts.dead_marked;
+    uint32_t held_back = registry->counts.dead_cordoned;
     uint32_t dead = registry->counts.silos_by_status[PLACEMENT_DEAD] - held_back;
     return has_forgotten(registry, &registry->dead, false, dead, now_us) ||
-           has_forgotten(registry, &registry->dead_marked, true, held_back, now_us);
+           has_forgotten(registry, &registry->dead_cordoned, true, held_back, now_us);
 }
 
 bool registry_silo_has_label(const struct registry_silo *silo, qvt_slice label)

@@ -63,7 +63,7 @@ struct silo {
     struct takeover takeover;
     bool returns;          /* it was displaced until this change */
     struct image *rival;   /* the record that a contested takeover ended; else NULL */
-    struct list dead_link; /* in registry->dead or dead_marked while DEAD; in registry->retired once it has left */
+    struct list dead_link; /* in registry->dead or dead_cordoned while DEAD; in registry->retired once it has left */
     uint64_t retired_at;   /* the first revision that does not have it any more; 0: it is there */
     uint32_t position;     /* in set->members */
     struct silo_run *runs[SILO_ORDER_KINDS]; /* where it is in registry->everyone, and in its group of the set */
@@ -117,7 +117,7 @@ struct registry {
     struct list tombstones; /* tombstone.in_registry: those in `order`, oldest first */
     struct version_index index;
     struct list dead;           /* DEAD silos, longest DEAD first */
-    struct list dead_marked;    /* the same for those that operators had cordoned or staged */
+    struct list dead_cordoned;  /* the same for those that operators had cordoned or staged */
     struct silo_order everyone; /* all silos, if there are many; see many.c */
     struct list pins;           /* registry_pin.link, oldest first */
     struct list retired;        /* silo.dead_link: those that a pin may need, in the order in which they left */

@@ -113,10 +113,10 @@ qvt_status propose_purge(struct draft *draft, const struct command *command, str
 {
     (void)command;
     const struct registry *registry = draft->batch->registry;
-    uint32_t held_back = registry->counts.dead_marked;
+    uint32_t held_back = registry->counts.dead_cordoned;
     uint32_t dead = registry->counts.silos_by_status[PLACEMENT_DEAD] - held_back;
     QVT_TRY(purge(draft, &registry->dead, false, dead));
-    QVT_TRY(purge(draft, &registry->dead_marked, true, held_back));
+    QVT_TRY(purge(draft, &registry->dead_cordoned, true, held_back));
     if (draft->change.delete_count > 0) {
         QVT_TRY(draft_put_setting(draft, SETTING_INCARNATION_FLOOR, draft->batch->last_incarnation, ""));
     }

@@ -63,7 +63,7 @@ static qvt_status go_on(struct rollout_edit *edit, int action, struct proposal *
     for (size_t i = 0; !rollout->one_way && i < rollout->n_actor_types; i++) {
         struct rollout_plan_type type;
         QVT_TRY(rollout_read_type(edit->draft->batch->registry, rollout, i, &type));
-        if ((type.marks & ROLLOUT_UNREADABLE) != 0) {
+        if ((type.flags & ROLLOUT_UNREADABLE) != 0) {
             return rollout_refuse_unreadable(rollout, i, edit->draft->error);
         }
     }

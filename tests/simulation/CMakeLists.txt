@@ -88,8 +88,8 @@ qvt_mutant(time_of_step_before server/upgrade/rollout.c 1000
     "if (is_new_step || has_crashed ||"
     "if (has_crashed ||" --releases)
 qvt_mutant(silence_passes common/rules/rollout_plan.c 1000
-    "find_marked(question, ROLLOUT_SILENT, plan)"
-    "find_marked(question, 0, plan)" --releases --from 31)
+    "find_flagged(question, ROLLOUT_SILENT, plan)"
+    "find_flagged(question, 0, plan)" --releases --from 31)
 qvt_mutant(crashes_unseen server/propose/rollout_edit.c 1000
     "!has_crashed(draft, before, now)"
     "!has_crashed(draft, NULL, now)" --releases --from 10)

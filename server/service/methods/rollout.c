@@ -49,7 +49,7 @@ static void describe_frozen(char out[WAIT_TEXT_MAX], const rollout_message *roll
     }
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
-        if ((view->types[i].marks & ROLLOUT_UNREADABLE) != 0) {
+        if ((view->types[i].flags & ROLLOUT_UNREADABLE) != 0) {
             utf8_format(
                 out, WAIT_TEXT_MAX,
                 "an operator: the rollout is frozen, because version %s of \"%s\" cannot read the states that version "

@@ -78,19 +78,19 @@ static void step_needs_silos_time_and_evidence(void)
         {"last step", {RUNNING(10000, 0)}, {SILOS(6, 1, 6)}, STEPS},
         {"last step, all but one", {RUNNING(10000, 0)}, {SILOS(6, 1, 5)}, STAYS(SILOS)},
         {"restart", {RUNNING(500, 2500), .lacks_reports = true}, {SILOS(6, 4, 2)}, STAYS(REPORTS)},
-        {"suspicion", {RUNNING(500, 2500)}, {SILOS(6, 4, 2), .marks = ROLLOUT_SUSPECTED}, STAYS(FRESH_CALLS)},
-        {"silence", {RUNNING(500, 2500)}, {SILOS(6, 4, 2), .marks = ROLLOUT_SILENT}, STAYS(ANSWERS)},
-        {"not compared", {RUNNING(500, 2500)}, {SILOS(6, 4, 2), .marks = ROLLOUT_UNCOMPARED}, STEPS},
+        {"suspicion", {RUNNING(500, 2500)}, {SILOS(6, 4, 2), .flags = ROLLOUT_SUSPECTED}, STAYS(FRESH_CALLS)},
+        {"silence", {RUNNING(500, 2500)}, {SILOS(6, 4, 2), .flags = ROLLOUT_SILENT}, STAYS(ANSWERS)},
+        {"not compared", {RUNNING(500, 2500)}, {SILOS(6, 4, 2), .flags = ROLLOUT_UNCOMPARED}, STEPS},
         {"must be compared",
          {RUNNING(500, 2500), .require_comparison = true},
-         {SILOS(6, 4, 2), .marks = ROLLOUT_UNCOMPARED},
+         {SILOS(6, 4, 2), .flags = ROLLOUT_UNCOMPARED},
          STAYS(COMPARISON)},
         {"was compared", {RUNNING(500, 2500), .require_comparison = true}, {SILOS(6, 4, 2)}, STEPS},
         {"next step lacks silos", {RUNNING(500, 10000)}, {SILOS(6, 4, 2)}, GROWS},
         {"has passed", {RUNNING(5000, 10000), .has_passed = true}, {SILOS(6, 4, 2)}, STAYS(SILOS)},
         {"passed, then suspected",
          {RUNNING(500, 10000), .has_passed = true},
-         {SILOS(6, 1, 6), .marks = ROLLOUT_SUSPECTED},
+         {SILOS(6, 1, 6), .flags = ROLLOUT_SUSPECTED},
          STAYS(FRESH_CALLS)},
     };
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
@@ -100,8 +100,8 @@ static void rollout_that_stands_still_stays(void)
 {
     static const struct row ROWS[] = {
         {"paused", {.state = ROLLOUT_PAUSED}, {SILOS(6, 0, 6)}, STAYS(RESUME)},
-        {"frozen", {.state = ROLLOUT_FROZEN}, {SILOS(6, 0, 6), .marks = ROLLOUT_WORSE}, STAYS(OPERATOR)},
-        {"completed", {.state = ROLLOUT_COMPLETED}, {SILOS(6, 0, 6), .marks = ROLLOUT_WORSE}, STAYS(NOTHING)},
+        {"frozen", {.state = ROLLOUT_FROZEN}, {SILOS(6, 0, 6), .flags = ROLLOUT_WORSE}, STAYS(OPERATOR)},
+        {"completed", {.state = ROLLOUT_COMPLETED}, {SILOS(6, 0, 6), .flags = ROLLOUT_WORSE}, STAYS(NOTHING)},
         {"rolled back", {.state = ROLLOUT_ROLLED_BACK}, {SILOS(6, 0, 6)}, STAYS(NOTHING)},
     };
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
@@ -110,20 +110,20 @@ static void rollout_that_stands_still_stays(void)
 static void findings_stop_the_rollout_before_the_step_is_over(void)
 {
     static const struct row ROWS[] = {
-        {"worse", {RUNNING(500, 2500), .left_us = 9}, {SILOS(6, 4, 2), .marks = ROLLOUT_WORSE}, STOPS(FREEZES)},
+        {"worse", {RUNNING(500, 2500), .left_us = 9}, {SILOS(6, 4, 2), .flags = ROLLOUT_WORSE}, STOPS(FREEZES)},
         {"crashes",
          {RUNNING(500, 2500), .rolls_back = true},
-         {SILOS(6, 4, 0), .marks = ROLLOUT_CRASHES},
+         {SILOS(6, 4, 0), .flags = ROLLOUT_CRASHES},
          STOPS(ROLLS_BACK)},
         {"paused",
          {.state = ROLLOUT_PAUSED, .rolls_back = true},
-         {SILOS(6, 4, 2), .marks = ROLLOUT_WORSE},
+         {SILOS(6, 4, 2), .flags = ROLLOUT_WORSE},
          STOPS(ROLLS_BACK)},
         {"unreadable",
          {RUNNING(500, 2500), .rolls_back = true},
-         {SILOS(6, 4, 2), .marks = ROLLOUT_UNREADABLE},
+         {SILOS(6, 4, 2), .flags = ROLLOUT_UNREADABLE},
          STOPS(FREEZES)},
-        {"one way", {RUNNING(500, 2500), .one_way = true}, {SILOS(6, 4, 2), .marks = ROLLOUT_UNREADABLE}, STEPS},
+        {"one way", {RUNNING(500, 2500), .one_way = true}, {SILOS(6, 4, 2), .flags = ROLLOUT_UNREADABLE}, STEPS},
     };
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
 }

@@ -622,7 +622,7 @@ static void many_cordons_come_back_in_several_changes(void)
     register_as(&store, 1);
     CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, true), QVT_OK);
     CU_ASSERT_EQUAL(put_back(&decisions, &store), 3);
-    CU_ASSERT_EQUAL(registry_counts(store.registry)->dead_marked, 3);
+    CU_ASSERT_EQUAL(registry_counts(store.registry)->dead_cordoned, 3);
     CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_SILO_UPDATED), 3);
     decisions_deinit(&decisions);
     scene_deinit(&tracker);

@@ -316,7 +316,7 @@ static void a_dead_silo_stays_on_record_until_operators_lift_what_they_set(void)
     struct scene scene;
     struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
     limits.dead_silos = 0;
-    limits.dead_marked = 2;
+    limits.dead_cordoned = 2;
     scene_init(&scene);
     restart(&scene, &limits);
     given_dead_cordoned(&scene, ids, 2);
@@ -327,7 +327,7 @@ static void a_dead_silo_stays_on_record_until_operators_lift_what_they_set(void)
     scene.now_us += 2 * limits.dead_us;
     CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "x"));
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->dead_marked, 2);
+    CU_ASSERT_EQUAL(registry_counts(scene.registry)->dead_cordoned, 2);
     (void)scene_register(&scene, "a", 2, "");
     CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_CORDONED);
     (void)scene_update(&scene, "b", "scheduling", PLACEMENT_SCHEDULABLE);
