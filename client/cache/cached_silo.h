@@ -48,8 +48,8 @@ struct cached_silo {
     const char *address;
     uint64_t incarnation;
     uint32_t port;
-    enum placement_status status;
-    enum placement_scheduling scheduling;
+    enum proto_silo_status status;
+    enum proto_scheduling scheduling;
     bool suspect;
     bool unhealthy;
 };

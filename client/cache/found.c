@@ -8,9 +8,9 @@
 /* Working memory of one answer. */
 struct sorting {
     uint32_t *order;
-    enum placement_drop *drops;
+    enum proto_drop_reason *drops;
     uint32_t chosen;
-    enum placement_empty empty;
+    enum proto_empty_reason empty;
     bool is_other_version;
 };
 
@@ -51,7 +51,7 @@ static struct placement_request as_asked(const qvt_find_request *request)
 static void fill_dropped(qvt_dropped_silo *dropped, const struct type_table *table, const struct sorting *sorting)
 {
     for (uint32_t i = 0; i < table->count; i++) {
-        if (sorting->drops[i] != PLACEMENT_DROP_UNSPECIFIED) {
+        if (sorting->drops[i] != DROP_REASON_UNSPECIFIED) {
             const struct type_host *host = &table->hosts[i];
             *dropped++ = (qvt_dropped_silo){
                 .silo_id = host->silo->silo_id,
@@ -128,7 +128,7 @@ static qvt_status place(struct found **out, struct type_table *table, const stru
     if (sorting.order == NULL) {
         return QVT_NO_MEMORY;
     }
-    sorting.drops = (enum placement_drop *)(void *)(sorting.order + table->count + 1);
+    sorting.drops = (enum proto_drop_reason *)(void *)(sorting.order + table->count + 1);
     placement_answer(question, table->candidates, table->count, sorting.order, sorting.drops, &sorting.chosen,
                      &sorting.empty);
     sorting.is_other_version = placement_is_other_version(question, table->candidates, sorting.order, sorting.chosen);

@@ -219,8 +219,8 @@ static qvt_status put_policy(struct mirror *mirror, const qvt_policy *policy)
     }
     memcpy(copy->texts, policy->actor_type, type_size);
     copy->rules = (struct placement_rules){
-        .mode = (enum placement_mode)policy->mode,
-        .selector = (enum placement_selector)policy->selector,
+        .mode = (enum proto_compatibility_mode)policy->mode,
+        .selector = (enum proto_selector)policy->selector,
         .range = range,
         .ramp_target = target,
         .ramp_basis_points = policy->ramp_basis_points,

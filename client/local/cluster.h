@@ -46,8 +46,8 @@ struct local_entry {
     uint32_t fit;         /* renewals in a row with a good score */
     struct health health; /* the last that it reported */
     /* As in the tracker's record, for the rules of rules/address.h: */
-    char displaced_by[FACTS_SILO_ID_MAX + 1];      /* "": nobody */
-    enum placement_scheduling operator_scheduling; /* its scheduling before it was displaced */
+    char displaced_by[FACTS_SILO_ID_MAX + 1];  /* "": nobody */
+    enum proto_scheduling operator_scheduling; /* its scheduling before it was displaced */
 };
 
 /* One silo before and after a change. */

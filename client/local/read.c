@@ -158,7 +158,7 @@ qvt_status local_list_capabilities(struct local_request *request)
     const struct local_cluster *cluster = request->cluster;
     for (size_t i = 0; i < cluster->entry_count; i++) {
         const qvt_silo_info *info = &cluster->entries[i].silo->info;
-        if (capabilities_are_listed((enum placement_status)info->status, info->version_count)) {
+        if (capabilities_are_listed((enum proto_silo_status)info->status, info->version_count)) {
             QVT_TRY(encode_capabilities(request->answer, info));
         }
     }

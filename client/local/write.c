@@ -23,7 +23,7 @@
 
 static bool is_displaced(const struct local_entry *entry)
 {
-    return address_is_displaced((enum placement_scheduling)entry->silo->info.scheduling,
+    return address_is_displaced((enum proto_scheduling)entry->silo->info.scheduling,
                                 qvt_slice_text(entry->displaced_by));
 }
 
@@ -34,16 +34,15 @@ static struct incarnation incarnation_of(const struct local_entry *entry)
         return (struct incarnation){.number = 0};
     }
     const qvt_silo_info *info = &entry->silo->info;
-    const enum placement_scheduling scheduling = is_displaced(entry)
-                                                     ? address_scheduling_after(entry->operator_scheduling)
-                                                     : (enum placement_scheduling)info->scheduling;
+    const enum proto_scheduling scheduling = is_displaced(entry) ? address_scheduling_after(entry->operator_scheduling)
+                                                                 : (enum proto_scheduling)info->scheduling;
     return (struct incarnation){
         .instance_id = qvt_slice_make(entry->silo->instance_id, INSTANCE_ID_BYTES),
         .number = info->incarnation,
         .registered_at_us = info->registered_at_us,
-        .status = (enum placement_status)info->status,
+        .status = (enum proto_silo_status)info->status,
         .scheduling = scheduling,
-        .operator_scheduling = incarnation_operator_scheduling(scheduling, PLACEMENT_SCHEDULING_UNSPECIFIED),
+        .operator_scheduling = incarnation_operator_scheduling(scheduling, SCHEDULING_UNSPECIFIED),
         .suspect = info->suspect && !is_displaced(entry),
         .unhealthy = info->unhealthy,
     };
@@ -131,8 +130,8 @@ static qvt_status decide(const struct local_request *request, struct incarnation
     const struct local_cluster *cluster = request->cluster;
     const struct local_entry *entry = local_cluster_find(cluster, info->silo_id);
     claim->silo_id = qvt_slice_text(info->silo_id);
-    claim->status = (enum placement_status)info->status;
-    claim->scheduling = (enum placement_scheduling)info->scheduling;
+    claim->status = (enum proto_silo_status)info->status;
+    claim->scheduling = (enum proto_scheduling)info->scheduling;
     claim->held_by_another = claim->held > 0 && another_has(cluster, claim->held, info->silo_id);
     claim->store_id = cluster->head.store_id;
     claim->last_number = cluster->last_incarnation;
@@ -161,7 +160,7 @@ static struct local_entry *find_displaced(const struct local_cluster *cluster, c
     size_t open = 0;
     for (size_t i = 0; i < cluster->entry_count; i++) {
         const qvt_silo_info *silo = &cluster->entries[i].silo->info;
-        if (address_is_open((enum placement_status)silo->status, (enum placement_scheduling)silo->scheduling) &&
+        if (address_is_open((enum proto_silo_status)silo->status, (enum proto_scheduling)silo->scheduling) &&
             strcmp(silo->silo_id, arrival->silo_id) != 0 && is_same_address(silo, arrival)) {
             found = &cluster->entries[i];
             open++;
@@ -289,7 +288,7 @@ qvt_status local_update(struct local_request *request)
     } else {
         info.status = (qvt_silo_status)message.silo.status;
         QVT_TRY(incarnation_check_status(incarnation_of(entry), qvt_slice_text(silo_id),
-                                         (enum placement_status)info.status, request->error));
+                                         (enum proto_silo_status)info.status, request->error));
     }
     return commit(request, QVT_CHANGE_SILO_UPDATED, &info, entry->silo->instance_id, NULL);
 }

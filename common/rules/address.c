@@ -193,9 +193,9 @@ bool address_is_same(qvt_slice one, uint32_t one_port, qvt_slice other, uint32_t
     return one_len > 0 && one_len == other_len && memcmp(one_text, other_text, one_len) == 0;
 }
 
-bool address_is_open(enum placement_status status, enum placement_scheduling scheduling)
+bool address_is_open(enum proto_silo_status status, enum proto_scheduling scheduling)
 {
-    return status == PLACEMENT_ACTIVE && scheduling != PLACEMENT_DRAINING;
+    return status == SILO_STATUS_ACTIVE && scheduling != SCHEDULING_DRAINING;
 }
 
 bool address_displaces(size_t open)
@@ -203,12 +203,12 @@ bool address_displaces(size_t open)
     return open == 1;
 }
 
-bool address_is_displaced(enum placement_scheduling scheduling, qvt_slice displaced_by)
+bool address_is_displaced(enum proto_scheduling scheduling, qvt_slice displaced_by)
 {
-    return scheduling == PLACEMENT_DRAINING && displaced_by.len > 0;
+    return scheduling == SCHEDULING_DRAINING && displaced_by.len > 0;
 }
 
-enum placement_scheduling address_scheduling_after(enum placement_scheduling operator_scheduling)
+enum proto_scheduling address_scheduling_after(enum proto_scheduling operator_scheduling)
 {
-    return operator_scheduling == PLACEMENT_SCHEDULING_UNSPECIFIED ? PLACEMENT_SCHEDULABLE : operator_scheduling;
+    return operator_scheduling == SCHEDULING_UNSPECIFIED ? SCHEDULING_SCHEDULABLE : operator_scheduling;
 }

@@ -24,17 +24,17 @@ const char *address_fault(qvt_slice address);
 bool address_is_same(qvt_slice one, uint32_t one_port, qvt_slice other, uint32_t other_port);
 
 /* Whether callers may get a silo now, or as soon as operators allow it. Only such a silo can be displaced. */
-bool address_is_open(enum placement_status status, enum placement_scheduling scheduling);
+bool address_is_open(enum proto_silo_status status, enum proto_scheduling scheduling);
 
 /* Whether a new silo displaces the open silos at its address. If two are open, they share the address on purpose:
  * the later one displaced the other, which has sent a heartbeat since. */
 bool address_displaces(size_t open);
 
 /* Whether the silo is displaced. displaced_by: as its record says; empty: nobody. */
-bool address_is_displaced(enum placement_scheduling scheduling, qvt_slice displaced_by);
+bool address_is_displaced(enum proto_scheduling scheduling, qvt_slice displaced_by);
 
 /* The scheduling that a displaced silo gets when it is offered again: what operators had set (rules/incarnation.h),
  * or else SCHEDULABLE. */
-enum placement_scheduling address_scheduling_after(enum placement_scheduling operator_scheduling);
+enum proto_scheduling address_scheduling_after(enum proto_scheduling operator_scheduling);
 
 #endif

@@ -7,9 +7,9 @@
 #include "rules/placement.h"
 
 /* Whether the list of capabilities shows the silo. */
-static inline bool capabilities_are_listed(enum placement_status status, size_t type_count)
+static inline bool capabilities_are_listed(enum proto_silo_status status, size_t type_count)
 {
-    return status == PLACEMENT_ACTIVE && type_count > 0;
+    return status == SILO_STATUS_ACTIVE && type_count > 0;
 }
 
 /* Whether a request for this one silo gets an answer. NOT_FOUND: SILO_NOT_FOUND, or NO_VERSIONS. Pure. */

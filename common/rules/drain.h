@@ -7,41 +7,29 @@
 
 #include "quark/version/v1/upgrade.fields.h"
 
-enum drain_phase {
-    DRAIN_NONE = DRAIN_PHASE_UNSPECIFIED,
-    DRAIN_QUEUED = DRAIN_PHASE_QUEUED,
-    DRAIN_ANNOUNCED = DRAIN_PHASE_ANNOUNCED,
-    DRAIN_UNREACHABLE = DRAIN_PHASE_UNREACHABLE,
-    DRAIN_EMPTYING = DRAIN_PHASE_EMPTYING,
-    DRAIN_EMPTY = DRAIN_PHASE_EMPTY,
-    DRAIN_TIMED_OUT = DRAIN_PHASE_TIMED_OUT,
-    DRAIN_LOST = DRAIN_PHASE_LOST,
-    DRAIN_CANCELLED = DRAIN_PHASE_CANCELLED
-};
-
 #define DRAIN_TIMEOUT_US INT64_C(60000000) /* unless the request names another */
 
 /* Whether the silo drains now: the drain has begun and not ended. */
-static inline bool drain_runs(enum drain_phase phase)
+static inline bool drain_runs(enum proto_drain_phase phase)
 {
-    return phase >= DRAIN_ANNOUNCED && phase <= DRAIN_EMPTYING;
+    return phase >= DRAIN_PHASE_ANNOUNCED && phase <= DRAIN_PHASE_EMPTYING;
 }
 
 /* Whether the drain has not ended. */
-static inline bool drain_is_open(enum drain_phase phase)
+static inline bool drain_is_open(enum proto_drain_phase phase)
 {
-    return phase == DRAIN_QUEUED || drain_runs(phase);
+    return phase == DRAIN_PHASE_QUEUED || drain_runs(phase);
 }
 
 /* The phase's name in the contract without its prefix, such as "EMPTYING"; "" for an unknown one. Static. */
-const char *drain_phase_name(enum drain_phase phase);
+const char *drain_phase_name(enum proto_drain_phase phase);
 
 /* How many silos may drain when another drain that can wait begins, the new one included. living: silos that are not DEAD. */
 uint32_t drain_most_at_once(uint32_t living);
 
 /* What is known of a silo whose drain runs. */
 struct drain_facts {
-    enum drain_phase phase;
+    enum proto_drain_phase phase;
     bool lives;          /* the incarnation that drains is not DEAD */
     bool is_draining;    /* its scheduling is still DRAINING */
     bool is_unreachable; /* no caller that respects the cache time calls it any more */
@@ -51,6 +39,6 @@ struct drain_facts {
 };
 
 /* The phase that follows from the facts; the present one if nothing changes. */
-enum drain_phase drain_next(const struct drain_facts *facts);
+enum proto_drain_phase drain_next(const struct drain_facts *facts);
 
 #endif

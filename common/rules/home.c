@@ -129,18 +129,18 @@ bool home_block_read(qvt_slice block, struct home_slot slots[HOME_BLOCK_SLOTS])
     return block.len == 0;
 }
 
-enum placement_empty home_judge(const struct placement_question *question, const struct placement_candidate *holder)
+enum proto_empty_reason home_judge(const struct placement_question *question, const struct placement_candidate *holder)
 {
-    if (holder == NULL || holder->status == PLACEMENT_DEAD) {
-        return PLACEMENT_NO_HOME;
+    if (holder == NULL || holder->status == SILO_STATUS_DEAD) {
+        return EMPTY_REASON_NO_HOME;
     }
     struct placement_candidate serving = *holder;
-    serving.status = PLACEMENT_ACTIVE;
-    serving.scheduling = PLACEMENT_SCHEDULABLE;
+    serving.status = SILO_STATUS_ACTIVE;
+    serving.scheduling = SCHEDULING_SCHEDULABLE;
     serving.has_schema = false;
     uint32_t order, chosen;
-    enum placement_drop drop;
-    enum placement_empty empty;
+    enum proto_drop_reason drop;
+    enum proto_empty_reason empty;
     placement_answer(question, &serving, 1, &order, &drop, &chosen, &empty);
-    return chosen == 1 ? PLACEMENT_EMPTY_UNSPECIFIED : PLACEMENT_NO_COMPATIBLE_VERSION;
+    return chosen == 1 ? EMPTY_REASON_UNSPECIFIED : EMPTY_REASON_NO_COMPATIBLE_VERSION;
 }

@@ -13,14 +13,14 @@
 
 static enum home_role role_of_candidate(const struct placement_candidate *silo, uint32_t state_floor)
 {
-    if (silo->status == PLACEMENT_DEAD) {
+    if (silo->status == SILO_STATUS_DEAD) {
         return HOME_ENDED;
     }
-    if (silo->status == PLACEMENT_SHUTTING_DOWN || silo->scheduling == PLACEMENT_DRAINING) {
+    if (silo->status == SILO_STATUS_SHUTTING_DOWN || silo->scheduling == SCHEDULING_DRAINING) {
         return HOME_LEAVES;
     }
     bool reads_states = state_floor == 0 || !silo->has_schema || state_schema_reads(&silo->schema, state_floor);
-    bool is_offered = silo->status == PLACEMENT_ACTIVE && silo->scheduling <= PLACEMENT_SCHEDULABLE;
+    bool is_offered = silo->status == SILO_STATUS_ACTIVE && silo->scheduling <= SCHEDULING_SCHEDULABLE;
     return is_offered && reads_states && !silo->suspect ? HOME_TAKES : HOME_KEEPS;
 }
 

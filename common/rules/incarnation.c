@@ -27,7 +27,7 @@ static enum verdict judge(const struct incarnation_claim *claim, struct incarnat
         return VERDICT_HELD;
     }
     if (claim->instance_id.len == 0 || qvt_slice_equal(claim->instance_id, before.instance_id)) {
-        return before.status == PLACEMENT_DEAD ? VERDICT_NEW : VERDICT_SAME;
+        return before.status == SILO_STATUS_DEAD ? VERDICT_NEW : VERDICT_SAME;
     }
     return held == 0 ? VERDICT_NEW : VERDICT_SUPERSEDED;
 }
@@ -48,9 +48,9 @@ static uint64_t next_number(const struct incarnation_claim *claim)
     return next > now ? next : now;
 }
 
-static enum placement_status asked_status(const struct incarnation_claim *claim)
+static enum proto_silo_status asked_status(const struct incarnation_claim *claim)
 {
-    return claim->status == PLACEMENT_STATUS_UNSPECIFIED ? PLACEMENT_ACTIVE : claim->status;
+    return claim->status == SILO_STATUS_UNSPECIFIED ? SILO_STATUS_ACTIVE : claim->status;
 }
 
 /* What operators set stays with the silo id: a new incarnation gets it back, and only operators lift it. If the silo
@@ -58,19 +58,19 @@ static enum placement_status asked_status(const struct incarnation_claim *claim)
  * its incarnation may say that it drains, and a new incarnation does not drain. */
 static struct incarnation begin_another(const struct incarnation_claim *claim, struct incarnation before, bool is_held)
 {
-    enum placement_scheduling by_operator =
-        before.number == 0 ? incarnation_operator_scheduling(claim->scheduling, PLACEMENT_SCHEDULING_UNSPECIFIED)
-                           : before.operator_scheduling;
+    enum proto_scheduling by_operator = before.number == 0
+                                            ? incarnation_operator_scheduling(claim->scheduling, SCHEDULING_UNSPECIFIED)
+                                            : before.operator_scheduling;
     struct incarnation begun = {
         .instance_id = claim->instance_id,
         .number = is_held ? claim->held : next_number(claim),
         .registered_at_us = claim->now_us,
         .status = asked_status(claim),
-        .scheduling = by_operator == PLACEMENT_SCHEDULING_UNSPECIFIED ? PLACEMENT_SCHEDULABLE : by_operator,
+        .scheduling = by_operator == SCHEDULING_UNSPECIFIED ? SCHEDULING_SCHEDULABLE : by_operator,
         .operator_scheduling = by_operator,
     };
-    if (is_held && claim->scheduling == PLACEMENT_DRAINING) {
-        begun.scheduling = PLACEMENT_DRAINING;
+    if (is_held && claim->scheduling == SCHEDULING_DRAINING) {
+        begun.scheduling = SCHEDULING_DRAINING;
     }
     return begun;
 }
@@ -78,9 +78,9 @@ static struct incarnation begin_another(const struct incarnation_claim *claim, s
 /* A status only moves forward. Of the schedulings, a silo itself may only say that it drains. */
 static struct incarnation continue_same(const struct incarnation_claim *claim, struct incarnation before)
 {
-    enum placement_status asked = asked_status(claim);
+    enum proto_silo_status asked = asked_status(claim);
     before.status = asked > before.status ? asked : before.status;
-    before.scheduling = claim->scheduling == PLACEMENT_DRAINING ? PLACEMENT_DRAINING : before.scheduling;
+    before.scheduling = claim->scheduling == SCHEDULING_DRAINING ? SCHEDULING_DRAINING : before.scheduling;
     return before;
 }
 
@@ -104,12 +104,12 @@ qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_
     return QVT_OK;
 }
 
-enum placement_scheduling incarnation_operator_scheduling(enum placement_scheduling scheduling,
-                                                          enum placement_scheduling after_drain)
+enum proto_scheduling incarnation_operator_scheduling(enum proto_scheduling scheduling,
+                                                      enum proto_scheduling after_drain)
 {
-    enum placement_scheduling by_operator = scheduling == PLACEMENT_DRAINING ? after_drain : scheduling;
-    return by_operator == PLACEMENT_STAGED || by_operator == PLACEMENT_CORDONED ? by_operator
-                                                                                : PLACEMENT_SCHEDULING_UNSPECIFIED;
+    enum proto_scheduling by_operator = scheduling == SCHEDULING_DRAINING ? after_drain : scheduling;
+    return by_operator == SCHEDULING_STAGED || by_operator == SCHEDULING_CORDONED ? by_operator
+                                                                                  : SCHEDULING_UNSPECIFIED;
 }
 
 qvt_status incarnation_refuse_unknown(qvt_slice silo_id, qvt_error *error)
@@ -136,19 +136,22 @@ qvt_status incarnation_check(struct incarnation current, qvt_slice silo_id, uint
                              "incarnation %" PRIu64 " of silo \"%.*s\" is not known here: register again", number,
                              (int)silo_id.len, (const char *)silo_id.data);
     }
-    if (alive && current.status == PLACEMENT_DEAD) {
+    if (alive && current.status == SILO_STATUS_DEAD) {
         return qvt_error_set(error, QVT_NOT_FOUND, "LEASE_EXPIRED", "silo \"%.*s\" is DEAD: register again",
                              (int)silo_id.len, (const char *)silo_id.data);
     }
     return QVT_OK;
 }
 
-qvt_status incarnation_check_status(struct incarnation current, qvt_slice silo_id, enum placement_status next,
+qvt_status incarnation_check_status(struct incarnation current, qvt_slice silo_id, enum proto_silo_status next,
                                     qvt_error *error)
 {
     static const char *const names[] = {
-        [PLACEMENT_STATUS_UNSPECIFIED] = "UNSPECIFIED", [PLACEMENT_JOINING] = "JOINING", [PLACEMENT_ACTIVE] = "ACTIVE",
-        [PLACEMENT_SHUTTING_DOWN] = "SHUTTING_DOWN",    [PLACEMENT_DEAD] = "DEAD",
+        [SILO_STATUS_UNSPECIFIED] = "UNSPECIFIED",
+        [SILO_STATUS_JOINING] = "JOINING",
+        [SILO_STATUS_ACTIVE] = "ACTIVE",
+        [SILO_STATUS_SHUTTING_DOWN] = "SHUTTING_DOWN",
+        [SILO_STATUS_DEAD] = "DEAD",
     };
     if (next >= current.status) {
         return QVT_OK;

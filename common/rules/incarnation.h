@@ -11,9 +11,9 @@ struct incarnation {
     qvt_slice instance_id; /* borrowed: the random bytes that the process picked at its start; empty: it did not say */
     uint64_t number;
     int64_t registered_at_us;
-    enum placement_status status;
-    enum placement_scheduling scheduling;
-    enum placement_scheduling operator_scheduling; /* STAGED or CORDONED by operators, even while it drains; else 0 */
+    enum proto_silo_status status;
+    enum proto_scheduling scheduling;
+    enum proto_scheduling operator_scheduling; /* STAGED or CORDONED by operators, even while it drains; else 0 */
     bool suspect;
     bool unhealthy;
 };
@@ -22,8 +22,8 @@ struct incarnation {
 struct incarnation_claim {
     qvt_slice silo_id;
     qvt_slice instance_id;
-    enum placement_status status;
-    enum placement_scheduling scheduling;
+    enum proto_silo_status status;
+    enum proto_scheduling scheduling;
     uint64_t held;             /* the incarnation that the process says it has; 0: none */
     const char *held_store_id; /* the history that gave it; "": the process did not say */
     bool held_by_another;      /* another silo of the tracker has that incarnation */
@@ -41,8 +41,8 @@ QVT_MUST_CHECK qvt_status incarnation_decide(struct incarnation *out, const stru
 
 /* What operators have set for a record with this scheduling: STAGED, CORDONED or UNSPECIFIED. A DRAINING record
  * keeps that in `after_drain`. */
-enum placement_scheduling incarnation_operator_scheduling(enum placement_scheduling scheduling,
-                                                          enum placement_scheduling after_drain);
+enum proto_scheduling incarnation_operator_scheduling(enum proto_scheduling scheduling,
+                                                      enum proto_scheduling after_drain);
 
 /* NOT_FOUND SILO_NOT_FOUND: the answer of every operation to a silo id without record. */
 QVT_MUST_CHECK qvt_status incarnation_refuse_unknown(qvt_slice silo_id, qvt_error *error);
@@ -56,6 +56,6 @@ QVT_MUST_CHECK qvt_status incarnation_check(struct incarnation current, qvt_slic
 
 /* Whether the silo may get this status. FAILED_PRECONDITION STATUS_BACKWARD: a status only moves forward. */
 QVT_MUST_CHECK qvt_status incarnation_check_status(struct incarnation current, qvt_slice silo_id,
-                                                   enum placement_status next, qvt_error *error);
+                                                   enum proto_silo_status next, qvt_error *error);
 
 #endif

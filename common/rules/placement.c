@@ -12,16 +12,16 @@
 /* ---- whether a version may serve ---- */
 
 /* The mode that decides; UNSPECIFIED: every version serves. */
-static enum placement_mode placement_match_mode(const struct placement_question *question)
+static enum proto_compatibility_mode placement_match_mode(const struct placement_question *question)
 {
     if (question->version == NULL) {
         bool ranged = question->range != NULL;
-        return ranged ? PLACEMENT_RANGE : PLACEMENT_MODE_UNSPECIFIED;
+        return ranged ? COMPATIBILITY_MODE_RANGE : COMPATIBILITY_MODE_UNSPECIFIED;
     }
-    if (question->mode != PLACEMENT_MODE_UNSPECIFIED) {
+    if (question->mode != COMPATIBILITY_MODE_UNSPECIFIED) {
         return question->mode;
     }
-    return question->range != NULL ? PLACEMENT_RANGE : PLACEMENT_STRICT;
+    return question->range != NULL ? COMPATIBILITY_MODE_RANGE : COMPATIBILITY_MODE_STRICT;
 }
 
 /* Whether callers get this pre-release without naming one. A target that is a pre-release opens all pre-releases of
@@ -40,17 +40,17 @@ static bool is_unasked_prerelease(const struct placement_question *question, con
     return semver_is_prerelease(version) && !asked && !is_open_prerelease(question, version);
 }
 
-static bool accepts(enum placement_mode mode, const struct semver *a, const struct semver *b)
+static bool accepts(enum proto_compatibility_mode mode, const struct semver *a, const struct semver *b)
 {
     bool same_major = a->part[0] == b->part[0];
     switch (mode) {
-    case PLACEMENT_PATCH: return same_major && a->part[1] == b->part[1];
-    case PLACEMENT_MINOR: return same_major;
-    case PLACEMENT_MAJOR: return true;
-    case PLACEMENT_BACKWARD: return same_major && semver_compare(b, a) >= 0;
-    case PLACEMENT_STRICT:
-    case PLACEMENT_RANGE:
-    case PLACEMENT_MODE_UNSPECIFIED: break;
+    case COMPATIBILITY_MODE_PATCH: return same_major && a->part[1] == b->part[1];
+    case COMPATIBILITY_MODE_MINOR: return same_major;
+    case COMPATIBILITY_MODE_MAJOR: return true;
+    case COMPATIBILITY_MODE_BACKWARD: return same_major && semver_compare(b, a) >= 0;
+    case COMPATIBILITY_MODE_STRICT:
+    case COMPATIBILITY_MODE_RANGE:
+    case COMPATIBILITY_MODE_UNSPECIFIED: break;
     }
     return semver_compare(a, b) == 0;
 }
@@ -60,39 +60,40 @@ static bool fingerprints_differ(const struct placement_question *question, const
     return question->has_fingerprint && candidate->has_fingerprint && question->fingerprint != candidate->fingerprint;
 }
 
-static enum placement_drop match_range(const struct placement_question *question, const struct semver *version)
+static enum proto_drop_reason match_range(const struct placement_question *question, const struct semver *version)
 {
     if (range_contains(question->range, version)) {
-        return PLACEMENT_DROP_UNSPECIFIED;
+        return DROP_REASON_UNSPECIFIED;
     }
     if (!range_covers(question->range, version)) {
-        return PLACEMENT_DROP_VERSION;
+        return DROP_REASON_VERSION;
     }
-    return is_unasked_prerelease(question, version) ? PLACEMENT_DROP_PRERELEASE : PLACEMENT_DROP_UNSPECIFIED;
+    return is_unasked_prerelease(question, version) ? DROP_REASON_PRERELEASE : DROP_REASON_UNSPECIFIED;
 }
 
-static enum placement_drop match_version(const struct placement_question *question, enum placement_mode mode,
-                                         const struct placement_candidate *candidate)
+static enum proto_drop_reason match_version(const struct placement_question *question,
+                                            enum proto_compatibility_mode mode,
+                                            const struct placement_candidate *candidate)
 {
-    if (mode == PLACEMENT_MODE_UNSPECIFIED) {
-        return PLACEMENT_DROP_UNSPECIFIED;
+    if (mode == COMPATIBILITY_MODE_UNSPECIFIED) {
+        return DROP_REASON_UNSPECIFIED;
     }
     if (question->no_older && question->version != NULL && semver_compare(candidate->version, question->version) < 0) {
-        return PLACEMENT_DROP_VERSION;
+        return DROP_REASON_VERSION;
     }
-    if (mode == PLACEMENT_RANGE) {
+    if (mode == COMPATIBILITY_MODE_RANGE) {
         return match_range(question, candidate->version);
     }
     if (!accepts(mode, question->version, candidate->version)) {
-        return PLACEMENT_DROP_VERSION;
+        return DROP_REASON_VERSION;
     }
     if (is_unasked_prerelease(question, candidate->version)) {
-        return PLACEMENT_DROP_PRERELEASE;
+        return DROP_REASON_PRERELEASE;
     }
-    if (mode == PLACEMENT_STRICT && fingerprints_differ(question, candidate)) {
-        return PLACEMENT_DROP_FINGERPRINT;
+    if (mode == COMPATIBILITY_MODE_STRICT && fingerprints_differ(question, candidate)) {
+        return DROP_REASON_FINGERPRINT;
     }
-    return PLACEMENT_DROP_UNSPECIFIED;
+    return DROP_REASON_UNSPECIFIED;
 }
 
 static bool reads_states(const struct placement_state *state, const struct placement_candidate *candidate)
@@ -103,12 +104,13 @@ static bool reads_states(const struct placement_state *state, const struct place
 
 /* By version, pre-release, fingerprint and state schema, in this order; UNSPECIFIED: it may serve. mode: that of
  * placement_match_mode. */
-static enum placement_drop placement_match(const struct placement_question *question, enum placement_mode mode,
-                                           const struct placement_candidate *candidate)
+static enum proto_drop_reason placement_match(const struct placement_question *question,
+                                              enum proto_compatibility_mode mode,
+                                              const struct placement_candidate *candidate)
 {
-    enum placement_drop drop = match_version(question, mode, candidate);
-    if (drop == PLACEMENT_DROP_UNSPECIFIED && !reads_states(question->state, candidate)) {
-        return PLACEMENT_DROP_STATE_SCHEMA;
+    enum proto_drop_reason drop = match_version(question, mode, candidate);
+    if (drop == DROP_REASON_UNSPECIFIED && !reads_states(question->state, candidate)) {
+        return DROP_REASON_STATE_SCHEMA;
     }
     return drop;
 }
@@ -130,13 +132,13 @@ qvt_status placement_check(const struct placement_question *question, const char
     if (question->selector > PLACEMENT_SELECTOR_LAST) {
         return refuse(field, why, "selector", "this tracker does not know the selector");
     }
-    if (question->mode == PLACEMENT_RANGE && question->range == NULL) {
+    if (question->mode == COMPATIBILITY_MODE_RANGE && question->range == NULL) {
         return refuse(field, why, "range", "the mode RANGE needs a range in the request or the policy");
     }
-    if (question->selector == PLACEMENT_CLOSEST && question->version == NULL) {
+    if (question->selector == SELECTOR_CLOSEST && question->version == NULL) {
         return refuse(field, why, "version", "the selector CLOSEST needs a version");
     }
-    if (question->selector == PLACEMENT_RAMP) {
+    if (question->selector == SELECTOR_RAMP) {
         return refuse(field, why, "selector", "leave out the selector RAMP: finds follow rollouts with every selector");
     }
     return QVT_OK;
@@ -146,22 +148,22 @@ qvt_status placement_combine(struct placement_question *request, const struct pl
                              const char **field, const char **why)
 {
     bool ranged = request->range != NULL;
-    if (ranged && request->mode != PLACEMENT_MODE_UNSPECIFIED && request->mode != PLACEMENT_RANGE) {
+    if (ranged && request->mode != COMPATIBILITY_MODE_UNSPECIFIED && request->mode != COMPATIBILITY_MODE_RANGE) {
         return refuse(field, why, "range", "a range needs the mode RANGE");
     }
     if (ranged) {
-        request->mode = PLACEMENT_RANGE;
+        request->mode = COMPATIBILITY_MODE_RANGE;
     }
-    if (request->mode == PLACEMENT_MODE_UNSPECIFIED && request->version != NULL) {
+    if (request->mode == COMPATIBILITY_MODE_UNSPECIFIED && request->version != NULL) {
         request->mode = policy->mode;
     }
-    if (request->mode == PLACEMENT_RANGE && !ranged) {
+    if (request->mode == COMPATIBILITY_MODE_RANGE && !ranged) {
         request->range = policy->range;
     }
     request->ramp_target = policy->ramp_target;
-    if (request->selector == PLACEMENT_SELECTOR_UNSPECIFIED) {
-        bool lacks_version = policy->selector == PLACEMENT_CLOSEST && request->version == NULL;
-        request->selector = lacks_version ? PLACEMENT_ALL : policy->selector;
+    if (request->selector == SELECTOR_UNSPECIFIED) {
+        bool lacks_version = policy->selector == SELECTOR_CLOSEST && request->version == NULL;
+        request->selector = lacks_version ? SELECTOR_ALL : policy->selector;
     }
     return placement_check(request, field, why);
 }
@@ -174,37 +176,36 @@ static bool is_exactly_asked(const struct placement_question *question, const st
 }
 
 /* By status and scheduling. */
-static enum placement_drop check_eligible(const struct placement_question *question,
-                                          const struct placement_candidate *candidate)
+static enum proto_drop_reason check_eligible(const struct placement_question *question,
+                                             const struct placement_candidate *candidate)
 {
-    if (candidate->status == PLACEMENT_DEAD) {
-        return PLACEMENT_DROP_DEAD;
+    if (candidate->status == SILO_STATUS_DEAD) {
+        return DROP_REASON_DEAD;
     }
-    if (candidate->status != PLACEMENT_ACTIVE) {
-        return PLACEMENT_DROP_NOT_ACTIVE;
+    if (candidate->status != SILO_STATUS_ACTIVE) {
+        return DROP_REASON_NOT_ACTIVE;
     }
     switch (candidate->scheduling) {
-    case PLACEMENT_SCHEDULING_UNSPECIFIED:
-    case PLACEMENT_SCHEDULABLE: return PLACEMENT_DROP_UNSPECIFIED;
-    case PLACEMENT_STAGED:
-        return is_exactly_asked(question, candidate) ? PLACEMENT_DROP_UNSPECIFIED : PLACEMENT_DROP_STAGED;
-    case PLACEMENT_DRAINING: return PLACEMENT_DROP_DRAINING;
-    case PLACEMENT_CORDONED: break;
+    case SCHEDULING_UNSPECIFIED:
+    case SCHEDULING_SCHEDULABLE: return DROP_REASON_UNSPECIFIED;
+    case SCHEDULING_STAGED: return is_exactly_asked(question, candidate) ? DROP_REASON_UNSPECIFIED : DROP_REASON_STAGED;
+    case SCHEDULING_DRAINING: return DROP_REASON_DRAINING;
+    case SCHEDULING_CORDONED: break;
     }
-    return PLACEMENT_DROP_CORDONED;
+    return DROP_REASON_CORDONED;
 }
 
 /* Lists the silos that may serve; returns how many. Neighbours often share their version, which is then matched once. */
-static uint32_t keep_compatible(const struct placement_question *question, enum placement_mode mode,
+static uint32_t keep_compatible(const struct placement_question *question, enum proto_compatibility_mode mode,
                                 const struct placement_candidate *candidates, uint32_t count, uint32_t *order,
-                                enum placement_drop *drops)
+                                enum proto_drop_reason *drops)
 {
     const struct semver *matched = NULL;
-    enum placement_drop match = PLACEMENT_DROP_UNSPECIFIED;
+    enum proto_drop_reason match = DROP_REASON_UNSPECIFIED;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < count; i++) {
         drops[i] = check_eligible(question, &candidates[i]);
-        if (drops[i] != PLACEMENT_DROP_UNSPECIFIED) {
+        if (drops[i] != DROP_REASON_UNSPECIFIED) {
             continue;
         }
         if (candidates[i].version != matched) {
@@ -212,7 +213,7 @@ static uint32_t keep_compatible(const struct placement_question *question, enum 
             match = placement_match(question, mode, &candidates[i]);
         }
         drops[i] = match;
-        if (match == PLACEMENT_DROP_UNSPECIFIED) {
+        if (match == DROP_REASON_UNSPECIFIED) {
             order[kept++] = i;
         }
     }
@@ -221,7 +222,7 @@ static uint32_t keep_compatible(const struct placement_question *question, enum 
 
 /* Drops the suspect silos, which may be dead, unless there are no others; returns how many are left. */
 static uint32_t drop_suspects(const struct placement_candidate *candidates, uint32_t *order, uint32_t count,
-                              enum placement_drop *drops)
+                              enum proto_drop_reason *drops)
 {
     uint32_t suspects = 0;
     for (uint32_t i = 0; i < count; i++) {
@@ -233,7 +234,7 @@ static uint32_t drop_suspects(const struct placement_candidate *candidates, uint
     uint32_t kept = 0;
     for (uint32_t i = 0; i < count; i++) {
         if (candidates[order[i]].suspect) {
-            drops[order[i]] = PLACEMENT_DROP_SUSPECT;
+            drops[order[i]] = DROP_REASON_SUSPECT;
         } else {
             order[kept++] = order[i];
         }
@@ -243,7 +244,8 @@ static uint32_t drop_suspects(const struct placement_candidate *candidates, uint
 
 /* Keeps the indexes of silos with this version, and notes `drop` for the others; returns how many are left. */
 static uint32_t keep_version(const struct semver *version, const struct placement_candidate *candidates,
-                             uint32_t *order, uint32_t count, enum placement_drop *drops, enum placement_drop drop)
+                             uint32_t *order, uint32_t count, enum proto_drop_reason *drops,
+                             enum proto_drop_reason drop)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < count; i++) {
@@ -258,11 +260,11 @@ static uint32_t keep_version(const struct semver *version, const struct placemen
 
 /* Keeps only silos of the version that the actor belongs to, if there is one; returns how many are left. */
 static uint32_t keep_home(const struct semver *home, const struct placement_candidate *candidates, uint32_t *order,
-                          uint32_t count, enum placement_drop *drops)
+                          uint32_t count, enum proto_drop_reason *drops)
 {
     for (uint32_t i = 0; home != NULL && i < count; i++) {
         if (semver_compare(candidates[order[i]].version, home) == 0) {
-            return keep_version(home, candidates, order, count, drops, PLACEMENT_DROP_ROLLOUT);
+            return keep_version(home, candidates, order, count, drops, DROP_REASON_ROLLOUT);
         }
     }
     return count;
@@ -281,21 +283,21 @@ static const struct placement_candidate *select_best(const struct placement_orde
 
 /* Keeps only silos of the selected version; returns how many. */
 static uint32_t keep_selected(const struct placement_order *rule, uint32_t *order, uint32_t count,
-                              enum placement_drop *drops)
+                              enum proto_drop_reason *drops)
 {
-    bool selects = rule->selector == PLACEMENT_LATEST || rule->selector == PLACEMENT_MINIMUM ||
-                   rule->selector == PLACEMENT_CLOSEST;
+    bool selects =
+        rule->selector == SELECTOR_LATEST || rule->selector == SELECTOR_MINIMUM || rule->selector == SELECTOR_CLOSEST;
     if (!selects || count == 0) {
         return count;
     }
     const struct placement_candidate *best = select_best(rule, order, count);
-    return keep_version(best->version, rule->candidates, order, count, drops, PLACEMENT_DROP_SELECTOR);
+    return keep_version(best->version, rule->candidates, order, count, drops, DROP_REASON_SELECTOR);
 }
 
 static bool is_every_one_dead(const struct placement_candidate *candidates, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        if (candidates[i].status != PLACEMENT_DEAD) {
+        if (candidates[i].status != SILO_STATUS_DEAD) {
             return false;
         }
     }
@@ -304,30 +306,33 @@ static bool is_every_one_dead(const struct placement_candidate *candidates, uint
 
 /* Why nothing was found. Only silos of a compatible version count, unless every silo is dead. Dead silos count only
  * if there are no others, because their records stay for days. */
-static enum placement_empty explain_empty(const struct placement_question *question, enum placement_mode mode,
-                                          const struct placement_candidate *candidates, uint32_t count)
+static enum proto_empty_reason explain_empty(const struct placement_question *question,
+                                             enum proto_compatibility_mode mode,
+                                             const struct placement_candidate *candidates, uint32_t count)
 {
     uint32_t dead = 0;
     uint32_t live = 0;
     uint32_t draining = 0;
     uint32_t staged = 0;
     for (uint32_t i = 0; i < count; i++) {
-        if (placement_match(question, mode, &candidates[i]) != PLACEMENT_DROP_UNSPECIFIED) {
+        if (placement_match(question, mode, &candidates[i]) != DROP_REASON_UNSPECIFIED) {
             continue;
         }
-        if (candidates[i].status == PLACEMENT_DEAD) {
+        if (candidates[i].status == SILO_STATUS_DEAD) {
             dead++;
             continue;
         }
         live++;
-        draining += candidates[i].scheduling == PLACEMENT_DRAINING;
-        staged += candidates[i].status == PLACEMENT_ACTIVE && candidates[i].scheduling == PLACEMENT_STAGED;
+        draining += candidates[i].scheduling == SCHEDULING_DRAINING;
+        staged += candidates[i].status == SILO_STATUS_ACTIVE && candidates[i].scheduling == SCHEDULING_STAGED;
     }
     if (live == 0) {
         bool gone = dead > 0 || is_every_one_dead(candidates, count);
-        return gone ? PLACEMENT_ALL_DEAD : PLACEMENT_NO_COMPATIBLE_VERSION;
+        return gone ? EMPTY_REASON_ALL_DEAD : EMPTY_REASON_NO_COMPATIBLE_VERSION;
     }
-    return draining == live ? PLACEMENT_ALL_DRAINING : staged == live ? PLACEMENT_ALL_STAGED : PLACEMENT_NONE_ELIGIBLE;
+    return draining == live ? EMPTY_REASON_ALL_DRAINING
+           : staged == live ? EMPTY_REASON_ALL_STAGED
+                            : EMPTY_REASON_NONE_ELIGIBLE;
 }
 
 static struct placement_order order_of(const struct placement_question *question,
@@ -338,7 +343,7 @@ static struct placement_order order_of(const struct placement_question *question
         .wanted = question->version,
         .selector = question->selector,
         .state = question->state,
-        .prefers_current = question->selector == PLACEMENT_LATEST || question->home != NULL,
+        .prefers_current = question->selector == SELECTOR_LATEST || question->home != NULL,
     };
 }
 
@@ -350,10 +355,10 @@ bool placement_is_tie(const struct placement_question *question, const struct pl
 }
 
 void placement_answer(const struct placement_question *question, const struct placement_candidate *candidates,
-                      uint32_t count, uint32_t *order, enum placement_drop *drops, uint32_t *chosen,
-                      enum placement_empty *empty)
+                      uint32_t count, uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen,
+                      enum proto_empty_reason *empty)
 {
-    const enum placement_mode mode = placement_match_mode(question);
+    const enum proto_compatibility_mode mode = placement_match_mode(question);
     const struct placement_order rule = order_of(question, candidates);
     uint32_t kept = keep_compatible(question, mode, candidates, count, order, drops);
     kept = drop_suspects(candidates, order, kept, drops);
@@ -362,11 +367,11 @@ void placement_answer(const struct placement_question *question, const struct pl
     *chosen = question->limit > 0 && question->limit < kept ? question->limit : kept;
     placement_order_best(&rule, order, kept, *chosen);
     for (uint32_t i = *chosen; i < kept; i++) {
-        drops[order[i]] = PLACEMENT_DROP_LIMIT;
+        drops[order[i]] = DROP_REASON_LIMIT;
     }
-    *empty = PLACEMENT_EMPTY_UNSPECIFIED;
+    *empty = EMPTY_REASON_UNSPECIFIED;
     if (*chosen == 0) {
-        *empty = count == 0 ? PLACEMENT_UNKNOWN_TYPE : explain_empty(question, mode, candidates, count);
+        *empty = count == 0 ? EMPTY_REASON_UNKNOWN_TYPE : explain_empty(question, mode, candidates, count);
     }
 }
 

@@ -10,77 +10,11 @@
 #include "rules/semver.h"
 #include "rules/state_schema.h"
 
-enum placement_mode {
-    PLACEMENT_MODE_UNSPECIFIED = COMPATIBILITY_MODE_UNSPECIFIED,
-    PLACEMENT_STRICT = COMPATIBILITY_MODE_STRICT,
-    PLACEMENT_PATCH = COMPATIBILITY_MODE_PATCH,
-    PLACEMENT_MINOR = COMPATIBILITY_MODE_MINOR,
-    PLACEMENT_MAJOR = COMPATIBILITY_MODE_MAJOR,
-    PLACEMENT_BACKWARD = COMPATIBILITY_MODE_BACKWARD,
-    PLACEMENT_RANGE = COMPATIBILITY_MODE_RANGE,
-    PLACEMENT_MODE_LAST = PLACEMENT_RANGE
-};
-
+#define PLACEMENT_MODE_LAST COMPATIBILITY_MODE_RANGE
 #define PLACEMENT_MODE_NAMES "STRICT, PATCH, MINOR, MAJOR, BACKWARD or RANGE"
 
-enum placement_selector {
-    PLACEMENT_SELECTOR_UNSPECIFIED = SELECTOR_UNSPECIFIED,
-    PLACEMENT_ALL = SELECTOR_ALL,
-    PLACEMENT_LATEST = SELECTOR_LATEST,
-    PLACEMENT_MINIMUM = SELECTOR_MINIMUM,
-    PLACEMENT_CLOSEST = SELECTOR_CLOSEST,
-    PLACEMENT_RAMP = SELECTOR_RAMP,
-    PLACEMENT_SELECTOR_LAST = PLACEMENT_RAMP
-};
-
+#define PLACEMENT_SELECTOR_LAST SELECTOR_RAMP
 #define PLACEMENT_SELECTOR_NAMES "ALL, LATEST, MINIMUM, CLOSEST or RAMP"
-
-enum placement_status {
-    PLACEMENT_STATUS_UNSPECIFIED = SILO_STATUS_UNSPECIFIED,
-    PLACEMENT_JOINING = SILO_STATUS_JOINING,
-    PLACEMENT_ACTIVE = SILO_STATUS_ACTIVE,
-    PLACEMENT_SHUTTING_DOWN = SILO_STATUS_SHUTTING_DOWN,
-    PLACEMENT_DEAD = SILO_STATUS_DEAD
-};
-
-enum placement_scheduling {
-    PLACEMENT_SCHEDULING_UNSPECIFIED = SCHEDULING_UNSPECIFIED,
-    PLACEMENT_SCHEDULABLE = SCHEDULING_SCHEDULABLE,
-    PLACEMENT_STAGED = SCHEDULING_STAGED,
-    PLACEMENT_CORDONED = SCHEDULING_CORDONED,
-    PLACEMENT_DRAINING = SCHEDULING_DRAINING
-};
-
-/* Why an answer is empty. */
-enum placement_empty {
-    PLACEMENT_EMPTY_UNSPECIFIED = EMPTY_REASON_UNSPECIFIED, /* it is not */
-    PLACEMENT_UNKNOWN_TYPE = EMPTY_REASON_UNKNOWN_TYPE,
-    PLACEMENT_NO_COMPATIBLE_VERSION = EMPTY_REASON_NO_COMPATIBLE_VERSION,
-    PLACEMENT_ALL_DRAINING = EMPTY_REASON_ALL_DRAINING,
-    PLACEMENT_ALL_STAGED = EMPTY_REASON_ALL_STAGED,
-    PLACEMENT_ALL_DEAD = EMPTY_REASON_ALL_DEAD,
-    PLACEMENT_NONE_ELIGIBLE = EMPTY_REASON_NONE_ELIGIBLE,
-    PLACEMENT_NO_HOME = EMPTY_REASON_NO_HOME /* only rules/home.h gives it */
-};
-
-/* The one rule that dropped a silo. */
-enum placement_drop {
-    PLACEMENT_DROP_UNSPECIFIED = DROP_REASON_UNSPECIFIED, /* kept */
-    PLACEMENT_DROP_NOT_ACTIVE = DROP_REASON_NOT_ACTIVE,   /* JOINING or SHUTTING_DOWN */
-    PLACEMENT_DROP_DEAD = DROP_REASON_DEAD,
-    PLACEMENT_DROP_STAGED = DROP_REASON_STAGED,
-    PLACEMENT_DROP_CORDONED = DROP_REASON_CORDONED,
-    PLACEMENT_DROP_DRAINING = DROP_REASON_DRAINING,
-    PLACEMENT_DROP_VERSION = DROP_REASON_VERSION,         /* the mode or range does not accept its version */
-    PLACEMENT_DROP_PRERELEASE = DROP_REASON_PRERELEASE,   /* a pre-release that the question does not name */
-    PLACEMENT_DROP_FINGERPRINT = DROP_REASON_FINGERPRINT, /* equal version, another contract fingerprint, STRICT */
-    PLACEMENT_DROP_SELECTOR = DROP_REASON_SELECTOR,       /* compatible, but not of the selected version */
-    PLACEMENT_DROP_LIMIT = DROP_REASON_LIMIT,             /* cut by the request's limit */
-    PLACEMENT_DROP_SUSPECT = DROP_REASON_SUSPECT, /* compatible, but suspect, and others can serve that are not */
-    PLACEMENT_DROP_ROLLOUT =
-        DROP_REASON_ROLLOUT, /* compatible, but the actor belongs to another version, which can serve */
-    PLACEMENT_DROP_STATE_SCHEMA = DROP_REASON_STATE_SCHEMA /* it cannot read the type's saved states */
-};
 
 /* What the tracker remembers of an actor type since its first rollout (ActorTypeState). Everything borrowed. */
 struct placement_state {
@@ -121,8 +55,8 @@ struct placement_candidate {
     bool has_fingerprint;
     bool suspect;
     bool unhealthy;
-    enum placement_status status;
-    enum placement_scheduling scheduling;
+    enum proto_silo_status status;
+    enum proto_scheduling scheduling;
 };
 
 /* Request and policy, combined by placement_combine. Beside the rules of docs/reference/versions.md:
@@ -136,8 +70,8 @@ struct placement_question {
     const struct range *range;    /* NULL: none */
     uint64_t fingerprint;
     bool has_fingerprint;
-    enum placement_mode mode;            /* UNSPECIFIED: RANGE when there is a range, else STRICT */
-    enum placement_selector selector;    /* UNSPECIFIED: ALL */
+    enum proto_compatibility_mode mode;  /* UNSPECIFIED: RANGE when there is a range, else STRICT */
+    enum proto_selector selector;        /* UNSPECIFIED: ALL */
     uint32_t limit;                      /* 0: none */
     bool no_older;                       /* never offer a version below `version` */
     const struct semver *ramp_target;    /* NULL: no ramp; names pre-releases of its numbers */
@@ -147,8 +81,8 @@ struct placement_question {
 
 /* What the policies in force (rules/placement_rules.h) say about a question; all zero: nothing. */
 struct placement_policy {
-    enum placement_mode mode;
-    enum placement_selector selector;
+    enum proto_compatibility_mode mode;
+    enum proto_selector selector;
     const struct range *range;        /* NULL: none */
     const struct semver *ramp_target; /* NULL: no ramp */
 };
@@ -177,8 +111,8 @@ QVT_MUST_CHECK qvt_status placement_check(const struct placement_question *quest
  * Pure; O(count · log chosen), O(count) when the candidates come best first. To sort hundreds of silos, it takes some memory
  * for a moment if there is any. */
 void placement_answer(const struct placement_question *question, const struct placement_candidate *candidates,
-                      uint32_t count, uint32_t *order, enum placement_drop *drops, uint32_t *chosen,
-                      enum placement_empty *empty);
+                      uint32_t count, uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen,
+                      enum proto_empty_reason *empty);
 
 /* Whether only their ids decide which of the two comes first in an answer. */
 bool placement_is_tie(const struct placement_question *question, const struct placement_candidate *a,

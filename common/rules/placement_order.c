@@ -62,10 +62,10 @@ static int compare_turns(const struct placement_order *order, const struct place
 static int compare_versions(const struct placement_order *order, const struct placement_candidate *x,
                             const struct placement_candidate *y)
 {
-    if (order->selector == PLACEMENT_MINIMUM) {
+    if (order->selector == SELECTOR_MINIMUM) {
         return semver_compare(x->version, y->version);
     }
-    if (order->selector == PLACEMENT_LATEST || order->wanted == NULL) {
+    if (order->selector == SELECTOR_LATEST || order->wanted == NULL) {
         return semver_compare(y->version, x->version);
     }
     return compare_matches(order->wanted, x->version, y->version);

@@ -7,7 +7,7 @@
 struct placement_order {
     const struct placement_candidate *candidates;
     const struct semver *wanted; /* NULL: none */
-    enum placement_selector selector;
+    enum proto_selector selector;
     const struct placement_state *state; /* NULL: the type had no rollout */
     bool prefers_current;                /* silos of the current version come first */
 };

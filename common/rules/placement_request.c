@@ -70,10 +70,10 @@ static void follow_rollout(struct placement_question *question, const struct pla
 /* Refuses numbers outside the enums with a message that shows them. */
 static qvt_status check_choices(const struct placement_request *request, qvt_error *error)
 {
-    if (request->mode < PLACEMENT_MODE_UNSPECIFIED || request->mode > PLACEMENT_MODE_LAST) {
+    if (request->mode < COMPATIBILITY_MODE_UNSPECIFIED || request->mode > PLACEMENT_MODE_LAST) {
         return qvt_error_field(error, "mode", "mode %d: a mode is " PLACEMENT_MODE_NAMES, request->mode);
     }
-    if (request->selector < PLACEMENT_SELECTOR_UNSPECIFIED || request->selector > PLACEMENT_SELECTOR_LAST) {
+    if (request->selector < SELECTOR_UNSPECIFIED || request->selector > PLACEMENT_SELECTOR_LAST) {
         return qvt_error_field(error, "selector", "selector %d: a selector is " PLACEMENT_SELECTOR_NAMES,
                                request->selector);
     }
@@ -91,8 +91,8 @@ qvt_status placement_request_read(struct placement_asked *out, const struct plac
     QVT_TRY(validate_actor_id(request->actor_id, "actor_id", error));
     QVT_TRY(check_choices(request, error));
     out->question = (struct placement_question){
-        .mode = (enum placement_mode)request->mode,
-        .selector = (enum placement_selector)request->selector,
+        .mode = (enum proto_compatibility_mode)request->mode,
+        .selector = (enum proto_selector)request->selector,
         .limit = request->limit,
         .has_fingerprint = request->has_fingerprint,
         .fingerprint = request->has_fingerprint ? request->fingerprint : 0,

@@ -2,11 +2,11 @@
 
 static void inherit(struct placement_rules *rules, const struct placement_rules *from)
 {
-    if (rules->mode == PLACEMENT_MODE_UNSPECIFIED) {
-        bool ranged = rules->range.len > 0 || (from->mode == PLACEMENT_MODE_UNSPECIFIED && from->range.len > 0);
-        rules->mode = ranged ? PLACEMENT_RANGE : from->mode;
+    if (rules->mode == COMPATIBILITY_MODE_UNSPECIFIED) {
+        bool ranged = rules->range.len > 0 || (from->mode == COMPATIBILITY_MODE_UNSPECIFIED && from->range.len > 0);
+        rules->mode = ranged ? COMPATIBILITY_MODE_RANGE : from->mode;
     }
-    if (rules->selector == PLACEMENT_SELECTOR_UNSPECIFIED) {
+    if (rules->selector == SELECTOR_UNSPECIFIED) {
         rules->selector = from->selector;
     }
     if (rules->range.len == 0) {
@@ -30,13 +30,13 @@ struct placement_rules placement_rules_in_force(const struct placement_rules *ow
                                                 const struct placement_rules *cluster_default)
 {
     static const struct placement_rules built_in = {
-        .mode = PLACEMENT_STRICT,
-        .selector = PLACEMENT_ALL,
+        .mode = COMPATIBILITY_MODE_STRICT,
+        .selector = SELECTOR_ALL,
         .min_ready = PLACEMENT_MIN_READY_DEFAULT,
         .has_min_ready = true,
         .has_no_older = true,
     };
-    struct placement_rules rules = {.mode = PLACEMENT_MODE_UNSPECIFIED};
+    struct placement_rules rules = {.mode = COMPATIBILITY_MODE_UNSPECIFIED};
     if (own != NULL) {
         inherit(&rules, own);
     }

@@ -8,9 +8,9 @@
 
 /* What one policy says; all zero: nothing. */
 struct placement_rules {
-    enum placement_mode mode;         /* UNSPECIFIED: not set */
-    enum placement_selector selector; /* UNSPECIFIED: not set */
-    qvt_slice range;                  /* as written, borrowed; empty: not set */
+    enum proto_compatibility_mode mode; /* UNSPECIFIED: not set */
+    enum proto_selector selector;       /* UNSPECIFIED: not set */
+    qvt_slice range;                    /* as written, borrowed; empty: not set */
     uint32_t min_ready;
     bool has_min_ready;
     qvt_slice ramp_target; /* as written, borrowed; empty: no ramp */

@@ -128,9 +128,9 @@ struct rollout_plan rollout_plan_make(const struct rollout_plan_question *questi
     if (find_flagged(question, ROLLOUT_UNDONE, &plan)) {
         plan.next = ROLLOUT_ROLLS_BACK;
         plan.objection = ROLLOUT_UNDONE;
-    } else if (question->state == ROLLOUT_FROZEN || find_objection(question, &plan)) {
+    } else if (question->state == ROLLOUT_STATE_FROZEN || find_objection(question, &plan)) {
         plan.waits_for = ROLLOUT_WAITS_FOR_OPERATOR;
-    } else if (question->state == ROLLOUT_PAUSED) {
+    } else if (question->state == ROLLOUT_STATE_PAUSED) {
         plan.waits_for = ROLLOUT_WAITS_FOR_RESUME;
     } else {
         plan.waits_for = find_wait(question, lacks_silos, &plan);

@@ -10,18 +10,9 @@
 #include "rules/rollout.h"
 #include "rules/shares.h"
 
-enum rollout_state {
-    ROLLOUT_RUNNING = ROLLOUT_STATE_RUNNING,
-    ROLLOUT_PAUSED = ROLLOUT_STATE_PAUSED,
-    ROLLOUT_FROZEN = ROLLOUT_STATE_FROZEN,
-    ROLLOUT_COMPLETED = ROLLOUT_STATE_COMPLETED,
-    ROLLOUT_ROLLED_BACK = ROLLOUT_STATE_ROLLED_BACK,
-    ROLLOUT_REPLACED = ROLLOUT_STATE_REPLACED
-};
-
-static inline bool rollout_is_open(enum rollout_state state)
+static inline bool rollout_is_open(enum proto_rollout_state state)
 {
-    return state >= ROLLOUT_RUNNING && state <= ROLLOUT_FROZEN;
+    return state >= ROLLOUT_STATE_RUNNING && state <= ROLLOUT_STATE_FROZEN;
 }
 
 /* What is known of the target version of one actor type. */
@@ -46,7 +37,7 @@ struct rollout_plan_type {
 };
 
 struct rollout_plan_question {
-    enum rollout_state state;
+    enum proto_rollout_state state;
     uint32_t step_basis_points; /* of this step */
     uint32_t next_basis_points; /* of the next step; 0: the last one runs */
     uint32_t basis_points;      /* the share now; it lies between these two */

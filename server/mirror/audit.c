@@ -67,7 +67,7 @@ const struct image *audit_index_find(const struct table *index, const struct aud
 
 static bool stands_still(uint64_t state)
 {
-    return state == ROLLOUT_PAUSED || state == ROLLOUT_FROZEN;
+    return state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN;
 }
 
 enum audit_effect audit_effect_on_rollout(const struct audit_view *entry)
@@ -77,7 +77,7 @@ enum audit_effect audit_effect_on_rollout(const struct audit_view *entry)
     }
     uint64_t after = field_of(entry->after, ROLLOUT_FIELD_STATE).value;
     if (entry->event == CHANGE_EVENT_ROLLOUT_STARTED || entry->event == CHANGE_EVENT_ROLLOUT_APPROVED ||
-        stands_still(after) || after == ROLLOUT_ROLLED_BACK) {
+        stands_still(after) || after == ROLLOUT_STATE_ROLLED_BACK) {
         return AUDIT_DECIDES;
     }
     return stands_still(field_of(entry->before, ROLLOUT_FIELD_STATE).value) ? AUDIT_LIFTS : AUDIT_LEAVES;
@@ -93,9 +93,9 @@ static uint64_t scheduling_set(const struct audit_view *entry)
 enum audit_effect audit_effect_on_scheduling(const struct audit_view *entry)
 {
     switch (scheduling_set(entry)) {
-    case PLACEMENT_STAGED:
-    case PLACEMENT_CORDONED: return AUDIT_DECIDES;
-    case PLACEMENT_SCHEDULABLE: return AUDIT_LIFTS;
+    case SCHEDULING_STAGED:
+    case SCHEDULING_CORDONED: return AUDIT_DECIDES;
+    case SCHEDULING_SCHEDULABLE: return AUDIT_LIFTS;
     default: return AUDIT_LEAVES;
     }
 }
@@ -103,14 +103,14 @@ enum audit_effect audit_effect_on_scheduling(const struct audit_view *entry)
 enum audit_effect audit_effect_on_drain(const struct audit_view *entry)
 {
     if (entry->kind == RECORD_KIND_DRAIN) {
-        return field_of(entry->after, DRAIN_FIELD_PHASE).value == DRAIN_CANCELLED ? AUDIT_LIFTS : AUDIT_DECIDES;
+        return field_of(entry->after, DRAIN_FIELD_PHASE).value == DRAIN_PHASE_CANCELLED ? AUDIT_LIFTS : AUDIT_DECIDES;
     }
     uint64_t scheduling = scheduling_set(entry);
-    if (scheduling == PLACEMENT_DRAINING) {
+    if (scheduling == SCHEDULING_DRAINING) {
         return AUDIT_DECIDES;
     }
-    bool drained = scheduling != 0 && field_of(entry->before, SILO_INFO_FIELD_SCHEDULING).value == PLACEMENT_DRAINING;
-    return drained || scheduling == PLACEMENT_SCHEDULABLE ? AUDIT_LIFTS : AUDIT_LEAVES;
+    bool drained = scheduling != 0 && field_of(entry->before, SILO_INFO_FIELD_SCHEDULING).value == SCHEDULING_DRAINING;
+    return drained || scheduling == SCHEDULING_SCHEDULABLE ? AUDIT_LIFTS : AUDIT_LEAVES;
 }
 
 uint64_t audit_rollout_identity(qvt_slice rollout)

@@ -124,7 +124,7 @@ bool registry_version_was_replaced(const struct registry *registry, qvt_slice ac
     const struct record *record = first_of(registry, RECORD_KIND_ROLLOUT);
     for (; is_of_kind(record, RECORD_KIND_ROLLOUT); record = record->next[0]) {
         const rollout_message *rollout = image_message(record->image);
-        bool is_replaced = rollout_state_of(record->image) == ROLLOUT_REPLACED;
+        bool is_replaced = rollout_state_of(record->image) == ROLLOUT_STATE_REPLACED;
         const rollout_type_message *type = is_replaced != was_replaced ? rollout_find_type(rollout, actor_type) : NULL;
         if (type != NULL && version_order(version, rollout_target(rollout, type)) == 0) {
             was_replaced = is_replaced;

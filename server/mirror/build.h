@@ -12,8 +12,8 @@ const struct registry_silo *registry_next_build(const struct registry *registry,
 /* Whether the silo is JOINING or ACTIVE, and SCHEDULABLE. */
 static inline bool silo_is_schedulable(const struct registry_silo *silo)
 {
-    return (silo->status == PLACEMENT_JOINING || silo->status == PLACEMENT_ACTIVE) &&
-           silo->scheduling == PLACEMENT_SCHEDULABLE;
+    return (silo->status == SILO_STATUS_JOINING || silo->status == SILO_STATUS_ACTIVE) &&
+           silo->scheduling == SCHEDULING_SCHEDULABLE;
 }
 
 /* Whether the silo has the build that the rollout brings: it offers a type at the rollout's own version, and each of

@@ -8,7 +8,7 @@
 static qvt_status put_state(const struct registry *registry, struct buf *out)
 {
     const struct registry_counts *counts = &registry->counts;
-    uint32_t dead = counts->silos_by_status[PLACEMENT_DEAD];
+    uint32_t dead = counts->silos_by_status[SILO_STATUS_DEAD];
     QVT_TRY(wire_put_uint(out, CLUSTER_INFO_FIELD_SILOS, counts->silos - dead));
     QVT_TRY(wire_put_uint(out, CLUSTER_INFO_FIELD_DEAD_SILOS, dead));
     return wire_put_uint(out, CLUSTER_INFO_FIELD_POLICIES, counts->policies);

@@ -50,7 +50,7 @@ static void takeover_note(struct takeover *takeover, const struct takeover_side 
 static struct takeover_side side_of(const struct registry_silo *silo)
 {
     uint64_t instance = silo->instance_id.len == 0 ? 0 : table_hash(silo->instance_id, 0);
-    bool is_leaving = silo->status == PLACEMENT_SHUTTING_DOWN || silo->scheduling == PLACEMENT_DRAINING;
+    bool is_leaving = silo->status == SILO_STATUS_SHUTTING_DOWN || silo->scheduling == SCHEDULING_DRAINING;
     return (struct takeover_side){silo->address_hash, instance, is_leaving ? 0 : silo->incarnation};
 }
 
@@ -65,7 +65,7 @@ void conflict_note(struct silo *silo, const struct silo *old)
     const struct takeover_side now = side_of(&silo->view);
     silo->takeover = old->takeover;
     silo->takeover.is_contested = silo->takeover.is_news = false;
-    if (old->view.status != PLACEMENT_DEAD && old->view.incarnation != silo->view.incarnation) {
+    if (old->view.status != SILO_STATUS_DEAD && old->view.incarnation != silo->view.incarnation) {
         takeover_note(&silo->takeover, &before, &now, image_origin(silo->view.image).time_us);
     }
     silo->returns = address_is_displaced(old->view.scheduling, old->view.displaced_by) &&
@@ -198,7 +198,7 @@ static const struct registry_silo *find_living(const struct version_set *set, si
 {
     for (uint32_t i = 0; i < set->member_count; i++) {
         const struct registry_silo *member = &set->members[i]->view;
-        if (member->status != PLACEMENT_DEAD && counts(data, member)) {
+        if (member->status != SILO_STATUS_DEAD && counts(data, member)) {
             return member;
         }
     }
@@ -225,7 +225,7 @@ static bool is_not(const void *silo, const struct registry_silo *other)
 bool registry_other_contents(const struct registry_silo *silo, struct registry_other_contents *out)
 {
     const struct version_set *set = silo_entry(silo)->set;
-    if (set == NULL || set->living > 1 || silo->status == PLACEMENT_DEAD) {
+    if (set == NULL || set->living > 1 || silo->status == SILO_STATUS_DEAD) {
         return false;
     }
     for (uint32_t i = 0; i < set->type_count; i++) {

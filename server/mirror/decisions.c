@@ -151,7 +151,8 @@ static bool yield_types(struct lost_rollout *lost, const struct audit_view *entr
         images_remove(&lost->states, RECORD_KIND_ACTOR_TYPE, actor_type);
     }
     lost->is_followed = lost->is_followed || shares_a_type;
-    return shares_a_type && (rollout_state_of(lost->image) != ROLLOUT_ROLLED_BACK || lost->states.table.count == 0);
+    return shares_a_type &&
+           (rollout_state_of(lost->image) != ROLLOUT_STATE_ROLLED_BACK || lost->states.table.count == 0);
 }
 
 /* Notes an entry that is not older than the rollout's last one. Returns whether nothing is left to put back. */
@@ -168,7 +169,7 @@ static bool yield_rollout(struct lost_rollout *lost, const struct audit_view *en
     if (audit_rollout_identity(entry->after) != lost->identity) {
         return effect != AUDIT_LEAVES && yield_types(lost, entry);
     }
-    bool is_rolled_back = rollout_state_of(lost->image) == ROLLOUT_ROLLED_BACK;
+    bool is_rolled_back = rollout_state_of(lost->image) == ROLLOUT_STATE_ROLLED_BACK;
     return effect == AUDIT_LIFTS || (effect == AUDIT_DECIDES && !is_rolled_back);
 }
 
@@ -193,10 +194,10 @@ static void decisions_yield(struct decisions *decisions, struct image *image)
 }
 
 /* What operators set for the silo of this record. image may be NULL. */
-static enum placement_scheduling operator_scheduling_of(struct image *image)
+static enum proto_scheduling operator_scheduling_of(struct image *image)
 {
     const struct registry_silo *silo = image == NULL ? NULL : image_silo(image);
-    return silo == NULL ? PLACEMENT_SCHEDULING_UNSPECIFIED : silo->operator_scheduling;
+    return silo == NULL ? SCHEDULING_UNSPECIFIED : silo->operator_scheduling;
 }
 
 void decisions_recall(struct decisions *decisions, const struct change *change)
@@ -206,7 +207,7 @@ void decisions_recall(struct decisions *decisions, const struct change *change)
         struct lost_silo *lost =
             image_kind(image) == RECORD_KIND_SILO ? decisions_find_silo(decisions, image_key(image)) : NULL;
         if (lost != NULL && lost->has_scheduling && change->time_us >= image_origin(lost->silo).time_us &&
-            operator_scheduling_of(image) != PLACEMENT_SCHEDULING_UNSPECIFIED &&
+            operator_scheduling_of(image) != SCHEDULING_UNSPECIFIED &&
             operator_scheduling_of(image) == operator_scheduling_of(lost->silo)) {
             lost->has_scheduling = false;
         }
@@ -244,7 +245,7 @@ static void meet_drain(struct decisions *decisions, const struct registry_silo *
 static void decisions_meet_silo(struct decisions *decisions, struct image *image)
 {
     const struct registry_silo *now = image_silo(image);
-    if (now != NULL && now->status != PLACEMENT_DEAD) {
+    if (now != NULL && now->status != SILO_STATUS_DEAD) {
         meet_ready(decisions, now);
         meet_drain(decisions, now);
         images_remove(&decisions->awaited, RECORD_KIND_SILO, now->id);
@@ -379,9 +380,8 @@ static qvt_status list_all(struct loss *loss)
         }
     }
     for (struct image *image = first_of(before, RECORD_KIND_SILO); image != NULL; image = next_of(before, image)) {
-        QVT_TRY(operator_scheduling_of(image) == PLACEMENT_SCHEDULING_UNSPECIFIED
-                    ? QVT_OK
-                    : list_silo(loss, image_key(image), &listed));
+        QVT_TRY(operator_scheduling_of(image) == SCHEDULING_UNSPECIFIED ? QVT_OK
+                                                                        : list_silo(loss, image_key(image), &listed));
     }
     for (struct image *image = first_of(before, RECORD_KIND_DRAIN); image != NULL; image = next_of(before, image)) {
         QVT_TRY(list_silo(loss, image_key(image), &listed));
@@ -433,9 +433,9 @@ static qvt_status choose_rollout(const struct loss *loss, struct lost_rollout *k
 static qvt_status choose_silo(const struct loss *loss, struct lost_silo *known)
 {
     const struct registry_silo *stored = registry_silo(loss->after, lost_silo_id(known));
-    enum placement_scheduling by_operator = operator_scheduling_of(known->silo);
-    bool lacks_scheduling = by_operator != PLACEMENT_SCHEDULING_UNSPECIFIED &&
-                            (stored == NULL || stored->operator_scheduling != by_operator);
+    enum proto_scheduling by_operator = operator_scheduling_of(known->silo);
+    bool lacks_scheduling =
+        by_operator != SCHEDULING_UNSPECIFIED && (stored == NULL || stored->operator_scheduling != by_operator);
     bool lacks_drain = registry_drain_holds(loss->before, lost_silo_id(known)) && !registry_silo_drains(stored);
     known->has_scheduling =
         known->silo != NULL && (is_lost(&known->scheduling_trail) || (loss->is_other_history && lacks_scheduling));
@@ -494,8 +494,8 @@ static qvt_status keep_ready(const struct loss *loss)
     struct decisions *decisions = loss->decisions;
     const struct registry_silo *silo = registry_silo_after(loss->before, qvt_slice_make(NULL, 0));
     for (; loss->is_other_history && silo != NULL; silo = registry_silo_next(silo)) {
-        QVT_TRY(silo->was_ready && silo->status != PLACEMENT_DEAD ? images_put(&decisions->awaited, silo->image)
-                                                                  : QVT_OK);
+        QVT_TRY(silo->was_ready && silo->status != SILO_STATUS_DEAD ? images_put(&decisions->awaited, silo->image)
+                                                                    : QVT_OK);
     }
     silo = registry_silo_after(loss->after, qvt_slice_make(NULL, 0));
     for (; decisions->awaited.table.count > 0 && silo != NULL; silo = registry_silo_next(silo)) {

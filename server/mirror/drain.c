@@ -15,7 +15,7 @@ struct registry_drain drain_view(struct image *image)
         .image = image,
         .silo_id = image_key(image),
         .incarnation = drain->incarnation,
-        .phase = (enum drain_phase)drain->phase,
+        .phase = (enum proto_drain_phase)drain->phase,
         .forced = drain->forced != 0,
         .needed = drain->needed != 0,
         .is_limited = drain->limited != 0,
@@ -40,7 +40,7 @@ struct registry_drain registry_drain(const struct registry *registry, qvt_slice 
 
 bool registry_silo_drains(const struct registry_silo *silo)
 {
-    return silo_lives(silo) && silo->scheduling == PLACEMENT_DRAINING &&
+    return silo_lives(silo) && silo->scheduling == SCHEDULING_DRAINING &&
            !address_is_displaced(silo->scheduling, silo->displaced_by);
 }
 
@@ -53,7 +53,8 @@ bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id)
 
 bool drain_is_stuck(const struct registry_drain *drain, const struct registry_silo *silo)
 {
-    return drain->phase == DRAIN_TIMED_OUT && registry_silo_drains(silo) && silo->incarnation == drain->incarnation;
+    return drain->phase == DRAIN_PHASE_TIMED_OUT && registry_silo_drains(silo) &&
+           silo->incarnation == drain->incarnation;
 }
 
 bool drain_has_silo(const struct registry_drain *drain, const struct registry_silo *silo)

@@ -10,7 +10,7 @@ struct registry_drain {
     struct image *image; /* value: Drain; NULL: no record */
     qvt_slice silo_id;
     uint64_t incarnation;
-    enum drain_phase phase;
+    enum proto_drain_phase phase;
     bool forced;
     bool needed;
     bool is_limited; /* a silo's or a deployer's credential asked for it */
@@ -29,7 +29,7 @@ struct registry_drain {
 /* The view borrows from the image. If that is NULL, the view is empty. */
 struct registry_drain drain_view(struct image *image);
 
-/* The last drain of the silo; phase DRAIN_NONE: it never drained. Borrowed until the next apply. */
+/* The last drain of the silo; phase DRAIN_PHASE_UNSPECIFIED: it never drained. Borrowed until the next apply. */
 struct registry_drain registry_drain(const struct registry *registry, qvt_slice silo_id);
 
 /* Whether the silo is to empty itself. A displaced silo (rules/address.h) is DRAINING too, but nobody asked it to. */

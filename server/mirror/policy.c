@@ -13,8 +13,8 @@ struct registry_policy policy_view(struct image *image)
     const bool has_min_ready = policy->_min_ready_case != QUARK__VERSION__V1__POLICY___MIN_READY__NOT_SET;
     const bool has_no_older = policy->_no_older_case != QUARK__VERSION__V1__POLICY___NO_OLDER__NOT_SET;
     const struct placement_rules rules = {
-        .mode = (enum placement_mode)policy->mode,
-        .selector = (enum placement_selector)policy->selector,
+        .mode = (enum proto_compatibility_mode)policy->mode,
+        .selector = (enum proto_selector)policy->selector,
         .range = qvt_slice_text(policy->range),
         .ramp_target = qvt_slice_text(policy->ramp == NULL ? NULL : policy->ramp->target_version),
         .ramp_basis_points = policy->ramp == NULL ? 0 : policy->ramp->basis_points,

@@ -128,7 +128,7 @@ static void relink(struct registry *registry, struct record **records, size_t co
     for (size_t i = 0; i < count; i++) {
         struct record *record = records[i];
         records_renew(registry, record);
-        if (record->silo != NULL && record->silo->view.status == PLACEMENT_DEAD) {
+        if (record->silo != NULL && record->silo->view.status == SILO_STATUS_DEAD) {
             records[dead++] = record;
         }
     }

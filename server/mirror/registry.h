@@ -84,7 +84,7 @@ uint64_t registry_offers_revision(const struct registry *registry);
 /* Whether only a rollback can fail the silo's readiness check. */
 static inline bool registry_silo_was_ready(const struct registry_silo *silo)
 {
-    return silo->was_ready && (silo->status == PLACEMENT_ACTIVE || silo->status == PLACEMENT_SHUTTING_DOWN);
+    return silo->was_ready && (silo->status == SILO_STATUS_ACTIVE || silo->status == SILO_STATUS_SHUTTING_DOWN);
 }
 
 /* The silo with this id, or NULL. */
@@ -258,7 +258,7 @@ struct change_key *registry_take_keys(const struct registry *registry);
 /* ---- counts ---- */
 
 struct registry_counts {
-    uint32_t silos_by_status[PLACEMENT_DEAD + 1];
+    uint32_t silos_by_status[SILO_STATUS_DEAD + 1];
     uint32_t silos;         /* DEAD ones too */
     uint32_t suspect;       /* not DEAD */
     uint32_t unhealthy;     /* not DEAD */

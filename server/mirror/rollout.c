@@ -46,10 +46,10 @@ bool rollout_has_type(const struct image *image, qvt_slice actor_type)
     return rollout_find_type(image_message(image), actor_type) != NULL;
 }
 
-enum rollout_state rollout_state_of(const struct image *image)
+enum proto_rollout_state rollout_state_of(const struct image *image)
 {
     const Quark__Version__V1__Rollout *rollout = image_message(image);
-    return rollout->state == 0 ? ROLLOUT_COMPLETED : (enum rollout_state)rollout->state;
+    return rollout->state == 0 ? ROLLOUT_STATE_COMPLETED : (enum proto_rollout_state)rollout->state;
 }
 
 uint64_t rollout_last_number(const struct image *image)
@@ -295,7 +295,7 @@ static struct rollout_plan_question make_question(const rollout_message *rollout
 {
     const step_state_message *step = rollout_step_state(rollout);
     return (struct rollout_plan_question){
-        .state = (enum rollout_state)rollout->state,
+        .state = (enum proto_rollout_state)rollout->state,
         .step_basis_points = rollout->steps[rollout->step]->basis_points,
         .next_basis_points = rollout_next_basis_points(rollout),
         .basis_points = rollout_basis_points(rollout),
@@ -336,7 +336,7 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
         }
     }
     view->plan = rollout_plan_make(&view->question);
-    view->has_news &= view->question.state != ROLLOUT_FROZEN;
+    view->has_news &= view->question.state != ROLLOUT_STATE_FROZEN;
     return QVT_OK;
 }
 

@@ -52,7 +52,7 @@ static inline char *rollout_target(const rollout_message *rollout, const rollout
 }
 
 bool rollout_has_type(const struct image *image, qvt_slice actor_type);
-enum rollout_state rollout_state_of(const struct image *image);
+enum proto_rollout_state rollout_state_of(const struct image *image);
 
 /* The highest number that the rollout took: its own, or that of its rollback. */
 uint64_t rollout_last_number(const struct image *image);

@@ -58,7 +58,7 @@ static void count_silo(struct registry *registry, const struct silo *silo, bool 
 {
     struct registry_counts *counts = &registry->counts;
     uint32_t one = add ? 1u : UINT32_MAX; /* unsigned minus one */
-    bool dead = silo->view.status == PLACEMENT_DEAD;
+    bool dead = silo->view.status == SILO_STATUS_DEAD;
     counts->silos += one;
     counts->silos_by_status[silo->view.status] += one;
     counts->living_by_team[silo->view.team] += dead ? 0 : one;
@@ -72,11 +72,11 @@ static void count_in_set(const struct silo *silo, bool add)
 {
     const struct registry_silo *view = &silo->view;
     uint32_t one = add ? 1u : UINT32_MAX; /* unsigned minus one */
-    if (silo->set == NULL || view->status > PLACEMENT_ACTIVE || view->scheduling > PLACEMENT_SCHEDULABLE) {
+    if (silo->set == NULL || view->status > SILO_STATUS_ACTIVE || view->scheduling > SCHEDULING_SCHEDULABLE) {
         return;
     }
     silo->set->living += one;
-    if (view->status == PLACEMENT_ACTIVE) {
+    if (view->status == SILO_STATUS_ACTIVE) {
         silo->set->offered += one;
         silo->set->eligible += view->suspect ? 0 : one;
         silo->set->healthy += view->suspect || view->unhealthy ? 0 : one;
@@ -171,7 +171,7 @@ void silo_commit(struct registry *registry, struct record *record, struct silo *
     } else {
         addresses_join(registry, silo);
     }
-    if (silo->view.status == PLACEMENT_DEAD) {
+    if (silo->view.status == SILO_STATUS_DEAD) {
         silo_link_dead(registry, silo);
     }
     record->silo = silo;
@@ -268,7 +268,7 @@ static bool has_forgotten(const struct registry *registry, const struct list *de
 bool registry_must_purge(const struct registry *registry, int64_t now_us)
 {
     uint32_t held_back = registry->counts.dead_cordoned;
-    uint32_t dead = registry->counts.silos_by_status[PLACEMENT_DEAD] - held_back;
+    uint32_t dead = registry->counts.silos_by_status[SILO_STATUS_DEAD] - held_back;
     return has_forgotten(registry, &registry->dead, false, dead, now_us) ||
            has_forgotten(registry, &registry->dead_cordoned, true, held_back, now_us);
 }

@@ -119,7 +119,7 @@ int64_t registry_version_died_us(const struct registry *registry, qvt_slice acto
         bool is_version = semver_compare(&type->sets[i].version->semver, version) == 0;
         for (uint32_t k = 0; is_version && k < set->member_count; k++) {
             const struct registry_silo *silo = &set->members[k]->view;
-            if (silo->status != PLACEMENT_DEAD) {
+            if (silo->status != SILO_STATUS_DEAD) {
                 return 0;
             }
             died_us = silo->dead_since_us > died_us ? silo->dead_since_us : died_us;

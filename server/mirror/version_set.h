@@ -20,8 +20,8 @@ struct version_set;
 /* Members of a set that a find can tell apart only by their ids. It judges such a group once. */
 struct silo_group {
     struct silo_order silos; /* at least one */
-    enum placement_status status;
-    enum placement_scheduling scheduling;
+    enum proto_silo_status status;
+    enum proto_scheduling scheduling;
     bool suspect;
     bool unhealthy;
 };

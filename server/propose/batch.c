@@ -38,7 +38,7 @@ qvt_status batch_new(struct batch **out, const struct registry *registry)
     batch->last_incarnation = registry->last_incarnation;
     batch->has_drains = registry->has_drains;
     batch->has_homes = registry->home_blocks > 0;
-    batch->living_silos = registry->counts.silos - registry->counts.silos_by_status[PLACEMENT_DEAD];
+    batch->living_silos = registry->counts.silos - registry->counts.silos_by_status[SILO_STATUS_DEAD];
     *out = batch;
     return QVT_OK;
 }

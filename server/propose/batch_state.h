@@ -240,7 +240,7 @@ QVT_MUST_CHECK qvt_status draft_follow_drains(struct draft *draft, uint32_t even
 QVT_MUST_CHECK qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *drain);
 
 /* The drain is in this phase from the draft's change on. ANNOUNCED: this change makes the silo DRAINING. */
-void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum drain_phase phase);
+void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum proto_drain_phase phase);
 
 /* ---- homes.c ---- */
 

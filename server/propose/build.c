@@ -125,11 +125,11 @@ static qvt_status put_rollout(struct rollout_edit *edit, enum proto_change_event
 {
     struct draft *draft = edit->draft;
     size_t index = draft->change.put_count;
-    bool was_frozen = edit->before != NULL && rollout_state_of(edit->before) == ROLLOUT_FROZEN;
+    bool was_frozen = edit->before != NULL && rollout_state_of(edit->before) == ROLLOUT_STATE_FROZEN;
     QVT_TRY(rollout_edit_put(edit, event));
     struct image *image = draft->change.puts[index];
     QVT_TRY(audit_put_by_tracker(draft, event, image, why));
-    return rollout_state_of(image) == ROLLOUT_FROZEN && !was_frozen && event != CHANGE_EVENT_ROLLOUT_FROZEN
+    return rollout_state_of(image) == ROLLOUT_STATE_FROZEN && !was_frozen && event != CHANGE_EVENT_ROLLOUT_FROZEN
                ? audit_put_by_tracker(draft, CHANGE_EVENT_ROLLOUT_FROZEN, image, edit->rollout->reason)
                : QVT_OK;
 }
@@ -142,7 +142,7 @@ static qvt_status extend(struct rollout_edit *edit, struct image *image, const s
     QVT_TRY(takes_whole_build(image) ? build_join(edit, silo) : QVT_OK);
     QVT_TRY(rollout_check_first_silo(edit, silo));
     if (edit->rollout->n_actor_types == before) {
-        bool is_same = (enum rollout_state)edit->rollout->state == rollout_state_of(image);
+        bool is_same = (enum proto_rollout_state)edit->rollout->state == rollout_state_of(image);
         return is_same ? QVT_OK : put_rollout(edit, CHANGE_EVENT_ROLLOUT_FROZEN, edit->rollout->reason);
     }
     const rollout_type_message *first = edit->rollout->actor_types[before];

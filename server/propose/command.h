@@ -99,8 +99,8 @@ struct drain_command {
 struct drain_step {
     qvt_slice silo_id;
     uint64_t incarnation;
-    enum drain_phase from;
-    enum drain_phase to;
+    enum proto_drain_phase from;
+    enum proto_drain_phase to;
     uint64_t offers_revision; /* to ANNOUNCED: as in drain_command; if it is outdated, the drain stays in the queue */
     uint64_t announced_revision; /* of the drain that the step is for; a later drain of the silo has another one */
 };

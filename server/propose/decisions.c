@@ -35,7 +35,7 @@ static qvt_status cancel_drain(struct silo_edit *edit, const struct registry_dra
         return QVT_OK;
     }
     edit->drains = false;
-    draft_enter_phase(edit->draft, &stored, DRAIN_CANCELLED);
+    draft_enter_phase(edit->draft, &stored, DRAIN_PHASE_CANCELLED);
     return draft_put_drain(edit->draft, &stored);
 }
 
@@ -63,13 +63,13 @@ static bool is_drain_settled(const struct silo_edit *edit, const struct registry
     }
     if (drain_is_open(stored->phase)) {
         bool has_silo = silo_lives(edit->stored) && edit->stored->incarnation == stored->incarnation;
-        bool is_behind =
-            stored->phase == DRAIN_QUEUED && (known->phase != DRAIN_QUEUED || known->forced > stored->forced);
+        bool is_behind = stored->phase == DRAIN_PHASE_QUEUED &&
+                         (known->phase != DRAIN_PHASE_QUEUED || known->forced > stored->forced);
         return (stored->awaited_until_us != 0 ? !has_registered(edit, stored) : has_silo) && !is_behind;
     }
     /* An older tracker copies drains into an emptied store, and ends them there because their silos are missing. */
     bool is_copy = edit->lost->was_emptied && !stored->was_put_back;
-    return !is_copy || (stored->phase != DRAIN_LOST && stored->phase != known->phase);
+    return !is_copy || (stored->phase != DRAIN_PHASE_LOST && stored->phase != known->phase);
 }
 
 /* Callers may have been sent to the silo since the loss, so a drain that had begun is announced again. */
@@ -86,13 +86,13 @@ static qvt_status renew_drain(struct silo_edit *edit, struct registry_drain drai
     drain.instance_id = instance_of(edit, &drain);
     drain.was_put_back = true;
     if (is_there && drain_is_of_another(&drain, stored)) {
-        draft_enter_phase(draft, &drain, DRAIN_LOST);
+        draft_enter_phase(draft, &drain, DRAIN_PHASE_LOST);
         return draft_put_drain(draft, &drain);
     }
-    draft_enter_phase(draft, &drain, drain.phase == DRAIN_QUEUED ? DRAIN_QUEUED : DRAIN_ANNOUNCED);
+    draft_enter_phase(draft, &drain, drain.phase == DRAIN_PHASE_QUEUED ? DRAIN_PHASE_QUEUED : DRAIN_PHASE_ANNOUNCED);
     if (is_there) {
         drain.incarnation = stored->incarnation;
-        edit->drains = drain.phase != DRAIN_QUEUED;
+        edit->drains = drain.phase != DRAIN_PHASE_QUEUED;
     } else {
         uint32_t lease_ms = is_of_known ? known->lease_ttl_ms : draft->batch->registry->limits.lease_default_ms;
         drain.awaited_until_us = draft->now_us + (int64_t)lease_ms * 1000;
@@ -104,7 +104,7 @@ static qvt_status put_drain(struct silo_edit *edit)
 {
     const struct registry_drain known = drain_view(edit->lost->drain);
     const struct registry_drain stored = drain_view(batch_image(edit->draft->batch, RECORD_KIND_DRAIN, known.silo_id));
-    if (known.phase == DRAIN_CANCELLED) {
+    if (known.phase == DRAIN_PHASE_CANCELLED) {
         return cancel_drain(edit, &known, stored);
     }
     /* A drain that ended with its silo matters only while the store takes that process for alive. */
@@ -118,9 +118,8 @@ static qvt_status put_drain(struct silo_edit *edit)
 /* What operators set stays in a DEAD record, and holds when the silo registers again. */
 static qvt_status put_dead_silo(struct draft *draft, const struct registry_silo *known)
 {
-    const struct silo_patch patch = {.fields = SILO_PATCH_STATUS, .status = PLACEMENT_DEAD};
-    return known->operator_scheduling == PLACEMENT_SCHEDULING_UNSPECIFIED ? QVT_OK
-                                                                          : draft_patch_silo(draft, known, &patch);
+    const struct silo_patch patch = {.fields = SILO_PATCH_STATUS, .status = SILO_STATUS_DEAD};
+    return known->operator_scheduling == SCHEDULING_UNSPECIFIED ? QVT_OK : draft_patch_silo(draft, known, &patch);
 }
 
 static qvt_status patch_silo(const struct silo_edit *edit)
@@ -131,12 +130,12 @@ static qvt_status patch_silo(const struct silo_edit *edit)
     silo.operator_scheduling = lost->has_scheduling ? edit->known->operator_scheduling : silo.operator_scheduling;
     if (edit->drains != registry_silo_drains(&silo)) {
         patch.fields = SILO_PATCH_SCHEDULING;
-        patch.scheduling = edit->drains ? PLACEMENT_DRAINING : address_scheduling_after(silo.operator_scheduling);
+        patch.scheduling = edit->drains ? SCHEDULING_DRAINING : address_scheduling_after(silo.operator_scheduling);
         silo_end_displacement(&silo, &patch, false);
     } else if (silo.operator_scheduling != edit->stored->operator_scheduling) {
         patch.fields = SILO_PATCH_SCHEDULING;
-        patch.scheduling = silo.scheduling == PLACEMENT_DRAINING ? PLACEMENT_DRAINING
-                                                                 : address_scheduling_after(silo.operator_scheduling);
+        patch.scheduling = silo.scheduling == SCHEDULING_DRAINING ? SCHEDULING_DRAINING
+                                                                  : address_scheduling_after(silo.operator_scheduling);
     }
     if (lost->has_ready && !silo.was_ready && qvt_slice_equal(silo.versions, edit->known->versions)) {
         patch.fields |= SILO_PATCH_WAS_READY;
@@ -177,7 +176,7 @@ static qvt_status put_state(struct draft *draft, const struct lost_rollout *lost
     qvt_slice actor_type = qvt_slice_text(type->actor_type);
     const type_state_message *stored = draft_type_state(draft, actor_type);
     const struct image *known = images_find(&lost->states, RECORD_KIND_ACTOR_TYPE, actor_type);
-    enum rollout_state phase = rollout_state_of(lost->image);
+    enum proto_rollout_state phase = rollout_state_of(lost->image);
     if (is_in_another(stored, rollout->number) ||
         (known == NULL && (stored->rollout != rollout->number || rollout_is_open(phase)))) {
         return QVT_OK;
@@ -191,7 +190,7 @@ static qvt_status put_state(struct draft *draft, const struct lost_rollout *lost
     if (rollout_is_open(phase)) {
         state->rollout = rollout->number;
     } else if (known == NULL) {
-        state->current_version = phase == ROLLOUT_COMPLETED ? rollout_target(rollout, type) : type->from_version;
+        state->current_version = phase == ROLLOUT_STATE_COMPLETED ? rollout_target(rollout, type) : type->from_version;
         state->target_version = nothing;
         state->rollout = state->basis_points = 0;
     }
@@ -229,13 +228,13 @@ static const struct image *find_stored(const struct registry *registry, uint64_t
 /* A rollback is final. A rollout that nobody stopped keeps the steps that it has taken since, unless it lacks an approval. */
 static bool is_rollout_settled(const struct image *known_image, const struct image *stored_image)
 {
-    enum rollout_state known = rollout_state_of(known_image), stored = rollout_state_of(stored_image);
-    if (known == ROLLOUT_RUNNING && stored == ROLLOUT_RUNNING) {
+    enum proto_rollout_state known = rollout_state_of(known_image), stored = rollout_state_of(stored_image);
+    if (known == ROLLOUT_STATE_RUNNING && stored == ROLLOUT_STATE_RUNNING) {
         return rollout_count_approvals(image_message(stored_image)) >=
                rollout_count_approvals(image_message(known_image));
     }
-    bool went_on = known == ROLLOUT_RUNNING || known == ROLLOUT_COMPLETED;
-    return stored == ROLLOUT_ROLLED_BACK || (went_on && !rollout_is_open(stored));
+    bool went_on = known == ROLLOUT_STATE_RUNNING || known == ROLLOUT_STATE_COMPLETED;
+    return stored == ROLLOUT_STATE_ROLLED_BACK || (went_on && !rollout_is_open(stored));
 }
 
 /* A rollout keeps its numbers, unless the store has given them again. */
@@ -276,7 +275,7 @@ static qvt_status keep_joined(struct draft *draft, rollout_message *rollout, con
 static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lost, struct numbers *numbers)
 {
     char key[ROLLOUT_KEY_MAX];
-    enum rollout_state phase = rollout_state_of(lost->image);
+    enum proto_rollout_state phase = rollout_state_of(lost->image);
     const struct image *stored = find_stored(draft->batch->registry, lost->identity, numbers);
     if ((stored != NULL && is_rollout_settled(lost->image, stored)) || !draft_may_put(draft, lost->image)) {
         return QVT_OK;

@@ -323,9 +323,9 @@ qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *sil
     if ((patch->fields & SILO_PATCH_SCHEDULING) == 0) {
         full.scheduling = silo->scheduling;
     }
-    if ((patch->fields & SILO_PATCH_STATUS) != 0 && patch->status == PLACEMENT_DEAD) {
+    if ((patch->fields & SILO_PATCH_STATUS) != 0 && patch->status == SILO_STATUS_DEAD) {
         full.dead_since_us = draft->now_us;
-        if (full.scheduling == PLACEMENT_DRAINING && silo->operator_scheduling != PLACEMENT_SCHEDULING_UNSPECIFIED) {
+        if (full.scheduling == SCHEDULING_DRAINING && silo->operator_scheduling != SCHEDULING_UNSPECIFIED) {
             /* The drain ends with the incarnation, and what operators had set holds again. */
             full.fields |= SILO_PATCH_SCHEDULING;
             full.scheduling = silo->operator_scheduling;

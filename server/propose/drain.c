@@ -20,12 +20,12 @@ typedef Quark__Version__V1__CancelDrainRequest cancel_request;
 
 /* ---- the record follows the silo ---- */
 
-void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum drain_phase phase)
+void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum proto_drain_phase phase)
 {
     drain->phase = phase;
     drain->changed_at_us = draft->now_us;
     drain->awaited_until_us = 0;
-    if (phase == DRAIN_ANNOUNCED) {
+    if (phase == DRAIN_PHASE_ANNOUNCED) {
         drain->announced_at_us = draft->now_us;
         drain->announced_revision = draft->change.position.revision;
         draft->change.ack_wanted = true;
@@ -63,26 +63,27 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
 }
 
 /* How the open drain of the silo goes on. */
-static enum drain_phase phase_after(const struct registry_drain *drain, const struct registry_silo *now, uint32_t event)
+static enum proto_drain_phase phase_after(const struct registry_drain *drain, const struct registry_silo *now,
+                                          uint32_t event)
 {
-    if (now->status == PLACEMENT_DEAD || now->incarnation != drain->incarnation) {
-        return event == CHANGE_EVENT_SILO_LEFT ? DRAIN_EMPTY : DRAIN_LOST;
+    if (now->status == SILO_STATUS_DEAD || now->incarnation != drain->incarnation) {
+        return event == CHANGE_EVENT_SILO_LEFT ? DRAIN_PHASE_EMPTY : DRAIN_PHASE_LOST;
     }
     bool drains = registry_silo_drains(now);
-    if (drain->phase == DRAIN_QUEUED) {
-        return drains ? DRAIN_ANNOUNCED : DRAIN_QUEUED;
+    if (drain->phase == DRAIN_PHASE_QUEUED) {
+        return drains ? DRAIN_PHASE_ANNOUNCED : DRAIN_PHASE_QUEUED;
     }
-    return drains ? drain->phase : DRAIN_CANCELLED;
+    return drains ? drain->phase : DRAIN_PHASE_CANCELLED;
 }
 
 /* The silo registers with the draft's first put, and takes over the drain that waited for it. */
 static qvt_status take_over_drain(struct draft *draft, const struct registry_silo *now, struct registry_drain drain)
 {
-    const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING, .scheduling = PLACEMENT_DRAINING};
+    const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING, .scheduling = SCHEDULING_DRAINING};
     const struct registry_silo silo = *now;
-    bool waits = drain.phase == DRAIN_QUEUED && !registry_silo_drains(&silo);
+    bool waits = drain.phase == DRAIN_PHASE_QUEUED && !registry_silo_drains(&silo);
     drain.incarnation = silo.incarnation;
-    draft_enter_phase(draft, &drain, waits ? DRAIN_QUEUED : DRAIN_ANNOUNCED);
+    draft_enter_phase(draft, &drain, waits ? DRAIN_PHASE_QUEUED : DRAIN_PHASE_ANNOUNCED);
     if (!waits) {
         QVT_TRY(draft_patch_silo(draft, &silo, &patch));
         struct image **puts = draft->change.puts;
@@ -98,7 +99,7 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *n
 {
     const struct registry_silo *before = batch_silo(draft->batch, now->id);
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, now->id));
-    bool goes_on = before != NULL && before->incarnation == now->incarnation && now->status != PLACEMENT_DEAD;
+    bool goes_on = before != NULL && before->incarnation == now->incarnation && now->status != SILO_STATUS_DEAD;
     bool drains = registry_silo_drains(now);
     if (drain.awaited_until_us != 0) {
         if (event != CHANGE_EVENT_SILO_REGISTERED || now->image != draft->change.puts[0]) {
@@ -110,7 +111,7 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *n
     } else if (goes_on ? registry_silo_drains(before) == drains : before == NULL && !drains) {
         return QVT_OK;
     }
-    enum drain_phase phase = drain_is_open(drain.phase) ? phase_after(&drain, now, event) : drain.phase;
+    enum proto_drain_phase phase = drain_is_open(drain.phase) ? phase_after(&drain, now, event) : drain.phase;
     if (drains && !drain_runs(phase)) {
         drain = (struct registry_drain){
             .silo_id = now->id,
@@ -119,7 +120,7 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *n
             .timeout_us = DRAIN_TIMEOUT_US,
             .is_limited = caller_is_limited(draft->caller),
         };
-        phase = DRAIN_ANNOUNCED;
+        phase = DRAIN_PHASE_ANNOUNCED;
     }
     if (phase == drain.phase) {
         return QVT_OK;
@@ -198,7 +199,7 @@ static void count_drain(struct tally *tally, const struct batch *batch, struct i
     const struct registry_drain drain = drain_view(image);
     if (drain_is_open(drain.phase) && drain_delays(&drain, batch_silo(batch, drain.silo_id), waiting)) {
         tally->running += drain_runs(drain.phase) ? 1 : 0;
-        tally->queued += drain.phase == DRAIN_QUEUED ? 1 : 0;
+        tally->queued += drain.phase == DRAIN_PHASE_QUEUED ? 1 : 0;
     }
 }
 
@@ -240,8 +241,8 @@ static bool must_wait(const struct draft *draft, const struct registry_silo *sil
 /* Makes the silo DRAINING with this change. Its drain is put before, because it is the answer. */
 static qvt_status announce(struct draft *draft, const struct registry_silo *silo, struct registry_drain *drain)
 {
-    struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING, .scheduling = PLACEMENT_DRAINING};
-    draft_enter_phase(draft, drain, DRAIN_ANNOUNCED);
+    struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING, .scheduling = SCHEDULING_DRAINING};
+    draft_enter_phase(draft, drain, DRAIN_PHASE_ANNOUNCED);
     QVT_TRY(draft_put_drain(draft, drain));
     if (registry_silo_drains(silo)) {
         return QVT_OK;
@@ -258,8 +259,8 @@ static bool is_done(const struct registry_drain *last, const struct registry_sil
         return false;
     }
     bool waits_on =
-        last->phase == DRAIN_QUEUED && command->request->careful && (last->forced || !command->request->force);
-    return waits_on || drain_runs(last->phase) || (last->phase == DRAIN_EMPTY && registry_silo_drains(silo));
+        last->phase == DRAIN_PHASE_QUEUED && command->request->careful && (last->forced || !command->request->force);
+    return waits_on || drain_runs(last->phase) || (last->phase == DRAIN_PHASE_EMPTY && registry_silo_drains(silo));
 }
 
 static qvt_status drain_silo(struct draft *draft, const struct registry_silo *silo, const struct drain_command *command,
@@ -271,7 +272,7 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
         draft_keep(draft, drain.image, out);
         return QVT_OK;
     }
-    bool is_queued = drain.phase == DRAIN_QUEUED && drain.incarnation == silo->incarnation;
+    bool is_queued = drain.phase == DRAIN_PHASE_QUEUED && drain.incarnation == silo->incarnation;
     if (!is_queued) {
         drain = (struct registry_drain){
             .silo_id = silo->id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};
@@ -282,7 +283,7 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
     drain.timeout_us = timeout_us;
     drain.is_limited = caller_is_limited(draft->caller);
     if (waits) {
-        draft_enter_phase(draft, &drain, DRAIN_QUEUED);
+        draft_enter_phase(draft, &drain, DRAIN_PHASE_QUEUED);
         QVT_TRY(draft_put_drain(draft, &drain));
     } else {
         QVT_TRY(announce(draft, silo, &drain));
@@ -293,8 +294,8 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
 /* An operator may repeat the drain of such a silo. A process that names its incarnation must learn that it is DEAD. */
 static bool has_left_empty(const struct registry_silo *silo, const struct registry_drain *last)
 {
-    return silo != NULL && silo->status == PLACEMENT_DEAD && last->incarnation == silo->incarnation &&
-           last->phase == DRAIN_EMPTY;
+    return silo != NULL && silo->status == SILO_STATUS_DEAD && last->incarnation == silo->incarnation &&
+           last->phase == DRAIN_PHASE_EMPTY;
 }
 
 qvt_status propose_drain(struct draft *draft, const struct command *command, struct proposal *out)
@@ -345,7 +346,7 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
         drain = (struct registry_drain){
             .silo_id = silo_id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};
     }
-    draft_enter_phase(draft, &drain, DRAIN_CANCELLED);
+    draft_enter_phase(draft, &drain, DRAIN_PHASE_CANCELLED);
     QVT_TRY(draft_put_drain(draft, &drain));
     if (is_draining) {
         const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING,
@@ -366,12 +367,12 @@ static qvt_status take_step(struct draft *draft, const struct drain_step *step, 
         drain.phase != step->from || drain.awaited_until_us != 0) {
         return QVT_OK;
     }
-    if (step->to == DRAIN_QUEUED) {
+    if (step->to == DRAIN_PHASE_QUEUED) {
         bool is_news = !drain.needed;
         drain.needed = true;
         return is_news ? draft_put_drain(draft, &drain) : QVT_OK;
     }
-    if (step->to != DRAIN_ANNOUNCED) {
+    if (step->to != DRAIN_PHASE_ANNOUNCED) {
         draft_enter_phase(draft, &drain, step->to);
         return draft_put_drain(draft, &drain);
     }
@@ -406,7 +407,7 @@ qvt_status propose_end_awaited_drains(struct draft *draft, const struct command 
         struct registry_drain drain =
             drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, image_key(record->image)));
         if (drain.awaited_until_us != 0 && drain.awaited_until_us <= draft->now_us) {
-            draft_enter_phase(draft, &drain, DRAIN_LOST);
+            draft_enter_phase(draft, &drain, DRAIN_PHASE_LOST);
             QVT_TRY(draft_put_drain(draft, &drain));
         }
     }

@@ -311,7 +311,7 @@ static qvt_status check_other(const struct draft *draft, const struct registry_s
     if (other == NULL || !read_homed(other, actor_type, &is_homed) || is_homed == wants_homes) {
         return QVT_OK;
     }
-    if (other->status != PLACEMENT_DEAD) {
+    if (other->status != SILO_STATUS_DEAD) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
                              "silo \"%s\" runs \"%s\" %s homes, so an actor could have two owners: stop all such silos "
                              "first, or give the type another name",
@@ -508,7 +508,7 @@ static bool target_lives(const struct batch *batch, uint64_t incarnation)
 {
     const struct registry_silo *known = registry_silo_with(batch->registry, incarnation);
     const struct registry_silo *silo = known == NULL ? NULL : batch_silo(batch, known->id);
-    return silo != NULL && silo->incarnation == incarnation && silo->status != PLACEMENT_DEAD;
+    return silo != NULL && silo->incarnation == incarnation && silo->status != SILO_STATUS_DEAD;
 }
 
 static void end_move(struct home_edit *edit, uint64_t holder, const Quark__Version__V1__MoveEnd *end)
@@ -580,13 +580,13 @@ static qvt_status validate_move(const move_request *request, qvt_error *error)
 /* For a silo that takes no slots. */
 static const char *explain_role(const struct registry_silo *silo)
 {
-    if (silo->status != PLACEMENT_ACTIVE) {
-        return silo->status == PLACEMENT_DEAD ? "the silo is DEAD" : "the silo is not ACTIVE";
+    if (silo->status != SILO_STATUS_ACTIVE) {
+        return silo->status == SILO_STATUS_DEAD ? "the silo is DEAD" : "the silo is not ACTIVE";
     }
     switch (silo->scheduling) {
-    case PLACEMENT_STAGED: return "the silo is STAGED";
-    case PLACEMENT_CORDONED: return "the silo is CORDONED";
-    case PLACEMENT_DRAINING: return "the silo is DRAINING";
+    case SCHEDULING_STAGED: return "the silo is STAGED";
+    case SCHEDULING_CORDONED: return "the silo is CORDONED";
+    case SCHEDULING_DRAINING: return "the silo is DRAINING";
     default: return silo->suspect ? "the silo is suspect" : "the silo cannot read the state floor of the type";
     }
 }

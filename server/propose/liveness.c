@@ -23,7 +23,7 @@ static bool has_room(const struct draft *draft, size_t bytes)
 /* Whether the condition changes the record. It does not if its incarnation was superseded or is DEAD. */
 static bool is_news(const struct registry_silo *silo, const struct silo_condition *condition, unsigned field)
 {
-    if (silo == NULL || silo->incarnation != condition->incarnation || silo->status == PLACEMENT_DEAD) {
+    if (silo == NULL || silo->incarnation != condition->incarnation || silo->status == SILO_STATUS_DEAD) {
         return false;
     }
     return field == SILO_PATCH_STATUS ||
@@ -38,7 +38,7 @@ static qvt_status set_conditions(struct draft *draft, const struct silo_conditio
         bool ends_homes = field == SILO_PATCH_STATUS && condition->value && registry_silo_homed(silo) != HOMED_NOT;
         const struct silo_patch patch = {
             .fields = field | (ends_homes ? SILO_PATCH_LEASE_OVER : 0u),
-            .status = PLACEMENT_DEAD,
+            .status = SILO_STATUS_DEAD,
             .suspect = condition->value,
             .unhealthy = condition->value,
         };
@@ -114,7 +114,7 @@ qvt_status propose_purge(struct draft *draft, const struct command *command, str
     (void)command;
     const struct registry *registry = draft->batch->registry;
     uint32_t held_back = registry->counts.dead_cordoned;
-    uint32_t dead = registry->counts.silos_by_status[PLACEMENT_DEAD] - held_back;
+    uint32_t dead = registry->counts.silos_by_status[SILO_STATUS_DEAD] - held_back;
     QVT_TRY(purge(draft, &registry->dead, false, dead));
     QVT_TRY(purge(draft, &registry->dead_cordoned, true, held_back));
     if (draft->change.delete_count > 0) {

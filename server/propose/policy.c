@@ -55,13 +55,13 @@ qvt_status policy_check(const policy_message *policy, qvt_error *error)
 {
     int mode = (int)policy->mode;
     int selector = (int)policy->selector;
-    if (mode < PLACEMENT_MODE_UNSPECIFIED || mode > PLACEMENT_MODE_LAST) {
+    if (mode < COMPATIBILITY_MODE_UNSPECIFIED || mode > PLACEMENT_MODE_LAST) {
         return qvt_error_field(error, "policy.mode", "%d: " PLACEMENT_MODE_NAMES, mode);
     }
-    if (selector < PLACEMENT_SELECTOR_UNSPECIFIED || selector > PLACEMENT_SELECTOR_LAST) {
+    if (selector < SELECTOR_UNSPECIFIED || selector > PLACEMENT_SELECTOR_LAST) {
         return qvt_error_field(error, "policy.selector", "%d: " PLACEMENT_SELECTOR_NAMES, selector);
     }
-    if (selector == PLACEMENT_RAMP) {
+    if (selector == SELECTOR_RAMP) {
         return qvt_error_field(error, "policy.selector",
                                "RAMP: leave it out, finds follow rollouts with every selector");
     }
@@ -139,7 +139,7 @@ struct inheritance {
 static bool lacks_range(const struct registry_policy *own, const struct registry_policy *general)
 {
     struct placement_rules rules = placement_rules_in_force(&own->rules, &general->rules);
-    return rules.mode == PLACEMENT_RANGE && rules.range.len == 0;
+    return rules.mode == COMPATIBILITY_MODE_RANGE && rules.range.len == 0;
 }
 
 qvt_status policy_check_range(struct image *policy, struct image *general, qvt_error *error)

@@ -133,11 +133,11 @@ qvt_status propose_note_ready(struct draft *draft, const struct command *command
         return incarnation_refuse_unknown(silo_id, draft->error);
     }
     QVT_TRY(registry_check_rolled_back(draft->batch->registry, silo, draft->error));
-    if (silo->status != PLACEMENT_ACTIVE && !registry_silo_was_ready(silo)) {
+    if (silo->status != SILO_STATUS_ACTIVE && !registry_silo_was_ready(silo)) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "NOT_READY", "silo \"%s\" is %s", request->silo_id,
-                             silo->status == PLACEMENT_JOINING ? "JOINING"
-                             : silo->status == PLACEMENT_DEAD  ? "DEAD"
-                                                               : "SHUTTING_DOWN");
+                             silo->status == SILO_STATUS_JOINING ? "JOINING"
+                             : silo->status == SILO_STATUS_DEAD  ? "DEAD"
+                                                                 : "SHUTTING_DOWN");
     }
     if (!silo->was_ready && build_is_pending(draft, silo)) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "NOT_READY",

@@ -108,8 +108,8 @@ static qvt_status decide(const struct registration *registration, const struct d
     const struct incarnation_claim claim = {
         .silo_id = registration->silo_id,
         .instance_id = registration->instance_id,
-        .status = (enum placement_status)registration->silo.asked->status,
-        .scheduling = (enum placement_scheduling)registration->silo.asked->scheduling,
+        .status = (enum proto_silo_status)registration->silo.asked->status,
+        .scheduling = (enum proto_scheduling)registration->silo.asked->scheduling,
         .held = held == NULL ? 0 : held->incarnation,
         .held_store_id = held == NULL ? "" : held->store_id,
         .held_by_another = is_foreign && batch_another_has(batch, held->incarnation, registration->silo_id),
@@ -133,7 +133,7 @@ static qvt_status check_room_of_team(const struct draft *draft, const char *team
     const struct batch *batch = draft->batch;
     const struct registry_counts *counts = &batch->registry->counts;
     uint32_t free_places = batch->registry->limits.silos - batch->living_silos;
-    uint32_t living = counts->silos - counts->silos_by_status[PLACEMENT_DEAD];
+    uint32_t living = counts->silos - counts->silos_by_status[SILO_STATUS_DEAD];
     uint32_t of_others = living - counts->living_by_team[silo_view_team(qvt_slice_text(team))];
     /* The new silos of the batch count as the team's. */
     uint32_t of_team = batch->living_silos > of_others ? batch->living_silos - of_others : 0;
@@ -167,7 +167,7 @@ static bool arrives(const struct registry_silo *before, const struct registry_si
 
 static bool asks_to_be_kept_back(const Quark__Version__V1__SiloInfo *asked)
 {
-    return (int)asked->scheduling == PLACEMENT_STAGED || (int)asked->scheduling == PLACEMENT_CORDONED;
+    return (int)asked->scheduling == SCHEDULING_STAGED || (int)asked->scheduling == SCHEDULING_CORDONED;
 }
 
 static qvt_status commit(struct draft *draft, const struct registration *registration, const struct registry_silo *silo,

@@ -71,7 +71,7 @@ static qvt_status go_on(struct rollout_edit *edit, int action, struct proposal *
     if (action == ACTION(ADVANCE)) {
         return take_next_step(edit, out);
     }
-    rollout_edit_set_state(edit, ROLLOUT_RUNNING);
+    rollout_edit_set_state(edit, ROLLOUT_STATE_RUNNING);
     return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_RESUMED, out);
 }
 
@@ -118,7 +118,7 @@ static qvt_status check_completed(const struct rollout_edit *edit, qvt_error *er
 
 static qvt_status roll_back(struct rollout_edit *edit, struct proposal *out)
 {
-    if (!rollout_is_open((enum rollout_state)edit->rollout->state)) {
+    if (!rollout_is_open((enum proto_rollout_state)edit->rollout->state)) {
         QVT_TRY(check_completed(edit, edit->draft->error));
     }
     QVT_TRY(rollout_edit_roll_back(edit));
@@ -133,7 +133,7 @@ static qvt_status freeze(struct rollout_edit *edit, size_t type, char *why, stru
     if (edit->rollout->on_bad_version == QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK) {
         return roll_back(edit, out);
     }
-    rollout_edit_set_state(edit, ROLLOUT_FROZEN);
+    rollout_edit_set_state(edit, ROLLOUT_STATE_FROZEN);
     return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
 }
 
@@ -141,7 +141,7 @@ static qvt_status freeze(struct rollout_edit *edit, size_t type, char *why, stru
 static qvt_status approve(struct rollout_edit *edit, struct proposal *out)
 {
     const rollout_message *rollout = edit->rollout;
-    if ((enum rollout_state)rollout->state == ROLLOUT_FROZEN) {
+    if ((enum proto_rollout_state)rollout->state == ROLLOUT_STATE_FROZEN) {
         return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_APPROVE",
                              "rollout %" PRIu64
                              " is frozen, and an approval does not override that: resume it first, or roll it back",
@@ -160,14 +160,14 @@ static qvt_status approve(struct rollout_edit *edit, struct proposal *out)
  * step has ended since. */
 static bool is_done(const rollout_message *rollout, int action)
 {
-    enum rollout_state state = (enum rollout_state)rollout->state;
+    enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
     switch (action) {
-    case ACTION(PAUSE): return state == ROLLOUT_PAUSED || state == ROLLOUT_FROZEN;
-    case ACTION(RESUME): return state == ROLLOUT_RUNNING;
-    case ACTION(ROLL_BACK): return state == ROLLOUT_ROLLED_BACK;
-    case ACTION(FREEZE): return state == ROLLOUT_FROZEN || state == ROLLOUT_ROLLED_BACK;
+    case ACTION(PAUSE): return state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN;
+    case ACTION(RESUME): return state == ROLLOUT_STATE_RUNNING;
+    case ACTION(ROLL_BACK): return state == ROLLOUT_STATE_ROLLED_BACK;
+    case ACTION(FREEZE): return state == ROLLOUT_STATE_FROZEN || state == ROLLOUT_STATE_ROLLED_BACK;
     case ACTION(APPROVE):
-        return (state == ROLLOUT_RUNNING || state == ROLLOUT_PAUSED || state == ROLLOUT_COMPLETED) &&
+        return (state == ROLLOUT_STATE_RUNNING || state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_COMPLETED) &&
                !rollout_lacks_approval(rollout) && rollout_count_approvals(rollout) > 0;
     default: return false;
     }
@@ -197,12 +197,12 @@ static qvt_status control(struct rollout_edit *edit, const control_request *requ
         rollout->reason = request->why[0] != '\0' ? request->why : rollout->reason;
         return roll_back(edit, out);
     }
-    if (!rollout_is_open((enum rollout_state)rollout->state)) {
+    if (!rollout_is_open((enum proto_rollout_state)rollout->state)) {
         return refuse_closed(rollout, edit->draft->error);
     }
     switch (action) {
     case ACTION(PAUSE):
-        rollout_edit_set_state(edit, ROLLOUT_PAUSED);
+        rollout_edit_set_state(edit, ROLLOUT_STATE_PAUSED);
         return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_PAUSED, out);
     case ACTION(APPROVE): return approve(edit, out);
     case ACTION(FREEZE): return freeze(edit, type, request->why, out);
@@ -242,7 +242,7 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
     QVT_TRY(rollout_check_caller(draft, image_message(image)));
     if (command->ends_freeze != NULL) {
         *command->ends_freeze =
-            (action == ACTION(ADVANCE) || action == ACTION(RESUME)) && rollout_state_of(image) == ROLLOUT_FROZEN;
+            (action == ACTION(ADVANCE) || action == ACTION(RESUME)) && rollout_state_of(image) == ROLLOUT_STATE_FROZEN;
     }
     rollout_edit_init(&edit, draft);
     qvt_status status = rollout_edit_open(&edit, image);
@@ -271,7 +271,7 @@ static qvt_status stop(struct rollout_edit *edit, const struct rollout_plan *pla
     if (plan->next == ROLLOUT_ROLLS_BACK) {
         return roll_back(edit, out);
     }
-    rollout_edit_set_state(edit, ROLLOUT_FROZEN);
+    rollout_edit_set_state(edit, ROLLOUT_STATE_FROZEN);
     return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
 }
 

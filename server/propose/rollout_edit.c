@@ -156,10 +156,10 @@ static void drop_suspicions(rollout_message *rollout)
     }
 }
 
-void rollout_edit_set_state(struct rollout_edit *edit, enum rollout_state state)
+void rollout_edit_set_state(struct rollout_edit *edit, enum proto_rollout_state state)
 {
     edit->rollout->state = (Quark__Version__V1__RolloutState)state;
-    if (state != ROLLOUT_RUNNING && state != ROLLOUT_PAUSED) {
+    if (state != ROLLOUT_STATE_RUNNING && state != ROLLOUT_STATE_PAUSED) {
         drop_suspicions(edit->rollout);
     }
 }
@@ -203,7 +203,7 @@ static bool rollout_compared_any(const rollout_message *rollout)
 
 static void complete(struct rollout_edit *edit)
 {
-    rollout_edit_set_state(edit, ROLLOUT_COMPLETED);
+    rollout_edit_set_state(edit, ROLLOUT_STATE_COMPLETED);
     edit->rollout->nothing_compared = !rollout_compared_any(edit->rollout);
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
         edit->states[i].current_version = rollout_target(edit->rollout, edit->rollout->actor_types[i]);
@@ -249,7 +249,7 @@ qvt_status rollout_edit_roll_back(struct rollout_edit *edit)
 {
     rollout_message *rollout = edit->rollout;
     bool was_completed = rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED;
-    rollout_edit_set_state(edit, ROLLOUT_ROLLED_BACK);
+    rollout_edit_set_state(edit, ROLLOUT_STATE_ROLLED_BACK);
     rollout->rolled_back_as = rollout_edit_next_number(edit);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         QVT_TRY(condemn(edit, &edit->states[i], rollout_target(rollout, rollout->actor_types[i])));
@@ -266,7 +266,7 @@ qvt_status rollout_edit_roll_back(struct rollout_edit *edit)
 static qvt_status leave_replaced(struct rollout_edit *edit, type_state_message *state)
 {
     bool was_frozen = type_state_is_open(state) &&
-                      rollout_state_of(batch_rollout(edit->draft->batch, state->rollout)) == ROLLOUT_FROZEN;
+                      rollout_state_of(batch_rollout(edit->draft->batch, state->rollout)) == ROLLOUT_STATE_FROZEN;
     return was_frozen ? condemn(edit, state, state->target_version) : QVT_OK;
 }
 
@@ -325,11 +325,11 @@ qvt_status rollout_edit_will_replace(struct rollout_edit *edit, uint64_t number)
  * begin. Then no actor belongs to the target, unless its type is new. */
 static uint32_t share_of(const rollout_message *rollout, const rollout_type_message *type)
 {
-    enum rollout_state state = (enum rollout_state)rollout->state;
+    enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
     if (rollout_type_is_new(type) && rollout_is_open(state)) {
         return ROLLOUT_BASIS_POINTS_ALL;
     }
-    bool is_at_zero = !rollout_is_open(state) || (state == ROLLOUT_FROZEN && rollout->decision == NULL);
+    bool is_at_zero = !rollout_is_open(state) || (state == ROLLOUT_STATE_FROZEN && rollout->decision == NULL);
     return is_at_zero ? 0 : rollout_basis_points(rollout);
 }
 
@@ -337,7 +337,7 @@ static uint32_t share_of(const rollout_message *rollout, const rollout_type_mess
 static void share_out(struct rollout_edit *edit, const rollout_type_message *type, type_state_message *state)
 {
     const rollout_message *rollout = edit->rollout;
-    bool is_open = rollout_is_open((enum rollout_state)rollout->state);
+    bool is_open = rollout_is_open((enum proto_rollout_state)rollout->state);
     state->rollout = is_open ? rollout->number : 0;
     state->target_version = is_open ? rollout_target(rollout, type) : edit->nothing;
     state->basis_points = share_of(rollout, type);
@@ -399,7 +399,7 @@ static const struct image *next_closed(const struct rollout_edit *edit, qvt_slic
 static qvt_status purge(struct rollout_edit *edit)
 {
     uint32_t limit = edit->draft->batch->registry->limits.closed_rollouts;
-    uint32_t closed = rollout_is_open((enum rollout_state)edit->rollout->state) ? 0 : 1;
+    uint32_t closed = rollout_is_open((enum proto_rollout_state)edit->rollout->state) ? 0 : 1;
     qvt_slice start = qvt_slice_make(NULL, 0);
     for (const struct image *old = next_closed(edit, start); old != NULL; old = next_closed(edit, image_key(old))) {
         closed++;
@@ -422,7 +422,7 @@ static qvt_status put_replaced(struct rollout_edit *edit, const rollout_message 
     for (size_t i = 0; i < old->n_actor_types; i++) {
         QVT_TRY(edit->states[i].rollout == old->number ? leave_replaced(edit, &edit->states[i]) : QVT_OK);
     }
-    rollout_edit_set_state(edit, ROLLOUT_REPLACED);
+    rollout_edit_set_state(edit, ROLLOUT_STATE_REPLACED);
     edit->rollout->replaced_by = next->number;
     QVT_TRY(put_records(edit, false));
     snprintf(why, sizeof why, "rollout %" PRIu64 " to version %s took its place", next->number, next->target_version);
@@ -609,17 +609,17 @@ struct crashed_rollout {
 static bool has_emptied_itself(const struct draft *draft, const struct registry_silo *silo)
 {
     const struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
-    return registry_silo_drains(silo) && drain.incarnation == silo->incarnation && drain.phase == DRAIN_EMPTY;
+    return registry_silo_drains(silo) && drain.incarnation == silo->incarnation && drain.phase == DRAIN_PHASE_EMPTY;
 }
 
 /* A process that takes the id with other versions is a deployment, however the one before ended. */
 static bool has_crashed(const struct draft *draft, const struct registry_silo *before, const struct registry_silo *now)
 {
-    if (before == NULL || before->status == PLACEMENT_DEAD) {
+    if (before == NULL || before->status == SILO_STATUS_DEAD) {
         return false;
     }
     bool is_taken = now->incarnation != before->incarnation && !qvt_slice_equal(now->instance_id, before->instance_id);
-    return (now->status == PLACEMENT_DEAD || (is_taken && silo_view_same_versions(before, now))) &&
+    return (now->status == SILO_STATUS_DEAD || (is_taken && silo_view_same_versions(before, now))) &&
            !has_emptied_itself(draft, before);
 }
 
@@ -687,7 +687,7 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
         return QVT_OK;
     }
     bool is_target = placement_is(state->placement.target, &version);
-    bool is_leaving = silo->status == PLACEMENT_SHUTTING_DOWN || registry_silo_drains(silo);
+    bool is_leaving = silo->status == SILO_STATUS_SHUTTING_DOWN || registry_silo_drains(silo);
     if (is_target || (placement_is(state->placement.current, &version) && !is_leaving)) {
         QVT_TRY(find_rollout(draft, list, state->placement.rollout, &crashed));
     }

@@ -58,7 +58,7 @@ bool rollout_edit_replaces(const struct rollout_edit *edit, uint64_t number);
 uint64_t rollout_edit_next_number(const struct rollout_edit *edit);
 
 /* A rollout that does not run or pause has no suspicions. */
-void rollout_edit_set_state(struct rollout_edit *edit, enum rollout_state state);
+void rollout_edit_set_state(struct rollout_edit *edit, enum proto_rollout_state state);
 
 /* Begins the step with this index. If there is no such step, the rollout is complete and its target version becomes
  * current. */

@@ -308,7 +308,7 @@ static qvt_status freeze_at_zero(struct rollout_edit *edit, const char *reason)
     if (edit->rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_FROZEN) {
         return QVT_OK;
     }
-    rollout_edit_set_state(edit, ROLLOUT_FROZEN);
+    rollout_edit_set_state(edit, ROLLOUT_STATE_FROZEN);
     edit->rollout->reason = draft_text(edit->draft, qvt_slice_text(reason));
     return edit->rollout->reason == NULL ? QVT_NO_MEMORY : rollout_note_finding(edit, 0, NULL);
 }

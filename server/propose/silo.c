@@ -27,7 +27,7 @@ qvt_status draft_displace(struct draft *draft, const struct registry_silo *arriv
 {
     const struct silo_patch patch = {
         .fields = SILO_PATCH_SCHEDULING | SILO_PATCH_SUSPECT | SILO_PATCH_DISPLACED_BY,
-        .scheduling = PLACEMENT_DRAINING,
+        .scheduling = SCHEDULING_DRAINING,
         .suspect = true,
         .displaced_by = arrival->id,
     };
@@ -160,12 +160,12 @@ qvt_status contents_check(struct draft *draft, const struct registry_silo *silo,
     if (action == ACTION(REFUSE)) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "OTHER_CONTENTS", "%s", why);
     }
-    if (now.scheduling != PLACEMENT_SCHEDULABLE && now.scheduling != PLACEMENT_STAGED) {
+    if (now.scheduling != SCHEDULING_SCHEDULABLE && now.scheduling != SCHEDULING_STAGED) {
         return QVT_OK;
     }
-    const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING, .scheduling = PLACEMENT_CORDONED};
+    const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING, .scheduling = SCHEDULING_CORDONED};
     struct registry_silo cordoned = now;
-    cordoned.operator_scheduling = PLACEMENT_CORDONED;
+    cordoned.operator_scheduling = SCHEDULING_CORDONED;
     QVT_TRY(draft_patch_silo(draft, &cordoned, &patch));
     draft_take_back(draft, draft->change.put_count - 2);
     draft->change.why = qvt_slice_text(why);
@@ -307,7 +307,7 @@ static bool moves(const struct registry_silo *silo, const struct silo_patch *pat
 /* Whether the patch is refused for a DEAD silo. Operators may still cordon, stage or uncordon such a silo. */
 static bool needs_life(const struct silo_patch *patch)
 {
-    bool drains = (patch->fields & SILO_PATCH_SCHEDULING) != 0 && patch->scheduling == PLACEMENT_DRAINING;
+    bool drains = (patch->fields & SILO_PATCH_SCHEDULING) != 0 && patch->scheduling == SCHEDULING_DRAINING;
     return drains || (patch->fields & ~(unsigned)SILO_PATCH_SCHEDULING) != 0;
 }
 
@@ -426,7 +426,7 @@ static qvt_status update(struct draft *draft, const update_request *request, str
     if ((patch->fields & SILO_PATCH_STATUS) != 0) {
         QVT_TRY(incarnation_check_status(registry_incarnation(silo), silo_id, patch->status, draft->error));
     }
-    bool leaves = (patch->fields & SILO_PATCH_STATUS) != 0 && patch->status == PLACEMENT_DEAD;
+    bool leaves = (patch->fields & SILO_PATCH_STATUS) != 0 && patch->status == SILO_STATUS_DEAD;
     struct registry_silo arrival;
     bool is_decision = leaves || (patch->fields & SILO_PATCH_SCHEDULING) != 0;
     draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, is_decision);
@@ -444,8 +444,8 @@ qvt_status propose_update(struct draft *draft, const struct command *command, st
     QVT_TRY(map_collect_labels(&patch.labels, request->silo));
     patch.address = qvt_slice_text(request->silo->address);
     patch.port = request->silo->port;
-    patch.status = (enum placement_status)request->silo->status;
-    patch.scheduling = (enum placement_scheduling)request->silo->scheduling;
+    patch.status = (enum proto_silo_status)request->silo->status;
+    patch.scheduling = (enum proto_scheduling)request->silo->scheduling;
     qvt_status status = update(draft, request, &patch, out);
     map_deinit(&patch.labels);
     return status;
@@ -471,8 +471,8 @@ qvt_status propose_unregister(struct draft *draft, const struct command *command
     }
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, false, draft->error));
     bool ends_homes = request->homes_ended && registry_silo_homed(silo) != HOMED_NOT;
-    struct silo_patch patch = {.fields = ends_homes ? SILO_PATCH_LEASE_OVER : 0u, .status = PLACEMENT_DEAD};
-    if (silo->status != PLACEMENT_DEAD) {
+    struct silo_patch patch = {.fields = ends_homes ? SILO_PATCH_LEASE_OVER : 0u, .status = SILO_STATUS_DEAD};
+    if (silo->status != SILO_STATUS_DEAD) {
         QVT_TRY(draft_match(draft, silo->etag));
         patch.fields |= SILO_PATCH_STATUS;
     }

@@ -151,13 +151,13 @@ static uint64_t take_incarnation(struct restore *restore, qvt_slice silo_id)
     return restore->next_incarnation;
 }
 
-static qvt_status put_absent(struct restore *restore, qvt_slice silo_id, enum placement_scheduling by_operator)
+static qvt_status put_absent(struct restore *restore, qvt_slice silo_id, enum proto_scheduling by_operator)
 {
     struct draft *draft = restore->draft;
     struct buf *out = draft_value(draft);
     QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_SILO_ID, silo_id));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_INCARNATION, take_incarnation(restore, silo_id)));
-    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_STATUS, PLACEMENT_DEAD));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_STATUS, SILO_STATUS_DEAD));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING, (uint64_t)by_operator));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_MOD_REVISION, draft->change.position.revision));
     QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_ETAG, qvt_slice_text(draft->etag)));
@@ -168,15 +168,14 @@ static qvt_status put_absent(struct restore *restore, qvt_slice silo_id, enum pl
 /* A registration says nothing of what operators set. So in another history, the record counts as newer only if
  * operators set something else. */
 static qvt_status put_known(struct restore *restore, const struct registry_silo *silo,
-                            enum placement_scheduling by_operator, bool drains, enum proto_restore_outcome *out)
+                            enum proto_scheduling by_operator, bool drains, enum proto_restore_outcome *out)
 {
     struct registry_silo restored = *silo;
-    restored.operator_scheduling =
-        by_operator == PLACEMENT_SCHEDULING_UNSPECIFIED ? silo->operator_scheduling : by_operator;
-    drains = drains || silo->scheduling == PLACEMENT_DRAINING;
+    restored.operator_scheduling = by_operator == SCHEDULING_UNSPECIFIED ? silo->operator_scheduling : by_operator;
+    drains = drains || silo->scheduling == SCHEDULING_DRAINING;
     const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING,
-                                     .scheduling = drains ? PLACEMENT_DRAINING : restored.operator_scheduling};
-    bool has_another = silo->operator_scheduling != PLACEMENT_SCHEDULING_UNSPECIFIED &&
+                                     .scheduling = drains ? SCHEDULING_DRAINING : restored.operator_scheduling};
+    bool has_another = silo->operator_scheduling != SCHEDULING_UNSPECIFIED &&
                        silo->operator_scheduling != restored.operator_scheduling;
     bool is_set = restore->taken_revision > 0 || has_another;
     QVT_TRY(draft_patch_silo(restore->draft, &restored, &patch));
@@ -192,16 +191,16 @@ static qvt_status restore_silo(struct restore *restore, const record_message *re
     QVT_TRY(validate_silo_id(silo_id, "snapshot.records.record.key", draft->error));
     QVT_TRY(
         validate_scheduling((int)asked->scheduling, false, "snapshot.records.record.silo.scheduling", draft->error));
-    enum placement_scheduling by_operator = incarnation_operator_scheduling(
-        (enum placement_scheduling)asked->scheduling, (enum placement_scheduling)asked->scheduling_after_drain);
+    enum proto_scheduling by_operator = incarnation_operator_scheduling(
+        (enum proto_scheduling)asked->scheduling, (enum proto_scheduling)asked->scheduling_after_drain);
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     bool drained = asked->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
     bool drains = drained && silo_lives(silo) && silo->incarnation == asked->incarnation;
     *out = RESTORE_OUTCOME_UNCHANGED;
-    if (silo == NULL && by_operator != PLACEMENT_SCHEDULING_UNSPECIFIED) {
+    if (silo == NULL && by_operator != SCHEDULING_UNSPECIFIED) {
         *out = RESTORE_OUTCOME_CREATED;
         QVT_TRY(put_absent(restore, silo_id, by_operator));
-    } else if (silo != NULL && (drains || by_operator != PLACEMENT_SCHEDULING_UNSPECIFIED)) {
+    } else if (silo != NULL && (drains || by_operator != SCHEDULING_UNSPECIFIED)) {
         QVT_TRY(put_known(restore, silo, by_operator, drains, out));
     }
     *out = drained && !drains && *out != RESTORE_OUTCOME_NEWER ? RESTORE_OUTCOME_NOT_REGISTERED : *out;

@@ -14,8 +14,8 @@
 
 qvt_status validate_status(int value, bool optional, const char *field, qvt_error *error)
 {
-    int least = optional ? PLACEMENT_STATUS_UNSPECIFIED : PLACEMENT_JOINING;
-    if (value >= least && value <= PLACEMENT_DEAD) {
+    int least = optional ? SILO_STATUS_UNSPECIFIED : SILO_STATUS_JOINING;
+    if (value >= least && value <= SILO_STATUS_DEAD) {
         return QVT_OK;
     }
     return qvt_error_field(error, field, "%d: a status is JOINING, ACTIVE, SHUTTING_DOWN or DEAD", value);
@@ -23,8 +23,8 @@ qvt_status validate_status(int value, bool optional, const char *field, qvt_erro
 
 qvt_status validate_scheduling(int value, bool optional, const char *field, qvt_error *error)
 {
-    int least = optional ? PLACEMENT_SCHEDULING_UNSPECIFIED : PLACEMENT_SCHEDULABLE;
-    if (value >= least && value <= PLACEMENT_DRAINING) {
+    int least = optional ? SCHEDULING_UNSPECIFIED : SCHEDULING_SCHEDULABLE;
+    if (value >= least && value <= SCHEDULING_DRAINING) {
         return QVT_OK;
     }
     return qvt_error_field(error, field, "%d: scheduling is SCHEDULABLE, STAGED, CORDONED or DRAINING", value);

@@ -150,10 +150,9 @@ static qvt_status put_versions(struct buf *out, const void *map)
 
 /* Only a DRAINING silo needs the field. Any other scheduling is itself what operators set, or means that they set
  * nothing. */
-static enum placement_scheduling after_drain(enum placement_scheduling scheduling,
-                                             enum placement_scheduling by_operator)
+static enum proto_scheduling after_drain(enum proto_scheduling scheduling, enum proto_scheduling by_operator)
 {
-    return scheduling == PLACEMENT_DRAINING ? by_operator : PLACEMENT_SCHEDULING_UNSPECIFIED;
+    return scheduling == SCHEDULING_DRAINING ? by_operator : SCHEDULING_UNSPECIFIED;
 }
 
 /* protobuf-c has no const in its structs. The encoder only reads them. */

@@ -66,10 +66,10 @@ struct silo_patch {
     unsigned fields; /* SILO_PATCH_… */
     qvt_slice address;
     uint32_t port;
-    enum placement_status status;
+    enum proto_silo_status status;
     int64_t dead_since_us; /* wall clock; for the status DEAD, else 0 */
-    enum placement_scheduling scheduling;
-    enum placement_scheduling operator_scheduling; /* what holds again after a drain */
+    enum proto_scheduling scheduling;
+    enum proto_scheduling operator_scheduling; /* what holds again after a drain */
     bool suspect;
     bool unhealthy;
     struct map labels;

@@ -14,17 +14,15 @@ static void read_varint(struct registry_silo *out, const struct wire_field *fiel
     switch (field->number) {
     case SILO_INFO_FIELD_INCARNATION: out->incarnation = field->value; break;
     case SILO_INFO_FIELD_PORT: out->port = (uint32_t)field->value; break;
-    case SILO_INFO_FIELD_STATUS: out->status = (enum placement_status)field->value; break;
-    case SILO_INFO_FIELD_SCHEDULING: out->scheduling = (enum placement_scheduling)field->value; break;
+    case SILO_INFO_FIELD_STATUS: out->status = (enum proto_silo_status)field->value; break;
+    case SILO_INFO_FIELD_SCHEDULING: out->scheduling = (enum proto_scheduling)field->value; break;
     case SILO_INFO_FIELD_SUSPECT: out->suspect = field->value != 0; break;
     case SILO_INFO_FIELD_UNHEALTHY: out->unhealthy = field->value != 0; break;
     case SILO_INFO_FIELD_MOD_REVISION: out->mod_revision = field->value; break;
     case SILO_INFO_FIELD_WAS_READY: out->was_ready = field->value != 0; break;
     case SILO_INFO_FIELD_PEER_PORT: out->peer_port = (uint32_t)field->value; break;
     case SILO_INFO_FIELD_LEASE_OVER: out->is_lease_over = field->value != 0; break;
-    case SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN:
-        out->operator_scheduling = (enum placement_scheduling)field->value;
-        break;
+    case SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN: out->operator_scheduling = (enum proto_scheduling)field->value; break;
     default: break;
     }
 }
@@ -201,7 +199,7 @@ static void complete(struct registry_silo *silo)
     silo->address_hash = silo_address_hash(silo->address, silo->port);
     silo->operator_scheduling = incarnation_operator_scheduling(silo->scheduling, silo->operator_scheduling);
     silo->homed = silo->peer_port == 0 ? HOMED_NOT : find_homed(silo->versions);
-    if (silo->status == PLACEMENT_DEAD && silo->dead_since_us == 0) {
+    if (silo->status == SILO_STATUS_DEAD && silo->dead_since_us == 0) {
         silo->dead_since_us = image_origin(silo->image).time_us;
     }
 }
@@ -219,7 +217,7 @@ qvt_status silo_view_parse(struct registry_silo *out, struct image *image)
         }
     }
     complete(out);
-    bool known = out->status >= PLACEMENT_JOINING && out->status <= PLACEMENT_DEAD;
+    bool known = out->status >= SILO_STATUS_JOINING && out->status <= SILO_STATUS_DEAD;
     return rest.len == 0 && known ? QVT_OK : QVT_DATA_LOSS;
 }
 

@@ -36,9 +36,9 @@ struct registry_silo {
     uint32_t port;
     uint32_t peer_port; /* 0: none, so the silo has no homed types */
     uint32_t lease_ttl_ms;
-    enum placement_status status;
-    enum placement_scheduling scheduling;
-    enum placement_scheduling
+    enum proto_silo_status status;
+    enum proto_scheduling scheduling;
+    enum proto_scheduling
         operator_scheduling; /* what operators set for the id, also while it drains: STAGED, CORDONED, or 0 */
     enum proto_homed homed;  /* HOMED_STOP if any of its types stops without a lease; HOMED_NOT if none has homes */
     uint8_t team;            /* silo_view_team of the team's name */
@@ -52,7 +52,7 @@ struct registry_silo {
 /* NULL is fine. */
 static inline bool silo_lives(const struct registry_silo *silo)
 {
-    return silo != NULL && silo->status != PLACEMENT_DEAD;
+    return silo != NULL && silo->status != SILO_STATUS_DEAD;
 }
 
 /* One entry of actor_type_versions. */

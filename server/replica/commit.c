@@ -92,7 +92,7 @@ static void renew_unchanged(struct replica *replica, const struct pending *pendi
     }
     const struct registry_silo *asked = image_silo(pending->proposal.image);
     const struct registry_silo *silo = asked == NULL ? NULL : registry_silo(replica->registry, asked->id);
-    if (silo != NULL && silo->incarnation == asked->incarnation && silo->status != PLACEMENT_DEAD) {
+    if (silo != NULL && silo->incarnation == asked->incarnation && silo->status != SILO_STATUS_DEAD) {
         replica_hear_again(replica, silo);
     }
 }
@@ -167,7 +167,7 @@ void replica_refuse_closing(struct replica *replica)
 static void add_registered(struct replica *replica, const struct registry_silo *silo, const struct registry_silo *last)
 {
     const struct registry_silo *old = registry_silo(replica->registry, silo->id);
-    if (old != NULL && old->status != PLACEMENT_DEAD && old->incarnation != silo->incarnation) {
+    if (old != NULL && old->status != SILO_STATUS_DEAD && old->incarnation != silo->incarnation) {
         replica->ends[replica->append.end_count++] = old->incarnation;
     }
     /* A later change of the batch may have superseded or deleted the silo. */
@@ -182,13 +182,13 @@ static void add_put(struct replica *replica, const struct change *change, struct
     if (silo == NULL) { /* a record of another kind */
         return;
     }
-    if (silo->status == PLACEMENT_DEAD) {
+    if (silo->status == SILO_STATUS_DEAD) {
         replica->ends[replica->append.end_count++] = silo->incarnation;
     }
     if (change->event == CHANGE_EVENT_SILO_EXPIRED) {
         replica->lapsed[replica->append.lapsed_count++] = silo->incarnation;
     } else if (change->event == CHANGE_EVENT_SILO_REGISTERED && image == change->puts[0] &&
-               silo->status != PLACEMENT_DEAD) {
+               silo->status != SILO_STATUS_DEAD) {
         /* The other puts are silos that it displaced. */
         add_registered(replica, silo, batch_silo(replica->batch, silo->id));
     }
@@ -198,7 +198,7 @@ static void add_put(struct replica *replica, const struct change *change, struct
 static void add_deleted(struct replica *replica, qvt_slice silo_id)
 {
     const struct registry_silo *silo = registry_silo(replica->registry, silo_id);
-    if (silo != NULL && silo->status != PLACEMENT_DEAD) {
+    if (silo != NULL && silo->status != SILO_STATUS_DEAD) {
         replica->ends[replica->append.end_count++] = silo->incarnation;
     }
 }

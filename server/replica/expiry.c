@@ -254,7 +254,7 @@ void replica_recheck_at(struct replica *replica, int64_t when_us)
 
 void replica_arm_purge(struct replica *replica)
 {
-    if (registry_counts(replica->registry)->silos_by_status[PLACEMENT_DEAD] == 0) {
+    if (registry_counts(replica->registry)->silos_by_status[SILO_STATUS_DEAD] == 0) {
         return;
     }
     if (registry_must_purge(replica->registry, store_wall_us(replica->store))) {
@@ -269,7 +269,7 @@ void replica_check_purge(struct replica *replica)
     if (replica->purging || replica->purge_us > replica_now_us(replica)) {
         return;
     }
-    bool any_dead = registry_counts(replica->registry)->silos_by_status[PLACEMENT_DEAD] > 0;
+    bool any_dead = registry_counts(replica->registry)->silos_by_status[SILO_STATUS_DEAD] > 0;
     replica->purge_us = any_dead ? replica_now_us(replica) + PURGE_EVERY_US : INT64_MAX;
     bool must_purge = registry_must_purge(replica->registry, store_wall_us(replica->store));
     struct bulk_command *bulk = must_purge ? bulk_command_new(replica, &replica->purging, 0) : NULL;

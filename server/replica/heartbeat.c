@@ -276,7 +276,7 @@ qvt_status replica_append_heartbeat_fields(const struct replica *replica, const 
 {
     const struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
     size_t before = out->len;
-    if (live == NULL || silo->status == PLACEMENT_DEAD) {
+    if (live == NULL || silo->status == SILO_STATUS_DEAD) {
         return QVT_OK;
     }
     qvt_status status = append_fields(replica, silo, live, out);

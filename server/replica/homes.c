@@ -153,7 +153,7 @@ static void last_leases_note(struct replica *replica, const struct registry_silo
     struct last_leases *leases = &replica->last_leases;
     bool is_same = now != NULL && now->incarnation == before->incarnation;
     bool is_over = is_same ? now->is_lease_over : before->is_lease_over;
-    bool ends = before->status != PLACEMENT_DEAD && (!is_same || now->status == PLACEMENT_DEAD);
+    bool ends = before->status != SILO_STATUS_DEAD && (!is_same || now->status == SILO_STATUS_DEAD);
     if (!ends && !is_over) {
         return;
     }

@@ -208,7 +208,7 @@ struct live_silo *live_silos_take_late(struct live_silos *live_silos, int64_t no
 const struct registry_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live)
 {
     const struct registry_silo *silo = registry_silo(replica->registry, live_silo_id(live));
-    return silo != NULL && silo->incarnation == live->incarnation && silo->status != PLACEMENT_DEAD ? silo : NULL;
+    return silo != NULL && silo->incarnation == live->incarnation && silo->status != SILO_STATUS_DEAD ? silo : NULL;
 }
 
 struct live_silo *replica_find_living(const struct replica *replica, uint64_t incarnation)
@@ -253,7 +253,7 @@ static struct live_silo *ensure_live_silo(struct replica *replica, const struct 
 
 static bool lives(const struct registry_silo *silo)
 {
-    return silo != NULL && silo->status != PLACEMENT_DEAD;
+    return silo != NULL && silo->status != SILO_STATUS_DEAD;
 }
 
 /* The live silo for the record `now`, which replaces `before`. NULL: out of memory. */
@@ -307,7 +307,7 @@ void replica_note_silo(void *data, const struct change *change, const struct reg
         return;
     }
     live->ttl_ms = now->lease_ttl_ms;
-    live->leaving = now->status == PLACEMENT_SHUTTING_DOWN;
+    live->leaving = now->status == SILO_STATUS_SHUTTING_DOWN;
     if (change->event == CHANGE_EVENT_SILO_REGISTERED && now->image == change->puts[0]) {
         replica_note_registered(replica, now->id);
         live->heard_here = false;
@@ -347,7 +347,7 @@ qvt_status replica_load_live_silos(struct replica *replica)
     replica->expiry_delay.members = 0;
     const struct registry_silo *silo = registry_silo_after(replica->registry, qvt_slice_make(NULL, 0));
     for (; silo != NULL; silo = registry_silo_next(silo)) {
-        if (silo->status == PLACEMENT_DEAD) {
+        if (silo->status == SILO_STATUS_DEAD) {
             continue;
         }
         struct live_silo *live = ensure_live_silo(replica, silo, replica_now_us(replica));
@@ -355,7 +355,7 @@ qvt_status replica_load_live_silos(struct replica *replica)
             return QVT_NO_MEMORY;
         }
         live->begun_us = begun_us(replica, silo);
-        live->leaving = silo->status == PLACEMENT_SHUTTING_DOWN;
+        live->leaving = silo->status == SILO_STATUS_SHUTTING_DOWN;
         live->member = !live->leaving;
         replica->expiry_delay.members += live->member ? 1u : 0u;
     }

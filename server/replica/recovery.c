@@ -57,7 +57,7 @@ bool replica_may_step(const struct replica *replica)
 static bool begins_a_drain(const struct drain_steps *steps)
 {
     for (size_t i = 0; i < steps->count; i++) {
-        if (steps->steps[i].to == DRAIN_ANNOUNCED) {
+        if (steps->steps[i].to == DRAIN_PHASE_ANNOUNCED) {
             return true;
         }
     }
@@ -142,7 +142,7 @@ static bool is_scheduled_anew(const struct registry *view, struct image *image)
 {
     const struct registry_silo *shown = registry_silo(view, image_key(image));
     const struct registry_silo *silo = shown == NULL ? NULL : image_silo(image);
-    return silo != NULL && silo->status != PLACEMENT_DEAD && silo->scheduling != shown->scheduling &&
+    return silo != NULL && silo->status != SILO_STATUS_DEAD && silo->scheduling != shown->scheduling &&
            (silo->incarnation == shown->incarnation || !registry_has_homes(view));
 }
 

@@ -67,12 +67,13 @@ static const struct {
 };
 
 static const char *const STATUSES[] = {
-    [PLACEMENT_STATUS_UNSPECIFIED] = "",         [PLACEMENT_JOINING] = "JOINING", [PLACEMENT_ACTIVE] = "ACTIVE",
-    [PLACEMENT_SHUTTING_DOWN] = "SHUTTING_DOWN", [PLACEMENT_DEAD] = "DEAD",
+    [SILO_STATUS_UNSPECIFIED] = "",  [SILO_STATUS_JOINING] = "JOINING",
+    [SILO_STATUS_ACTIVE] = "ACTIVE", [SILO_STATUS_SHUTTING_DOWN] = "SHUTTING_DOWN",
+    [SILO_STATUS_DEAD] = "DEAD",
 };
 static const char *const SCHEDULINGS[] = {
-    [PLACEMENT_SCHEDULING_UNSPECIFIED] = "", [PLACEMENT_SCHEDULABLE] = "SCHEDULABLE", [PLACEMENT_STAGED] = "STAGED",
-    [PLACEMENT_CORDONED] = "CORDONED",       [PLACEMENT_DRAINING] = "DRAINING",
+    [SCHEDULING_UNSPECIFIED] = "",      [SCHEDULING_SCHEDULABLE] = "SCHEDULABLE", [SCHEDULING_STAGED] = "STAGED",
+    [SCHEDULING_CORDONED] = "CORDONED", [SCHEDULING_DRAINING] = "DRAINING",
 };
 
 #define NAME_IN(names, value) ((size_t)(value) < sizeof(names) / sizeof((names)[0]) ? (names)[value] : "")
@@ -91,7 +92,7 @@ static bool is_held_back(const struct change *change)
         return false;
     }
     const struct registry_silo *silo = image_silo(change->puts[0]);
-    return silo != NULL && silo->scheduling > PLACEMENT_SCHEDULABLE;
+    return silo != NULL && silo->scheduling > SCHEDULING_SCHEDULABLE;
 }
 
 static enum log_level level_of(const struct change *change)
@@ -291,11 +292,11 @@ void change_log_flush(struct change_log *changes, const struct log *log, const c
 static void write_drain(const struct cluster *cluster, const struct change *change, const struct registry_drain *drain)
 {
     const struct log *log = cluster->service->options.log;
-    if (drain->phase == DRAIN_QUEUED && drain->needed && !drain->forced) {
+    if (drain->phase == DRAIN_PHASE_QUEUED && drain->needed && !drain->forced) {
         log_write(log, LOG_INFO, "queued silo has callers", log_text("cluster", cluster->name),
                   log_slice("silo", drain->silo_id));
-    } else if (drain->phase == DRAIN_QUEUED || drain->phase == DRAIN_ANNOUNCED) {
-        log_write(log, LOG_INFO, drain->phase == DRAIN_QUEUED ? "drain queued" : "drain began",
+    } else if (drain->phase == DRAIN_PHASE_QUEUED || drain->phase == DRAIN_PHASE_ANNOUNCED) {
+        log_write(log, LOG_INFO, drain->phase == DRAIN_PHASE_QUEUED ? "drain queued" : "drain began",
                   log_text("cluster", cluster->name), log_slice("silo", drain->silo_id),
                   log_int("timeout_ms", drain->timeout_us / 1000), log_uint("forced", drain->forced ? 1 : 0),
                   log_slice("who", change->who), log_slice("why", change->why),

@@ -130,7 +130,7 @@ static void count_drains(const struct registry *registry, struct service_cluster
          image = registry_record_after(registry, RECORD_KIND_DRAIN, image_key(image))) {
         const struct registry_silo *silo = registry_silo(registry, image_key(image));
         const struct registry_drain drain = drain_view(image);
-        bool is_drained = drain.phase == DRAIN_EMPTY && registry_silo_drains(silo);
+        bool is_drained = drain.phase == DRAIN_PHASE_EMPTY && registry_silo_drains(silo);
         if (drain_has_silo(&drain, silo) || drain_is_stuck(&drain, silo) || is_drained) {
             out->drains[drain.phase]++;
         }
@@ -184,10 +184,10 @@ qvt_status caller_metrics_read(struct caller_troubles *out, const struct service
 
 /* ---- rollouts ---- */
 
-static uint32_t read_share(const struct registry *registry, enum rollout_state state, const char *actor_type)
+static uint32_t read_share(const struct registry *registry, enum proto_rollout_state state, const char *actor_type)
 {
     if (!rollout_is_open(state)) {
-        return state == ROLLOUT_COMPLETED ? ROLLOUT_BASIS_POINTS_ALL : 0;
+        return state == ROLLOUT_STATE_COMPLETED ? ROLLOUT_BASIS_POINTS_ALL : 0;
     }
     const struct registry_type_state *type = registry_type_state(registry, qvt_slice_text(actor_type));
     return type == NULL ? 0 : type->placement.basis_points;

@@ -58,7 +58,7 @@ struct rollout_type_metrics {
     const char *cluster;
     const char *actor_type;
     uint64_t number;
-    enum rollout_state state;
+    enum proto_rollout_state state;
     int64_t changed_us;    /* wall clock */
     uint32_t basis_points; /* of the actors that belong to the target */
     unsigned findings;     /* 1 << verdict for each finding that has stopped the rollout in this step */

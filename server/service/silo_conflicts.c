@@ -119,7 +119,7 @@ static void offer_again(struct cluster *cluster, const struct registry_silo *sil
 static void note_silo(struct cluster *cluster, const struct registry_silo *silo)
 {
     struct registry_conflict conflict;
-    if (silo->status != PLACEMENT_DEAD && !silo->suspect &&
+    if (silo->status != SILO_STATUS_DEAD && !silo->suspect &&
         address_is_displaced(silo->scheduling, silo->displaced_by)) {
         offer_again(cluster, silo);
     }

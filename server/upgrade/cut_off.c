@@ -18,14 +18,14 @@ struct outlook {
 static bool is_cut_off(const struct outlook *outlook, const struct demand_question *question)
 {
     const struct placement_request request = demand_request(question);
-    const struct placement_candidate target = {.version = outlook->state.target, .status = PLACEMENT_ACTIVE};
+    const struct placement_candidate target = {.version = outlook->state.target, .status = SILO_STATUS_ACTIVE};
     struct placement_asked asked;
     if (placement_request_read(&asked, &request, &outlook->rules, &outlook->state, NULL) != QVT_OK ||
-        home_judge(&asked.question, &target) == PLACEMENT_EMPTY_UNSPECIFIED) {
+        home_judge(&asked.question, &target) == EMPTY_REASON_UNSPECIFIED) {
         return false;
     }
     for (uint32_t i = 0; i < outlook->silo_count; i++) {
-        if (home_judge(&asked.question, &outlook->silos[i]) == PLACEMENT_EMPTY_UNSPECIFIED) {
+        if (home_judge(&asked.question, &outlook->silos[i]) == EMPTY_REASON_UNSPECIFIED) {
             return true;
         }
     }

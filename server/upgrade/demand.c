@@ -438,7 +438,7 @@ struct placement_request demand_request(const struct demand_question *question)
         .has_fingerprint = question->has_fingerprint,
         .fingerprint = question->fingerprint,
         .mode = (int)question->mode,
-        .selector = PLACEMENT_ALL,
+        .selector = SELECTOR_ALL,
         .has_no_older = question->has_no_older,
         .no_older = question->no_older,
     };
@@ -587,7 +587,7 @@ static void hear_question_field(struct demand_question *question, const struct w
     case QUESTION_FIELD_ACTOR_TYPE: question->actor_type = field->bytes; break;
     case QUESTION_FIELD_VERSION: question->version = field->bytes; break;
     case QUESTION_FIELD_RANGE: question->range = field->bytes; break;
-    case QUESTION_FIELD_MODE: question->mode = (enum placement_mode)field->value; break;
+    case QUESTION_FIELD_MODE: question->mode = (enum proto_compatibility_mode)field->value; break;
     case QUESTION_FIELD_IS_REST: question->is_rest = field->value != 0; break;
     case QUESTION_FIELD_FINGERPRINT:
         question->has_fingerprint = true;
@@ -605,7 +605,7 @@ static void hear_question_field(struct demand_question *question, const struct w
 static void hear_question(struct hearing *hearing, qvt_slice message)
 {
     struct wire_field field;
-    hearing->question = (struct demand_question){.mode = PLACEMENT_MODE_UNSPECIFIED};
+    hearing->question = (struct demand_question){.mode = COMPATIBILITY_MODE_UNSPECIFIED};
     hearing->asked = NULL;
     while (wire_next(&message, &field)) {
         if (field.number == QUESTION_FIELD_CALLERS) {

@@ -19,7 +19,7 @@ struct demand_question {
     qvt_slice version;
     qvt_slice range;
     uint64_t fingerprint;
-    enum placement_mode mode; /* UNSPECIFIED: that of the policy */
+    enum proto_compatibility_mode mode; /* UNSPECIFIED: that of the policy */
     bool has_fingerprint;
     bool has_no_older; /* else as the policy says */
     bool no_older;

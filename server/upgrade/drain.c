@@ -65,7 +65,7 @@ static void drop_all(struct open_drains *drains)
  * have seen the change, and clocks may have been set. */
 static int64_t announced_us(const struct open_drains *drains, const struct registry_drain *drain, bool is_live)
 {
-    if (is_live && drain->phase == DRAIN_ANNOUNCED) {
+    if (is_live && drain->phase == DRAIN_PHASE_ANNOUNCED) {
         return store_monotonic_us(drains->store);
     }
     int64_t ago_us = store_wall_us(drains->store) - drain->announced_at_us;
@@ -166,7 +166,7 @@ struct drains_steps {
     struct image *images[STEPS_MAX];
 };
 
-static void add_step(struct drains_steps *steps, const struct open_drain *open, enum drain_phase to)
+static void add_step(struct drains_steps *steps, const struct open_drain *open, enum proto_drain_phase to)
 {
     if (steps->count < STEPS_MAX) {
         const struct registry_drain *drain = &open->drain;
@@ -197,7 +197,7 @@ static int64_t judge(const struct drains *drains, struct open_drain *open, int64
         open->is_seen = true;
         open->found_us = drains->acks.own.found_us;
     }
-    if (drain->phase == DRAIN_ANNOUNCED) {
+    if (drain->phase == DRAIN_PHASE_ANNOUNCED) {
         int64_t until_us =
             acks_held_until_us(&drains->acks, drain->announced_revision, open->announced_us, open->found_us);
         held_us = earlier(cached_us, until_us == INT64_MAX ? now_us + LOOK_EVERY_US : until_us);
@@ -211,11 +211,11 @@ static int64_t judge(const struct drains *drains, struct open_drain *open, int64
         .is_empty = open->is_empty,
         .is_late = late_us <= now_us,
     };
-    enum drain_phase next = drain_next(&facts);
+    enum proto_drain_phase next = drain_next(&facts);
     if (next != drain->phase) {
         add_step(steps, open, next);
     }
-    return drain->phase == DRAIN_ANNOUNCED ? earlier(held_us, late_us) : late_us;
+    return drain->phase == DRAIN_PHASE_ANNOUNCED ? earlier(held_us, late_us) : late_us;
 }
 
 /* ---- the queue ---- */
@@ -230,7 +230,7 @@ static bool is_before(const struct open_drain *one, const struct open_drain *oth
 static uint32_t most_at_once(const struct drains *drains)
 {
     const struct registry_counts *counts = registry_counts(replica_registry(drains->replica));
-    return drain_most_at_once(counts->silos - counts->silos_by_status[PLACEMENT_DEAD]);
+    return drain_most_at_once(counts->silos - counts->silos_by_status[SILO_STATUS_DEAD]);
 }
 
 /* How many drains run that a careful drain of the silo has to wait for. waiting: as for drain_delays. */
@@ -285,7 +285,7 @@ static struct open_drain *first_to_try(const struct drains *drains, int64_t now_
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
         bool is_held = (was_refused(drains, open) && !is_check_due(drains, open, now_us)) ||
                        (needs_check(drains, open) && checks == CHECKS_MAX);
-        if (open->drain.phase == DRAIN_QUEUED && !is_held && (first == NULL || is_before(open, first)) &&
+        if (open->drain.phase == DRAIN_PHASE_QUEUED && !is_held && (first == NULL || is_before(open, first)) &&
             drain_has_silo(&open->drain, silo_of(drains, open))) {
             first = open;
         }
@@ -334,7 +334,7 @@ static void note_needs(const struct drains *drains, const struct open_drain *beg
     size_t cursor = 0;
     struct open_drain *open;
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
-        if (open == begins || open->drain.phase != DRAIN_QUEUED || open->drain.forced ||
+        if (open == begins || open->drain.phase != DRAIN_PHASE_QUEUED || open->drain.forced ||
             !drain_has_silo(&open->drain, silo_of(drains, open))) {
             continue;
         }
@@ -342,7 +342,7 @@ static void note_needs(const struct drains *drains, const struct open_drain *beg
             (void)check(drains, open, now_us, checks);
         }
         if (open->is_needed && !open->drain.needed) {
-            add_step(steps, open, DRAIN_QUEUED);
+            add_step(steps, open, DRAIN_PHASE_QUEUED);
         }
     }
 }
@@ -358,7 +358,7 @@ static void call_next(struct drains *drains, uint32_t running, bool has_heard, i
     drains->is_crowded = running >= most_at_once(drains);
     struct open_drain *begins = has_turn ? choose_next(drains, has_heard, now_us, &checks) : NULL;
     if (begins != NULL) {
-        add_step(steps, begins, DRAIN_ANNOUNCED);
+        add_step(steps, begins, DRAIN_PHASE_ANNOUNCED);
     }
     note_needs(drains, begins, now_us, &checks, steps);
     if (checks == CHECKS_MAX || !may_step) {
@@ -406,12 +406,12 @@ static void collect_steps(struct drains *drains, bool has_heard, int64_t now_us,
     drains->next_us = INT64_MAX;
     drains->is_waiting = false;
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
-        if (open->drain.phase != DRAIN_QUEUED) {
+        if (open->drain.phase != DRAIN_PHASE_QUEUED) {
             running++;
-            drains->is_waiting = drains->is_waiting || open->drain.phase == DRAIN_ANNOUNCED;
+            drains->is_waiting = drains->is_waiting || open->drain.phase == DRAIN_PHASE_ANNOUNCED;
             drains->next_us = earlier(drains->next_us, judge(drains, open, now_us, steps));
         } else if (open->drain.awaited_until_us == 0 && !drain_has_silo(&open->drain, silo_of(drains, open))) {
-            add_step(steps, open, DRAIN_LOST); /* a tracker that knows no drains has ended the silo */
+            add_step(steps, open, DRAIN_PHASE_LOST); /* a tracker that knows no drains has ended the silo */
         }
     }
     if (running < drains->open.table.count) {
@@ -465,12 +465,12 @@ int64_t drains_deadline_us(const struct drains *drains)
 struct drains_answer drains_hear(struct drains *drains, const struct registry_silo *silo, bool is_empty)
 {
     struct open_drain *open = open_drains_find(&drains->open, silo->id);
-    if (open == NULL || open->drain.phase == DRAIN_QUEUED) {
+    if (open == NULL || open->drain.phase == DRAIN_PHASE_QUEUED) {
         struct registry_drain last = registry_drain(replica_registry(drains->replica), silo->id);
-        return (struct drains_answer){last.incarnation == silo->incarnation ? last.phase : DRAIN_NONE, 0};
+        return (struct drains_answer){last.incarnation == silo->incarnation ? last.phase : DRAIN_PHASE_UNSPECIFIED, 0};
     }
     int64_t left_us = open->announced_us + open->drain.timeout_us - store_monotonic_us(drains->store);
-    if (open->drain.phase != DRAIN_ANNOUNCED) {
+    if (open->drain.phase != DRAIN_PHASE_ANNOUNCED) {
         open->is_told = true;
         open->is_empty = is_empty;
         drains->next_us = INT64_MIN;
@@ -497,7 +497,7 @@ struct drains_place drains_place(const struct drains *drains, qvt_slice silo_id)
     struct drains_place place = {.most = most_at_once(drains), .why = ""};
     size_t cursor = 0;
     const struct open_drain *open;
-    if (asked == NULL || asked->drain.phase != DRAIN_QUEUED) {
+    if (asked == NULL || asked->drain.phase != DRAIN_PHASE_QUEUED) {
         return place;
     }
     const struct registry_silo *silo = silo_of(drains, asked);
@@ -505,7 +505,7 @@ struct drains_place drains_place(const struct drains *drains, qvt_slice silo_id)
     place.position = 1;
     place.why = why_held(drains, asked);
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
-        bool is_ahead = open->drain.phase == DRAIN_QUEUED && is_before(open, asked);
+        bool is_ahead = open->drain.phase == DRAIN_PHASE_QUEUED && is_before(open, asked);
         place.position += is_ahead && drain_delays(&open->drain, silo_of(drains, open), silo) ? 1 : 0;
     }
     return place;

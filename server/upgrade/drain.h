@@ -70,8 +70,8 @@ int64_t drains_deadline_us(const struct drains *drains);
 
 /* What the answer to a heartbeat says. */
 struct drains_answer {
-    enum drain_phase phase; /* DRAIN_NONE: nothing */
-    int64_t left_us;        /* the rest of the silo's time */
+    enum proto_drain_phase phase; /* DRAIN_PHASE_UNSPECIFIED: nothing */
+    int64_t left_us;              /* the rest of the silo's time */
 };
 
 /* A silo that is DRAINING sent a heartbeat, and gets this answer. is_empty: it says that it has no actors left. */

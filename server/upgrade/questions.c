@@ -94,5 +94,5 @@ size_t question_callers_merge(struct question_caller *callers, size_t count)
 
 bool question_caller_has_died(const struct demand_caller *caller, const struct registry_silo *silo)
 {
-    return silo != NULL && silo->status == PLACEMENT_DEAD && caller->last_us <= silo->dead_since_us + COUNTED_LATE_US;
+    return silo != NULL && silo->status == SILO_STATUS_DEAD && caller->last_us <= silo->dead_since_us + COUNTED_LATE_US;
 }

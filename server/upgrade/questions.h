@@ -8,7 +8,7 @@
 struct question_caller {
     qvt_slice name; /* empty: nobody said it */
     uint64_t finds;
-    enum placement_empty unserved; /* why these finds would get no silo now; only lists of versions set it */
+    enum proto_empty_reason unserved; /* why these finds would get no silo now; only lists of versions set it */
 };
 
 /* People look at so many callers of a version or a question. */

@@ -143,7 +143,7 @@ static void follow_suspicion(struct measure *measure, struct measured_type *type
     }
     if (suspicion != NULL) {
         verdict_begin_suspicion(&type->memory, measure->counted_us);
-    } else if (rollout_state_of(measure->image) != ROLLOUT_FROZEN) {
+    } else if (rollout_state_of(measure->image) != ROLLOUT_STATE_FROZEN) {
         const struct verdict_counts counts = calls_sum(calls);
         verdict_clear_suspicion(&type->memory, &counts);
     }

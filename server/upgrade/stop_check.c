@@ -132,7 +132,7 @@ static bool waits_for_last_silo(const struct judged *type, struct tally current,
 {
     const struct image *image = registry_last_rollout(type->silos->plan->registry, type->state->actor_type);
     const Quark__Version__V1__Rollout *rollout = image == NULL ? NULL : image_message(image);
-    if (rollout == NULL || rollout_state_of(image) != ROLLOUT_RUNNING || rollout->step_state == NULL) {
+    if (rollout == NULL || rollout_state_of(image) != ROLLOUT_STATE_RUNNING || rollout->step_state == NULL) {
         return false;
     }
     bool has_passed = rollout->step_state->step == rollout->step && rollout->step_state->passed;
@@ -257,8 +257,8 @@ static bool counts(const struct judge *judge, const struct demand_caller *caller
 {
     const struct registry_silo *silo =
         caller->name.len == 0 ? NULL : registry_silo(judge->plan->registry, caller->name);
-    return silo == NULL || (silo->status == PLACEMENT_DEAD ? !question_caller_has_died(caller, silo)
-                                                           : !type_silos_stops(&judge->silos, silo));
+    return silo == NULL || (silo->status == SILO_STATUS_DEAD ? !question_caller_has_died(caller, silo)
+                                                             : !type_silos_stops(&judge->silos, silo));
 }
 
 /* Appends the callers of the question who count. */
@@ -393,7 +393,7 @@ static qvt_status assume_versions(struct judge *judge, qvt_slice actor_type)
     for (uint32_t i = 0; i < silos->stopping + silos->staying; i++) {
         qvt_slice version = silos->groups[i].version;
         const struct demand_question question = {.actor_type = actor_type, .version = version};
-        if (silos->candidates[i].status != PLACEMENT_DEAD && !has_row_for(judge, version)) {
+        if (silos->candidates[i].status != SILO_STATUS_DEAD && !has_row_for(judge, version)) {
             QVT_TRY(judge_assumed(judge, &question));
         }
     }
@@ -435,7 +435,7 @@ static qvt_status judge_rest(struct judge *judge, qvt_slice actor_type)
         const struct placement_candidate *silo = &judge->silos.candidates[i];
         const struct demand_question exactly = {.actor_type = actor_type,
                                                 .version = judge->silos.groups[i].version,
-                                                .mode = PLACEMENT_STRICT,
+                                                .mode = COMPATIBILITY_MODE_STRICT,
                                                 .has_fingerprint = silo->has_fingerprint,
                                                 .fingerprint = silo->fingerprint};
         struct stop_row row = judge_question(judge, &exactly);
@@ -505,7 +505,7 @@ static void look_for_need(struct judge *judge, qvt_slice actor_type)
     }
     for (uint32_t i = 0; !out->is_last_of_version && i < judge->silos.stopping; i++) {
         const struct demand_question exactly = {
-            .actor_type = actor_type, .version = judge->silos.groups[i].version, .mode = PLACEMENT_STRICT};
+            .actor_type = actor_type, .version = judge->silos.groups[i].version, .mode = COMPATIBILITY_MODE_STRICT};
         (void)type_silos_before(&judge->silos, &exactly, &judge->rules);
         out->is_last_of_version = lacks_stand_in(&judge->silos, true);
     }

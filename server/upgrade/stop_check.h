@@ -69,7 +69,7 @@ struct stop_row {
     qvt_slice actor_type;
     qvt_slice version;
     qvt_slice range;
-    enum placement_mode mode; /* that applies; UNSPECIFIED: the question names no version */
+    enum proto_compatibility_mode mode; /* that applies; UNSPECIFIED: the question names no version */
     uint32_t silos_before;
     uint32_t silos_left;
     uint32_t silos_needed; /* for BELOW_HALF */

@@ -123,11 +123,11 @@ static qvt_status make_room(struct type_silos *silos, size_t count)
 /* A silo that is asked about counts as schedulable before the stop, even if it drains already. */
 static void open_up(struct placement_candidate *candidate)
 {
-    if (candidate->status == PLACEMENT_SHUTTING_DOWN) {
-        candidate->status = PLACEMENT_ACTIVE;
+    if (candidate->status == SILO_STATUS_SHUTTING_DOWN) {
+        candidate->status = SILO_STATUS_ACTIVE;
     }
-    if (candidate->scheduling != PLACEMENT_STAGED) {
-        candidate->scheduling = PLACEMENT_SCHEDULABLE;
+    if (candidate->scheduling != SCHEDULING_STAGED) {
+        candidate->scheduling = SCHEDULING_SCHEDULABLE;
     }
 }
 
@@ -251,9 +251,9 @@ qvt_status type_silos_read(struct type_silos *silos, qvt_slice actor_type)
 
 bool type_silos_serves(const struct type_silos *silos, uint32_t index)
 {
-    enum placement_drop drop = silos->drops[index];
-    return drop == PLACEMENT_DROP_UNSPECIFIED || drop == PLACEMENT_DROP_SUSPECT || drop == PLACEMENT_DROP_SELECTOR ||
-           drop == PLACEMENT_DROP_LIMIT || drop == PLACEMENT_DROP_ROLLOUT;
+    enum proto_drop_reason drop = silos->drops[index];
+    return drop == DROP_REASON_UNSPECIFIED || drop == DROP_REASON_SUSPECT || drop == DROP_REASON_SELECTOR ||
+           drop == DROP_REASON_LIMIT || drop == DROP_REASON_ROLLOUT;
 }
 
 /* By what a question is judged. */
@@ -276,16 +276,16 @@ static struct type_served ask(const struct type_silos *silos, const struct deman
     uint32_t chosen = 0;
     if (placement_request_read(&asked, &request, under->rules, under->state, NULL) != QVT_OK) {
         for (uint32_t i = 0; i < count; i++) {
-            silos->drops[i] = PLACEMENT_DROP_VERSION;
+            silos->drops[i] = DROP_REASON_VERSION;
         }
-        served.empty = count == 0 ? PLACEMENT_UNKNOWN_TYPE : PLACEMENT_NO_COMPATIBLE_VERSION;
+        served.empty = count == 0 ? EMPTY_REASON_UNKNOWN_TYPE : EMPTY_REASON_NO_COMPATIBLE_VERSION;
         return served;
     }
     asked.question.home = under->home;
     served.mode = asked.question.mode;
     placement_answer(&asked.question, candidates, count, silos->order, silos->drops, &chosen, &served.empty);
     for (uint32_t i = 0; i < count; i++) {
-        bool serves = under->home == NULL ? type_silos_serves(silos, i) : silos->drops[i] == PLACEMENT_DROP_UNSPECIFIED;
+        bool serves = under->home == NULL ? type_silos_serves(silos, i) : silos->drops[i] == DROP_REASON_UNSPECIFIED;
         served.all += serves ? groups[i].silos : 0;
         served.ready += serves && !candidates[i].suspect ? groups[i].silos : 0;
     }

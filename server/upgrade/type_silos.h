@@ -24,7 +24,7 @@ struct type_silos {
     struct type_group *groups;
     struct registry_group *found;
     uint32_t *order;
-    enum placement_drop *drops;
+    enum proto_drop_reason *drops;
     size_t capacity;                     /* of these arrays */
     const struct placement_state *state; /* of the type; NULL: it had no rollout */
     const struct stop_share *share;      /* that the plan assumes for the open rollout of the type; NULL: none */
@@ -36,9 +36,9 @@ struct type_silos {
 /* How many silos can serve a question. */
 struct type_served {
     uint32_t all;
-    uint32_t ready;             /* those that are not suspect */
-    enum placement_mode mode;   /* that applies to the question */
-    enum placement_empty empty; /* why there is none */
+    uint32_t ready;                     /* those that are not suspect */
+    enum proto_compatibility_mode mode; /* that applies to the question */
+    enum proto_empty_reason empty;      /* why there is none */
 };
 
 /* Suspect silos may be dead, so it is not enough that only they are left. */

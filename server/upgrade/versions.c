@@ -89,8 +89,8 @@ static struct version *find_version(const struct versions *versions, const struc
 
 static bool is_eligible(const struct placement_candidate *silo)
 {
-    return silo->status == PLACEMENT_ACTIVE &&
-           (silo->scheduling == PLACEMENT_SCHEDULABLE || silo->scheduling == PLACEMENT_SCHEDULING_UNSPECIFIED);
+    return silo->status == SILO_STATUS_ACTIVE &&
+           (silo->scheduling == SCHEDULING_SCHEDULABLE || silo->scheduling == SCHEDULING_UNSPECIFIED);
 }
 
 static qvt_status note_silos(struct versions *versions, const struct type_silos *silos)
@@ -98,7 +98,7 @@ static qvt_status note_silos(struct versions *versions, const struct type_silos 
     for (uint32_t i = 0; i < silos->staying; i++) {
         const struct placement_candidate *silo = &silos->candidates[i];
         const struct type_group *group = &silos->groups[i];
-        if (silo->status != PLACEMENT_DEAD) {
+        if (silo->status != SILO_STATUS_DEAD) {
             QVT_TRY(add_entry(versions, (struct version){.semver = *silo->version,
                                                          .text = group->version,
                                                          .silos = group->silos,
@@ -121,17 +121,17 @@ static struct version entry_of(const struct demand_question *question)
 }
 
 /* Why the caller gets no silo, if its question gets none for the reason `empty`. A silo that has died needs none. */
-static enum placement_empty unserved_reason(const struct registry *registry, const struct demand_caller *caller,
-                                            enum placement_empty empty)
+static enum proto_empty_reason unserved_reason(const struct registry *registry, const struct demand_caller *caller,
+                                               enum proto_empty_reason empty)
 {
     bool is_unserved =
-        empty != PLACEMENT_EMPTY_UNSPECIFIED &&
+        empty != EMPTY_REASON_UNSPECIFIED &&
         (caller->name.len == 0 || !question_caller_has_died(caller, registry_silo(registry, caller->name)));
-    return is_unserved ? empty : PLACEMENT_EMPTY_UNSPECIFIED;
+    return is_unserved ? empty : EMPTY_REASON_UNSPECIFIED;
 }
 
 static qvt_status note_callers(const struct versions *versions, const struct demand_asked *asked,
-                               enum placement_empty empty)
+                               enum proto_empty_reason empty)
 {
     const struct version key = entry_of(&asked->question);
     struct version *version = find_entry(versions, &key);
@@ -146,11 +146,11 @@ static qvt_status note_callers(const struct versions *versions, const struct dem
         if (callers == NULL) {
             return QVT_NO_MEMORY;
         }
-        enum placement_empty unserved = unserved_reason(versions->registry, caller, empty);
+        enum proto_empty_reason unserved = unserved_reason(versions->registry, caller, empty);
         version->callers = callers;
         callers[version->caller_count++] = (struct question_caller){caller->name, finds, unserved};
         version->finds += finds;
-        if (unserved != PLACEMENT_EMPTY_UNSPECIFIED && caller->last_us >= version->unserved_us) {
+        if (unserved != EMPTY_REASON_UNSPECIFIED && caller->last_us >= version->unserved_us) {
             version->unserved = unserved;
             version->unserved_us = caller->last_us;
         }
@@ -303,13 +303,14 @@ void versions_deinit(struct versions *versions)
 
 /* ---- troubles ---- */
 
-const char *versions_reason_name(enum placement_empty reason)
+const char *versions_reason_name(enum proto_empty_reason reason)
 {
     return protobuf_c_enum_descriptor_get_value(&quark__version__v1__empty_reason__descriptor, (int)reason)->name +
            strlen("EMPTY_REASON_");
 }
 
-static void count_unserved(struct caller_troubles *out, const struct demand_caller *caller, enum placement_empty reason)
+static void count_unserved(struct caller_troubles *out, const struct demand_caller *caller,
+                           enum proto_empty_reason reason)
 {
     out->unserved[reason]++;
     if (out->last == NULL || caller->last_us > out->last->last_us) {
@@ -326,8 +327,8 @@ static qvt_status count_troubles(struct caller_troubles *out, struct type_silos 
     QVT_TRY(type_silos_read(silos, type->name));
     out->rests += demand_has_rest(type, plan->wall_us) ? 1 : 0;
     for (size_t i = 0; i < type->count; i++) {
-        enum placement_empty empty = type_silos_left(silos, &type->list[i]->question, &rules).empty;
-        const struct demand_caller *caller = empty == PLACEMENT_EMPTY_UNSPECIFIED ? NULL : type->list[i]->callers;
+        enum proto_empty_reason empty = type_silos_left(silos, &type->list[i]->question, &rules).empty;
+        const struct demand_caller *caller = empty == EMPTY_REASON_UNSPECIFIED ? NULL : type->list[i]->callers;
         for (; caller != NULL; caller = caller->next) {
             if (plan->wall_us - caller->last_us < TROUBLE_US &&
                 unserved_reason(plan->registry, caller, empty) == empty) {

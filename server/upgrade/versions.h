@@ -27,9 +27,9 @@ struct version {
     uint64_t finds;     /* that asked for exactly this version */
     uint32_t questions; /* that name it */
     size_t caller_count;
-    struct question_caller *callers; /* as question_callers_rank orders them */
-    enum placement_empty unserved;   /* why some of them would get no silo now */
-    int64_t unserved_us;             /* when the last of those asked; wall clock */
+    struct question_caller *callers;  /* as question_callers_rank orders them */
+    enum proto_empty_reason unserved; /* why some of them would get no silo now */
+    int64_t unserved_us;              /* when the last of those asked; wall clock */
 };
 
 /* Start with {.registry = …, .demand = …, .wall_us = …}; these are borrowed. */
@@ -57,15 +57,15 @@ void versions_deinit(struct versions *versions);
 int versions_compare(const struct version *a, const struct version *b);
 
 /* "UNKNOWN_TYPE". Static. */
-const char *versions_reason_name(enum placement_empty reason);
+const char *versions_reason_name(enum proto_empty_reason reason);
 
 /* What the callers of a cluster have trouble with. */
 struct caller_troubles {
     /* By reason: callers that asked in the last minute and would get no silo now. A caller counts once for each question. */
-    uint32_t unserved[PLACEMENT_NONE_ELIGIBLE + 1];
+    uint32_t unserved[EMPTY_REASON_NONE_ELIGIBLE + 1];
     const struct demand_caller
         *last; /* the one of them that asked last; NULL: there is none. Borrowed from the demand */
-    enum placement_empty last_reason;
+    enum proto_empty_reason last_reason;
     uint32_t rests; /* the actor types that have a rest; those that no silo has count as one */
 };
 

@@ -109,7 +109,7 @@ qvt_mutant(too_few_ready server/propose/ready.c 1000
     "type->target.living <"
     "type->target.living + 1 <" --releases --from 3)
 qvt_mutant(stop_stays_lost server/propose/decisions.c 1000
-    "return stored == ROLLOUT_ROLLED_BACK ||"
+    "return stored == ROLLOUT_STATE_ROLLED_BACK ||"
     "return !went_on ||" --releases --from 95)
 qvt_mutant(cordon_stays_lost server/propose/decisions.c 1000
     "lost->has_scheduling ? put_dead_silo(draft, edit.known)"
@@ -118,8 +118,8 @@ qvt_mutant(each_silo_starts server/propose/build.c 1000
     "version_order(offer->text, state->target_version) > 0"
     "version_order(offer->text, state->target_version) >= 0" --releases --from 6)
 qvt_mutant(replaced_stays_open server/propose/rollout_edit.c 1000
-    "rollout_edit_set_state(edit, ROLLOUT_REPLACED)"
-    "(void)ROLLOUT_REPLACED" --releases --from 6)
+    "rollout_edit_set_state(edit, ROLLOUT_STATE_REPLACED)"
+    "(void)ROLLOUT_STATE_REPLACED" --releases --from 6)
 
 # The mass of the seeds, in shares that run beside each other.
 if(NOT QVT_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")

@@ -8,9 +8,9 @@
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
 
-static enum rollout_state state_of(const rollout_message *rollout)
+static enum proto_rollout_state state_of(const rollout_message *rollout)
 {
-    return (enum rollout_state)rollout->state;
+    return (enum proto_rollout_state)rollout->state;
 }
 
 static const rollout_message *stored_to(const struct build_judge *judge, const char *version)
@@ -25,9 +25,9 @@ static void check_start(struct build_judge *judge, const struct change *change, 
     const bool is_by_silo = image_kind(change->puts[0]) == RECORD_KIND_SILO;
     judge->started += rollout->automatic != 0;
     judge->allowed[release_minor(rollout->target_version)] = 0;
-    if (earlier != NULL && !(state_of(earlier) == ROLLOUT_REPLACED && is_by_silo && !judge->replaced_frozen)) {
+    if (earlier != NULL && !(state_of(earlier) == ROLLOUT_STATE_REPLACED && is_by_silo && !judge->replaced_frozen)) {
         BROKEN(judge, "a rollout to %s starts %s", rollout->target_version,
-               state_of(earlier) == ROLLOUT_ROLLED_BACK ? "after its rollback" : "a second time");
+               state_of(earlier) == ROLLOUT_STATE_ROLLED_BACK ? "after its rollback" : "a second time");
     }
 }
 
@@ -35,8 +35,8 @@ static void check_start(struct build_judge *judge, const struct change *change, 
 static void check_replacement(struct build_judge *judge, const rollout_message *before)
 {
     judge->replaced++;
-    judge->replaced_frozen = state_of(before) == ROLLOUT_FROZEN;
-    if (state_of(before) == ROLLOUT_PAUSED || release_minor(before->target_version) == FIX_MINOR) {
+    judge->replaced_frozen = state_of(before) == ROLLOUT_STATE_FROZEN;
+    if (state_of(before) == ROLLOUT_STATE_PAUSED || release_minor(before->target_version) == FIX_MINOR) {
         BROKEN(judge, "the rollout to %s is replaced in state %d", before->target_version, (int)before->state);
     }
 }
@@ -60,7 +60,7 @@ void build_judge_append(struct build_judge *judge, const struct change *change)
         const rollout_message *rollout = image_message(change->puts[i]);
         if (release_starts_rollout(&judge->world->release, change, change->puts[i])) {
             check_start(judge, change, rollout);
-        } else if (state_of(rollout) == ROLLOUT_REPLACED && !change_restores(change)) {
+        } else if (state_of(rollout) == ROLLOUT_STATE_REPLACED && !change_restores(change)) {
             check_replacement(judge, image_message(server_record(&judge->world->server, RECORD_KIND_ROLLOUT,
                                                                  image_key(change->puts[i]))));
         }
@@ -89,7 +89,7 @@ static unsigned proven_minor(const struct build_judge *judge)
 {
     for (unsigned minor = FIX_MINOR; minor > OLD_MINOR; minor--) {
         const rollout_message *rollout = release_rollout_to(&judge->world->release, minor);
-        if (rollout != NULL && state_of(rollout) == ROLLOUT_COMPLETED) {
+        if (rollout != NULL && state_of(rollout) == ROLLOUT_STATE_COMPLETED) {
             return minor;
         }
     }
@@ -103,7 +103,7 @@ static bool has_fit_silo(const struct build_judge *judge, unsigned minor)
     struct silo_view_version offer;
     for (size_t i = 0; i < truth->record_count; i++) {
         if (image_kind(truth->records[i]) == RECORD_KIND_SILO && silo_view_parse(&silo, truth->records[i]) == QVT_OK &&
-            silo.status == PLACEMENT_ACTIVE && silo.scheduling == PLACEMENT_SCHEDULABLE && !silo.suspect &&
+            silo.status == SILO_STATUS_ACTIVE && silo.scheduling == SCHEDULING_SCHEDULABLE && !silo.suspect &&
             silo_view_next_version(&silo.versions, &offer) && release_minor((const char *)offer.text.data) == minor) {
             return true;
         }
@@ -115,7 +115,7 @@ static bool has_fit_silo(const struct build_judge *judge, unsigned minor)
 static bool helps_out(const struct build_judge *judge, const rollout_message *rollout)
 {
     const Quark__Version__V1__ActorTypeState *state = release_type_state(&judge->world->release);
-    return rollout != NULL && state_of(rollout) == ROLLOUT_REPLACED && state != NULL &&
+    return rollout != NULL && state_of(rollout) == ROLLOUT_STATE_REPLACED && state != NULL &&
            state->rollout == PLACEMENT_OVERFLOW;
 }
 

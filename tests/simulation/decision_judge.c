@@ -61,7 +61,7 @@ static void follow_silo(struct decision_judge *judge, const struct change *chang
     struct registry_silo silo;
     bool is_by_operator = change->event == CHANGE_EVENT_SILO_UPDATED && change->request_id.len > 0;
     if (image_kind(image) == RECORD_KIND_SILO && is_by_operator && silo_view_parse(&silo, image) == QVT_OK) {
-        (silo.operator_scheduling == PLACEMENT_CORDONED ? decide : lift)(judge, DECISION_CORDON, silo.id);
+        (silo.operator_scheduling == SCHEDULING_CORDONED ? decide : lift)(judge, DECISION_CORDON, silo.id);
     } else if (image_kind(image) == RECORD_KIND_DRAIN && !drain_is_open(drain_view(image).phase)) {
         lift(judge, DECISION_DRAIN, image_key(image));
     } else if (image_kind(image) == RECORD_KIND_DRAIN && change->event == CHANGE_EVENT_DRAIN_CHANGED &&
@@ -78,7 +78,7 @@ static bool is_stored(const struct decision_judge *judge, const struct decision 
     if (decision->kind == DECISION_CORDON) {
         struct image *image = server_record(server, RECORD_KIND_SILO, subject);
         return image != NULL && silo_view_parse(&silo, image) == QVT_OK &&
-               silo.operator_scheduling == PLACEMENT_CORDONED;
+               silo.operator_scheduling == SCHEDULING_CORDONED;
     }
     if (decision->kind == DECISION_DRAIN) {
         return drain_is_open(drain_view(server_record(server, RECORD_KIND_DRAIN, subject)).phase);
@@ -87,13 +87,13 @@ static bool is_stored(const struct decision_judge *judge, const struct decision 
     if (rollout == NULL || decision->kind == DECISION_START) {
         return rollout != NULL;
     }
-    const enum rollout_state state = (enum rollout_state)rollout->state;
-    if (state == ROLLOUT_ROLLED_BACK) {
+    const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
+    if (state == ROLLOUT_STATE_ROLLED_BACK) {
         const Quark__Version__V1__ActorTypeState *type = release_type_state(&judge->world->release);
         return type != NULL && (type->basis_points == 0 || strcmp(type->target_version, decision->subject) != 0);
     }
     return decision->kind == DECISION_STOP &&
-           (state == ROLLOUT_PAUSED || state == ROLLOUT_FROZEN || state == ROLLOUT_REPLACED);
+           (state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN || state == ROLLOUT_STATE_REPLACED);
 }
 
 /* ---- who knows them ---- */

@@ -146,8 +146,8 @@ static void take_heartbeat(struct homed_silo *silo, const struct reply *reply)
     silo->is_registered =
         host_renewed(silo->host, reply->position.store_id, reply->sent_us + (int64_t)reply->remaining_ms * 1000);
     const qvt_homes_report report = host_count(silo->host).report;
-    bool is_empty = drain_runs((enum drain_phase)reply->drain_phase) && report.slots + report.moving_slots == 0;
-    if (is_empty || reply->drain_phase == DRAIN_TIMED_OUT) {
+    bool is_empty = drain_runs((enum proto_drain_phase)reply->drain_phase) && report.slots + report.moving_slots == 0;
+    if (is_empty || reply->drain_phase == DRAIN_PHASE_TIMED_OUT) {
         world_trace(silo->world, "%s leaves with %" PRIu32 " slots", silo->self.key, report.slots);
         silo->world->homes.may_lose_messages |= !is_empty;
         silo->is_leaving = true;

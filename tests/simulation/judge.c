@@ -298,7 +298,7 @@ static bool is_untouched(const struct judge *judge, const struct witness *witnes
 static void check_silo_refusal(struct judge *judge, const struct ask *ask, const struct reply *reply,
                                const struct registry_silo *silo)
 {
-    bool dead = silo->status == PLACEMENT_DEAD;
+    bool dead = silo->status == SILO_STATUS_DEAD;
     bool same_instance = qvt_slice_equal(silo->instance_id, qvt_slice_make(ask->instance, sizeof ask->instance));
     uint64_t mine = ask->kind == ASK_REGISTER ? ask->held : ask->incarnation;
     if (strcmp(reply->reason, "SILO_NOT_FOUND") == 0) {
@@ -504,7 +504,7 @@ static bool is_living(const struct truth *truth, uint64_t incarnation)
     size_t i = 0;
     while (i < truth->record_count &&
            (image_kind(truth->records[i]) != RECORD_KIND_SILO || silo_view_parse(&silo, truth->records[i]) != QVT_OK ||
-            silo.incarnation != incarnation || silo.status == PLACEMENT_DEAD)) {
+            silo.incarnation != incarnation || silo.status == SILO_STATUS_DEAD)) {
         i++;
     }
     return i < truth->record_count;

@@ -25,7 +25,7 @@ static void check_evidence(struct release_judge *judge, const rollout_message *r
 {
     const struct release *release = &judge->world->release;
     const step_state_message *step = rollout->step_state;
-    bool has_passed = (enum rollout_state)rollout->state == ROLLOUT_COMPLETED ||
+    bool has_passed = (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_COMPLETED ||
                       (step != NULL && step->step == rollout->step && step->passed);
     /* Without old pods and without a baseline, a mute version looks like a type that nobody calls. */
     judge->is_blind |= release->flaw == FLAW_MUTE && rollout->actor_types[0]->baseline == NULL &&
@@ -98,7 +98,7 @@ void release_judge_turn(struct release_judge *judge)
     if (rollout == NULL || release->releaser.minor == FIX_MINOR) {
         return;
     }
-    const uint32_t share = (enum rollout_state)rollout->state == ROLLOUT_COMPLETED
+    const uint32_t share = (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_COMPLETED
                                ? ROLLOUT_BASIS_POINTS_ALL
                                : release_type_state(release)->basis_points;
     if (share < judge->highest_share) {

@@ -53,8 +53,8 @@ static void control(struct releaser *releaser, const rollout_message *rollout, i
 
 static void end_stop(struct releaser *releaser, const rollout_message *rollout)
 {
-    bool is_bad =
-        (enum rollout_state)rollout->state == ROLLOUT_FROZEN && release_is_flawed(&releaser->world->release, rollout);
+    bool is_bad = (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_FROZEN &&
+                  release_is_flawed(&releaser->world->release, rollout);
     if (releaser->goes_on_us == INT64_MAX) {
         releaser->goes_on_us = now(releaser) + dice_between(&releaser->world->dice, 1000000, 40000000);
     } else if (releaser->goes_on_us <= now(releaser)) {
@@ -66,7 +66,7 @@ static void act_on_pod(struct releaser *releaser)
 {
     struct world *world = releaser->world;
     const struct silo *silo = release_pick_victim(&world->release);
-    const struct ask cordon = {.kind = ASK_UPDATE, .scheduling = PLACEMENT_CORDONED};
+    const struct ask cordon = {.kind = ASK_UPDATE, .scheduling = SCHEDULING_CORDONED};
     const struct ask drain = {.kind = ASK_DRAIN, .step_ms = 30000};
     if (silo != NULL) {
         send(releaser, dice_mille(&world->dice, 500) ? cordon : drain, silo->id);
@@ -81,8 +81,8 @@ static void uncordon_one(struct releaser *releaser)
         struct image *image =
             pod_runs(pod) ? server_record(&releaser->world->server, RECORD_KIND_SILO, qvt_slice_text(pod->silo.id))
                           : NULL;
-        if (image != NULL && silo_view_parse(&silo, image) == QVT_OK && silo.scheduling == PLACEMENT_CORDONED) {
-            send(releaser, (struct ask){.kind = ASK_UPDATE, .scheduling = PLACEMENT_SCHEDULABLE}, pod->silo.id);
+        if (image != NULL && silo_view_parse(&silo, image) == QVT_OK && silo.scheduling == SCHEDULING_CORDONED) {
+            send(releaser, (struct ask){.kind = ASK_UPDATE, .scheduling = SCHEDULING_SCHEDULABLE}, pod->silo.id);
             return;
         }
     }
@@ -92,7 +92,7 @@ static void act_freely(struct releaser *releaser, const rollout_message *rollout
 {
     struct world *world = releaser->world;
     uint32_t roll = dice_roll(&world->dice, 400);
-    bool is_open = rollout_is_open((enum rollout_state)rollout->state);
+    bool is_open = rollout_is_open((enum proto_rollout_state)rollout->state);
     if (world->calm || roll < 10) {
         uncordon_one(releaser);
     } else if (roll < 50) {
@@ -152,7 +152,7 @@ static void set_image(struct releaser *releaser)
 {
     struct release *release = &releaser->world->release;
     const rollout_message *rollout = release_rollout_to(release, releaser->minor);
-    if (rollout != NULL && (enum rollout_state)rollout->state == ROLLOUT_ROLLED_BACK) {
+    if (rollout != NULL && (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_ROLLED_BACK) {
         release->deployment.minor = release_minor(rollout->actor_types[0]->from_version);
     } else if (rollout != NULL || release->is_automatic) {
         release->deployment.minor = releaser->minor;
@@ -172,10 +172,10 @@ void releaser_turn(struct releaser *releaser)
     if (rollout == NULL || releaser->call != NULL) {
         return;
     }
-    const enum rollout_state state = (enum rollout_state)rollout->state;
+    const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
     if (releaser->gives_up && rollout_is_open(state) && release_is_flawed(release, rollout)) {
         control(releaser, rollout, ACTION(ROLL_BACK));
-    } else if (state == ROLLOUT_PAUSED || state == ROLLOUT_FROZEN) {
+    } else if (state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN) {
         end_stop(releaser, rollout);
     } else {
         releaser->goes_on_us = INT64_MAX;
@@ -187,10 +187,10 @@ bool releaser_is_done(const struct releaser *releaser)
 {
     const struct release *release = &releaser->world->release;
     const rollout_message *rollout = release_rollout_to(release, releaser->minor);
-    const enum rollout_state end =
-        release->deployment.minor == releaser->minor ? ROLLOUT_COMPLETED : ROLLOUT_ROLLED_BACK;
-    return rollout != NULL && (enum rollout_state)rollout->state == end && deployment_is_done(&release->deployment) &&
-           releaser->fixes_us == INT64_MAX;
+    const enum proto_rollout_state end =
+        release->deployment.minor == releaser->minor ? ROLLOUT_STATE_COMPLETED : ROLLOUT_STATE_ROLLED_BACK;
+    return rollout != NULL && (enum proto_rollout_state)rollout->state == end &&
+           deployment_is_done(&release->deployment) && releaser->fixes_us == INT64_MAX;
 }
 
 void releaser_init(struct releaser *releaser, struct world *world)

@@ -125,7 +125,7 @@ static void check_step(struct upgrade_judge *judge, const struct change *change,
     bool completes = change->event == CHANGE_EVENT_ROLLOUT_COMPLETED;
     bool steps = change->event == CHANGE_EVENT_ROLLOUT_STEPPED || completes;
     uint32_t expected = before->step + (change->event == CHANGE_EVENT_ROLLOUT_STEPPED ? 1 : 0);
-    bool was_open = rollout_is_open((enum rollout_state)before->state);
+    bool was_open = rollout_is_open((enum proto_rollout_state)before->state);
     if (after->step != expected || (completes && before->step + 1 != before->n_steps) ||
         (!was_open && change->event != CHANGE_EVENT_ROLLOUT_ROLLED_BACK)) {
         BROKEN(judge, "rollout %" PRIu64 " goes from step %u, state %d, to step %u, state %d", before->number,
@@ -253,7 +253,7 @@ static bool serves(const struct registry_silo *silo, size_t type, size_t minor)
 {
     qvt_slice rest = silo->versions;
     struct silo_view_version version;
-    bool is_eligible = silo->status == PLACEMENT_ACTIVE && silo->scheduling == PLACEMENT_SCHEDULABLE;
+    bool is_eligible = silo->status == SILO_STATUS_ACTIVE && silo->scheduling == SCHEDULING_SCHEDULABLE;
     while (is_eligible && silo_view_next_version(&rest, &version)) {
         if (type_index(version.actor_type) == type && (minor == WORLD_MINORS || read_minor(version.text) >= minor)) {
             return true;
@@ -318,10 +318,10 @@ static void check_phase(struct upgrade_judge *judge, const struct registry_drain
                         const struct registry_drain *after)
 {
     bool goes_on = before->incarnation == after->incarnation && drain_is_open(before->phase);
-    bool begins = after->phase == DRAIN_QUEUED || after->phase == DRAIN_ANNOUNCED;
-    bool is_marked = before->phase == DRAIN_QUEUED && after->phase == DRAIN_QUEUED &&
+    bool begins = after->phase == DRAIN_PHASE_QUEUED || after->phase == DRAIN_PHASE_ANNOUNCED;
+    bool is_marked = before->phase == DRAIN_PHASE_QUEUED && after->phase == DRAIN_PHASE_QUEUED &&
                      (after->forced || after->needed > before->needed);
-    if (goes_on ? after->phase <= before->phase && !is_marked : !begins && after->phase != DRAIN_CANCELLED) {
+    if (goes_on ? after->phase <= before->phase && !is_marked : !begins && after->phase != DRAIN_PHASE_CANCELLED) {
         BROKEN(judge, "the drain of %.*s goes from phase %s to %s", (int)after->silo_id.len,
                (const char *)after->silo_id.data, drain_phase_name(before->phase), drain_phase_name(after->phase));
     }
@@ -338,18 +338,18 @@ static void check_drain(struct upgrade_judge *judge, const struct change *change
         check_phase(judge, &before, &after);
     }
     struct upgrade_drain *drain = &judge->drains[(size_t)(after.silo_id.data[1] - '0') % UPGRADE_JUDGE_SILOS];
-    if (after.phase == DRAIN_ANNOUNCED) {
+    if (after.phase == DRAIN_PHASE_ANNOUNCED) {
         *drain = (struct upgrade_drain){.incarnation = after.incarnation,
                                         .announced_us = now(judge),
                                         .announced_revision = after.announced_revision};
         if (change->event == CHANGE_EVENT_DRAIN_CHANGED) {
             check_begin(judge, change, &after);
         }
-    } else if (after.phase == DRAIN_UNREACHABLE) {
+    } else if (after.phase == DRAIN_PHASE_UNREACHABLE) {
         drain->unreachable_us = now(judge);
     }
     drain->phase = (int)after.phase;
-    judge->drained += after.phase == DRAIN_EMPTY ? 1 : 0;
+    judge->drained += after.phase == DRAIN_PHASE_EMPTY ? 1 : 0;
 }
 
 /* Rule: from UNREACHABLE on, nobody calls the silo who keeps answers for the cache time only. If callers did not
@@ -359,8 +359,8 @@ void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const
 {
     follow_epoch(judge);
     const struct upgrade_drain *drain = &judge->drains[(size_t)(place->silo_id[1] - '0') % UPGRADE_JUDGE_SILOS];
-    bool is_gone = drain->incarnation == place->incarnation && drain->phase >= DRAIN_UNREACHABLE &&
-                   drain->phase <= DRAIN_EMPTY && drain->unreachable_us != 0;
+    bool is_gone = drain->incarnation == place->incarnation && drain->phase >= DRAIN_PHASE_UNREACHABLE &&
+                   drain->phase <= DRAIN_PHASE_EMPTY && drain->unreachable_us != 0;
     bool waited = drain->unreachable_us >= drain->announced_us + (int64_t)judge->world->cache_ttl_ms * 1000 - CLOCK_US;
     /* If the store lost everything, trackers do not know any more what they told callers. */
     bool was_lost = strcmp(place->position.store_id, judge->world->server.primary.head.store_id) != 0;

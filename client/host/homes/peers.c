@@ -117,7 +117,7 @@ static const qvt_actor_version *version_in(const struct version_set *set, const 
 static bool can_take(const struct cached_silo *silo, const qvt_actor_version *own)
 {
     const qvt_actor_version *its = version_in(silo->versions->set, own->actor_type);
-    if (its == NULL || silo->status != PLACEMENT_ACTIVE || silo->scheduling != PLACEMENT_SCHEDULABLE) {
+    if (its == NULL || silo->status != SILO_STATUS_ACTIVE || silo->scheduling != SCHEDULING_SCHEDULABLE) {
         return false;
     }
     const struct state_schema schema = state_schema_make(its->reads_min, its->reads_max, its->writes);

@@ -46,13 +46,13 @@ static const struct gauge GAUGES[] = {
 
 static void write_silos(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
 {
-    static const char *const STATUSES[] = {[PLACEMENT_JOINING] = "JOINING",
-                                           [PLACEMENT_ACTIVE] = "ACTIVE",
-                                           [PLACEMENT_SHUTTING_DOWN] = "SHUTTING_DOWN",
-                                           [PLACEMENT_DEAD] = "DEAD"};
+    static const char *const STATUSES[] = {[SILO_STATUS_JOINING] = "JOINING",
+                                           [SILO_STATUS_ACTIVE] = "ACTIVE",
+                                           [SILO_STATUS_SHUTTING_DOWN] = "SHUTTING_DOWN",
+                                           [SILO_STATUS_DEAD] = "DEAD"};
     prometheus_family(prometheus, "qvt_silos", PROMETHEUS_GAUGE, "Silos on record, by status.");
     for (size_t i = 0; i < count; i++) {
-        for (unsigned status = PLACEMENT_JOINING; status <= PLACEMENT_DEAD; status++) {
+        for (unsigned status = SILO_STATUS_JOINING; status <= SILO_STATUS_DEAD; status++) {
             prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}, {"status", STATUSES[status]}),
                             clusters[i].counts->silos_by_status[status]);
         }
@@ -103,10 +103,10 @@ static void write_expiry_pauses(struct prometheus *prometheus, const struct serv
 static void write_rollouts(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
 {
     static const char *const STATES[] = {
-        [ROLLOUT_RUNNING] = "RUNNING", [ROLLOUT_PAUSED] = "PAUSED", [ROLLOUT_FROZEN] = "FROZEN"};
+        [ROLLOUT_STATE_RUNNING] = "RUNNING", [ROLLOUT_STATE_PAUSED] = "PAUSED", [ROLLOUT_STATE_FROZEN] = "FROZEN"};
     prometheus_family(prometheus, "qvt_rollouts", PROMETHEUS_GAUGE, "Open rollouts, by state.");
     for (size_t i = 0; i < count; i++) {
-        for (unsigned state = ROLLOUT_RUNNING; state <= ROLLOUT_FROZEN; state++) {
+        for (unsigned state = ROLLOUT_STATE_RUNNING; state <= ROLLOUT_STATE_FROZEN; state++) {
             prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}, {"state", STATES[state]}),
                             clusters[i].rollouts[state]);
         }
@@ -118,7 +118,7 @@ static void write_drains(struct prometheus *prometheus, const struct service_clu
     prometheus_family(prometheus, "qvt_drains", PROMETHEUS_GAUGE,
                       "Silos that drain or wait for it, by phase. TIMED_OUT: the silo was not empty in time.");
     for (size_t i = 0; i < count; i++) {
-        for (enum drain_phase phase = DRAIN_QUEUED; phase <= DRAIN_TIMED_OUT; phase++) {
+        for (enum proto_drain_phase phase = DRAIN_PHASE_QUEUED; phase <= DRAIN_PHASE_TIMED_OUT; phase++) {
             prometheus_uint(prometheus,
                             PROMETHEUS_LABELS({"cluster", clusters[i].name}, {"phase", drain_phase_name(phase)}),
                             clusters[i].drains[phase]);
@@ -150,7 +150,8 @@ static void write_troubles(struct prometheus *prometheus, const struct service_c
     prometheus_family(prometheus, "qvt_unserved_callers", PROMETHEUS_GAUGE,
                       "Callers that asked in the last minute and get no silo, by reason.");
     for (size_t i = 0; i < count; i++) {
-        for (enum placement_empty reason = PLACEMENT_UNKNOWN_TYPE; reason <= PLACEMENT_NONE_ELIGIBLE; reason++) {
+        for (enum proto_empty_reason reason = EMPTY_REASON_UNKNOWN_TYPE; reason <= EMPTY_REASON_NONE_ELIGIBLE;
+             reason++) {
             prometheus_uint(prometheus,
                             PROMETHEUS_LABELS({"cluster", clusters[i].name}, {"reason", versions_reason_name(reason)}),
                             troubles[i].unserved[reason]);

@@ -12,9 +12,10 @@
 static void write_state(struct prometheus *prometheus, const struct rollout_type_metrics *type)
 {
     static const char *const STATES[] = {
-        [ROLLOUT_RUNNING] = "RUNNING",     [ROLLOUT_PAUSED] = "PAUSED",           [ROLLOUT_FROZEN] = "FROZEN",
-        [ROLLOUT_COMPLETED] = "COMPLETED", [ROLLOUT_ROLLED_BACK] = "ROLLED_BACK", [ROLLOUT_REPLACED] = "REPLACED"};
-    const char *state = type->state <= ROLLOUT_REPLACED ? STATES[type->state] : "UNKNOWN";
+        [ROLLOUT_STATE_RUNNING] = "RUNNING",         [ROLLOUT_STATE_PAUSED] = "PAUSED",
+        [ROLLOUT_STATE_FROZEN] = "FROZEN",           [ROLLOUT_STATE_COMPLETED] = "COMPLETED",
+        [ROLLOUT_STATE_ROLLED_BACK] = "ROLLED_BACK", [ROLLOUT_STATE_REPLACED] = "REPLACED"};
+    const char *state = type->state <= ROLLOUT_STATE_REPLACED ? STATES[type->state] : "UNKNOWN";
     prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type), {"state", state}), 1);
 }
 

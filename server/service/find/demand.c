@@ -33,7 +33,7 @@ void finds_count(struct cluster *cluster, uint64_t caller,
         .actor_type = qvt_slice_text(request->actor_type),
         .version = qvt_slice_text(request->version),
         .range = qvt_slice_text(request->range),
-        .mode = (enum placement_mode)request->mode,
+        .mode = (enum proto_compatibility_mode)request->mode,
         .has_fingerprint = request->_contract_fingerprint_case !=
                            QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_REQUEST___CONTRACT_FINGERPRINT__NOT_SET,
         .fingerprint = request->contract_fingerprint,
@@ -50,7 +50,7 @@ void finds_count_reported(struct cluster *cluster, uint64_t caller, const Quark_
         .actor_type = qvt_slice_text(reported->actor_type),
         .version = qvt_slice_text(reported->version),
         .range = qvt_slice_text(reported->range),
-        .mode = (enum placement_mode)reported->mode,
+        .mode = (enum proto_compatibility_mode)reported->mode,
         .has_fingerprint =
             reported->_contract_fingerprint_case != QUARK__VERSION__V1__DEMAND_COUNT___CONTRACT_FINGERPRINT__NOT_SET,
         .fingerprint = reported->contract_fingerprint,
@@ -70,7 +70,7 @@ static void read_field(struct demand_question *question, qvt_slice *name, const 
         question->has_fingerprint = true;
         question->fingerprint = field->value;
         break;
-    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_MODE: question->mode = (enum placement_mode)field->value; break;
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_MODE: question->mode = (enum proto_compatibility_mode)field->value; break;
     case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_CALLER: *name = field->bytes; break;
     case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_NO_OLDER:
         question->has_no_older = true;
@@ -83,7 +83,7 @@ static void read_field(struct demand_question *question, qvt_slice *name, const 
 /* The request was decoded when it was first answered, so its fields are sound. */
 void finds_on_served(void *data, const struct cluster *cluster, uint64_t caller, qvt_slice request, uint64_t served)
 {
-    struct demand_question question = {.mode = PLACEMENT_MODE_UNSPECIFIED};
+    struct demand_question question = {.mode = COMPATIBILITY_MODE_UNSPECIFIED};
     qvt_slice name = qvt_slice_make(NULL, 0);
     struct wire_field field;
     (void)data;

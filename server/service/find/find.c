@@ -32,13 +32,13 @@ static const qvt_rpc_method *const METHOD =
 struct choice {
     uint32_t count;
     uint32_t chosen;
-    enum placement_empty empty;
+    enum proto_empty_reason empty;
     bool other_version;
     struct placement_candidate *candidates;
     struct registry_host *hosts;
     const struct registry_host **dropped; /* room for encode_dropped */
     uint32_t *order;
-    enum placement_drop *drops;
+    enum proto_drop_reason *drops;
 };
 
 /* ---- place ---- */
@@ -107,7 +107,7 @@ static void encode_dropped(struct encoder *encoder, const struct choice *choice)
 {
     size_t count = 0;
     for (uint32_t i = 0; i < choice->count; i++) {
-        if (choice->drops[i] != PLACEMENT_DROP_UNSPECIFIED) {
+        if (choice->drops[i] != DROP_REASON_UNSPECIFIED) {
             choice->dropped[count++] = &choice->hosts[i];
         }
     }
@@ -149,13 +149,13 @@ static qvt_status find_home(struct read *read, const find_request *request, cons
     const struct registry_version *version =
         silo == NULL ? NULL : registry_candidate(read->registry, silo, actor_type, &candidate);
     bool is_known = version != NULL;
-    enum placement_empty empty = home_judge(question, is_known ? &candidate : NULL);
+    enum proto_empty_reason empty = home_judge(question, is_known ? &candidate : NULL);
     encode_uint(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, empty);
-    if (is_known && empty == PLACEMENT_EMPTY_UNSPECIFIED) {
+    if (is_known && empty == EMPTY_REASON_UNSPECIFIED) {
         find_encode_chosen(&read->encoder, silo, version);
     } else if (is_known && request->explain) {
         find_encode_dropped(&read->encoder, silo, version,
-                            empty == PLACEMENT_NO_HOME ? PLACEMENT_DROP_DEAD : PLACEMENT_DROP_VERSION);
+                            empty == EMPTY_REASON_NO_HOME ? DROP_REASON_DEAD : DROP_REASON_VERSION);
     }
     find_encode_home(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_HOME, read->registry, index, &slot);
     return QVT_OK;

@@ -95,7 +95,7 @@ static const struct registry_silo *silo_merge_next(struct silo_merge *merge, siz
 struct group {
     struct silo_list silos;
     struct registry_version version;
-    enum placement_drop drop;
+    enum proto_drop_reason drop;
     uint32_t rank; /* if they may be chosen; placement ranks the groups of one rank equally */
 };
 
@@ -112,7 +112,7 @@ struct many {
     bool explain;
     bool is_explaining;
     bool other_version;
-    enum placement_empty empty;
+    enum proto_empty_reason empty;
 };
 
 /* What placement says of the groups. */
@@ -122,7 +122,7 @@ struct judged {
     struct placement_candidate *candidates;
     struct registry_group *groups;
     uint32_t *order;
-    enum placement_drop *drops;
+    enum proto_drop_reason *drops;
 };
 
 /* ---- judging ---- */
@@ -196,7 +196,7 @@ static qvt_status add_chosen(struct many *many, const struct judged *judged, con
 static qvt_status add_dropped(struct many *many, const struct judged *judged)
 {
     for (uint32_t i = 0; many->explain && i < judged->count; i++) {
-        if (judged->drops[i] != PLACEMENT_DROP_UNSPECIFIED) {
+        if (judged->drops[i] != DROP_REASON_UNSPECIFIED) {
             QVT_TRY(add_group(many, judged, i, UINT32_MAX));
         }
     }
@@ -248,7 +248,7 @@ static const struct registry_silo *next_chosen(struct many *many, size_t *group_
 static void begin_to_explain(struct many *many)
 {
     for (size_t i = 0; i < many->kept; i++) {
-        many->groups[i].drop = PLACEMENT_DROP_LIMIT;
+        many->groups[i].drop = DROP_REASON_LIMIT;
     }
     for (size_t i = many->next; many->explain && i < many->group_count; i++) {
         silo_merge_add(&many->merge, many->groups[i].silos);

@@ -29,7 +29,7 @@ void find_encode_chosen(struct encoder *encoder, const struct registry_silo *sil
 }
 
 void find_encode_dropped(struct encoder *encoder, const struct registry_silo *silo,
-                         const struct registry_version *version, enum placement_drop drop)
+                         const struct registry_version *version, enum proto_drop_reason drop)
 {
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, DROPPED_SILO_FIELD_SILO_ID, silo->id);

@@ -10,7 +10,7 @@
 void find_encode_chosen(struct encoder *encoder, const struct registry_silo *silo,
                         const struct registry_version *version);
 void find_encode_dropped(struct encoder *encoder, const struct registry_silo *silo,
-                         const struct registry_version *version, enum placement_drop drop);
+                         const struct registry_version *version, enum proto_drop_reason drop);
 
 /* The Home of the slot with this index, as field `field`. */
 void find_encode_home(struct encoder *encoder, uint32_t field, const struct registry *registry, uint32_t index,

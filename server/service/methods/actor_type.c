@@ -37,7 +37,7 @@ static void encode_version(struct encoder *encoder, qvt_slice actor_type, const 
         stop_encode_caller(encoder, ACTOR_TYPE_VERSION_FIELD_CALLERS, &version->callers[i]);
     }
     encode_bytes(encoder, ACTOR_TYPE_VERSION_FIELD_RANGE, version->range);
-    if (version->unserved != PLACEMENT_EMPTY_UNSPECIFIED) {
+    if (version->unserved != EMPTY_REASON_UNSPECIFIED) {
         encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_UNSERVED, version->unserved);
         encode_time_us(encoder, ACTOR_TYPE_VERSION_FIELD_UNSERVED_AGO,
                        wall_us > version->unserved_us ? wall_us - version->unserved_us : 0);
@@ -96,7 +96,7 @@ static qvt_status list_type(struct listing *listing, qvt_slice actor_type, qvt_s
         const struct version *version = &listing->versions.list[i];
         qvt_slice key;
         if ((has_last && versions_compare(version, &last) <= 0) ||
-            (listing->unserved_only && version->unserved == PLACEMENT_EMPTY_UNSPECIFIED)) {
+            (listing->unserved_only && version->unserved == EMPTY_REASON_UNSPECIFIED)) {
             continue;
         }
         QVT_TRY(make_key(listing, actor_type, version, &key));

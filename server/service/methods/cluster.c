@@ -166,7 +166,7 @@ static qvt_status get_status(struct read *read, const void *message, qvt_error *
     const struct registry_counts *counts = registry_counts(read->registry);
     (void)message;
     (void)error;
-    for (uint32_t status = PLACEMENT_JOINING; status <= PLACEMENT_DEAD; status++) {
+    for (uint32_t status = SILO_STATUS_JOINING; status <= SILO_STATUS_DEAD; status++) {
         size_t offset = encode_begin(encoder);
         encode_uint(encoder, STATUS_COUNT_FIELD_STATUS, status);
         encode_uint(encoder, STATUS_COUNT_FIELD_SILOS, counts->silos_by_status[status]);

@@ -291,7 +291,7 @@ static qvt_status check_stop(struct service *service, qvt_rpc_unary *unary, stru
     QVT_TRY(judge_stop(&check, cluster, &silo_id, error));
     qvt_status status = keep_check(service, unary, &check, &command->checked, error);
     command->forced = check.result == STOP_BLOCKED && request->force;
-    bool may_refuse = request->careful && !request->force && last.phase != DRAIN_QUEUED;
+    bool may_refuse = request->careful && !request->force && last.phase != DRAIN_PHASE_QUEUED;
     if (status == QVT_OK && check.result == STOP_BLOCKED && may_refuse) {
         describe_blocked(&check, why);
         status = qvt_error_set(error, QVT_FAILED_PRECONDITION, "BLOCKED", "%s", why);

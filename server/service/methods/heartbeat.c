@@ -67,7 +67,7 @@ static struct encoder encode(const struct beat *beat, const struct replica_heart
     struct encoder encoder = answer_begin(service, &heartbeat->position, replica_mirror_age_ms(beat->cluster->replica));
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_INCARNATION, heartbeat->incarnation);
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_LEASE_REMAINING_MS, heartbeat->lease_remaining_ms);
-    if (heartbeat->silo != NULL && heartbeat->silo->scheduling == PLACEMENT_DRAINING) {
+    if (heartbeat->silo != NULL && heartbeat->silo->scheduling == SCHEDULING_DRAINING) {
         encode_drain(&encoder, beat, heartbeat->silo);
     }
     return encoder;

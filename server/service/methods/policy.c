@@ -18,10 +18,10 @@ static void encode_ramp(struct encoder *encoder, const struct placement_rules *r
 static void encode_inherited(struct encoder *encoder, const struct placement_rules *set,
                              const struct placement_rules *rules)
 {
-    if (set->mode == PLACEMENT_MODE_UNSPECIFIED) {
+    if (set->mode == COMPATIBILITY_MODE_UNSPECIFIED) {
         encode_uint(encoder, POLICY_FIELD_MODE, rules->mode);
     }
-    if (set->selector == PLACEMENT_SELECTOR_UNSPECIFIED) {
+    if (set->selector == SELECTOR_UNSPECIFIED) {
         encode_uint(encoder, POLICY_FIELD_SELECTOR, rules->selector);
     }
     if (set->range.len == 0) {

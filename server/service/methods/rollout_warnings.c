@@ -62,16 +62,16 @@ struct barrier {
 static bool lets_through(const struct barrier *barrier, const struct semver *asked)
 {
     const struct placement_candidate candidate = {
-        .version = &barrier->target, .status = PLACEMENT_ACTIVE, .scheduling = PLACEMENT_SCHEDULABLE};
+        .version = &barrier->target, .status = SILO_STATUS_ACTIVE, .scheduling = SCHEDULING_SCHEDULABLE};
     struct placement_question question = {
-        .version = asked, .mode = barrier->rules.mode, .selector = PLACEMENT_ALL, .ramp_target = &barrier->target};
+        .version = asked, .mode = barrier->rules.mode, .selector = SELECTOR_ALL, .ramp_target = &barrier->target};
     struct range range;
     const char *why;
-    enum placement_drop drop;
-    enum placement_empty empty;
+    enum proto_drop_reason drop;
+    enum proto_empty_reason empty;
     uint32_t order;
     uint32_t chosen;
-    if (barrier->rules.mode == PLACEMENT_RANGE) {
+    if (barrier->rules.mode == COMPATIBILITY_MODE_RANGE) {
         if (range_parse(&range, barrier->rules.range, &why) != QVT_OK) {
             return true;
         }
@@ -83,7 +83,7 @@ static bool lets_through(const struct barrier *barrier, const struct semver *ask
 
 static bool follows_policy(const struct demand_question *question)
 {
-    return question->mode == PLACEMENT_MODE_UNSPECIFIED && question->range.len == 0;
+    return question->mode == COMPATIBILITY_MODE_UNSPECIFIED && question->range.len == 0;
 }
 
 static bool is_kept_out(const struct barrier *barrier, const struct demand_question *question)
@@ -145,7 +145,7 @@ static void name_callers(struct encoder *encoder, const struct barrier *barrier,
     }
 }
 
-static const char *mode_name(enum placement_mode mode)
+static const char *mode_name(enum proto_compatibility_mode mode)
 {
     const ProtobufCEnumValue *value =
         protobuf_c_enum_descriptor_get_value(&quark__version__v1__compatibility_mode__descriptor, (int)mode);
@@ -415,7 +415,7 @@ void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct
         WARN(encoder, field, "no silo has the actor type \"%s\", so this counts as its first deployment",
              UTF8_SHORT_TEXT(first));
     }
-    if (rollout == NULL || !rollout_is_open((enum rollout_state)rollout->state)) {
+    if (rollout == NULL || !rollout_is_open((enum proto_rollout_state)rollout->state)) {
         return;
     }
     if (asks_for_more(asked, rollout)) {
@@ -442,7 +442,7 @@ void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const stru
         WARN(encoder, field, "nothing changed, because the step that needed an approval has ended already");
     }
     if (action == QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ADVANCE &&
-        rollout_is_open((enum rollout_state)rollout->state)) {
+        rollout_is_open((enum proto_rollout_state)rollout->state)) {
         warn_of_each(encoder, field, registry, rollout, warn_of_target, NULL);
     }
     if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_ROLLED_BACK && !rollout->whole_build) {

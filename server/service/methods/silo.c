@@ -57,7 +57,7 @@ static qvt_status read_statuses(struct silo_filter *filter, qvt_error *error)
     const Quark__Version__V1__ListSilosRequest *request = filter->request;
     for (size_t i = 0; i < request->n_statuses; i++) {
         int status = (int)request->statuses[i];
-        if (status < PLACEMENT_JOINING || status > PLACEMENT_DEAD) {
+        if (status < SILO_STATUS_JOINING || status > SILO_STATUS_DEAD) {
             return qvt_error_field(error, "statuses", "statuses[%zu] is %d, which is no status", i, status);
         }
         filter->statuses |= 1u << status;

@@ -37,8 +37,8 @@ struct reason {
 /* Whether operators have cordoned or staged the silo, or it drains. Only such silos belong to a snapshot. */
 static bool silo_reasons_concern(const struct registry_silo *silo)
 {
-    bool drains = silo->scheduling == PLACEMENT_DRAINING && silo->status != PLACEMENT_DEAD;
-    return drains || silo->operator_scheduling != PLACEMENT_SCHEDULING_UNSPECIFIED;
+    bool drains = silo->scheduling == SCHEDULING_DRAINING && silo->status != SILO_STATUS_DEAD;
+    return drains || silo->operator_scheduling != SCHEDULING_UNSPECIFIED;
 }
 
 static bool is_of(const void *item, const void *key)
@@ -134,7 +134,7 @@ static void encode_silo(struct encoder *encoder, const struct registry_silo *sil
     encode_uint(encoder, SILO_INFO_FIELD_INCARNATION, silo->incarnation);
     encode_uint(encoder, SILO_INFO_FIELD_SCHEDULING, (uint64_t)silo->scheduling);
     encode_uint(encoder, SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN,
-                silo->scheduling == PLACEMENT_DRAINING ? (uint64_t)silo->operator_scheduling : 0);
+                silo->scheduling == SCHEDULING_DRAINING ? (uint64_t)silo->operator_scheduling : 0);
     encode_end(encoder, RECORD_FIELD_SILO, offset);
 }
 

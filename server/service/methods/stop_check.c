@@ -255,8 +255,8 @@ static struct placement_candidate make_candidate(const Quark__Version__V1__SiloI
                            QUARK__VERSION__V1__ASSEMBLY_VERSION_INFO___CONTRACT_FINGERPRINT__NOT_SET,
         .has_schema = info->state_schema != NULL,
         .status =
-            (int)silo->status == PLACEMENT_STATUS_UNSPECIFIED ? PLACEMENT_ACTIVE : (enum placement_status)silo->status,
-        .scheduling = (enum placement_scheduling)silo->scheduling,
+            (int)silo->status == SILO_STATUS_UNSPECIFIED ? SILO_STATUS_ACTIVE : (enum proto_silo_status)silo->status,
+        .scheduling = (enum proto_scheduling)silo->scheduling,
     };
     if (info->state_schema != NULL) {
         candidate.schema = (struct state_schema){info->state_schema->reads_min, info->state_schema->reads_max,
@@ -288,8 +288,8 @@ static qvt_status read_policy(struct asked_plan *asked, const Quark__Version__V1
     struct stop_policy *out = &asked->policies[asked->plan.policy_count++];
     out->actor_type = qvt_slice_text(policy->actor_type);
     out->rules = (struct placement_rules){
-        .mode = (enum placement_mode)policy->mode,
-        .selector = (enum placement_selector)policy->selector,
+        .mode = (enum proto_compatibility_mode)policy->mode,
+        .selector = (enum proto_selector)policy->selector,
         .range = qvt_slice_text(policy->range),
         .min_ready = policy->min_ready,
         .has_min_ready = policy->_min_ready_case != QUARK__VERSION__V1__POLICY___MIN_READY__NOT_SET,

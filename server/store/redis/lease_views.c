@@ -110,11 +110,11 @@ static void take_silo(struct lease_views *views, struct image *image, bool regis
         return;
     }
     struct lease_view *view = find_by_id(views, silo->id);
-    if (registered || silo->status == PLACEMENT_DEAD || (view != NULL && view->incarnation != silo->incarnation)) {
+    if (registered || silo->status == SILO_STATUS_DEAD || (view != NULL && view->incarnation != silo->incarnation)) {
         drop(views, view);
         view = NULL;
     }
-    if (view == NULL && silo->status != PLACEMENT_DEAD) {
+    if (view == NULL && silo->status != SILO_STATUS_DEAD) {
         add(views, silo, now_us);
     }
 }

@@ -234,13 +234,13 @@ static void ask_registry(const struct registry *registry, const qvt_find_request
     static struct placement_candidate candidates[HOSTS_MAX];
     static struct registry_host hosts[HOSTS_MAX];
     static uint32_t order[HOSTS_MAX];
-    static enum placement_drop drops[HOSTS_MAX];
+    static enum proto_drop_reason drops[HOSTS_MAX];
     const struct registry_host *sorted[HOSTS_MAX];
     struct placement_rules rules;
     struct placement_asked asked;
     qvt_error error;
     uint32_t chosen, dropped = 0;
-    enum placement_empty empty;
+    enum proto_empty_reason empty;
     const struct placement_request wanted = {
         .actor_type = qvt_slice_text(request->actor_type),
         .version = qvt_slice_text(request->version),
@@ -277,7 +277,7 @@ static void ask_registry(const struct registry *registry, const qvt_find_request
     moved += is_other;
     append(out, size, "=", qvt_slice_text("empty"), is_other ? "other" : "", (uint64_t)empty);
     for (uint32_t i = 0; request->explain && i < count; i++) {
-        if (drops[i] != PLACEMENT_DROP_UNSPECIFIED) {
+        if (drops[i] != DROP_REASON_UNSPECIFIED) {
             sorted[dropped++] = &hosts[i];
         }
     }

@@ -117,21 +117,21 @@ static void a_newcomer_displaces_one_silo_and_none_that_share_the_address(void)
 
 static void only_a_silo_that_callers_may_get_is_open(void)
 {
-    CU_ASSERT(address_is_open(PLACEMENT_ACTIVE, PLACEMENT_SCHEDULABLE));
-    CU_ASSERT(address_is_open(PLACEMENT_ACTIVE, PLACEMENT_CORDONED));
-    CU_ASSERT_FALSE(address_is_open(PLACEMENT_ACTIVE, PLACEMENT_DRAINING));
-    CU_ASSERT_FALSE(address_is_open(PLACEMENT_JOINING, PLACEMENT_SCHEDULABLE));
-    CU_ASSERT_FALSE(address_is_open(PLACEMENT_DEAD, PLACEMENT_SCHEDULABLE));
+    CU_ASSERT(address_is_open(SILO_STATUS_ACTIVE, SCHEDULING_SCHEDULABLE));
+    CU_ASSERT(address_is_open(SILO_STATUS_ACTIVE, SCHEDULING_CORDONED));
+    CU_ASSERT_FALSE(address_is_open(SILO_STATUS_ACTIVE, SCHEDULING_DRAINING));
+    CU_ASSERT_FALSE(address_is_open(SILO_STATUS_JOINING, SCHEDULING_SCHEDULABLE));
+    CU_ASSERT_FALSE(address_is_open(SILO_STATUS_DEAD, SCHEDULING_SCHEDULABLE));
 }
 
 static void a_silo_that_drains_by_itself_is_not_displaced(void)
 {
     qvt_slice nobody = {NULL, 0};
-    CU_ASSERT(address_is_displaced(PLACEMENT_DRAINING, qvt_slice_text("b")));
-    CU_ASSERT_FALSE(address_is_displaced(PLACEMENT_DRAINING, nobody));
-    CU_ASSERT_FALSE(address_is_displaced(PLACEMENT_SCHEDULABLE, qvt_slice_text("b")));
-    CU_ASSERT_EQUAL(address_scheduling_after(PLACEMENT_SCHEDULING_UNSPECIFIED), PLACEMENT_SCHEDULABLE);
-    CU_ASSERT_EQUAL(address_scheduling_after(PLACEMENT_STAGED), PLACEMENT_STAGED);
+    CU_ASSERT(address_is_displaced(SCHEDULING_DRAINING, qvt_slice_text("b")));
+    CU_ASSERT_FALSE(address_is_displaced(SCHEDULING_DRAINING, nobody));
+    CU_ASSERT_FALSE(address_is_displaced(SCHEDULING_SCHEDULABLE, qvt_slice_text("b")));
+    CU_ASSERT_EQUAL(address_scheduling_after(SCHEDULING_UNSPECIFIED), SCHEDULING_SCHEDULABLE);
+    CU_ASSERT_EQUAL(address_scheduling_after(SCHEDULING_STAGED), SCHEDULING_STAGED);
 }
 
 SUITE_MAIN("rules/address", SUITE_CASE(an_address_is_the_same_however_it_is_written),

@@ -13,53 +13,53 @@ static void a_tenth_of_the_silos_may_drain_at_once_and_one_always(void)
     }
 }
 
-static void expect(struct drain_facts facts, enum drain_phase next)
+static void expect(struct drain_facts facts, enum proto_drain_phase next)
 {
     EXPECT_TEXT(drain_phase_name(drain_next(&facts)), drain_phase_name(next));
 }
 
-static struct drain_facts in_phase(enum drain_phase phase)
+static struct drain_facts in_phase(enum proto_drain_phase phase)
 {
     return (struct drain_facts){.phase = phase, .lives = true, .is_draining = true};
 }
 
 static void each_phase_follows_from_its_own_fact(void)
 {
-    struct drain_facts facts = in_phase(DRAIN_ANNOUNCED);
-    expect(facts, DRAIN_ANNOUNCED);
+    struct drain_facts facts = in_phase(DRAIN_PHASE_ANNOUNCED);
+    expect(facts, DRAIN_PHASE_ANNOUNCED);
     facts.is_told = true;
-    expect(facts, DRAIN_ANNOUNCED);
+    expect(facts, DRAIN_PHASE_ANNOUNCED);
     facts.is_unreachable = true;
-    expect(facts, DRAIN_UNREACHABLE);
-    facts.phase = DRAIN_UNREACHABLE;
-    expect(facts, DRAIN_EMPTYING);
-    facts.phase = DRAIN_EMPTYING;
-    expect(facts, DRAIN_EMPTYING);
+    expect(facts, DRAIN_PHASE_UNREACHABLE);
+    facts.phase = DRAIN_PHASE_UNREACHABLE;
+    expect(facts, DRAIN_PHASE_EMPTYING);
+    facts.phase = DRAIN_PHASE_EMPTYING;
+    expect(facts, DRAIN_PHASE_EMPTYING);
     facts.is_empty = true;
-    expect(facts, DRAIN_EMPTY);
+    expect(facts, DRAIN_PHASE_EMPTY);
 }
 
 /* Callers may still bring it new actors. */
 static void a_silo_that_callers_reach_is_not_taken_for_empty(void)
 {
-    struct drain_facts facts = in_phase(DRAIN_ANNOUNCED);
+    struct drain_facts facts = in_phase(DRAIN_PHASE_ANNOUNCED);
     facts.is_empty = true;
-    expect(facts, DRAIN_ANNOUNCED);
-    facts.phase = DRAIN_UNREACHABLE;
-    expect(facts, DRAIN_EMPTY);
+    expect(facts, DRAIN_PHASE_ANNOUNCED);
+    facts.phase = DRAIN_PHASE_UNREACHABLE;
+    expect(facts, DRAIN_PHASE_EMPTY);
 }
 
 static void the_ends_go_before_the_phases(void)
 {
-    struct drain_facts facts = in_phase(DRAIN_EMPTYING);
+    struct drain_facts facts = in_phase(DRAIN_PHASE_EMPTYING);
     facts.is_late = true;
-    expect(facts, DRAIN_TIMED_OUT);
+    expect(facts, DRAIN_PHASE_TIMED_OUT);
     facts.is_empty = true;
-    expect(facts, DRAIN_EMPTY);
+    expect(facts, DRAIN_PHASE_EMPTY);
     facts.is_draining = false;
-    expect(facts, DRAIN_CANCELLED);
+    expect(facts, DRAIN_PHASE_CANCELLED);
     facts.lives = false;
-    expect(facts, DRAIN_LOST);
+    expect(facts, DRAIN_PHASE_LOST);
 }
 
 SUITE_MAIN("rules/drain", SUITE_CASE(a_tenth_of_the_silos_may_drain_at_once_and_one_always),

@@ -13,14 +13,14 @@ static const qvt_slice theirs = {(const uint8_t *)"two", 3};
 static const qvt_slice nobody = {NULL, 0};
 
 /* The silo that the cases meet: incarnation 50 of the instance `ours`. */
-static struct incarnation known(enum placement_status status)
+static struct incarnation known(enum proto_silo_status status)
 {
     return (struct incarnation){
         .instance_id = ours,
         .number = 50,
         .registered_at_us = 7,
         .status = status,
-        .scheduling = PLACEMENT_SCHEDULABLE,
+        .scheduling = SCHEDULING_SCHEDULABLE,
         .unhealthy = true,
     };
 }
@@ -41,22 +41,22 @@ static struct incarnation_claim claim_of(qvt_slice instance_id, uint64_t held)
 static void a_known_silo_gets_its_incarnation_by_the_first_rule_that_fits(void)
 {
     const struct {
-        enum placement_status status;
+        enum proto_silo_status status;
         qvt_slice instance_id;
         uint64_t held;
         bool held_by_another;
         uint64_t expected; /* 0: SUPERSEDED */
     } rows[] = {
-        {PLACEMENT_ACTIVE, theirs, 51, false, 51}, /* held a newer one */
-        {PLACEMENT_ACTIVE, theirs, 51, true, NEW}, /* that is another silo's */
-        {PLACEMENT_ACTIVE, ours, 0, false, 50},    /* the same process */
-        {PLACEMENT_ACTIVE, ours, 50, false, 50},   /* and with its lease */
-        {PLACEMENT_ACTIVE, nobody, 0, false, 50},  /* does not say who it is */
-        {PLACEMENT_DEAD, ours, 50, false, NEW},    /* an end is final */
-        {PLACEMENT_DEAD, nobody, 0, false, NEW},   /* likewise */
-        {PLACEMENT_ACTIVE, theirs, 0, false, NEW}, /* takes the silo over */
-        {PLACEMENT_ACTIVE, theirs, 50, false, 0},  /* another has taken it over */
-        {PLACEMENT_DEAD, theirs, 49, false, 0},    /* likewise */
+        {SILO_STATUS_ACTIVE, theirs, 51, false, 51}, /* held a newer one */
+        {SILO_STATUS_ACTIVE, theirs, 51, true, NEW}, /* that is another silo's */
+        {SILO_STATUS_ACTIVE, ours, 0, false, 50},    /* the same process */
+        {SILO_STATUS_ACTIVE, ours, 50, false, 50},   /* and with its lease */
+        {SILO_STATUS_ACTIVE, nobody, 0, false, 50},  /* does not say who it is */
+        {SILO_STATUS_DEAD, ours, 50, false, NEW},    /* an end is final */
+        {SILO_STATUS_DEAD, nobody, 0, false, NEW},   /* likewise */
+        {SILO_STATUS_ACTIVE, theirs, 0, false, NEW}, /* takes the silo over */
+        {SILO_STATUS_ACTIVE, theirs, 50, false, 0},  /* another has taken it over */
+        {SILO_STATUS_DEAD, theirs, 49, false, 0},    /* likewise */
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         qvt_error error;
@@ -109,7 +109,7 @@ static void a_held_number_may_be_an_hour_ahead_of_the_clock(void)
     qvt_error error;
     struct incarnation got;
     struct incarnation_claim claim = claim_of(ours, (uint64_t)(NOW_US + HOUR_US));
-    const struct incarnation before = known(PLACEMENT_ACTIVE);
+    const struct incarnation before = known(SILO_STATUS_ACTIVE);
     CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_OK);
     claim.held++;
     CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_INVALID_ARGUMENT);
@@ -120,7 +120,7 @@ static void a_held_number_may_be_an_hour_ahead_of_the_clock(void)
 static void a_silo_registers_again_after_the_clock_was_set_back(void)
 {
     struct incarnation got = {.number = 0};
-    struct incarnation before = known(PLACEMENT_DEAD);
+    struct incarnation before = known(SILO_STATUS_DEAD);
     before.number = (uint64_t)(NOW_US + 2 * HOUR_US);
     struct incarnation_claim claim = claim_of(ours, before.number);
     claim.last_number = before.number;
@@ -131,59 +131,59 @@ static void a_silo_registers_again_after_the_clock_was_set_back(void)
 static void a_status_only_moves_forward(void)
 {
     struct incarnation got;
-    struct incarnation before = known(PLACEMENT_SHUTTING_DOWN);
+    struct incarnation before = known(SILO_STATUS_SHUTTING_DOWN);
     struct incarnation_claim claim = claim_of(ours, 0);
     CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(got.status, PLACEMENT_SHUTTING_DOWN);
-    before.status = PLACEMENT_JOINING;
+    CU_ASSERT_EQUAL(got.status, SILO_STATUS_SHUTTING_DOWN);
+    before.status = SILO_STATUS_JOINING;
     CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(got.status, PLACEMENT_ACTIVE);
-    claim.status = PLACEMENT_JOINING;
+    CU_ASSERT_EQUAL(got.status, SILO_STATUS_ACTIVE);
+    claim.status = SILO_STATUS_JOINING;
     CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(got.status, PLACEMENT_JOINING);
+    CU_ASSERT_EQUAL(got.status, SILO_STATUS_JOINING);
 }
 
 static void what_operators_set_outlives_a_drain(void)
 {
     struct incarnation drained;
     struct incarnation next;
-    struct incarnation before = known(PLACEMENT_ACTIVE);
+    struct incarnation before = known(SILO_STATUS_ACTIVE);
     struct incarnation_claim claim = claim_of(ours, 0);
-    before.scheduling = before.operator_scheduling = PLACEMENT_CORDONED;
-    claim.scheduling = PLACEMENT_DRAINING;
+    before.scheduling = before.operator_scheduling = SCHEDULING_CORDONED;
+    claim.scheduling = SCHEDULING_DRAINING;
     CU_ASSERT_EQUAL(incarnation_decide(&drained, &claim, before, NULL), QVT_OK);
-    CU_ASSERT(drained.scheduling == PLACEMENT_DRAINING && drained.operator_scheduling == PLACEMENT_CORDONED);
+    CU_ASSERT(drained.scheduling == SCHEDULING_DRAINING && drained.operator_scheduling == SCHEDULING_CORDONED);
     claim.instance_id = theirs;
     CU_ASSERT_EQUAL(incarnation_decide(&next, &claim, drained, NULL), QVT_OK);
-    CU_ASSERT(next.scheduling == PLACEMENT_CORDONED && next.operator_scheduling == PLACEMENT_CORDONED);
-    drained.operator_scheduling = PLACEMENT_SCHEDULING_UNSPECIFIED;
+    CU_ASSERT(next.scheduling == SCHEDULING_CORDONED && next.operator_scheduling == SCHEDULING_CORDONED);
+    drained.operator_scheduling = SCHEDULING_UNSPECIFIED;
     CU_ASSERT_EQUAL(incarnation_decide(&next, &claim, drained, NULL), QVT_OK);
-    CU_ASSERT(next.scheduling == PLACEMENT_SCHEDULABLE);
+    CU_ASSERT(next.scheduling == SCHEDULING_SCHEDULABLE);
 }
 
 static void a_deployer_may_mark_only_a_silo_that_was_never_seen(void)
 {
     struct incarnation got;
     struct incarnation_claim claim = claim_of(theirs, 0);
-    const struct incarnation before = known(PLACEMENT_ACTIVE);
-    claim.scheduling = PLACEMENT_STAGED;
+    const struct incarnation before = known(SILO_STATUS_ACTIVE);
+    claim.scheduling = SCHEDULING_STAGED;
     CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, (struct incarnation){.number = 0}, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(got.scheduling, PLACEMENT_STAGED);
+    CU_ASSERT_EQUAL(got.scheduling, SCHEDULING_STAGED);
     CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(got.scheduling, PLACEMENT_SCHEDULABLE);
+    CU_ASSERT_EQUAL(got.scheduling, SCHEDULING_SCHEDULABLE);
 }
 
 static void only_the_current_incarnation_speaks_for_a_silo(void)
 {
     const struct {
-        enum placement_status status;
+        enum proto_silo_status status;
         uint64_t number;
         bool alive;
         const char *reason; /* NULL: it may */
     } rows[] = {
-        {PLACEMENT_ACTIVE, 0, true, NULL},           {PLACEMENT_ACTIVE, 50, true, NULL},
-        {PLACEMENT_ACTIVE, 49, true, "SUPERSEDED"},  {PLACEMENT_ACTIVE, 51, true, "LEASE_EXPIRED"},
-        {PLACEMENT_DEAD, 50, true, "LEASE_EXPIRED"}, {PLACEMENT_DEAD, 50, false, NULL},
+        {SILO_STATUS_ACTIVE, 0, true, NULL},           {SILO_STATUS_ACTIVE, 50, true, NULL},
+        {SILO_STATUS_ACTIVE, 49, true, "SUPERSEDED"},  {SILO_STATUS_ACTIVE, 51, true, "LEASE_EXPIRED"},
+        {SILO_STATUS_DEAD, 50, true, "LEASE_EXPIRED"}, {SILO_STATUS_DEAD, 50, false, NULL},
     };
     qvt_error error;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -200,11 +200,11 @@ static void only_the_current_incarnation_speaks_for_a_silo(void)
 static void an_update_never_moves_a_status_back(void)
 {
     qvt_error error;
-    const struct incarnation current = known(PLACEMENT_ACTIVE);
+    const struct incarnation current = known(SILO_STATUS_ACTIVE);
     const qvt_slice silo_id = qvt_slice_text("a");
-    CU_ASSERT_EQUAL(incarnation_check_status(current, silo_id, PLACEMENT_ACTIVE, &error), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_check_status(current, silo_id, PLACEMENT_DEAD, &error), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_check_status(current, silo_id, PLACEMENT_JOINING, &error), QVT_FAILED_PRECONDITION);
+    CU_ASSERT_EQUAL(incarnation_check_status(current, silo_id, SILO_STATUS_ACTIVE, &error), QVT_OK);
+    CU_ASSERT_EQUAL(incarnation_check_status(current, silo_id, SILO_STATUS_DEAD, &error), QVT_OK);
+    CU_ASSERT_EQUAL(incarnation_check_status(current, silo_id, SILO_STATUS_JOINING, &error), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(error.reason, "STATUS_BACKWARD");
     EXPECT_TEXT(error.message, "silo \"a\" is ACTIVE and cannot become JOINING: a status only moves forward");
 }

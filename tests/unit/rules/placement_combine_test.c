@@ -26,19 +26,19 @@ static qvt_status combine(struct placement_question *request, struct placement_p
 static void range_mode_needs_a_range(void)
 {
     struct semver wanted = given_version("1.0.0");
-    expect_refused(&(struct placement_question){.mode = PLACEMENT_RANGE, .version = &wanted}, "range",
+    expect_refused(&(struct placement_question){.mode = COMPATIBILITY_MODE_RANGE, .version = &wanted}, "range",
                    "the mode RANGE needs a range in the request or the policy");
 }
 
 static void closest_needs_a_version(void)
 {
-    expect_refused(&(struct placement_question){.selector = PLACEMENT_CLOSEST}, "version",
+    expect_refused(&(struct placement_question){.selector = SELECTOR_CLOSEST}, "version",
                    "the selector CLOSEST needs a version");
 }
 
 static void ramp_is_refused(void)
 {
-    expect_refused(&(struct placement_question){.selector = PLACEMENT_RAMP}, "selector",
+    expect_refused(&(struct placement_question){.selector = SELECTOR_RAMP}, "selector",
                    "leave out the selector RAMP: finds follow rollouts with every selector");
 }
 
@@ -48,28 +48,28 @@ static void values_outside_the_enums_are_refused(void)
     struct placement_question question = {.limit = 0};
     memcpy(&question.mode, &outside, sizeof(question.mode));
     expect_refused(&question, "mode", "this tracker does not know the mode");
-    question.mode = PLACEMENT_MODE_UNSPECIFIED;
+    question.mode = COMPATIBILITY_MODE_UNSPECIFIED;
     memcpy(&question.selector, &outside, sizeof(question.selector));
     expect_refused(&question, "selector", "this tracker does not know the selector");
 }
 
 static void request_overrides_the_policy(void)
 {
-    struct placement_question request = {.mode = PLACEMENT_MAJOR, .selector = PLACEMENT_MINIMUM};
-    struct placement_policy policy = {.mode = PLACEMENT_STRICT, .selector = PLACEMENT_LATEST};
+    struct placement_question request = {.mode = COMPATIBILITY_MODE_MAJOR, .selector = SELECTOR_MINIMUM};
+    struct placement_policy policy = {.mode = COMPATIBILITY_MODE_STRICT, .selector = SELECTOR_LATEST};
     CU_ASSERT_EQUAL(combine(&request, policy), QVT_OK);
-    CU_ASSERT_EQUAL(request.mode, PLACEMENT_MAJOR);
-    CU_ASSERT_EQUAL(request.selector, PLACEMENT_MINIMUM);
+    CU_ASSERT_EQUAL(request.mode, COMPATIBILITY_MODE_MAJOR);
+    CU_ASSERT_EQUAL(request.selector, SELECTOR_MINIMUM);
 }
 
 static void policy_fills_what_the_request_leaves_open(void)
 {
     struct semver wanted = given_version("1.0.0");
     struct placement_question request = {.version = &wanted};
-    struct placement_policy policy = {.mode = PLACEMENT_BACKWARD, .selector = PLACEMENT_CLOSEST};
+    struct placement_policy policy = {.mode = COMPATIBILITY_MODE_BACKWARD, .selector = SELECTOR_CLOSEST};
     CU_ASSERT_EQUAL(combine(&request, policy), QVT_OK);
-    CU_ASSERT_EQUAL(request.mode, PLACEMENT_BACKWARD);
-    CU_ASSERT_EQUAL(request.selector, PLACEMENT_CLOSEST);
+    CU_ASSERT_EQUAL(request.mode, COMPATIBILITY_MODE_BACKWARD);
+    CU_ASSERT_EQUAL(request.selector, SELECTOR_CLOSEST);
 }
 
 static void range_of_the_request_beats_mode_and_range_of_the_policy(void)
@@ -77,9 +77,9 @@ static void range_of_the_request_beats_mode_and_range_of_the_policy(void)
     struct range mine = given_range("^1");
     struct range theirs = given_range("^2");
     struct placement_question request = {.range = &mine};
-    struct placement_policy policy = {.mode = PLACEMENT_BACKWARD, .range = &theirs};
+    struct placement_policy policy = {.mode = COMPATIBILITY_MODE_BACKWARD, .range = &theirs};
     CU_ASSERT_EQUAL(combine(&request, policy), QVT_OK);
-    CU_ASSERT_EQUAL(request.mode, PLACEMENT_RANGE);
+    CU_ASSERT_EQUAL(request.mode, COMPATIBILITY_MODE_RANGE);
     CU_ASSERT_PTR_EQUAL(request.range, &mine);
 }
 
@@ -87,25 +87,25 @@ static void range_of_the_policy_serves_only_the_mode_range(void)
 {
     struct semver wanted = given_version("1.0.0");
     struct range theirs = given_range("^2");
-    struct placement_policy policy = {.mode = PLACEMENT_RANGE, .range = &theirs};
-    struct placement_question request = {.version = &wanted, .mode = PLACEMENT_STRICT};
+    struct placement_policy policy = {.mode = COMPATIBILITY_MODE_RANGE, .range = &theirs};
+    struct placement_question request = {.version = &wanted, .mode = COMPATIBILITY_MODE_STRICT};
     CU_ASSERT_EQUAL(combine(&request, policy), QVT_OK);
     CU_ASSERT_PTR_NULL(request.range);
     struct placement_question open = {.version = &wanted};
     CU_ASSERT_EQUAL(combine(&open, policy), QVT_OK);
     CU_ASSERT_PTR_EQUAL(open.range, &theirs);
-    CU_ASSERT_EQUAL(open.mode, PLACEMENT_RANGE);
+    CU_ASSERT_EQUAL(open.mode, COMPATIBILITY_MODE_RANGE);
 }
 
 static void mode_of_the_policy_does_not_touch_a_request_without_version(void)
 {
     struct range theirs = given_range("^2");
-    struct placement_policy policy = {.mode = PLACEMENT_RANGE, .range = &theirs};
+    struct placement_policy policy = {.mode = COMPATIBILITY_MODE_RANGE, .range = &theirs};
     struct placement_question request = {.version = NULL};
     CU_ASSERT_EQUAL(combine(&request, policy), QVT_OK);
-    CU_ASSERT_EQUAL(request.mode, PLACEMENT_MODE_UNSPECIFIED);
+    CU_ASSERT_EQUAL(request.mode, COMPATIBILITY_MODE_UNSPECIFIED);
     CU_ASSERT_PTR_NULL(request.range);
-    request.mode = PLACEMENT_RANGE;
+    request.mode = COMPATIBILITY_MODE_RANGE;
     CU_ASSERT_EQUAL(combine(&request, policy), QVT_OK);
     CU_ASSERT_PTR_EQUAL(request.range, &theirs);
 }
@@ -113,9 +113,9 @@ static void mode_of_the_policy_does_not_touch_a_request_without_version(void)
 static void range_with_another_mode_in_one_request_is_refused(void)
 {
     struct range mine = given_range("^1");
-    struct placement_question request = {.range = &mine, .mode = PLACEMENT_MINOR};
+    struct placement_question request = {.range = &mine, .mode = COMPATIBILITY_MODE_MINOR};
     CU_ASSERT_EQUAL(combine(&request, (struct placement_policy){.range = NULL}), QVT_INVALID_ARGUMENT);
-    request.mode = PLACEMENT_RANGE;
+    request.mode = COMPATIBILITY_MODE_RANGE;
     CU_ASSERT_EQUAL(combine(&request, (struct placement_policy){.range = NULL}), QVT_OK);
 }
 
@@ -123,15 +123,16 @@ static void range_mode_with_a_range_nowhere_is_refused(void)
 {
     struct semver wanted = given_version("1.0.0");
     struct placement_question request = {.version = &wanted};
-    CU_ASSERT_EQUAL(combine(&request, (struct placement_policy){.mode = PLACEMENT_RANGE}), QVT_INVALID_ARGUMENT);
+    CU_ASSERT_EQUAL(combine(&request, (struct placement_policy){.mode = COMPATIBILITY_MODE_RANGE}),
+                    QVT_INVALID_ARGUMENT);
 }
 
 static void closest_of_the_policy_is_all_for_a_request_without_version(void)
 {
     struct placement_question request = {.version = NULL};
-    CU_ASSERT_EQUAL(combine(&request, (struct placement_policy){.selector = PLACEMENT_CLOSEST}), QVT_OK);
-    CU_ASSERT_EQUAL(request.selector, PLACEMENT_ALL);
-    struct placement_question own = {.selector = PLACEMENT_CLOSEST};
+    CU_ASSERT_EQUAL(combine(&request, (struct placement_policy){.selector = SELECTOR_CLOSEST}), QVT_OK);
+    CU_ASSERT_EQUAL(request.selector, SELECTOR_ALL);
+    struct placement_question own = {.selector = SELECTOR_CLOSEST};
     CU_ASSERT_EQUAL(combine(&own, (struct placement_policy){.range = NULL}), QVT_INVALID_ARGUMENT);
 }
 
@@ -139,14 +140,15 @@ static bool offers_prerelease(uint32_t basis_points, const struct placement_requ
 {
     struct semver version = given_version("2.0.0-rc.1");
     const struct placement_candidate silo = {
-        .silo_id = qvt_slice_text("new"), .version = &version, .status = PLACEMENT_ACTIVE};
-    const struct placement_rules rules = {
-        .mode = PLACEMENT_MAJOR, .ramp_target = qvt_slice_text("2.0.0-rc.1"), .ramp_basis_points = basis_points};
+        .silo_id = qvt_slice_text("new"), .version = &version, .status = SILO_STATUS_ACTIVE};
+    const struct placement_rules rules = {.mode = COMPATIBILITY_MODE_MAJOR,
+                                          .ramp_target = qvt_slice_text("2.0.0-rc.1"),
+                                          .ramp_basis_points = basis_points};
     struct placement_asked asked;
     uint32_t order;
-    enum placement_drop drop;
+    enum proto_drop_reason drop;
     uint32_t chosen;
-    enum placement_empty empty;
+    enum proto_empty_reason empty;
     CU_ASSERT_EQUAL_FATAL(placement_request_read(&asked, request, &rules, NULL, NULL), QVT_OK);
     placement_answer(&asked.question, &silo, 1, &order, &drop, &chosen, &empty);
     return chosen == 1;

@@ -19,46 +19,46 @@ static void strict_takes_equal_versions_only(void)
 {
     struct scene scene;
     versions_scene(&scene);
-    EXPECT_TEXT(scene_find(&scene, "1.2.3", PLACEMENT_STRICT), "1.2.3");
-    EXPECT_TEXT(scene_find(&scene, "1.2.3.0+build", PLACEMENT_STRICT), "1.2.3");
-    EXPECT_TEXT(scene_find(&scene, "1.2.5", PLACEMENT_STRICT), "");
-    CU_ASSERT_EQUAL(scene.drops[3], PLACEMENT_DROP_VERSION);
+    EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_STRICT), "1.2.3");
+    EXPECT_TEXT(scene_find(&scene, "1.2.3.0+build", COMPATIBILITY_MODE_STRICT), "1.2.3");
+    EXPECT_TEXT(scene_find(&scene, "1.2.5", COMPATIBILITY_MODE_STRICT), "");
+    CU_ASSERT_EQUAL(scene.drops[3], DROP_REASON_VERSION);
 }
 
 static void strict_is_the_default_for_a_version(void)
 {
     struct scene scene;
     versions_scene(&scene);
-    EXPECT_TEXT(scene_find(&scene, "1.2.3", PLACEMENT_MODE_UNSPECIFIED), "1.2.3");
+    EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_UNSPECIFIED), "1.2.3");
 }
 
 static void patch_takes_the_same_major_and_minor(void)
 {
     struct scene scene;
     versions_scene(&scene);
-    EXPECT_TEXT(scene_find(&scene, "1.2.3", PLACEMENT_PATCH), "1.2.3 1.2.4 1.2.0");
+    EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_PATCH), "1.2.3 1.2.4 1.2.0");
 }
 
 static void minor_takes_the_same_major(void)
 {
     struct scene scene;
     versions_scene(&scene);
-    EXPECT_TEXT(scene_find(&scene, "1.2.3", PLACEMENT_MINOR), "1.2.3 1.2.4 1.3.0 1.2.0 1.0.0");
+    EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_MINOR), "1.2.3 1.2.4 1.3.0 1.2.0 1.0.0");
 }
 
 static void major_takes_everything(void)
 {
     struct scene scene;
     versions_scene(&scene);
-    EXPECT_TEXT(scene_find(&scene, "1.2.3", PLACEMENT_MAJOR), "1.2.3 1.2.4 1.3.0 2.0.0 1.2.0 1.0.0 0.9.0");
+    EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_MAJOR), "1.2.3 1.2.4 1.3.0 2.0.0 1.2.0 1.0.0 0.9.0");
 }
 
 static void backward_takes_the_same_major_from_the_version_up(void)
 {
     struct scene scene;
     versions_scene(&scene);
-    EXPECT_TEXT(scene_find(&scene, "1.2.3", PLACEMENT_BACKWARD), "1.2.3 1.2.4 1.3.0");
-    EXPECT_TEXT(scene_find(&scene, "0.1.0", PLACEMENT_BACKWARD), "0.9.0");
+    EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_BACKWARD), "1.2.3 1.2.4 1.3.0");
+    EXPECT_TEXT(scene_find(&scene, "0.1.0", COMPATIBILITY_MODE_BACKWARD), "0.9.0");
 }
 
 static void zero_major_is_special_in_the_caret_only(void)
@@ -66,8 +66,8 @@ static void zero_major_is_special_in_the_caret_only(void)
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "a", "0.1.0");
     (void)scene_add(&scene, "b", "0.2.0");
-    EXPECT_TEXT(scene_find(&scene, "0.1.0", PLACEMENT_MINOR), "a b");
-    EXPECT_TEXT(scene_find(&scene, "0.1.0", PLACEMENT_BACKWARD), "a b");
+    EXPECT_TEXT(scene_find(&scene, "0.1.0", COMPATIBILITY_MODE_MINOR), "a b");
+    EXPECT_TEXT(scene_find(&scene, "0.1.0", COMPATIBILITY_MODE_BACKWARD), "a b");
     EXPECT_TEXT(scene_find_range(&scene, "^0.1.0"), "a");
 }
 
@@ -77,7 +77,7 @@ static void range_takes_what_it_contains(void)
     versions_scene(&scene);
     EXPECT_TEXT(scene_find_range(&scene, "~1.2.3 || 2"), "2.0.0 1.2.4 1.2.3");
     EXPECT_TEXT(scene_find_range(&scene, ">5"), "");
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_VERSION);
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
 }
 
 static void range_decides_even_for_an_equal_version(void)
@@ -87,7 +87,8 @@ static void range_decides_even_for_an_equal_version(void)
     struct semver wanted = given_version("1.2.3");
     struct range range = given_range(">=1.2.4 <2");
     EXPECT_TEXT(
-        scene_ask(&scene, &(struct placement_question){.version = &wanted, .range = &range, .mode = PLACEMENT_RANGE}),
+        scene_ask(&scene,
+                  &(struct placement_question){.version = &wanted, .range = &range, .mode = COMPATIBILITY_MODE_RANGE}),
         "1.2.4 1.3.0");
 }
 
@@ -96,8 +97,9 @@ static void range_without_a_version_applies_in_any_mode(void)
     struct scene scene;
     versions_scene(&scene);
     struct range range = given_range("2");
-    for (int mode = PLACEMENT_MODE_UNSPECIFIED; mode <= PLACEMENT_RANGE; mode++) {
-        EXPECT_TEXT(scene_ask(&scene, &(struct placement_question){.range = &range, .mode = (enum placement_mode)mode}),
+    for (int mode = COMPATIBILITY_MODE_UNSPECIFIED; mode <= COMPATIBILITY_MODE_RANGE; mode++) {
+        EXPECT_TEXT(scene_ask(&scene, &(struct placement_question){.range = &range,
+                                                                   .mode = (enum proto_compatibility_mode)mode}),
                     "2.0.0");
     }
 }
@@ -109,7 +111,8 @@ static void other_modes_do_not_look_at_a_range_beside_a_version(void)
     struct semver wanted = given_version("1.2.3");
     struct range range = given_range("2");
     EXPECT_TEXT(
-        scene_ask(&scene, &(struct placement_question){.version = &wanted, .range = &range, .mode = PLACEMENT_STRICT}),
+        scene_ask(&scene,
+                  &(struct placement_question){.version = &wanted, .range = &range, .mode = COMPATIBILITY_MODE_STRICT}),
         "1.2.3");
     EXPECT_TEXT(scene_ask(&scene, &(struct placement_question){.version = &wanted, .range = &range}), "2.0.0");
 }
@@ -119,8 +122,8 @@ static void without_a_version_no_mode_applies(void)
     struct scene scene;
     versions_scene(&scene);
     (void)scene_add(&scene, "pre", "3.0.0-a");
-    for (int mode = PLACEMENT_MODE_UNSPECIFIED; mode < PLACEMENT_RANGE; mode++) {
-        EXPECT_TEXT(scene_ask(&scene, &(struct placement_question){.mode = (enum placement_mode)mode}),
+    for (int mode = COMPATIBILITY_MODE_UNSPECIFIED; mode < COMPATIBILITY_MODE_RANGE; mode++) {
+        EXPECT_TEXT(scene_ask(&scene, &(struct placement_question){.mode = (enum proto_compatibility_mode)mode}),
                     "pre 2.0.0 1.3.0 1.2.4 1.2.3 1.2.0 1.0.0 0.9.0");
     }
 }
@@ -144,9 +147,9 @@ static void fingerprints_must_match_under_strict_when_both_carry_one(void)
     fingerprint_scene(&scene);
     struct semver wanted = given_version("1.0.0");
     struct placement_question question = {
-        .version = &wanted, .mode = PLACEMENT_STRICT, .fingerprint = 7, .has_fingerprint = true};
+        .version = &wanted, .mode = COMPATIBILITY_MODE_STRICT, .fingerprint = 7, .has_fingerprint = true};
     EXPECT_TEXT(scene_ask(&scene, &question), "same without");
-    CU_ASSERT_EQUAL(scene.drops[1], PLACEMENT_DROP_FINGERPRINT);
+    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_FINGERPRINT);
     question.fingerprint = 0;
     EXPECT_TEXT(scene_ask(&scene, &question), "other without");
     question.has_fingerprint = false;
@@ -159,9 +162,9 @@ static void fingerprints_do_not_matter_in_other_modes(void)
     struct scene scene;
     fingerprint_scene(&scene);
     struct semver wanted = given_version("1.0.0");
-    for (int mode = PLACEMENT_PATCH; mode <= PLACEMENT_BACKWARD; mode++) {
+    for (int mode = COMPATIBILITY_MODE_PATCH; mode <= COMPATIBILITY_MODE_BACKWARD; mode++) {
         struct placement_question question = {
-            .version = &wanted, .mode = (enum placement_mode)mode, .fingerprint = 7, .has_fingerprint = true};
+            .version = &wanted, .mode = (enum proto_compatibility_mode)mode, .fingerprint = 7, .has_fingerprint = true};
         EXPECT_TEXT(scene_ask(&scene, &question), "other same without");
     }
 }
@@ -172,8 +175,8 @@ static void equal_precedence_is_compatible_in_every_mode_but_range(void)
     for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++) {
         struct scene scene = {.count = 0};
         (void)scene_add(&scene, "a", versions[i]);
-        for (int mode = PLACEMENT_STRICT; mode <= PLACEMENT_BACKWARD; mode++) {
-            EXPECT_TEXT(scene_find(&scene, versions[i], (enum placement_mode)mode), "a");
+        for (int mode = COMPATIBILITY_MODE_STRICT; mode <= COMPATIBILITY_MODE_BACKWARD; mode++) {
+            EXPECT_TEXT(scene_find(&scene, versions[i], (enum proto_compatibility_mode)mode), "a");
         }
     }
 }
@@ -186,18 +189,18 @@ static void prereleases_are_offered_to_callers_that_name_one(void)
     (void)scene_add(&scene, "release", "1.2.3");
     (void)scene_add(&scene, "next", "1.2.4-alpha");
     (void)scene_add(&scene, "fourth", "1.2.3.1-alpha");
-    EXPECT_TEXT(scene_find(&scene, "1.2.3", PLACEMENT_MAJOR), "release");
-    EXPECT_TEXT(scene_find(&scene, "1.2.0", PLACEMENT_MINOR), "release");
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_PRERELEASE);
-    EXPECT_TEXT(scene_find(&scene, "1.2.3-beta", PLACEMENT_PATCH), "beta release fourth next alpha");
-    EXPECT_TEXT(scene_find(&scene, "1.2.3-b", PLACEMENT_BACKWARD), "beta release fourth next");
-    EXPECT_TEXT(scene_find(&scene, "1.1.0-rc.1", PLACEMENT_MAJOR), "alpha beta release fourth next");
-    EXPECT_TEXT(scene_find(&scene, "1.1.0-rc.1", PLACEMENT_PATCH), "");
-    EXPECT_TEXT(scene_find(&scene, "1.2.3.0-beta", PLACEMENT_STRICT), "beta");
+    EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_MAJOR), "release");
+    EXPECT_TEXT(scene_find(&scene, "1.2.0", COMPATIBILITY_MODE_MINOR), "release");
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_PRERELEASE);
+    EXPECT_TEXT(scene_find(&scene, "1.2.3-beta", COMPATIBILITY_MODE_PATCH), "beta release fourth next alpha");
+    EXPECT_TEXT(scene_find(&scene, "1.2.3-b", COMPATIBILITY_MODE_BACKWARD), "beta release fourth next");
+    EXPECT_TEXT(scene_find(&scene, "1.1.0-rc.1", COMPATIBILITY_MODE_MAJOR), "alpha beta release fourth next");
+    EXPECT_TEXT(scene_find(&scene, "1.1.0-rc.1", COMPATIBILITY_MODE_PATCH), "");
+    EXPECT_TEXT(scene_find(&scene, "1.2.3.0-beta", COMPATIBILITY_MODE_STRICT), "beta");
     EXPECT_TEXT(scene_find_range(&scene, ">=1.2.0"), "release");
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_PRERELEASE);
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_PRERELEASE);
     EXPECT_TEXT(scene_find_range(&scene, ">=1.2.3-b"), "release beta");
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_VERSION);
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
     EXPECT_TEXT(scene_find_range(&scene, "=1.2.3.1-alpha"), "fourth");
 }
 
@@ -211,18 +214,18 @@ static void prerelease_that_a_ramp_names_is_offered_like_a_release(void)
     (void)scene_add(&scene, "named", "2.1.0-rc.1");
     (void)scene_add(&scene, "other", "2.2.0-rc.1");
     (void)scene_add(&scene, "major", "3.0.0-rc.1");
-    struct placement_question question = {.version = &wanted, .mode = PLACEMENT_MINOR, .ramp_target = &target};
+    struct placement_question question = {.version = &wanted, .mode = COMPATIBILITY_MODE_MINOR, .ramp_target = &target};
     EXPECT_TEXT(scene_ask(&scene, &question), "old named");
-    CU_ASSERT_EQUAL(scene.drops[2], PLACEMENT_DROP_PRERELEASE);
-    CU_ASSERT_EQUAL(scene.drops[3], PLACEMENT_DROP_VERSION);
-    question = (struct placement_question){.range = &range, .mode = PLACEMENT_RANGE, .ramp_target = &target};
+    CU_ASSERT_EQUAL(scene.drops[2], DROP_REASON_PRERELEASE);
+    CU_ASSERT_EQUAL(scene.drops[3], DROP_REASON_VERSION);
+    question = (struct placement_question){.range = &range, .mode = COMPATIBILITY_MODE_RANGE, .ramp_target = &target};
     EXPECT_TEXT(scene_ask(&scene, &question), "named old");
-    question.mode = PLACEMENT_STRICT;
+    question.mode = COMPATIBILITY_MODE_STRICT;
     question.range = NULL;
     question.version = &wanted;
     EXPECT_TEXT(scene_ask(&scene, &question), "old");
     target = given_version("2.1.0");
-    question.mode = PLACEMENT_MINOR;
+    question.mode = COMPATIBILITY_MODE_MINOR;
     EXPECT_TEXT(scene_ask(&scene, &question), "old");
 }
 
@@ -235,12 +238,12 @@ static void no_older_rules_out_older_versions_beside_every_mode(void)
     (void)scene_add(&scene, "equal", "1.2.0");
     (void)scene_add(&scene, "newer", "1.2.1");
     (void)scene_add(&scene, "major", "2.0.0");
-    struct placement_question question = {.version = &wanted, .mode = PLACEMENT_MAJOR, .no_older = true};
+    struct placement_question question = {.version = &wanted, .mode = COMPATIBILITY_MODE_MAJOR, .no_older = true};
     EXPECT_TEXT(scene_ask(&scene, &question), "equal newer major");
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_VERSION);
-    question.mode = PLACEMENT_MINOR;
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
+    question.mode = COMPATIBILITY_MODE_MINOR;
     EXPECT_TEXT(scene_ask(&scene, &question), "equal newer");
-    question.mode = PLACEMENT_RANGE;
+    question.mode = COMPATIBILITY_MODE_RANGE;
     question.range = &range;
     EXPECT_TEXT(scene_ask(&scene, &question), "equal newer major");
     question.version = NULL;
@@ -251,8 +254,8 @@ static void version_out_of_the_mode_is_dropped_for_that_before_its_prerelease(vo
 {
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "a", "2.0.0-a");
-    EXPECT_TEXT(scene_find(&scene, "1.0.0", PLACEMENT_MINOR), "");
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_VERSION);
+    EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_MINOR), "");
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
 }
 
 SUITE_MAIN("rules/placement_match", SUITE_CASE(strict_takes_equal_versions_only),

@@ -31,7 +31,7 @@ static void given_rollout(struct given *given)
 static const char *ask(struct given *given, struct placement_request request)
 {
     struct placement_asked asked;
-    const struct placement_rules rules = {.mode = PLACEMENT_MAJOR};
+    const struct placement_rules rules = {.mode = COMPATIBILITY_MODE_MAJOR};
     request.actor_type = qvt_slice_text("Order");
     CU_ASSERT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given->state, NULL), QVT_OK);
     const char *answer = scene_ask(&given->scene, &asked.question);
@@ -60,11 +60,11 @@ static void an_actor_gets_silos_of_the_version_that_its_slot_belongs_to(void)
     given_rollout(&given);
     EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = actor(&given, true)}), "v2");
     CU_ASSERT_FALSE(given.other_version);
-    CU_ASSERT_EQUAL(given.scene.drops[0], PLACEMENT_DROP_ROLLOUT);
-    CU_ASSERT_EQUAL(given.scene.drops[1], PLACEMENT_DROP_ROLLOUT);
+    CU_ASSERT_EQUAL(given.scene.drops[0], DROP_REASON_ROLLOUT);
+    CU_ASSERT_EQUAL(given.scene.drops[1], DROP_REASON_ROLLOUT);
     EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = actor(&given, false)}), "v1");
-    CU_ASSERT_EQUAL(given.scene.drops[2], PLACEMENT_DROP_ROLLOUT);
-    for (int selector = PLACEMENT_ALL; selector < PLACEMENT_RAMP; selector++) {
+    CU_ASSERT_EQUAL(given.scene.drops[2], DROP_REASON_ROLLOUT);
+    for (int selector = SELECTOR_ALL; selector < SELECTOR_RAMP; selector++) {
         struct placement_request request = {
             .actor_id = actor(&given, true), .version = qvt_slice_text("1.0.0"), .selector = selector};
         EXPECT_TEXT(ask(&given, request), "v2");
@@ -78,15 +78,15 @@ static void without_an_eligible_silo_of_that_version_the_others_serve(void)
 {
     struct given given;
     given_rollout(&given);
-    given.scene.silo[2].scheduling = PLACEMENT_CORDONED;
+    given.scene.silo[2].scheduling = SCHEDULING_CORDONED;
     EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = actor(&given, true)}), "v1 v0");
     CU_ASSERT_TRUE(given.other_version);
-    given.scene.silo[2].scheduling = PLACEMENT_SCHEDULABLE;
-    given.scene.silo[1].status = PLACEMENT_DEAD;
+    given.scene.silo[2].scheduling = SCHEDULING_SCHEDULABLE;
+    given.scene.silo[1].status = SILO_STATUS_DEAD;
     EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = actor(&given, false)}), "v2 v0");
     CU_ASSERT_TRUE(given.other_version);
     struct placement_request strict = {
-        .actor_id = actor(&given, false), .version = qvt_slice_text("2.0.0"), .mode = PLACEMENT_STRICT};
+        .actor_id = actor(&given, false), .version = qvt_slice_text("2.0.0"), .mode = COMPATIBILITY_MODE_STRICT};
     EXPECT_TEXT(ask(&given, strict), "v2");
     CU_ASSERT_TRUE(given.other_version);
     strict.version = qvt_slice_text("3.0.0");
@@ -125,16 +125,16 @@ static void versions_that_were_rolled_back_come_last(void)
 static void latest_is_the_current_version(void)
 {
     struct given given;
-    const struct placement_request latest = {.selector = PLACEMENT_LATEST};
+    const struct placement_request latest = {.selector = SELECTOR_LATEST};
     given_rollout(&given);
     (void)scene_add(&given.scene, "v3", "3.0.0");
     EXPECT_TEXT(ask(&given, latest), "v1");
-    given.scene.silo[1].status = PLACEMENT_DEAD;
+    given.scene.silo[1].status = SILO_STATUS_DEAD;
     given.rolled_back = given_version("3.0.0");
     given.state.rolled_back = &given.rolled_back;
     given.state.rolled_back_count = 1;
     EXPECT_TEXT(ask(&given, latest), "v2");
-    given.scene.silo[2].status = PLACEMENT_DEAD;
+    given.scene.silo[2].status = SILO_STATUS_DEAD;
     EXPECT_TEXT(ask(&given, latest), "v0");
     given.state = (struct placement_state){.state_floor = 1};
     EXPECT_TEXT(ask(&given, latest), "v3");
@@ -180,7 +180,7 @@ static void silos_that_cannot_read_the_floor_are_ruled_out(void)
         given.scene.silo[i].schema = state_schema_make(1, 2 + i, 2);
     }
     EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v2 v1");
-    CU_ASSERT_EQUAL(given.scene.drops[0], PLACEMENT_DROP_STATE_SCHEMA);
+    CU_ASSERT_EQUAL(given.scene.drops[0], DROP_REASON_STATE_SCHEMA);
     given.scene.silo[0].schema = state_schema_make(0, 0, 3);
     EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v2 v1 v0");
     given.scene.silo[0].schema = state_schema_make(4, 5, 0);

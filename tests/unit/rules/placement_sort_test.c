@@ -60,7 +60,7 @@ static void silos_are_sorted_by_version_health_and_id(void)
 {
     /* Two have the same precedence. */
     const struct semver versions[] = {given_version("1.2.0"), given_version("2.0.0"), given_version("1.2.0")};
-    const struct placement_order order = {.candidates = silos, .selector = PLACEMENT_ALL};
+    const struct placement_order order = {.candidates = silos, .selector = SELECTOR_ALL};
     fill(versions, 3);
     CU_ASSERT_TRUE(placement_sort(&order, indexes, SILOS));
     expect_in_order(&order);
@@ -69,7 +69,7 @@ static void silos_are_sorted_by_version_health_and_id(void)
 static void with_too_many_versions_silos_are_compared_two_by_two(void)
 {
     static struct semver versions[PLACEMENT_SORT_GROUPS_MAX + 1];
-    const struct placement_order order = {.candidates = silos, .selector = PLACEMENT_ALL};
+    const struct placement_order order = {.candidates = silos, .selector = SELECTOR_ALL};
     for (unsigned i = 0; i <= PLACEMENT_SORT_GROUPS_MAX; i++) {
         char text[16];
         snprintf(text, sizeof(text), "1.%u.0", i);

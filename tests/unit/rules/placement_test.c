@@ -9,58 +9,58 @@ static void active_and_schedulable_is_eligible(void)
 {
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "ok", "1.0.0");
-    scene_add(&scene, "unset", "1.0.0")->scheduling = PLACEMENT_SCHEDULING_UNSPECIFIED;
-    scene_add(&scene, "joining", "1.0.0")->status = PLACEMENT_JOINING;
-    scene_add(&scene, "leaving", "1.0.0")->status = PLACEMENT_SHUTTING_DOWN;
-    scene_add(&scene, "dead", "1.0.0")->status = PLACEMENT_DEAD;
-    scene_add(&scene, "cordoned", "1.0.0")->scheduling = PLACEMENT_CORDONED;
-    scene_add(&scene, "draining", "1.0.0")->scheduling = PLACEMENT_DRAINING;
-    static const enum placement_drop expected[] = {
-        PLACEMENT_DROP_UNSPECIFIED, PLACEMENT_DROP_UNSPECIFIED, PLACEMENT_DROP_NOT_ACTIVE, PLACEMENT_DROP_NOT_ACTIVE,
-        PLACEMENT_DROP_DEAD,        PLACEMENT_DROP_CORDONED,    PLACEMENT_DROP_DRAINING};
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_ALL), "ok unset");
+    scene_add(&scene, "unset", "1.0.0")->scheduling = SCHEDULING_UNSPECIFIED;
+    scene_add(&scene, "joining", "1.0.0")->status = SILO_STATUS_JOINING;
+    scene_add(&scene, "leaving", "1.0.0")->status = SILO_STATUS_SHUTTING_DOWN;
+    scene_add(&scene, "dead", "1.0.0")->status = SILO_STATUS_DEAD;
+    scene_add(&scene, "cordoned", "1.0.0")->scheduling = SCHEDULING_CORDONED;
+    scene_add(&scene, "draining", "1.0.0")->scheduling = SCHEDULING_DRAINING;
+    static const enum proto_drop_reason expected[] = {
+        DROP_REASON_UNSPECIFIED, DROP_REASON_UNSPECIFIED, DROP_REASON_NOT_ACTIVE, DROP_REASON_NOT_ACTIVE,
+        DROP_REASON_DEAD,        DROP_REASON_CORDONED,    DROP_REASON_DRAINING};
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_ALL), "ok unset");
     for (uint32_t i = 0; i < scene.count; i++) {
         CU_ASSERT_EQUAL(scene.drops[i], expected[i]);
     }
-    CU_ASSERT_EQUAL(scene.empty, PLACEMENT_EMPTY_UNSPECIFIED);
+    CU_ASSERT_EQUAL(scene.empty, EMPTY_REASON_UNSPECIFIED);
 }
 
 static void status_drops_before_scheduling_and_version(void)
 {
     struct scene scene = {.count = 0};
     struct placement_candidate *silo = scene_add(&scene, "a", "9.0.0");
-    silo->status = PLACEMENT_DEAD;
-    silo->scheduling = PLACEMENT_DRAINING;
-    EXPECT_TEXT(scene_find(&scene, "1.0.0", PLACEMENT_STRICT), "");
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_DEAD);
-    silo->status = PLACEMENT_ACTIVE;
-    EXPECT_TEXT(scene_find(&scene, "1.0.0", PLACEMENT_STRICT), "");
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_DRAINING);
+    silo->status = SILO_STATUS_DEAD;
+    silo->scheduling = SCHEDULING_DRAINING;
+    EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_STRICT), "");
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_DEAD);
+    silo->status = SILO_STATUS_ACTIVE;
+    EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_STRICT), "");
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_DRAINING);
 }
 
 static void staged_answers_only_requests_for_exactly_its_version(void)
 {
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "old", "1.0.0");
-    scene_add(&scene, "staged", "1.1.0")->scheduling = PLACEMENT_STAGED;
-    EXPECT_TEXT(scene_find(&scene, "1.0.0", PLACEMENT_MAJOR), "old");
-    CU_ASSERT_EQUAL(scene.drops[1], PLACEMENT_DROP_STAGED);
-    EXPECT_TEXT(scene_find(&scene, "1.1.0", PLACEMENT_MAJOR), "staged old");
-    EXPECT_TEXT(scene_find(&scene, "1.1+b", PLACEMENT_STRICT), "staged");
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_ALL), "old");
+    scene_add(&scene, "staged", "1.1.0")->scheduling = SCHEDULING_STAGED;
+    EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_MAJOR), "old");
+    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_STAGED);
+    EXPECT_TEXT(scene_find(&scene, "1.1.0", COMPATIBILITY_MODE_MAJOR), "staged old");
+    EXPECT_TEXT(scene_find(&scene, "1.1+b", COMPATIBILITY_MODE_STRICT), "staged");
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_ALL), "old");
     EXPECT_TEXT(scene_find_range(&scene, "1.1.0"), "");
-    CU_ASSERT_EQUAL(scene.drops[1], PLACEMENT_DROP_STAGED);
+    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_STAGED);
 }
 
 static void staged_silo_still_has_to_be_compatible(void)
 {
     struct scene scene = {.count = 0};
-    scene_add(&scene, "staged", "1.1.0")->scheduling = PLACEMENT_STAGED;
+    scene_add(&scene, "staged", "1.1.0")->scheduling = SCHEDULING_STAGED;
     struct semver wanted = given_version("1.1.0");
     struct range range = given_range(">=1.2");
-    struct placement_question question = {.version = &wanted, .range = &range, .mode = PLACEMENT_RANGE};
+    struct placement_question question = {.version = &wanted, .range = &range, .mode = COMPATIBILITY_MODE_RANGE};
     EXPECT_TEXT(scene_ask(&scene, &question), "");
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_VERSION);
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
 }
 
 static void unhealthy_silos_come_last(void)
@@ -68,8 +68,8 @@ static void unhealthy_silos_come_last(void)
     struct scene scene = {.count = 0};
     scene_add(&scene, "unhealthy", "1.0.0")->unhealthy = true;
     (void)scene_add(&scene, "well", "1.9.0");
-    EXPECT_TEXT(scene_find(&scene, "1.0.0", PLACEMENT_MINOR), "well unhealthy");
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_ALL), "well unhealthy");
+    EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_MINOR), "well unhealthy");
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_ALL), "well unhealthy");
 }
 
 static void suspect_silos_are_offered_only_if_no_other_can_serve(void)
@@ -80,11 +80,11 @@ static void suspect_silos_are_offered_only_if_no_other_can_serve(void)
     scene_add(&scene, "suspect", "1.0.0")->suspect = true;
     (void)scene_add(&scene, "other version", "2.0.0");
     scene_add(&scene, "unhealthy", "1.0.0")->unhealthy = true;
-    EXPECT_TEXT(scene_find(&scene, "1.0.0", PLACEMENT_MINOR), "unhealthy");
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_SUSPECT);
-    CU_ASSERT_EQUAL(scene.drops[1], PLACEMENT_DROP_SUSPECT);
-    scene.silo[3].status = PLACEMENT_DEAD;
-    EXPECT_TEXT(scene_find(&scene, "1.0.0", PLACEMENT_MINOR), "suspect both");
+    EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_MINOR), "unhealthy");
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_SUSPECT);
+    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_SUSPECT);
+    scene.silo[3].status = SILO_STATUS_DEAD;
+    EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_MINOR), "suspect both");
 }
 
 static void best_match_is_equal_then_least_above_then_greatest_below(void)
@@ -95,7 +95,7 @@ static void best_match_is_equal_then_least_above_then_greatest_below(void)
     (void)scene_add(&scene, "below", "1.4.9");
     (void)scene_add(&scene, "equal", "1.5.0+x");
     (void)scene_add(&scene, "far-above", "9.0.0");
-    EXPECT_TEXT(scene_find(&scene, "1.5.0", PLACEMENT_MAJOR), "equal above far-above below far-below");
+    EXPECT_TEXT(scene_find(&scene, "1.5.0", COMPATIBILITY_MODE_MAJOR), "equal above far-above below far-below");
 }
 
 static void ties_go_by_silo_id_in_byte_order(void)
@@ -106,8 +106,8 @@ static void ties_go_by_silo_id_in_byte_order(void)
     (void)scene_add(&scene, "B", "1.0.0.0");
     (void)scene_add(&scene, "a", "1.0.0");
     (void)scene_add(&scene, "\xc3\xa9", "1");
-    EXPECT_TEXT(scene_find(&scene, "1.0.0", PLACEMENT_STRICT), "B a a:1 b \xc3\xa9");
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_ALL), "B a a:1 b \xc3\xa9");
+    EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_STRICT), "B a a:1 b \xc3\xa9");
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_ALL), "B a a:1 b \xc3\xa9");
 }
 
 static void selector_scene(struct scene *scene)
@@ -123,38 +123,38 @@ static void all_keeps_every_version(void)
 {
     struct scene scene;
     selector_scene(&scene);
-    EXPECT_TEXT(scene_select(&scene, "1.5.0", PLACEMENT_ALL), "mid-a mid-b new old");
-    EXPECT_TEXT(scene_select(&scene, "1.5.0", PLACEMENT_SELECTOR_UNSPECIFIED), "mid-a mid-b new old");
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_SELECTOR_UNSPECIFIED), "new mid-a mid-b old");
+    EXPECT_TEXT(scene_select(&scene, "1.5.0", SELECTOR_ALL), "mid-a mid-b new old");
+    EXPECT_TEXT(scene_select(&scene, "1.5.0", SELECTOR_UNSPECIFIED), "mid-a mid-b new old");
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_UNSPECIFIED), "new mid-a mid-b old");
 }
 
 static void latest_keeps_only_the_newest_version(void)
 {
     struct scene scene;
     selector_scene(&scene);
-    EXPECT_TEXT(scene_select(&scene, "1.5.0", PLACEMENT_LATEST), "new");
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_LATEST), "new");
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_SELECTOR);
-    CU_ASSERT_EQUAL(scene.drops[1], PLACEMENT_DROP_SELECTOR);
-    CU_ASSERT_EQUAL(scene.drops[3], PLACEMENT_DROP_UNSPECIFIED);
+    EXPECT_TEXT(scene_select(&scene, "1.5.0", SELECTOR_LATEST), "new");
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_LATEST), "new");
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_SELECTOR);
+    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_SELECTOR);
+    CU_ASSERT_EQUAL(scene.drops[3], DROP_REASON_UNSPECIFIED);
 }
 
 static void minimum_keeps_only_the_oldest_version(void)
 {
     struct scene scene;
     selector_scene(&scene);
-    EXPECT_TEXT(scene_select(&scene, "1.5.0", PLACEMENT_MINIMUM), "old");
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_MINIMUM), "old");
+    EXPECT_TEXT(scene_select(&scene, "1.5.0", SELECTOR_MINIMUM), "old");
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_MINIMUM), "old");
 }
 
 static void closest_keeps_only_the_best_match(void)
 {
     struct scene scene;
     selector_scene(&scene);
-    EXPECT_TEXT(scene_select(&scene, "1.5.0", PLACEMENT_CLOSEST), "mid-a mid-b");
-    EXPECT_TEXT(scene_select(&scene, "1.2.0", PLACEMENT_CLOSEST), "mid-a mid-b");
-    EXPECT_TEXT(scene_select(&scene, "1.6.0", PLACEMENT_CLOSEST), "new");
-    EXPECT_TEXT(scene_select(&scene, "3.0.0", PLACEMENT_CLOSEST), "new");
+    EXPECT_TEXT(scene_select(&scene, "1.5.0", SELECTOR_CLOSEST), "mid-a mid-b");
+    EXPECT_TEXT(scene_select(&scene, "1.2.0", SELECTOR_CLOSEST), "mid-a mid-b");
+    EXPECT_TEXT(scene_select(&scene, "1.6.0", SELECTOR_CLOSEST), "new");
+    EXPECT_TEXT(scene_select(&scene, "3.0.0", SELECTOR_CLOSEST), "new");
 }
 
 static void selectors_choose_among_compatible_silos(void)
@@ -162,10 +162,11 @@ static void selectors_choose_among_compatible_silos(void)
     struct scene scene;
     selector_scene(&scene);
     struct semver wanted = given_version("1.0.0");
-    struct placement_question question = {.version = &wanted, .mode = PLACEMENT_MINOR, .selector = PLACEMENT_LATEST};
+    struct placement_question question = {
+        .version = &wanted, .mode = COMPATIBILITY_MODE_MINOR, .selector = SELECTOR_LATEST};
     EXPECT_TEXT(scene_ask(&scene, &question), "mid-a mid-b");
-    scene.silo[1].scheduling = PLACEMENT_CORDONED;
-    scene.silo[2].status = PLACEMENT_DEAD;
+    scene.silo[1].scheduling = SCHEDULING_CORDONED;
+    scene.silo[2].status = SILO_STATUS_DEAD;
     EXPECT_TEXT(scene_ask(&scene, &question), "old");
 }
 
@@ -174,14 +175,14 @@ static void selected_version_is_one_of_a_silo_not_suspect_if_any(void)
     struct scene scene;
     selector_scene(&scene);
     scene.silo[3].suspect = true;
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_LATEST), "mid-a mid-b");
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_LATEST), "mid-a mid-b");
     scene.silo[1].suspect = true;
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_LATEST), "mid-a");
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_LATEST), "mid-a");
     scene.silo[2].suspect = true;
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_LATEST), "old");
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_LATEST), "old");
     scene.silo[0].suspect = true;
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_LATEST), "new");
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_MINIMUM), "old");
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_LATEST), "new");
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_MINIMUM), "old");
 }
 
 static void unhealthy_silos_still_choose_the_version(void)
@@ -189,7 +190,7 @@ static void unhealthy_silos_still_choose_the_version(void)
     struct scene scene;
     selector_scene(&scene);
     scene.silo[3].unhealthy = true;
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_LATEST), "new");
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_LATEST), "new");
 }
 
 static void limit_keeps_the_best(void)
@@ -197,28 +198,28 @@ static void limit_keeps_the_best(void)
     struct scene scene;
     selector_scene(&scene);
     struct semver wanted = given_version("1.5.0");
-    struct placement_question question = {.version = &wanted, .mode = PLACEMENT_MAJOR, .limit = 3};
+    struct placement_question question = {.version = &wanted, .mode = COMPATIBILITY_MODE_MAJOR, .limit = 3};
     EXPECT_TEXT(scene_ask(&scene, &question), "mid-a mid-b new");
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_LIMIT);
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_LIMIT);
     question.limit = 1;
     EXPECT_TEXT(scene_ask(&scene, &question), "mid-a");
-    CU_ASSERT_EQUAL(scene.drops[1], PLACEMENT_DROP_LIMIT);
+    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_LIMIT);
     question.limit = 99;
     EXPECT_TEXT(scene_ask(&scene, &question), "mid-a mid-b new old");
 }
 
-static enum placement_empty why_empty(struct scene *scene, const char *version)
+static enum proto_empty_reason why_empty(struct scene *scene, const char *version)
 {
-    EXPECT_TEXT(scene_find(scene, version, PLACEMENT_MINOR), "");
+    EXPECT_TEXT(scene_find(scene, version, COMPATIBILITY_MODE_MINOR), "");
     return scene->empty;
 }
 
 static void no_silo_at_all_is_an_unknown_type(void)
 {
     struct scene scene = {.count = 0};
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), PLACEMENT_UNKNOWN_TYPE);
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_LATEST), "");
-    CU_ASSERT_EQUAL(scene.empty, PLACEMENT_UNKNOWN_TYPE);
+    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_UNKNOWN_TYPE);
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_LATEST), "");
+    CU_ASSERT_EQUAL(scene.empty, EMPTY_REASON_UNKNOWN_TYPE);
 }
 
 static void only_other_versions_is_no_compatible_version(void)
@@ -226,63 +227,63 @@ static void only_other_versions_is_no_compatible_version(void)
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "a", "2.0.0");
     (void)scene_add(&scene, "b", "1.0.0-a");
-    scene_add(&scene, "c", "3.0.0")->status = PLACEMENT_DEAD;
-    scene_add(&scene, "d", "3.0.0")->scheduling = PLACEMENT_DRAINING;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), PLACEMENT_NO_COMPATIBLE_VERSION);
+    scene_add(&scene, "c", "3.0.0")->status = SILO_STATUS_DEAD;
+    scene_add(&scene, "d", "3.0.0")->scheduling = SCHEDULING_DRAINING;
+    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NO_COMPATIBLE_VERSION);
 }
 
 static void every_compatible_silo_draining_is_all_draining(void)
 {
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "other", "2.0.0");
-    scene_add(&scene, "a", "1.0.0")->scheduling = PLACEMENT_DRAINING;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), PLACEMENT_ALL_DRAINING);
-    scene_add(&scene, "b", "1.0.0")->status = PLACEMENT_DEAD;
-    scene_add(&scene, "c", "1.0.0")->scheduling = PLACEMENT_DRAINING;
-    scene.silo[3].status = PLACEMENT_SHUTTING_DOWN;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), PLACEMENT_ALL_DRAINING);
+    scene_add(&scene, "a", "1.0.0")->scheduling = SCHEDULING_DRAINING;
+    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DRAINING);
+    scene_add(&scene, "b", "1.0.0")->status = SILO_STATUS_DEAD;
+    scene_add(&scene, "c", "1.0.0")->scheduling = SCHEDULING_DRAINING;
+    scene.silo[3].status = SILO_STATUS_SHUTTING_DOWN;
+    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DRAINING);
 }
 
 static void every_compatible_silo_staged_is_all_staged(void)
 {
     struct scene scene = {.count = 0};
-    scene_add(&scene, "a", "1.1.0")->scheduling = PLACEMENT_STAGED;
-    scene_add(&scene, "b", "1.1.0")->status = PLACEMENT_DEAD;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), PLACEMENT_ALL_STAGED);
-    EXPECT_TEXT(scene_select(&scene, NULL, PLACEMENT_ALL), "");
-    CU_ASSERT_EQUAL(scene.empty, PLACEMENT_ALL_STAGED);
+    scene_add(&scene, "a", "1.1.0")->scheduling = SCHEDULING_STAGED;
+    scene_add(&scene, "b", "1.1.0")->status = SILO_STATUS_DEAD;
+    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_STAGED);
+    EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_ALL), "");
+    CU_ASSERT_EQUAL(scene.empty, EMPTY_REASON_ALL_STAGED);
 }
 
 static void every_compatible_silo_dead_is_all_dead(void)
 {
     struct scene scene = {.count = 0};
-    scene_add(&scene, "a", "1.1.0")->status = PLACEMENT_DEAD;
+    scene_add(&scene, "a", "1.1.0")->status = SILO_STATUS_DEAD;
     (void)scene_add(&scene, "other", "2.0.0");
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), PLACEMENT_ALL_DEAD);
+    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DEAD);
 }
 
 static void every_silo_dead_is_all_dead_whatever_their_versions(void)
 {
     struct scene scene = {.count = 0};
-    scene_add(&scene, "a", "2.0.0")->status = PLACEMENT_DEAD;
-    scene_add(&scene, "b", "3.0.0")->status = PLACEMENT_DEAD;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), PLACEMENT_ALL_DEAD);
-    CU_ASSERT_EQUAL(scene.drops[0], PLACEMENT_DROP_DEAD);
-    CU_ASSERT_EQUAL(scene.drops[1], PLACEMENT_DROP_DEAD);
+    scene_add(&scene, "a", "2.0.0")->status = SILO_STATUS_DEAD;
+    scene_add(&scene, "b", "3.0.0")->status = SILO_STATUS_DEAD;
+    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DEAD);
+    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_DEAD);
+    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_DEAD);
     (void)scene_add(&scene, "c", "2.0.0");
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), PLACEMENT_NO_COMPATIBLE_VERSION);
+    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NO_COMPATIBLE_VERSION);
 }
 
 static void a_mixture_is_none_eligible(void)
 {
     struct scene scene = {.count = 0};
-    scene_add(&scene, "a", "1.1.0")->scheduling = PLACEMENT_STAGED;
-    scene_add(&scene, "b", "1.1.0")->scheduling = PLACEMENT_DRAINING;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), PLACEMENT_NONE_ELIGIBLE);
-    scene.silo[0].scheduling = scene.silo[1].scheduling = PLACEMENT_CORDONED;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), PLACEMENT_NONE_ELIGIBLE);
-    scene.silo[0].status = PLACEMENT_JOINING;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), PLACEMENT_NONE_ELIGIBLE);
+    scene_add(&scene, "a", "1.1.0")->scheduling = SCHEDULING_STAGED;
+    scene_add(&scene, "b", "1.1.0")->scheduling = SCHEDULING_DRAINING;
+    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NONE_ELIGIBLE);
+    scene.silo[0].scheduling = scene.silo[1].scheduling = SCHEDULING_CORDONED;
+    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NONE_ELIGIBLE);
+    scene.silo[0].status = SILO_STATUS_JOINING;
+    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NONE_ELIGIBLE);
 }
 
 SUITE_MAIN("rules/placement", SUITE_CASE(active_and_schedulable_is_eligible),

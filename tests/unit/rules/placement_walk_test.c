@@ -31,9 +31,9 @@ static void random_scene(const struct entropy *entropy, struct scene *scene)
     uint32_t count = below(entropy, COUNT(ids) + 1);
     for (uint32_t i = 0; i < count; i++) {
         struct placement_candidate *silo = scene_add(scene, ids[i], versions[below(entropy, COUNT(versions))]);
-        silo->status = below(entropy, 3) > 0 ? PLACEMENT_ACTIVE : (enum placement_status)(1 + below(entropy, 4));
+        silo->status = below(entropy, 3) > 0 ? SILO_STATUS_ACTIVE : (enum proto_silo_status)(1 + below(entropy, 4));
         silo->scheduling =
-            below(entropy, 3) > 0 ? PLACEMENT_SCHEDULABLE : (enum placement_scheduling)(1 + below(entropy, 4));
+            below(entropy, 3) > 0 ? SCHEDULING_SCHEDULABLE : (enum proto_scheduling)(1 + below(entropy, 4));
         silo->suspect = below(entropy, 4) == 0;
         silo->unhealthy = below(entropy, 5) == 0;
         silo->has_fingerprint = below(entropy, 2) == 0;
@@ -80,8 +80,8 @@ static void random_question(const struct entropy *entropy, struct asked *asked)
             .range = below(entropy, 2) > 0 ? &asked->range : NULL,
             .fingerprint = below(entropy, 2),
             .has_fingerprint = below(entropy, 2) == 0,
-            .mode = (enum placement_mode)below(entropy, PLACEMENT_RANGE + 1),
-            .selector = (enum placement_selector)below(entropy, PLACEMENT_RAMP),
+            .mode = (enum proto_compatibility_mode)below(entropy, COMPATIBILITY_MODE_RANGE + 1),
+            .selector = (enum proto_selector)below(entropy, SELECTOR_RAMP),
             .limit = below(entropy, 2) == 0 ? 0 : below(entropy, 6),
         };
     } while (placement_check(&asked->question, &field, &why) != QVT_OK);
@@ -100,14 +100,14 @@ static void shuffle(const struct entropy *entropy, struct scene *scene)
     }
 }
 
-static enum placement_drop drop_of(const struct scene *scene, qvt_slice silo_id)
+static enum proto_drop_reason drop_of(const struct scene *scene, qvt_slice silo_id)
 {
     for (uint32_t i = 0; i < scene->count; i++) {
         if (qvt_slice_equal(scene->silo[i].silo_id, silo_id)) {
             return scene->drops[i];
         }
     }
-    return PLACEMENT_DROP_UNSPECIFIED;
+    return DROP_REASON_UNSPECIFIED;
 }
 
 static void answer_does_not_depend_on_the_order_of_candidates(void)
@@ -144,12 +144,12 @@ static void every_silo_is_either_chosen_once_or_dropped_by_a_rule(void)
         (void)scene_ask(&scene, &asked.question);
         CU_ASSERT_FATAL(scene.chosen <= scene.count);
         CU_ASSERT(asked.question.limit == 0 || scene.chosen <= asked.question.limit);
-        CU_ASSERT_EQUAL(scene.empty == PLACEMENT_EMPTY_UNSPECIFIED, scene.chosen > 0);
+        CU_ASSERT_EQUAL(scene.empty == EMPTY_REASON_UNSPECIFIED, scene.chosen > 0);
         for (uint32_t i = 0; i < scene.chosen; i++) {
             seen[scene.order[i]]++;
         }
         for (uint32_t i = 0; i < scene.count; i++) {
-            CU_ASSERT_EQUAL(seen[i], scene.drops[i] == PLACEMENT_DROP_UNSPECIFIED ? 1 : 0);
+            CU_ASSERT_EQUAL(seen[i], scene.drops[i] == DROP_REASON_UNSPECIFIED ? 1 : 0);
         }
     }
 }

@@ -39,7 +39,7 @@ struct row {
 };
 
 #define RUNNING(step, next)                                                                                            \
-    .state = ROLLOUT_RUNNING, .step_basis_points = (step), .basis_points = (step), .next_basis_points = (next)
+    .state = ROLLOUT_STATE_RUNNING, .step_basis_points = (step), .basis_points = (step), .next_basis_points = (next)
 #define WELL(silos)                                                                                                    \
     {                                                                                                                  \
         silos, silos, silos, silos                                                                                     \
@@ -99,10 +99,10 @@ static void step_needs_silos_time_and_evidence(void)
 static void rollout_that_stands_still_stays(void)
 {
     static const struct row ROWS[] = {
-        {"paused", {.state = ROLLOUT_PAUSED}, {SILOS(6, 0, 6)}, STAYS(RESUME)},
-        {"frozen", {.state = ROLLOUT_FROZEN}, {SILOS(6, 0, 6), .flags = ROLLOUT_WORSE}, STAYS(OPERATOR)},
-        {"completed", {.state = ROLLOUT_COMPLETED}, {SILOS(6, 0, 6), .flags = ROLLOUT_WORSE}, STAYS(NOTHING)},
-        {"rolled back", {.state = ROLLOUT_ROLLED_BACK}, {SILOS(6, 0, 6)}, STAYS(NOTHING)},
+        {"paused", {.state = ROLLOUT_STATE_PAUSED}, {SILOS(6, 0, 6)}, STAYS(RESUME)},
+        {"frozen", {.state = ROLLOUT_STATE_FROZEN}, {SILOS(6, 0, 6), .flags = ROLLOUT_WORSE}, STAYS(OPERATOR)},
+        {"completed", {.state = ROLLOUT_STATE_COMPLETED}, {SILOS(6, 0, 6), .flags = ROLLOUT_WORSE}, STAYS(NOTHING)},
+        {"rolled back", {.state = ROLLOUT_STATE_ROLLED_BACK}, {SILOS(6, 0, 6)}, STAYS(NOTHING)},
     };
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
 }
@@ -116,7 +116,7 @@ static void findings_stop_the_rollout_before_the_step_is_over(void)
          {SILOS(6, 4, 0), .flags = ROLLOUT_CRASHES},
          STOPS(ROLLS_BACK)},
         {"paused",
-         {.state = ROLLOUT_PAUSED, .rolls_back = true},
+         {.state = ROLLOUT_STATE_PAUSED, .rolls_back = true},
          {SILOS(6, 4, 2), .flags = ROLLOUT_WORSE},
          STOPS(ROLLS_BACK)},
         {"unreadable",

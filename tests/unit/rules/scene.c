@@ -35,8 +35,8 @@ struct placement_candidate *scene_add(struct scene *scene, const char *silo_id, 
     scene->silo[at] = (struct placement_candidate){
         .silo_id = qvt_slice_text(silo_id),
         .version = &scene->version[at],
-        .status = PLACEMENT_ACTIVE,
-        .scheduling = PLACEMENT_SCHEDULABLE,
+        .status = SILO_STATUS_ACTIVE,
+        .scheduling = SCHEDULING_SCHEDULABLE,
     };
     return &scene->silo[at];
 }
@@ -58,7 +58,7 @@ const char *scene_ask(struct scene *scene, const struct placement_question *ques
     return scene->answer;
 }
 
-const char *scene_find(struct scene *scene, const char *version, enum placement_mode mode)
+const char *scene_find(struct scene *scene, const char *version, enum proto_compatibility_mode mode)
 {
     struct semver wanted = given_version(version);
     return scene_ask(scene, &(struct placement_question){.version = &wanted, .mode = mode});
@@ -67,17 +67,17 @@ const char *scene_find(struct scene *scene, const char *version, enum placement_
 const char *scene_find_range(struct scene *scene, const char *range)
 {
     struct range parsed = given_range(range);
-    return scene_ask(scene, &(struct placement_question){.range = &parsed, .mode = PLACEMENT_RANGE});
+    return scene_ask(scene, &(struct placement_question){.range = &parsed, .mode = COMPATIBILITY_MODE_RANGE});
 }
 
-const char *scene_select(struct scene *scene, const char *version, enum placement_selector selector)
+const char *scene_select(struct scene *scene, const char *version, enum proto_selector selector)
 {
     struct semver wanted;
     struct placement_question question = {.selector = selector};
     if (version != NULL) {
         wanted = given_version(version);
         question.version = &wanted;
-        question.mode = PLACEMENT_MAJOR;
+        question.mode = COMPATIBILITY_MODE_MAJOR;
     }
     return scene_ask(scene, &question);
 }

@@ -12,9 +12,9 @@ struct scene {
     struct semver version[SCENE_SILO_MAX];
     uint32_t count;
     uint32_t order[SCENE_SILO_MAX];
-    enum placement_drop drops[SCENE_SILO_MAX];
+    enum proto_drop_reason drops[SCENE_SILO_MAX];
     uint32_t chosen;
-    enum placement_empty empty;
+    enum proto_empty_reason empty;
     char answer[512];
 };
 
@@ -29,12 +29,12 @@ struct placement_candidate *scene_add(struct scene *scene, const char *silo_id, 
 const char *scene_ask(struct scene *scene, const struct placement_question *question);
 
 /* scene_ask for a version and a mode, nothing else. */
-const char *scene_find(struct scene *scene, const char *version, enum placement_mode mode);
+const char *scene_find(struct scene *scene, const char *version, enum proto_compatibility_mode mode);
 
 /* scene_ask for a range alone. */
 const char *scene_find_range(struct scene *scene, const char *range);
 
 /* scene_ask with a selector and, unless NULL, a version under MAJOR. */
-const char *scene_select(struct scene *scene, const char *version, enum placement_selector selector);
+const char *scene_select(struct scene *scene, const char *version, enum proto_selector selector);
 
 #endif

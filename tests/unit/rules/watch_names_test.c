@@ -80,8 +80,8 @@ static void only_silos_with_types_show_capabilities(void)
     EXPECT_TEXT(error.reason, "NO_VERSIONS");
     CU_ASSERT_EQUAL(capabilities_check(TEXT("a"), false, 0, &error), QVT_NOT_FOUND);
     EXPECT_TEXT(error.reason, "SILO_NOT_FOUND");
-    CU_ASSERT(capabilities_are_listed(PLACEMENT_ACTIVE, 1) && !capabilities_are_listed(PLACEMENT_ACTIVE, 0));
-    CU_ASSERT(!capabilities_are_listed(PLACEMENT_DEAD, 1));
+    CU_ASSERT(capabilities_are_listed(SILO_STATUS_ACTIVE, 1) && !capabilities_are_listed(SILO_STATUS_ACTIVE, 0));
+    CU_ASSERT(!capabilities_are_listed(SILO_STATUS_DEAD, 1));
 }
 
 static void message_names_its_field_once(void)

@@ -48,7 +48,7 @@ static void a_newcomer_displaces_the_silo_at_its_address_in_the_same_change(void
     CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
     EXPECT_SLICE(image_key(scene.last.image), "new");
     const struct registry_silo *old = scene_silo(&scene, "old");
-    CU_ASSERT(old->status == PLACEMENT_ACTIVE && old->scheduling == PLACEMENT_DRAINING && old->suspect);
+    CU_ASSERT(old->status == SILO_STATUS_ACTIVE && old->scheduling == SCHEDULING_DRAINING && old->suspect);
     EXPECT_SLICE(old->displaced_by, "new");
     scene_deinit(&scene);
 }
@@ -58,13 +58,13 @@ static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
     struct registry_conflict found;
     scene_init(&scene);
     arrive("old", 1, "Host.", 5000, "1.0.0");
-    (void)scene_update(&scene, "old", "scheduling", PLACEMENT_STAGED);
+    (void)scene_update(&scene, "old", "scheduling", SCHEDULING_STAGED);
     arrive("new", 2, "host", 5000, "2.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "");
     CU_ASSERT_FALSE(conflict("old", &found));
     offer_again("old");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "old");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "old")->scheduling, PLACEMENT_STAGED);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "old")->scheduling, SCHEDULING_STAGED);
     CU_ASSERT_FATAL(conflict("old", &found));
     CU_ASSERT(found.kind == REGISTRY_CONFLICT_ADDRESS && found.is_news);
     EXPECT_SLICE(found.other.id, "new");
@@ -72,7 +72,7 @@ static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
     offer_again("old");
     CU_ASSERT_PTR_NULL(scene.last.change);
     /* Another change of the record is no news. */
-    (void)scene_update(&scene, "old", "scheduling", PLACEMENT_SCHEDULABLE);
+    (void)scene_update(&scene, "old", "scheduling", SCHEDULING_SCHEDULABLE);
     CU_ASSERT_FALSE(conflict("old", &found));
     scene_deinit(&scene);
 }
@@ -155,7 +155,7 @@ static void a_silo_that_moves_displaces_and_is_displaced_no_more(void)
     (void)scene_update(&scene, "a", "port", 6000);
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "a b");
     /* Whoever says anew which callers get it decides. */
-    (void)scene_update(&scene, "c", "scheduling", PLACEMENT_DRAINING);
+    (void)scene_update(&scene, "c", "scheduling", SCHEDULING_DRAINING);
     offer_again("c");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "a b");
     scene_deinit(&scene);
@@ -183,7 +183,7 @@ static void a_process_that_comes_back_contests_the_id(void)
     scene.now_us += MINUTE_US;
     arrive("s", 20, "10.0.0.1", 5000, "1.0.0");
     CU_ASSERT(conflict("s", &found) && found.is_news);
-    (void)scene_update(&scene, "s", "scheduling", PLACEMENT_CORDONED);
+    (void)scene_update(&scene, "s", "scheduling", SCHEDULING_CORDONED);
     CU_ASSERT_FALSE(conflict("s", &found));
     scene_deinit(&scene);
 }

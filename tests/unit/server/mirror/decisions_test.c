@@ -49,7 +49,7 @@ static void complete(struct scene *scene)
     control(scene, ACTION(ADVANCE));
 }
 
-static void schedule(struct scene *scene, enum placement_scheduling scheduling)
+static void schedule(struct scene *scene, enum proto_scheduling scheduling)
 {
     CU_ASSERT_EQUAL(scene_update(later(scene), "s", "scheduling", (int)scheduling), QVT_OK);
 }
@@ -378,7 +378,7 @@ static void a_replacement_comes_back_with_the_target_of_each_type(void)
     CU_ASSERT_EQUAL(scene_register(later(&tracker), "fix", 3, "Order=2.0.1 Cart=1.2.0"), QVT_OK);
     start_build(&tracker, "2.0.1");
     meet(&tracker, &store, false);
-    CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(store.registry, 1)), ROLLOUT_REPLACED);
+    CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(store.registry, 1)), ROLLOUT_STATE_REPLACED);
     scene_expect_rollout(&store, "Cart", "2 RUNNING 0 100 1.0.0>1.2.0 0");
     scene_deinit(&store);
 }
@@ -409,7 +409,7 @@ static void the_end_of_a_rollout_comes_back_with_the_next_one(void)
     scene_expect_rollout(&store, "Order", "2 ROLLED_BACK 0 0 2.0.0> 0");
     CU_ASSERT_EQUAL(
         rollout_state_of(registry_record_after(store.registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0))),
-        ROLLOUT_COMPLETED);
+        ROLLOUT_STATE_COMPLETED);
     scene_deinit(&store);
 }
 
@@ -424,13 +424,13 @@ static void decisions_outlast_a_second_loss_before_they_are_back(void)
     control(&tracker, ACTION(ROLL_BACK));
     drain(&tracker, false);
     CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, first.registry, false), QVT_OK);
-    schedule(&first, PLACEMENT_CORDONED);
+    schedule(&first, SCHEDULING_CORDONED);
     decisions_follow(&decisions, first.last.change);
     CU_ASSERT_EQUAL(decisions_compare(&decisions, first.registry, second.registry, false), QVT_OK);
     (void)put_back(&decisions, &second);
     scene_expect_rollout(&second, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
     expect_silo(&second, "DRAINING ANNOUNCED");
-    CU_ASSERT_EQUAL(scene_silo(&second, "s")->operator_scheduling, PLACEMENT_CORDONED);
+    CU_ASSERT_EQUAL(scene_silo(&second, "s")->operator_scheduling, SCHEDULING_CORDONED);
     decisions_deinit(&decisions);
     scene_deinit(&tracker);
     scene_deinit(&first);
@@ -446,10 +446,10 @@ static void cordons_come_back_unless_a_tracker_knows_a_later_uncordon(void)
         bool was_emptied = round >= 2;
         begin(&all);
         was_emptied ? begin_empty(&store) : copy(&store, &all);
-        schedule(&all, round % 2 == 0 ? PLACEMENT_CORDONED : PLACEMENT_STAGED);
+        schedule(&all, round % 2 == 0 ? SCHEDULING_CORDONED : SCHEDULING_STAGED);
         copy(&cordoned, &all);
         copy(&twin, &all);
-        schedule(&all, PLACEMENT_SCHEDULABLE);
+        schedule(&all, SCHEDULING_SCHEDULABLE);
         meet(&cordoned, &store, was_emptied);
         expect_silo(&store, round % 2 == 0 ? "CORDONED -" : "STAGED -");
         meet_both(&all, &twin, &store, false, was_emptied);
@@ -535,7 +535,7 @@ static void a_drain_whose_silo_has_not_come_back_delays_no_other(void)
         request.careful = request.force = true;
         const struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {.request = &request}};
         CU_ASSERT_EQUAL(scene_run(&store, &command), QVT_OK);
-        CU_ASSERT_EQUAL(registry_drain(store.registry, qvt_slice_text("other")).phase, DRAIN_ANNOUNCED);
+        CU_ASSERT_EQUAL(registry_drain(store.registry, qvt_slice_text("other")).phase, DRAIN_PHASE_ANNOUNCED);
         scene_deinit(&store);
     }
 }
@@ -547,8 +547,8 @@ static void a_drain_is_lost_after_a_lease_time_and_not_before(void)
     lose_drain(&store, false);
     const struct drain_step step = {qvt_slice_text("s"),
                                     registry_drain(store.registry, qvt_slice_text("s")).incarnation,
-                                    DRAIN_ANNOUNCED,
-                                    DRAIN_LOST,
+                                    DRAIN_PHASE_ANNOUNCED,
+                                    DRAIN_PHASE_LOST,
                                     0,
                                     registry_drain(store.registry, qvt_slice_text("s")).announced_revision};
     const struct command steps = {.kind = COMMAND_DRAIN_STEPS, .drain_steps = {&step, 1}};
@@ -612,7 +612,7 @@ static void many_cordons_come_back_in_several_changes(void)
     begin(&tracker);
     scene_register_many(&tracker, "silo", 3, TYPES);
     for (char silo_id[] = "silo1"; silo_id[4] <= '3'; silo_id[4]++) {
-        CU_ASSERT_EQUAL(scene_update(later(&tracker), silo_id, "scheduling", PLACEMENT_CORDONED), QVT_OK);
+        CU_ASSERT_EQUAL(scene_update(later(&tracker), silo_id, "scheduling", SCHEDULING_CORDONED), QVT_OK);
     }
     scene_init(&store);
     registry_free(store.registry);

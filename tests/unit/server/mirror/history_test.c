@@ -165,7 +165,7 @@ static void expiry_makes_many_silos_dead_in_one_change(void)
     CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
     CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_EXPIRED);
     CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->silos_by_status[PLACEMENT_DEAD], 3);
+    CU_ASSERT_EQUAL(registry_counts(scene.registry)->silos_by_status[SILO_STATUS_DEAD], 3);
     CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
@@ -305,7 +305,7 @@ static void given_dead_cordoned(struct scene *scene, const char *const *ids, siz
     for (size_t i = 0; i < count; i++) {
         scene->now_us += 1000000;
         (void)scene_register(scene, ids[i], 1, "");
-        (void)scene_update(scene, ids[i], "scheduling", PLACEMENT_CORDONED);
+        (void)scene_update(scene, ids[i], "scheduling", SCHEDULING_CORDONED);
         (void)scene_unregister(scene, ids[i]);
     }
 }
@@ -329,8 +329,8 @@ static void a_dead_silo_stays_on_record_until_operators_lift_what_they_set(void)
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "x"));
     CU_ASSERT_EQUAL(registry_counts(scene.registry)->dead_cordoned, 2);
     (void)scene_register(&scene, "a", 2, "");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_CORDONED);
-    (void)scene_update(&scene, "b", "scheduling", PLACEMENT_SCHEDULABLE);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_CORDONED);
+    (void)scene_update(&scene, "b", "scheduling", SCHEDULING_SCHEDULABLE);
     CU_ASSERT_TRUE(registry_must_purge(scene.registry, scene.now_us));
     CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "b"));

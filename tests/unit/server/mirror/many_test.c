@@ -39,7 +39,7 @@ static void change_something(void)
     const char *id = id_of(roll(IDS));
     switch (roll(8)) {
     case 0: (void)scene_unregister(&scene, id); break;
-    case 1: (void)scene_update(&scene, id, "scheduling", (int)(PLACEMENT_SCHEDULABLE + roll(3))); break;
+    case 1: (void)scene_update(&scene, id, "scheduling", (int)(SCHEDULING_SCHEDULABLE + roll(3))); break;
     default: (void)scene_register(&scene, id, (uint8_t)(1 + roll(3)), pick_types()); break;
     }
 }
@@ -187,7 +187,7 @@ static void a_pin_keeps_silos_as_they_were(void)
     CU_ASSERT_TRUE(qvt_slice_equal(before->id, qvt_slice_text("a")));
     CU_ASSERT_TRUE(before->incarnation < after->incarnation);
     registry_pin_free(first);
-    CU_ASSERT_EQUAL(after->status, PLACEMENT_ACTIVE);
+    CU_ASSERT_EQUAL(after->status, SILO_STATUS_ACTIVE);
     CU_ASSERT_TRUE(qvt_slice_equal(after->id, qvt_slice_text("a")));
     registry_pin_free(second);
     scene_deinit(&scene);

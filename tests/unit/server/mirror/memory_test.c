@@ -152,8 +152,8 @@ static void a_cordoned_newcomer_survives_every_failing_allocation(void)
         const struct command registration = command_register(&given);
         sweep(&scene, &registration);
     }
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_SCHEDULABLE);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "b")->scheduling, PLACEMENT_CORDONED);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "b")->scheduling, SCHEDULING_CORDONED);
     scene_deinit(&scene);
 }
 

@@ -23,7 +23,7 @@ struct model {
     struct entropy dice;
     uint64_t dice_state;
     uint64_t last_incarnation;
-    enum placement_status status[IDS];
+    enum proto_silo_status status[IDS];
     uint64_t incarnation[IDS];
     uint64_t revision;
     struct watcher watchers[WATCHERS];
@@ -127,7 +127,7 @@ static void check_log(struct model *model)
 /* Only forward within an incarnation; a new incarnation is higher than any before. */
 static void check_silos(struct model *model)
 {
-    uint32_t by_status[PLACEMENT_DEAD + 1] = {0};
+    uint32_t by_status[SILO_STATUS_DEAD + 1] = {0};
     uint64_t highest = model->last_incarnation;
     for (size_t i = 0; i < IDS; i++) {
         const struct registry_silo *silo = scene_silo(&model->scene, id_of(i));
@@ -371,7 +371,7 @@ static void load_dead_as(struct registry *registry, const char *id, int number, 
     struct image *image = NULL;
     CU_ASSERT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_SILO_ID, qvt_slice_text(id)), QVT_OK);
     CU_ASSERT_EQUAL(wire_put_uint(&value, SILO_INFO_FIELD_INCARNATION, (uint64_t)number + 1), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_uint(&value, SILO_INFO_FIELD_STATUS, PLACEMENT_DEAD), QVT_OK);
+    CU_ASSERT_EQUAL(wire_put_uint(&value, SILO_INFO_FIELD_STATUS, SILO_STATUS_DEAD), QVT_OK);
     CU_ASSERT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_REGION_ID, qvt_slice_text("\"eu\"")), QVT_OK);
     CU_ASSERT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_ZONE_ID, qvt_slice_text("eu-1 ")), QVT_OK);
     put_type(&value, "\"A\"");

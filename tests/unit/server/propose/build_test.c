@@ -287,7 +287,7 @@ static void only_types_with_steps_and_only_schedulable_silos_count(void)
     CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
     expect_nothing_new(1);
     expect_current("Order", "1.0.0");
-    CU_ASSERT_EQUAL(scene_update(&scene, "new", "scheduling", PLACEMENT_SCHEDULABLE), QVT_OK);
+    CU_ASSERT_EQUAL(scene_update(&scene, "new", "scheduling", SCHEDULING_SCHEDULABLE), QVT_OK);
     expect_types(1, "Order:1.0.0>2.0.0");
     CU_ASSERT_PTR_NULL(registry_type_state(scene.registry, qvt_slice_text("Cart")));
     scene_deinit(&scene);

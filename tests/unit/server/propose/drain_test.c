@@ -28,7 +28,7 @@ static void begin(struct scene *scene, int count)
     }
 }
 
-static qvt_status schedule(struct scene *scene, const char *silo_id, enum placement_scheduling scheduling)
+static qvt_status schedule(struct scene *scene, const char *silo_id, enum proto_scheduling scheduling)
 {
     return scene_update(scene, silo_id, "scheduling", (int)scheduling);
 }
@@ -59,7 +59,7 @@ static qvt_status cancel(struct scene *scene, const char *silo_id)
     return scene_run(scene, &command);
 }
 
-static void step(struct scene *scene, const char *silo_id, enum drain_phase from, enum drain_phase to)
+static void step(struct scene *scene, const char *silo_id, enum proto_drain_phase from, enum proto_drain_phase to)
 {
     const struct drain_step step = {qvt_slice_text(silo_id),
                                     drain_of(scene, silo_id).incarnation,
@@ -76,7 +76,7 @@ static void an_update_that_drains_a_silo_keeps_its_record_in_the_same_change(voi
     struct scene scene;
     begin(&scene, 1);
     uint64_t revision = scene_revision(&scene);
-    CU_ASSERT_EQUAL(schedule(&scene, "silo1", PLACEMENT_DRAINING), QVT_OK);
+    CU_ASSERT_EQUAL(schedule(&scene, "silo1", SCHEDULING_DRAINING), QVT_OK);
     CU_ASSERT_EQUAL(scene_revision(&scene), revision + 1);
     CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_KIND_SILO);
     CU_ASSERT_TRUE(scene.last.change->ack_wanted);
@@ -86,7 +86,7 @@ static void an_update_that_drains_a_silo_keeps_its_record_in_the_same_change(voi
     CU_ASSERT_EQUAL(drain.announced_revision, revision + 1);
     CU_ASSERT_EQUAL(drain.announced_at_us, scene.now_us);
     CU_ASSERT_EQUAL(drain.timeout_us, DRAIN_TIMEOUT_US);
-    CU_ASSERT_EQUAL(schedule(&scene, "silo1", PLACEMENT_CORDONED), QVT_OK);
+    CU_ASSERT_EQUAL(schedule(&scene, "silo1", SCHEDULING_CORDONED), QVT_OK);
     expect_phase(&scene, "silo1", "CANCELLED");
     scene_deinit(&scene);
 }
@@ -96,7 +96,7 @@ static void the_end_of_the_silo_is_the_end_of_its_drain(void)
     struct scene scene;
     begin(&scene, 4);
     for (int i = 1; i <= 3; i++) {
-        CU_ASSERT_EQUAL(schedule(&scene, i == 1 ? "silo1" : i == 2 ? "silo2" : "silo3", PLACEMENT_DRAINING), QVT_OK);
+        CU_ASSERT_EQUAL(schedule(&scene, i == 1 ? "silo1" : i == 2 ? "silo2" : "silo3", SCHEDULING_DRAINING), QVT_OK);
     }
     CU_ASSERT_EQUAL(scene_unregister(&scene, "silo1"), QVT_OK);
     expect_phase(&scene, "silo1", "EMPTY");
@@ -123,7 +123,7 @@ static void a_displaced_silo_does_not_drain(void)
         const struct command command = command_register(&given);
         CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
     }
-    CU_ASSERT_EQUAL(scene_silo(&scene, "old")->scheduling, PLACEMENT_DRAINING);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "old")->scheduling, SCHEDULING_DRAINING);
     expect_phase(&scene, "old", "");
     CU_ASSERT_EQUAL(drain(&scene, "old", false), QVT_OK);
     expect_phase(&scene, "old", "ANNOUNCED");
@@ -140,15 +140,15 @@ static void careful_drains_wait_for_room_and_others_do_not(void)
     expect_phase(&scene, "silo1", "ANNOUNCED");
     CU_ASSERT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
     expect_phase(&scene, "silo2", "QUEUED");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "silo2")->scheduling, PLACEMENT_SCHEDULABLE);
-    step(&scene, "silo2", DRAIN_QUEUED, DRAIN_ANNOUNCED); /* a tracker thought that there is room */
+    CU_ASSERT_EQUAL(scene_silo(&scene, "silo2")->scheduling, SCHEDULING_SCHEDULABLE);
+    step(&scene, "silo2", DRAIN_PHASE_QUEUED, DRAIN_PHASE_ANNOUNCED); /* a tracker thought that there is room */
     expect_phase(&scene, "silo2", "QUEUED");
     uint64_t revision = scene_revision(&scene);
     CU_ASSERT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
     CU_ASSERT_EQUAL(scene_revision(&scene), revision);
     CU_ASSERT_EQUAL(drain(&scene, "silo3", false), QVT_OK);
     expect_phase(&scene, "silo3", "ANNOUNCED");
-    CU_ASSERT_EQUAL(schedule(&scene, "silo2", PLACEMENT_DRAINING), QVT_OK); /* the silo stops itself */
+    CU_ASSERT_EQUAL(schedule(&scene, "silo2", SCHEDULING_DRAINING), QVT_OK); /* the silo stops itself */
     expect_phase(&scene, "silo2", "ANNOUNCED");
     scene_deinit(&scene);
 }
@@ -171,8 +171,12 @@ static void careful_drains_need_a_new_check_when_the_silos_have_changed(void)
     struct drain_step steps[2];
     for (int i = 0; i < 2; i++) {
         qvt_slice silo_id = qvt_slice_text(i == 0 ? "silo1" : "silo2");
-        steps[i] = (struct drain_step){
-            silo_id, registry_drain(scene.registry, silo_id).incarnation, DRAIN_QUEUED, DRAIN_ANNOUNCED, checked, 0};
+        steps[i] = (struct drain_step){silo_id,
+                                       registry_drain(scene.registry, silo_id).incarnation,
+                                       DRAIN_PHASE_QUEUED,
+                                       DRAIN_PHASE_ANNOUNCED,
+                                       checked,
+                                       0};
     }
     command = (struct command){.kind = COMMAND_DRAIN_STEPS, .drain_steps = {steps, 2}};
     CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
@@ -191,15 +195,15 @@ static void each_step_is_taken_once(void)
     begin(&scene, 2);
     CU_ASSERT_EQUAL(drain(&scene, "silo1", true), QVT_OK);
     CU_ASSERT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
-    step(&scene, "silo1", DRAIN_ANNOUNCED, DRAIN_TIMED_OUT);
+    step(&scene, "silo1", DRAIN_PHASE_ANNOUNCED, DRAIN_PHASE_TIMED_OUT);
     uint64_t revision = scene_revision(&scene);
-    step(&scene, "silo1", DRAIN_ANNOUNCED, DRAIN_UNREACHABLE);
+    step(&scene, "silo1", DRAIN_PHASE_ANNOUNCED, DRAIN_PHASE_UNREACHABLE);
     CU_ASSERT_EQUAL(scene_revision(&scene), revision);
     expect_phase(&scene, "silo1", "TIMED_OUT");
-    step(&scene, "silo2", DRAIN_QUEUED, DRAIN_ANNOUNCED);
-    step(&scene, "silo2", DRAIN_QUEUED, DRAIN_ANNOUNCED);
+    step(&scene, "silo2", DRAIN_PHASE_QUEUED, DRAIN_PHASE_ANNOUNCED);
+    step(&scene, "silo2", DRAIN_PHASE_QUEUED, DRAIN_PHASE_ANNOUNCED);
     CU_ASSERT_EQUAL(scene_revision(&scene), revision + 1);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "silo2")->scheduling, PLACEMENT_DRAINING);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "silo2")->scheduling, SCHEDULING_DRAINING);
     CU_ASSERT_EQUAL(drain_of(&scene, "silo2").announced_revision, revision + 1);
     scene_deinit(&scene);
 }
@@ -211,14 +215,14 @@ static void a_cancelled_silo_is_scheduled_as_before(void)
     CU_ASSERT_EQUAL(cancel(&scene, "nobody"), QVT_NOT_FOUND);
     CU_ASSERT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.image);
-    CU_ASSERT_EQUAL(schedule(&scene, "silo1", PLACEMENT_CORDONED), QVT_OK);
+    CU_ASSERT_EQUAL(schedule(&scene, "silo1", SCHEDULING_CORDONED), QVT_OK);
     CU_ASSERT_EQUAL(drain(&scene, "silo1", true), QVT_OK);
     CU_ASSERT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
     CU_ASSERT_EQUAL(cancel(&scene, "silo2"), QVT_OK);
     expect_phase(&scene, "silo2", "CANCELLED");
     CU_ASSERT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
     CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_KIND_DRAIN);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "silo1")->scheduling, PLACEMENT_CORDONED);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "silo1")->scheduling, SCHEDULING_CORDONED);
     scene_deinit(&scene);
 }
 
@@ -269,7 +273,7 @@ static void a_silo_that_is_forgotten_takes_its_drain_along(void)
     struct scene scene;
     const struct command purge = {.kind = COMMAND_PURGE};
     begin(&scene, 1);
-    CU_ASSERT_EQUAL(schedule(&scene, "silo1", PLACEMENT_DRAINING), QVT_OK);
+    CU_ASSERT_EQUAL(schedule(&scene, "silo1", SCHEDULING_DRAINING), QVT_OK);
     CU_ASSERT_EQUAL(scene_unregister(&scene, "silo1"), QVT_OK);
     scene.now_us += scene.limits.dead_us + 1;
     CU_ASSERT_EQUAL(scene_run(&scene, &purge), QVT_OK);
@@ -284,8 +288,9 @@ static void a_late_step_of_a_cancelled_drain_leaves_the_next_drain_alone(void)
     begin(&scene, 2);
     CU_ASSERT_EQUAL(drain(&scene, "silo1", false), QVT_OK);
     const struct registry_drain first = drain_of(&scene, "silo1");
-    const struct drain_step late = {qvt_slice_text("silo1"), first.incarnation, DRAIN_ANNOUNCED, DRAIN_UNREACHABLE, 0,
-                                    first.announced_revision};
+    const struct drain_step late = {
+        qvt_slice_text("silo1"), first.incarnation, DRAIN_PHASE_ANNOUNCED, DRAIN_PHASE_UNREACHABLE, 0,
+        first.announced_revision};
     const struct command command = {.kind = COMMAND_DRAIN_STEPS, .drain_steps = {&late, 1}};
     CU_ASSERT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
     CU_ASSERT_EQUAL(drain(&scene, "silo1", false), QVT_OK);

@@ -18,12 +18,12 @@ void ask_find(const struct registry *registry, const char *actor_type, const cha
     static struct placement_candidate candidates[HOSTS_MAX];
     static struct registry_host hosts[HOSTS_MAX];
     static uint32_t order[HOSTS_MAX];
-    static enum placement_drop drops[HOSTS_MAX];
-    struct placement_question question = {.mode = PLACEMENT_STRICT};
+    static enum proto_drop_reason drops[HOSTS_MAX];
+    struct placement_question question = {.mode = COMPATIBILITY_MODE_STRICT};
     struct semver wanted;
     const char *why;
     uint32_t chosen = 0;
-    enum placement_empty empty;
+    enum proto_empty_reason empty;
     qvt_slice type = qvt_slice_text(actor_type);
     uint32_t count = registry_candidate_count(registry, type);
     CU_ASSERT_FATAL(count <= HOSTS_MAX);

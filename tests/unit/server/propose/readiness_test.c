@@ -219,7 +219,7 @@ static void expect_counts(const struct scene *scene, const struct semver *versio
     for (uint32_t i = 0; i < count; i++) {
         const struct registry_silo *silo = hosts[i].silo;
         bool is_eligible =
-            silo->status == PLACEMENT_ACTIVE && silo->scheduling <= PLACEMENT_SCHEDULABLE && !silo->suspect;
+            silo->status == SILO_STATUS_ACTIVE && silo->scheduling <= SCHEDULING_SCHEDULABLE && !silo->suspect;
         eligible[semver_compare(candidates[i].version, version) == 0] += is_eligible ? 1 : 0;
     }
     struct version_facts facts = registry_version_facts(scene->registry, qvt_slice_text("Order"), version);
@@ -238,7 +238,7 @@ static void change_silo(struct scene *scene, const char *id, unsigned choice)
     case 2: (void)scene_versions(scene, id, "Order=2.0.0"); break;
     case 3: (void)scene_run(scene, &suspect); break;
     case 4:
-        (void)scene_update(scene, id, "scheduling", choice % 2 == 0 ? PLACEMENT_CORDONED : PLACEMENT_SCHEDULABLE);
+        (void)scene_update(scene, id, "scheduling", choice % 2 == 0 ? SCHEDULING_CORDONED : SCHEDULING_SCHEDULABLE);
         break;
     default: (void)scene_unregister(scene, id); break;
     }

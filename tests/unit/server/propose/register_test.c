@@ -158,7 +158,7 @@ static void rule_4_same_instance_that_is_dead_is_new(void)
     (void)scene_unregister(&scene, "a");
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, ""), QVT_OK);
     CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), first + 1);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, PLACEMENT_ACTIVE);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_ACTIVE);
     scene_deinit(&scene);
 }
 
@@ -221,9 +221,9 @@ static void registering_never_moves_status_back(void)
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
-    (void)scene_update(&scene, "a", "status", PLACEMENT_SHUTTING_DOWN);
+    (void)scene_update(&scene, "a", "status", SILO_STATUS_SHUTTING_DOWN);
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, PLACEMENT_SHUTTING_DOWN);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_SHUTTING_DOWN);
     scene_deinit(&scene);
 }
 
@@ -235,21 +235,21 @@ static void a_joining_silo_becomes_active_when_status_is_left_out(void)
     given_silo(&given, "a");
     given.silo.status = QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING;
     CU_ASSERT_EQUAL(run(&scene, &given), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, PLACEMENT_JOINING);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_JOINING);
     (void)scene_register(&scene, "a", 0, "");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, PLACEMENT_ACTIVE);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_ACTIVE);
     scene_deinit(&scene);
 }
 
 static void cordoned_and_staged_stay_with_the_id_and_draining_with_the_incarnation(void)
 {
     static const struct {
-        enum placement_scheduling before;
-        enum placement_scheduling after;
-    } rows[] = {{PLACEMENT_CORDONED, PLACEMENT_CORDONED},
-                {PLACEMENT_STAGED, PLACEMENT_STAGED},
-                {PLACEMENT_DRAINING, PLACEMENT_SCHEDULABLE},
-                {PLACEMENT_SCHEDULABLE, PLACEMENT_SCHEDULABLE}};
+        enum proto_scheduling before;
+        enum proto_scheduling after;
+    } rows[] = {{SCHEDULING_CORDONED, SCHEDULING_CORDONED},
+                {SCHEDULING_STAGED, SCHEDULING_STAGED},
+                {SCHEDULING_DRAINING, SCHEDULING_SCHEDULABLE},
+                {SCHEDULING_SCHEDULABLE, SCHEDULING_SCHEDULABLE}};
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct scene scene;
         scene_init(&scene);
@@ -265,30 +265,30 @@ static void cordoned_and_staged_stay_with_the_id_and_draining_with_the_incarnati
 
 static void what_operators_set_outlives_a_drain_and_the_restart_after_it(void)
 {
-    static const enum placement_scheduling schedulings[] = {PLACEMENT_CORDONED, PLACEMENT_STAGED};
+    static const enum proto_scheduling schedulings[] = {SCHEDULING_CORDONED, SCHEDULING_STAGED};
     for (size_t i = 0; i < sizeof schedulings / sizeof schedulings[0]; i++) {
         struct scene scene;
         scene_init(&scene);
         (void)scene_register(&scene, "a", 1, "");
         (void)scene_update(&scene, "a", "scheduling", (int)schedulings[i]);
-        CU_ASSERT_EQUAL(scene_update(&scene, "a", "scheduling", PLACEMENT_DRAINING), QVT_OK);
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_DRAINING);
+        CU_ASSERT_EQUAL(scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING), QVT_OK);
+        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
         CU_ASSERT_EQUAL(scene_silo(&scene, "a")->operator_scheduling, schedulings[i]);
         (void)scene_register(&scene, "a", 1, "Order=1.0.0");
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_DRAINING);
-        (void)scene_update(&scene, "a", "status", PLACEMENT_SHUTTING_DOWN);
+        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
+        (void)scene_update(&scene, "a", "status", SILO_STATUS_SHUTTING_DOWN);
         (void)scene_unregister(&scene, "a");
         CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
         (void)scene_register(&scene, "a", 2, "");
         CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
-        (void)scene_update(&scene, "a", "scheduling", PLACEMENT_DRAINING);
+        (void)scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING);
         (void)scene_register(&scene, "a", 3, "");
         CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
-        (void)scene_update(&scene, "a", "scheduling", PLACEMENT_DRAINING);
-        (void)scene_update(&scene, "a", "scheduling", PLACEMENT_SCHEDULABLE);
-        (void)scene_update(&scene, "a", "scheduling", PLACEMENT_DRAINING);
+        (void)scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING);
+        (void)scene_update(&scene, "a", "scheduling", SCHEDULING_SCHEDULABLE);
+        (void)scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING);
         (void)scene_register(&scene, "a", 4, "");
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_SCHEDULABLE);
+        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
         scene_deinit(&scene);
     }
 }
@@ -304,11 +304,11 @@ static void register_scheduling(struct scene *scene, const char *silo_id, uint8_
 
 static void a_first_registration_may_come_staged_or_cordoned_and_never_draining(void)
 {
-    static const enum placement_scheduling rows[][2] = {{PLACEMENT_SCHEDULING_UNSPECIFIED, PLACEMENT_SCHEDULABLE},
-                                                        {PLACEMENT_SCHEDULABLE, PLACEMENT_SCHEDULABLE},
-                                                        {PLACEMENT_STAGED, PLACEMENT_STAGED},
-                                                        {PLACEMENT_CORDONED, PLACEMENT_CORDONED},
-                                                        {PLACEMENT_DRAINING, PLACEMENT_SCHEDULABLE}};
+    static const enum proto_scheduling rows[][2] = {{SCHEDULING_UNSPECIFIED, SCHEDULING_SCHEDULABLE},
+                                                    {SCHEDULING_SCHEDULABLE, SCHEDULING_SCHEDULABLE},
+                                                    {SCHEDULING_STAGED, SCHEDULING_STAGED},
+                                                    {SCHEDULING_CORDONED, SCHEDULING_CORDONED},
+                                                    {SCHEDULING_DRAINING, SCHEDULING_SCHEDULABLE}};
     struct scene scene;
     scene_init(&scene);
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -323,15 +323,15 @@ static void only_draining_is_heard_from_a_silo_that_runs_and_nothing_from_a_new_
 {
     struct scene scene;
     scene_init(&scene);
-    register_scheduling(&scene, "a", 1, PLACEMENT_SCHEDULABLE);
-    register_scheduling(&scene, "a", 1, PLACEMENT_CORDONED);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_SCHEDULABLE);
-    register_scheduling(&scene, "a", 1, PLACEMENT_DRAINING);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_DRAINING);
-    register_scheduling(&scene, "a", 2, PLACEMENT_DRAINING);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_SCHEDULABLE);
-    register_scheduling(&scene, "a", 3, PLACEMENT_STAGED);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_SCHEDULABLE);
+    register_scheduling(&scene, "a", 1, SCHEDULING_SCHEDULABLE);
+    register_scheduling(&scene, "a", 1, SCHEDULING_CORDONED);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
+    register_scheduling(&scene, "a", 1, SCHEDULING_DRAINING);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
+    register_scheduling(&scene, "a", 2, SCHEDULING_DRAINING);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
+    register_scheduling(&scene, "a", 3, SCHEDULING_STAGED);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
     scene_deinit(&scene);
 }
 
@@ -345,7 +345,7 @@ static void a_silo_that_drains_goes_on_draining_when_the_store_was_lost(void)
     given.silo.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
     CU_ASSERT_EQUAL(run(&scene, &given), QVT_OK);
     CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), 77);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_DRAINING);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
     scene_deinit(&scene);
 }
 

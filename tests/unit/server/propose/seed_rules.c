@@ -74,7 +74,7 @@ static void register_updates_membership(void)
     begin();
     given("silo-1", 1, "OrderActor=2.1.0");
     settle();
-    CU_ASSERT_EQUAL(silo("silo-1")->status, PLACEMENT_ACTIVE);
+    CU_ASSERT_EQUAL(silo("silo-1")->status, SILO_STATUS_ACTIVE);
     EXPECT_SLICE(silo("silo-1")->address, "silo-1");
     CU_ASSERT_EQUAL(silo("silo-1")->port, 5000);
     CU_ASSERT_PTR_NULL(registry_silo(registry, qvt_slice_text("silo-2")));

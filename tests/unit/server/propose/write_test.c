@@ -298,12 +298,12 @@ static void status_only_moves_forward(void)
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
-    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", PLACEMENT_JOINING), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", PLACEMENT_SHUTTING_DOWN), QVT_OK);
-    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", PLACEMENT_ACTIVE), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", PLACEMENT_DEAD), QVT_OK);
+    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_JOINING), QVT_FAILED_PRECONDITION);
+    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_SHUTTING_DOWN), QVT_OK);
+    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_ACTIVE), QVT_FAILED_PRECONDITION);
+    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_DEAD), QVT_OK);
     CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_LEFT);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, PLACEMENT_DEAD);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_DEAD);
     scene_deinit(&scene);
 }
 
@@ -341,7 +341,7 @@ static void a_dead_incarnation_leaves_once_and_is_final(void)
 
 static void operators_cordon_and_stage_a_silo_id_that_is_dead(void)
 {
-    static const enum placement_scheduling choices[] = {PLACEMENT_CORDONED, PLACEMENT_STAGED, PLACEMENT_SCHEDULABLE};
+    static const enum proto_scheduling choices[] = {SCHEDULING_CORDONED, SCHEDULING_STAGED, SCHEDULING_SCHEDULABLE};
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
@@ -401,7 +401,7 @@ static void without_mask_what_is_set_changes(void)
     CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
     update.silo.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_CORDONED;
     CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_CORDONED);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_CORDONED);
     CU_ASSERT_EQUAL(scene_silo(&scene, "a")->port, 5000);
     scene_deinit(&scene);
 }
@@ -412,14 +412,14 @@ static void one_update_ends_a_draining_silo_and_lifts_its_cordon(void)
     struct update update;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
-    (void)scene_update(&scene, "a", "scheduling", PLACEMENT_CORDONED);
-    (void)scene_update(&scene, "a", "scheduling", PLACEMENT_DRAINING);
+    (void)scene_update(&scene, "a", "scheduling", SCHEDULING_CORDONED);
+    (void)scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING);
     given_update(&update, "a", "");
     update.silo.status = QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
     update.silo.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE;
     CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, PLACEMENT_DEAD);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_SCHEDULABLE);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_DEAD);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
     scene_deinit(&scene);
 }
 
@@ -437,7 +437,7 @@ static void a_silo_with_the_longest_record_allowed_can_leave(void)
     CU_ASSERT_EQUAL_FATAL(registry_new(&scene.registry, &scene.limits), QVT_OK);
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
     CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, PLACEMENT_DEAD);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_DEAD);
     scene_deinit(&scene);
 }
 
@@ -493,9 +493,9 @@ static void versions_are_replaced_and_everything_else_untouched(void)
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1.0.0 Cart=1.0.0");
-    (void)scene_update(&scene, "a", "scheduling", PLACEMENT_STAGED);
+    (void)scene_update(&scene, "a", "scheduling", SCHEDULING_STAGED);
     CU_ASSERT_EQUAL(scene_versions(&scene, "a", "Order=2.0.0"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, PLACEMENT_STAGED);
+    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_STAGED);
     CU_ASSERT_EQUAL(scene_silo(&scene, "a")->type_count, 1);
     CU_ASSERT_EQUAL(registry_candidate_count(scene.registry, qvt_slice_text("Cart")), 0);
     CU_ASSERT_EQUAL(registry_counts(scene.registry)->actor_types, 1);
@@ -547,18 +547,18 @@ static void a_types_own_policy_rules_over_the_clusters_default(void)
     struct placement_rules rules;
     scene_init(&scene);
     CU_ASSERT_PTR_NULL(registry_policy_for(scene.registry, qvt_slice_text("Order"), &rules));
-    CU_ASSERT_EQUAL(rules.mode, PLACEMENT_STRICT);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", PLACEMENT_MINOR, "", ""), QVT_OK);
+    CU_ASSERT_EQUAL(rules.mode, COMPATIBILITY_MODE_STRICT);
+    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "", ""), QVT_OK);
     CU_ASSERT_EQUAL(scene_revision(&scene), 1);
-    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, PLACEMENT_MINOR);
+    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MINOR);
     CU_ASSERT_EQUAL(rules_of(&scene, "Order").min_ready, 2);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", PLACEMENT_RANGE, "^1.2", ""), QVT_OK);
-    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, PLACEMENT_RANGE);
+    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "^1.2", ""), QVT_OK);
+    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_RANGE);
     EXPECT_SLICE(rules_of(&scene, "Order").range, "^1.2");
-    CU_ASSERT_EQUAL(rules_of(&scene, "Cart").mode, PLACEMENT_MINOR);
+    CU_ASSERT_EQUAL(rules_of(&scene, "Cart").mode, COMPATIBILITY_MODE_MINOR);
     CU_ASSERT_EQUAL(registry_counts(scene.registry)->policies, 2);
     CU_ASSERT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
-    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, PLACEMENT_MINOR);
+    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MINOR);
     CU_ASSERT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
@@ -569,14 +569,14 @@ static void what_a_types_policy_leaves_open_follows_the_clusters_default(void)
     struct scene scene;
     struct placement_rules rules;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", PLACEMENT_MODE_UNSPECIFIED, "", ""), QVT_OK);
-    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, PLACEMENT_STRICT);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", PLACEMENT_MAJOR, "", ""), QVT_OK);
-    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, PLACEMENT_MAJOR);
+    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_UNSPECIFIED, "", ""), QVT_OK);
+    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_STRICT);
+    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MAJOR, "", ""), QVT_OK);
+    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MAJOR);
     const struct registry_policy *policy = registry_policy_for(scene.registry, qvt_slice_text("Order"), &rules);
     EXPECT_SLICE(policy->actor_type, "Order");
     CU_ASSERT_EQUAL(policy->mod_revision, 1);
-    CU_ASSERT_EQUAL(policy->rules.mode, PLACEMENT_MODE_UNSPECIFIED);
+    CU_ASSERT_EQUAL(policy->rules.mode, COMPATIBILITY_MODE_UNSPECIFIED);
     scene_deinit(&scene);
 }
 
@@ -589,7 +589,7 @@ static void only_active_silos_are_listed_with_their_capabilities(void)
     (void)scene_register(&scene, "b", 2, "Order=1.0.0");
     (void)scene_register(&scene, "c", 3, "Order=1.0.0");
     (void)scene_register(&scene, "d", 4, "Order=1.0.0");
-    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", PLACEMENT_SHUTTING_DOWN), QVT_OK);
+    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_SHUTTING_DOWN), QVT_OK);
     CU_ASSERT_EQUAL(scene_unregister(&scene, "c"), QVT_OK);
     ask_capable(scene.registry, ids, sizeof ids);
     EXPECT_TEXT(ids, "b d");
@@ -602,15 +602,15 @@ static void policies_are_checked_and_etag_guarded(void)
     scene_init(&scene);
     CU_ASSERT_EQUAL(set_policy(&scene, "Order", 17, "", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "policy.mode");
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", PLACEMENT_RANGE, "^x^", ""), QVT_INVALID_ARGUMENT);
+    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "^x^", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "policy.range");
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", PLACEMENT_PATCH, "", "1.0000000000000000"), QVT_ABORTED);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", PLACEMENT_PATCH, "", ""), QVT_OK);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", PLACEMENT_PATCH, "", ""), QVT_OK);
+    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_PATCH, "", "1.0000000000000000"), QVT_ABORTED);
+    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_PATCH, "", ""), QVT_OK);
+    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_PATCH, "", ""), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", PLACEMENT_MAJOR, "", "1.0000000000000000"), QVT_ABORTED);
+    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_MAJOR, "", "1.0000000000000000"), QVT_ABORTED);
     EXPECT_TEXT(scene.error.reason, "ETAG_MISMATCH");
-    CU_ASSERT_EQUAL(registry_policy(scene.registry, qvt_slice_text("Order"))->rules.mode, PLACEMENT_PATCH);
+    CU_ASSERT_EQUAL(registry_policy(scene.registry, qvt_slice_text("Order"))->rules.mode, COMPATIBILITY_MODE_PATCH);
     scene_deinit(&scene);
 }
 
@@ -618,13 +618,13 @@ static void the_mode_range_needs_a_range_of_its_own_or_inherited(void)
 {
     struct scene scene;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", PLACEMENT_RANGE, "", ""), QVT_INVALID_ARGUMENT);
+    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_RANGE, "", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "policy.range");
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", PLACEMENT_RANGE, "", ""), QVT_INVALID_ARGUMENT);
+    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "policy.range");
     CU_ASSERT_EQUAL(scene_revision(&scene), 0);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", PLACEMENT_MINOR, "^1", ""), QVT_OK);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", PLACEMENT_RANGE, "", ""), QVT_OK);
+    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "^1", ""), QVT_OK);
+    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "", ""), QVT_OK);
     EXPECT_SLICE(rules_of(&scene, "Order").range, "^1");
     scene_deinit(&scene);
 }
@@ -633,16 +633,16 @@ static void a_range_that_others_inherit_stays(void)
 {
     struct scene scene;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", PLACEMENT_MODE_UNSPECIFIED, "^1", ""), QVT_OK);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Cart", PLACEMENT_MINOR, "", ""), QVT_OK);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", PLACEMENT_RANGE, "", ""), QVT_OK);
+    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_UNSPECIFIED, "^1", ""), QVT_OK);
+    CU_ASSERT_EQUAL(set_policy(&scene, "Cart", COMPATIBILITY_MODE_MINOR, "", ""), QVT_OK);
+    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "", ""), QVT_OK);
     CU_ASSERT_EQUAL(delete_policy(&scene, ""), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "RANGE_INHERITED");
     EXPECT_TEXT(scene.error.facts[0].value, "Order");
-    CU_ASSERT_EQUAL(set_policy(&scene, "", PLACEMENT_MINOR, "", ""), QVT_FAILED_PRECONDITION);
+    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "", ""), QVT_FAILED_PRECONDITION);
     CU_ASSERT_EQUAL(scene_revision(&scene), 3);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", PLACEMENT_MINOR, "^2", ""), QVT_OK);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", PLACEMENT_RANGE, "^3", ""), QVT_OK);
+    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "^2", ""), QVT_OK);
+    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "^3", ""), QVT_OK);
     CU_ASSERT_EQUAL(delete_policy(&scene, ""), QVT_OK);
     CU_ASSERT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
     scene_deinit(&scene);
@@ -657,7 +657,7 @@ static void a_range_inherited_within_one_batch_stays(void)
     Quark__Version__V1__DeletePolicyRequest delete;
     Quark__Version__V1__Policy policy;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", PLACEMENT_MODE_UNSPECIFIED, "^1", ""), QVT_OK);
+    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_UNSPECIFIED, "^1", ""), QVT_OK);
     quark__version__v1__set_policy_request__init(&set);
     quark__version__v1__delete_policy_request__init(&delete);
     quark__version__v1__policy__init(&policy);

@@ -46,9 +46,9 @@ static void encode(const silo_info *asked, struct buf *out)
     silo.incarnation = (struct incarnation){.instance_id = qvt_slice_make(instance, sizeof instance),
                                             .number = UINT64_MAX,
                                             .registered_at_us = REGISTERED_US,
-                                            .status = PLACEMENT_ACTIVE,
-                                            .scheduling = PLACEMENT_DRAINING,
-                                            .operator_scheduling = PLACEMENT_CORDONED,
+                                            .status = SILO_STATUS_ACTIVE,
+                                            .scheduling = SCHEDULING_DRAINING,
+                                            .operator_scheduling = SCHEDULING_CORDONED,
                                             .suspect = true,
                                             .unhealthy = true};
     CU_ASSERT_EQUAL_FATAL(map_collect_labels(&silo.labels, asked), QVT_OK);
@@ -120,7 +120,7 @@ static void every_field_is_written_as_protobuf_c_does(void)
     CU_ASSERT_EQUAL(read->lease_ttl->seconds * 1000 + read->lease_ttl->nanos / 1000000, TTL_MS);
     CU_ASSERT_EQUAL(read->registered_at->seconds * 1000000 + read->registered_at->nanos / 1000, REGISTERED_US);
     EXPECT_TEXT(read->etag, "300.0123456789abcdef");
-    CU_ASSERT_EQUAL((int)read->scheduling_after_drain, PLACEMENT_CORDONED);
+    CU_ASSERT_EQUAL((int)read->scheduling_after_drain, SCHEDULING_CORDONED);
     EXPECT_TEXT(read->region_id, "region");
     EXPECT_TEXT(read->build_id, "build");
     CU_ASSERT_EQUAL(read->deploy_epoch, UINT64_MAX);

@@ -78,9 +78,9 @@ static struct new_silo roll_image(const struct given_silo *given, struct texts *
         .instance_id = qvt_slice_make(given->instance, roll(2) * sizeof given->instance),
         .number = roll_number(),
         .registered_at_us = (int64_t)roll(INT64_C(4000000000000000)),
-        .status = (enum placement_status)(PLACEMENT_JOINING + roll(PLACEMENT_DEAD)),
-        .scheduling = (enum placement_scheduling)roll(PLACEMENT_DRAINING + 1),
-        .operator_scheduling = (enum placement_scheduling)roll(PLACEMENT_DRAINING + 1),
+        .status = (enum proto_silo_status)(SILO_STATUS_JOINING + roll(SILO_STATUS_DEAD)),
+        .scheduling = (enum proto_scheduling)roll(SCHEDULING_DRAINING + 1),
+        .operator_scheduling = (enum proto_scheduling)roll(SCHEDULING_DRAINING + 1),
         .suspect = roll(2) == 0,
         .unhealthy = roll(2) == 0,
     };

@@ -390,7 +390,7 @@ static void a_silo_that_registers_again_before_its_lease_ends_does_not_expire(vo
         CU_ASSERT_EQUAL(pair.answers, 3);
         CU_ASSERT_EQUAL(pair.status[0], QVT_OK);
         const struct registry_silo *silo = registry_silo(replica_registry(pair.replica), qvt_slice_text("s0"));
-        CU_ASSERT_EQUAL(silo->status, PLACEMENT_ACTIVE);
+        CU_ASSERT_EQUAL(silo->status, SILO_STATUS_ACTIVE);
         end_pair();
     }
 }
@@ -431,7 +431,7 @@ static void a_silo_expires_whose_registration_is_heard_of_late(void)
         replica_turn(pair.replica);
     }
     const struct registry_silo *silo = registry_silo(replica_registry(pair.replica), qvt_slice_text("s0"));
-    CU_ASSERT_EQUAL(silo->status, PLACEMENT_DEAD);
+    CU_ASSERT_EQUAL(silo->status, SILO_STATUS_DEAD);
     end_pair();
 }
 
@@ -444,7 +444,7 @@ static void silos_that_expired_long_ago_do_not_prolong_a_pause(void)
         snprintf(id, sizeof id, "old%d", i);
         CU_ASSERT_EQUAL(world_register(&pair.world, id, 1, 60000), QVT_OK);
         world_advance_ms(&pair.world, 61000);
-        CU_ASSERT_EQUAL(world_silo(&pair.world, id)->status, PLACEMENT_DEAD);
+        CU_ASSERT_EQUAL(world_silo(&pair.world, id)->status, SILO_STATUS_DEAD);
     }
     for (int i = 0; i < 10; i++) {
         snprintf(id, sizeof id, "s%d", i);
@@ -466,12 +466,12 @@ static void a_clock_put_forward_keeps_history_and_requests(void)
     struct world world;
     world_init(&world);
     CU_ASSERT_EQUAL(world_register(&world, "a", 1, 600000), QVT_OK);
-    set_scheduling(&world, PLACEMENT_CORDONED, "x");
-    set_scheduling(&world, PLACEMENT_SCHEDULABLE, "y");
+    set_scheduling(&world, SCHEDULING_CORDONED, "x");
+    set_scheduling(&world, SCHEDULING_SCHEDULABLE, "y");
     world.clock.wall_us += 2 * world.limits.history_us;
     CU_ASSERT_EQUAL(world_register(&world, "b", 1, 600000), QVT_OK);
-    set_scheduling(&world, PLACEMENT_CORDONED, "x");
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->scheduling, PLACEMENT_SCHEDULABLE);
+    set_scheduling(&world, SCHEDULING_CORDONED, "x");
+    CU_ASSERT_EQUAL(world_silo(&world, "a")->scheduling, SCHEDULING_SCHEDULABLE);
     CU_ASSERT_EQUAL(registry_history_first(replica_registry(world.replica)), 1);
     world_deinit(&world);
 }
@@ -626,7 +626,7 @@ static void a_renewal_in_time_beats_an_expiry_on_its_way(void)
     CU_ASSERT_EQUAL(pair.held.last_change_count, 1);
     held_store_release(&pair.held, HELD_PASS);
     const struct registry_silo *silo = registry_silo(replica_registry(pair.replica), qvt_slice_text("s0"));
-    CU_ASSERT_EQUAL(silo->status, PLACEMENT_ACTIVE);
+    CU_ASSERT_EQUAL(silo->status, SILO_STATUS_ACTIVE);
     end_pair();
 }
 

@@ -41,7 +41,7 @@ static void run_for(struct world *world, int count, int alive, int64_t duration_
 
 static uint32_t dead(const struct world *world)
 {
-    return world_counts(world)->silos_by_status[PLACEMENT_DEAD];
+    return world_counts(world)->silos_by_status[SILO_STATUS_DEAD];
 }
 
 static void three_silos_with_one_killed_it_expires(void)
@@ -68,7 +68,7 @@ static void among_slow_silos_a_dead_one_expires(void)
             }
         }
     }
-    CU_ASSERT_EQUAL(world_silo(&world, name(0))->status, PLACEMENT_DEAD);
+    CU_ASSERT_EQUAL(world_silo(&world, name(0))->status, SILO_STATUS_DEAD);
     CU_ASSERT_EQUAL(dead(&world), 1);
     world_deinit(&world);
 }
@@ -137,10 +137,10 @@ static uint32_t offered(const struct world *world)
 {
     struct placement_candidate candidates[16];
     struct registry_host hosts[16];
-    enum placement_drop drops[16];
+    enum proto_drop_reason drops[16];
     uint32_t order[16];
     uint32_t chosen = 0;
-    enum placement_empty empty;
+    enum proto_empty_reason empty;
     const struct placement_question question = {.version = NULL};
     struct registry *registry = replica_registry(world->replica);
     uint32_t count = registry_candidate_count(registry, qvt_slice_text("Order"));
@@ -291,7 +291,7 @@ static void planned_leaves_of_all_never_pause(void)
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     for (int i = 0; i < 5; i++) {
-        CU_ASSERT_EQUAL(world_update_status(&world, name(i), PLACEMENT_SHUTTING_DOWN), QVT_OK);
+        CU_ASSERT_EQUAL(world_update_status(&world, name(i), SILO_STATUS_SHUTTING_DOWN), QVT_OK);
     }
     for (int i = 5; i < 10; i++) {
         CU_ASSERT_EQUAL(world_unregister(&world, name(i)), QVT_OK);

@@ -14,9 +14,9 @@ static void a_silo_expires_when_its_lease_is_over_and_not_before(void)
     world_init(&world);
     CU_ASSERT_EQUAL(world_register(&world, "a", 1, 15000), QVT_OK);
     world_advance_ms(&world, 14999);
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, PLACEMENT_ACTIVE);
+    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_ACTIVE);
     world_advance_ms(&world, 1);
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, PLACEMENT_DEAD);
+    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_DEAD);
     EXPECT_TEXT(world.events, "2 7 6");
     CU_ASSERT_EQUAL(world_beat(&world, "a", -1), QVT_NOT_FOUND);
     EXPECT_TEXT(world.error.reason, "LEASE_EXPIRED");
@@ -47,7 +47,7 @@ static void a_silo_that_misses_two_heartbeats_is_suspect(void)
     CU_ASSERT_FALSE(world_silo(&world, "a")->suspect);
     world_advance_ms(&world, 1);
     CU_ASSERT_TRUE(world_silo(&world, "a")->suspect);
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, PLACEMENT_ACTIVE);
+    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_ACTIVE);
     world_deinit(&world);
 }
 
@@ -158,7 +158,7 @@ static void many_silos_expire_in_one_change_of_a_thousand(void)
     }
     world.changes = 0;
     world_advance_ms(&world, 15000);
-    CU_ASSERT_EQUAL(world_counts(&world)->silos_by_status[PLACEMENT_DEAD], 1500);
+    CU_ASSERT_EQUAL(world_counts(&world)->silos_by_status[SILO_STATUS_DEAD], 1500);
     /* Two of suspicion, two of expiry. */
     CU_ASSERT_EQUAL(world.changes, 4);
     world_deinit(&world);
@@ -192,7 +192,7 @@ static void a_superseded_heartbeat_is_refused(void)
     world_advance_ms(&world, 10000);
     CU_ASSERT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
     world_advance_ms(&world, 10000);
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, PLACEMENT_ACTIVE);
+    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_ACTIVE);
     world_deinit(&world);
 }
 

@@ -66,7 +66,7 @@ static void silos_expire_in_the_end(void)
         failed = alloc_failed();
         alloc_fail_at(0);
         world_advance_ms(&world, 6000);
-        CU_ASSERT_EQUAL(world_counts(&world)->silos_by_status[PLACEMENT_DEAD], 2);
+        CU_ASSERT_EQUAL(world_counts(&world)->silos_by_status[SILO_STATUS_DEAD], 2);
         world_deinit(&world);
     }
 }

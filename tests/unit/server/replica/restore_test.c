@@ -15,7 +15,7 @@ struct scene {
     struct replica *replica;
 };
 
-static void set_mode(struct world *world, enum placement_mode mode)
+static void set_mode(struct world *world, enum proto_compatibility_mode mode)
 {
     Quark__Version__V1__SetPolicyRequest request;
     Quark__Version__V1__Policy policy;
@@ -30,10 +30,10 @@ static void set_mode(struct world *world, enum placement_mode mode)
     CU_ASSERT_EQUAL(world->status, QVT_OK);
 }
 
-static enum placement_mode mode_of(struct replica *replica)
+static enum proto_compatibility_mode mode_of(struct replica *replica)
 {
     const struct registry_policy *policy = registry_policy(replica_registry(replica), qvt_slice_text("Order"));
-    return policy == NULL ? PLACEMENT_MODE_UNSPECIFIED : policy->rules.mode;
+    return policy == NULL ? COMPATIBILITY_MODE_UNSPECIFIED : policy->rules.mode;
 }
 
 /* The lost store had the mode PATCH, and a silo that registered when the clock was ahead. The replica is about to put
@@ -41,7 +41,7 @@ static enum placement_mode mode_of(struct replica *replica)
 static void scene_begin(struct scene *scene, int64_t ahead_us)
 {
     world_init(&scene->lost);
-    set_mode(&scene->lost, PLACEMENT_PATCH);
+    set_mode(&scene->lost, COMPATIBILITY_MODE_PATCH);
     scene->lost.clock.wall_us += ahead_us;
     CU_ASSERT_EQUAL(world_register(&scene->lost, "s", 1, 60000), QVT_OK);
     scene->lost.clock.wall_us -= ahead_us;
@@ -92,8 +92,8 @@ static void a_lost_policy_comes_back(void)
         struct scene scene;
         scene_begin(&scene, 0);
         let_go(&scene, fates[i]);
-        CU_ASSERT_EQUAL(mode_of(scene.replica), PLACEMENT_PATCH);
-        CU_ASSERT_EQUAL(mode_of(scene.anew.replica), PLACEMENT_PATCH);
+        CU_ASSERT_EQUAL(mode_of(scene.replica), COMPATIBILITY_MODE_PATCH);
+        CU_ASSERT_EQUAL(mode_of(scene.anew.replica), COMPATIBILITY_MODE_PATCH);
         scene_end(&scene);
     }
 }
@@ -103,10 +103,10 @@ static void a_policy_that_was_set_meanwhile_stays(void)
 {
     struct scene scene;
     scene_begin(&scene, 0);
-    set_mode(&scene.anew, PLACEMENT_MAJOR);
+    set_mode(&scene.anew, COMPATIBILITY_MODE_MAJOR);
     let_go(&scene, HELD_UNCERTAIN_LOST);
-    CU_ASSERT_EQUAL(mode_of(scene.replica), PLACEMENT_MAJOR);
-    CU_ASSERT_EQUAL(mode_of(scene.anew.replica), PLACEMENT_MAJOR);
+    CU_ASSERT_EQUAL(mode_of(scene.replica), COMPATIBILITY_MODE_MAJOR);
+    CU_ASSERT_EQUAL(mode_of(scene.anew.replica), COMPATIBILITY_MODE_MAJOR);
     scene_end(&scene);
 }
 
@@ -127,8 +127,8 @@ static void nothing_comes_back_into_a_cluster_that_was_deleted_meanwhile(void)
     replica_submit(scene.anew.replica, &command, world_on_outcome, &scene.anew);
     world_settle(&scene.anew);
     let_go(&scene, HELD_UNCERTAIN_LOST);
-    CU_ASSERT_EQUAL(mode_of(scene.replica), PLACEMENT_MODE_UNSPECIFIED);
-    CU_ASSERT_EQUAL(mode_of(scene.anew.replica), PLACEMENT_MODE_UNSPECIFIED);
+    CU_ASSERT_EQUAL(mode_of(scene.replica), COMPATIBILITY_MODE_UNSPECIFIED);
+    CU_ASSERT_EQUAL(mode_of(scene.anew.replica), COMPATIBILITY_MODE_UNSPECIFIED);
     scene_end(&scene);
 }
 

@@ -140,7 +140,7 @@ static const rollout_message *last_rollout(void)
     return image_message(registry_last_rollout(replica_registry(cluster->replica), qvt_slice_text("Order")));
 }
 
-static bool is(enum rollout_state state, uint32_t step)
+static bool is(enum proto_rollout_state state, uint32_t step)
 {
     return (int)last_rollout()->state == (int)state && last_rollout()->step == step;
 }
@@ -223,9 +223,9 @@ static void time_of_a_step_runs_only_with_silos_and_not_in_a_pause(void)
     CU_ASSERT_FALSE(status_now().is_stalled);
     CONTROL(RESUME);
     fixture_advance_ms(&fixture, MINUTE_MS - 1000);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 0));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
     fixture_advance_ms(&fixture, 2000);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 1));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1));
     fixture_close(&fixture);
 }
 
@@ -235,11 +235,11 @@ static void suspicion_holds_the_step_until_fresh_calls_clear_it(void)
     serve(115, BUSY, GOOD);
     serve(5, BUSY, FAILING);
     serve(5, BUSY, GOOD);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 0) && last_rollout()->actor_types[0]->suspicion != NULL);
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0) && last_rollout()->actor_types[0]->suspicion != NULL);
     serve(15, BUSY, GOOD);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 1) && last_rollout()->actor_types[0]->suspicion == NULL);
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1) && last_rollout()->actor_types[0]->suspicion == NULL);
     serve(15, BUSY, FAILING);
-    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 1));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 1));
     fixture_close(&fixture);
 }
 
@@ -248,9 +248,9 @@ static void suspicion_stands_if_no_call_comes_for_15_s(void)
     begin_rollout(0);
     serve(5, BUSY, FAILING);
     serve(10, BUSY, IDLE);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 0));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
     serve(10, BUSY, IDLE);
-    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 0));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
     fixture_close(&fixture);
 }
 
@@ -260,18 +260,18 @@ static void resume_accepts_one_finding_for_one_step(void)
     serve(30, BUSY, SLOW); /* caches are cold */
     CU_ASSERT_PTR_NULL(last_rollout()->actor_types[0]->suspicion);
     serve(20, BUSY, SLOW);
-    CU_ASSERT_TRUE_FATAL(is(ROLLOUT_FROZEN, 0));
+    CU_ASSERT_TRUE_FATAL(is(ROLLOUT_STATE_FROZEN, 0));
     CU_ASSERT_EQUAL((int)last_rollout()->decision->verdict, COMPARISON_SLOWER);
     CONTROL(RESUME);
     serve(20, BUSY, SLOW);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 0));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
     serve(15, BUSY, FAILING);
-    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 0));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
     CONTROL(RESUME);
     serve(20, BUSY, (struct served){.failed = 100, .is_slow = true});
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 0));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
     serve(50, BUSY, FAILING);
-    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 1));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 1));
     fixture_close(&fixture);
 }
 
@@ -279,13 +279,13 @@ static void silent_target_holds_the_step_unless_few_actors_are_called(void)
 {
     begin_rollout(0);
     serve(150, (struct served){.ok = 10000, .actors = 700}, IDLE);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 1));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1));
     serve(10, (struct served){.ok = 10000, .actors = 700}, GOOD);
     serve(300, (struct served){.ok = 10000, .actors = 700}, IDLE); /* it hangs after its first calls */
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 1));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1));
     CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
     serve(5, BUSY, GOOD);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 2));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 2));
     fixture_close(&fixture);
 }
 
@@ -298,7 +298,7 @@ static void last_step_is_judged_by_the_baseline(void)
     serve(300, IDLE, IDLE);
     CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
     serve(15, IDLE, (struct served){.ok = 900, .failed = 100});
-    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 3));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 3));
     fixture_close(&fixture);
 }
 
@@ -306,11 +306,11 @@ static void type_that_nobody_calls_goes_through_and_says_so(void)
 {
     begin_rollout(60);
     serve(11 * 60, IDLE, IDLE);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 3));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 3));
     CONTROL(ROLL_BACK);
     start_rollout("2.0.0", ""); /* the calls are too old for a baseline now */
     serve(9 * 60, IDLE, IDLE);
-    CU_ASSERT_TRUE(is(ROLLOUT_COMPLETED, 3) && last_rollout()->nothing_compared);
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_COMPLETED, 3) && last_rollout()->nothing_compared);
     fixture_close(&fixture);
 }
 
@@ -348,7 +348,7 @@ static void share_follows_the_silos_between_two_steps(void)
     start_rollout("2.0.0", "");
     set_silos("new", "2.0.0", 0, 2);
     fixture_advance_ms(&fixture, 5 * MINUTE_MS);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 1) && type_state()->placement.basis_points == 1000);
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1) && type_state()->placement.basis_points == 1000);
     set_silos("new", "2.0.0", 2, 4);
     CU_ASSERT_EQUAL(type_state()->placement.basis_points, 2000);
     set_silos("new", "2.0.0", 4, 2);
@@ -357,7 +357,7 @@ static void share_follows_the_silos_between_two_steps(void)
     CU_ASSERT_EQUAL(type_state()->placement.basis_points, 2000);
     CONTROL(RESUME);
     fixture_advance_ms(&fixture, 200);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 2) && type_state()->placement.basis_points == 2500);
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 2) && type_state()->placement.basis_points == 2500);
     fixture_close(&fixture);
 }
 
@@ -406,13 +406,13 @@ static void each_approval_ends_one_step_and_waiting_for_it_is_no_stall(void)
     begin_with_approvals();
     for (uint32_t step = 0; step < 2; step++) {
         fixture_advance_ms(&fixture, 16 * MINUTE_MS);
-        CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, step));
+        CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, step));
         CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_APPROVAL);
         CU_ASSERT_FALSE(status_now().is_stalled);
         CONTROL(APPROVE);
     }
     fixture_advance_ms(&fixture, 1000);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 2));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 2));
     fixture_close(&fixture);
 }
 
@@ -424,7 +424,7 @@ static void approved_step_still_needs_its_evidence(void)
     serve(10, BUSY, IDLE);
     CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
     serve(60, BUSY, FAILING);
-    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 0));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
     fixture_close(&fixture);
 }
 
@@ -433,7 +433,7 @@ static void cold_caches_do_not_stop_a_step_that_has_only_an_approval(void)
     begin_with_approvals();
     serve(25, BUSY, SLOW);
     serve(60, BUSY, GOOD);
-    CU_ASSERT_TRUE(is(ROLLOUT_RUNNING, 0));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
     fixture_close(&fixture);
 }
 
@@ -441,12 +441,12 @@ static void freeze_keeps_the_share_and_its_resume_accepts_no_finding(void)
 {
     begin_with_approvals();
     CONTROL(FREEZE);
-    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 0));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
     CU_ASSERT_EQUAL(type_state()->placement.basis_points, 1000);
     CONTROL(RESUME);
     CU_ASSERT(last_rollout()->decision == NULL && last_rollout()->reason[0] == '\0');
     serve(60, BUSY, FAILING);
-    CU_ASSERT_TRUE(is(ROLLOUT_FROZEN, 0));
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
     fixture_close(&fixture);
 }
 

@@ -215,12 +215,12 @@ static void the_policy_in_force_is_merged_with_the_clusters_default(void)
 {
     fixture_open(&fixture, NULL);
     CU_ASSERT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "2.0.0"), 1);
-    set_policy("Order", 0, PLACEMENT_LATEST);
-    set_policy("", PLACEMENT_MAJOR, 0);
+    set_policy("Order", 0, SELECTOR_LATEST);
+    set_policy("", COMPATIBILITY_MODE_MAJOR, 0);
     Quark__Version__V1__GetPolicyResponse *shown = get_policy("Order");
     EXPECT_TEXT(shown->policy->actor_type, "Order");
-    CU_ASSERT_EQUAL((int)shown->policy->mode, PLACEMENT_MAJOR);
-    CU_ASSERT_EQUAL((int)shown->policy->selector, PLACEMENT_LATEST);
+    CU_ASSERT_EQUAL((int)shown->policy->mode, COMPATIBILITY_MODE_MAJOR);
+    CU_ASSERT_EQUAL((int)shown->policy->selector, SELECTOR_LATEST);
     CU_ASSERT_EQUAL(shown->policy->min_ready, 2);
     CU_ASSERT_EQUAL(shown->policy->mod_revision, 2);
     CU_ASSERT(shown->policy->etag[0] != 0);
@@ -235,7 +235,7 @@ static void a_ramp_of_the_clusters_default_names_prereleases_of_every_type(void)
 {
     fixture_open(&fixture, NULL);
     CU_ASSERT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "2.1.0-rc.1"), 1);
-    set_policy("Order", PLACEMENT_MINOR, 0);
+    set_policy("Order", COMPATIBILITY_MODE_MINOR, 0);
     Quark__Version__V1__FindCompatibleSilosResponse *answer = find("", "Order", "2.0.0");
     CU_ASSERT_EQUAL(answer->n_silos, 0);
     drop(answer);

@@ -126,9 +126,10 @@ static void a_find_among_many_silos_has_the_answer_of_a_small_one(void)
         request.actor_type = PICK("Order");
         request.version = PICK("", "1.2.0", "1.2.5", "1.3.0", "2.0.0-rc.1", "3.0.0");
         request.range = PICK("", "", "", ">=1.2.0 <2.0.0");
-        request.mode = request.range[0] != '\0' ? 0 : (Quark__Version__V1__CompatibilityMode)roll(PLACEMENT_RANGE);
+        request.mode =
+            request.range[0] != '\0' ? 0 : (Quark__Version__V1__CompatibilityMode)roll(COMPATIBILITY_MODE_RANGE);
         request.selector =
-            (Quark__Version__V1__Selector)roll(request.version[0] == '\0' ? PLACEMENT_CLOSEST : PLACEMENT_RAMP);
+            (Quark__Version__V1__Selector)roll(request.version[0] == '\0' ? SELECTOR_CLOSEST : SELECTOR_RAMP);
         request.limit = (uint32_t)(roll(2) * roll(SILOS));
         request.explain = roll(3) == 0;
         fixture.service->silos_a_turn = UINT32_MAX;

@@ -397,7 +397,7 @@ struct change *scene_silo(struct scene *scene, struct position *head, const char
     struct buf value = BUF_INIT;
     QVT_ASSERT(wire_put_text(&value, SILO_INFO_FIELD_SILO_ID, qvt_slice_text(id)) == QVT_OK);
     QVT_ASSERT(wire_put_varint(&value, SILO_INFO_FIELD_INCARNATION, lease.incarnation) == QVT_OK);
-    QVT_ASSERT(wire_put_varint(&value, SILO_INFO_FIELD_STATUS, dead ? PLACEMENT_DEAD : PLACEMENT_ACTIVE) == QVT_OK);
+    QVT_ASSERT(wire_put_varint(&value, SILO_INFO_FIELD_STATUS, dead ? SILO_STATUS_DEAD : SILO_STATUS_ACTIVE) == QVT_OK);
     QVT_ASSERT(wire_put_time_us(&value, SILO_INFO_FIELD_LEASE_TTL, (int64_t)lease.ttl_ms * 1000) == QVT_OK);
     struct change *change = put_value(scene, head, RECORD_KIND_SILO, id, buf_slice(&value));
     buf_deinit(&value);

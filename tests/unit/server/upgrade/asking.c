@@ -94,16 +94,16 @@ void asking_overflow(struct asking *asking, uint32_t size)
     asking_put(asking, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(actor_type), &state.base);
 }
 
-static enum placement_mode mode_of(const char *name)
+static enum proto_compatibility_mode mode_of(const char *name)
 {
     static const char *const NAMES[] = {"", "STRICT", "PATCH", "MINOR", "MAJOR", "BACKWARD", "RANGE"};
     for (unsigned mode = 0; mode < sizeof(NAMES) / sizeof(NAMES[0]); mode++) {
         if (strcmp(NAMES[mode], name) == 0) {
-            return (enum placement_mode)mode;
+            return (enum proto_compatibility_mode)mode;
         }
     }
     CU_FAIL_FATAL("no such mode");
-    return PLACEMENT_MODE_UNSPECIFIED;
+    return COMPATIBILITY_MODE_UNSPECIFIED;
 }
 
 void asking_ask(struct asking *asking, const char *questions)

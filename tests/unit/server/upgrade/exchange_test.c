@@ -72,7 +72,7 @@ static void demand_decodes_by_the_schema(void)
         .actor_type = qvt_slice_text("Order"),
         .version = qvt_slice_text("1.0.0"),
         .range = qvt_slice_text("^1"),
-        .mode = PLACEMENT_MINOR,
+        .mode = COMPATIBILITY_MODE_MINOR,
         .has_fingerprint = true,
         .fingerprint = 42,
         .has_no_older = true,

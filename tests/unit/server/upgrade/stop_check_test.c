@@ -178,10 +178,10 @@ static void silos_that_take_no_calls_do_not_count_as_left(void)
     asking_register(&asking, "a Order=1.0.0; b Order=1.0.0; c Order=1.0.0");
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
-    CU_ASSERT_EQUAL(scene_update(&asking.scene, "b", "scheduling", PLACEMENT_CORDONED), QVT_OK);
-    CU_ASSERT_EQUAL(scene_update(&asking.scene, "c", "scheduling", PLACEMENT_DRAINING), QVT_OK);
+    CU_ASSERT_EQUAL(scene_update(&asking.scene, "b", "scheduling", SCHEDULING_CORDONED), QVT_OK);
+    CU_ASSERT_EQUAL(scene_update(&asking.scene, "c", "scheduling", SCHEDULING_DRAINING), QVT_OK);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"), "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
-    CU_ASSERT_EQUAL(scene_update(&asking.scene, "a", "scheduling", PLACEMENT_DRAINING), QVT_OK);
+    CU_ASSERT_EQUAL(scene_update(&asking.scene, "a", "scheduling", SCHEDULING_DRAINING), QVT_OK);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"), "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
     asking_close(&asking);
 }
@@ -241,15 +241,16 @@ static void questions_of_more_than_10_minutes_ago_do_not_count(void)
 
 static void other_policies_and_more_silos_are_taken_into_account(void)
 {
-    const struct stop_policy lax = {.rules = {.mode = PLACEMENT_MAJOR, .min_ready = 1, .has_min_ready = true}};
-    const struct stop_policy strict = {.actor_type = qvt_slice_text("Order"), .rules = {.mode = PLACEMENT_STRICT}};
+    const struct stop_policy lax = {.rules = {.mode = COMPATIBILITY_MODE_MAJOR, .min_ready = 1, .has_min_ready = true}};
+    const struct stop_policy strict = {.actor_type = qvt_slice_text("Order"),
+                                       .rules = {.mode = COMPATIBILITY_MODE_STRICT}};
     const struct stop_policy both[] = {lax, strict};
     struct semver version;
     const char *why = NULL;
     CU_ASSERT_EQUAL_FATAL(semver_parse(&version, qvt_slice_text("1.0.0"), &why), QVT_OK);
     const struct stop_added added[] = {
-        {qvt_slice_text("Order"), {.version = &version, .status = PLACEMENT_ACTIVE}},
-        {qvt_slice_text("Order"), {.version = &version, .status = PLACEMENT_ACTIVE}},
+        {qvt_slice_text("Order"), {.version = &version, .status = SILO_STATUS_ACTIVE}},
+        {qvt_slice_text("Order"), {.version = &version, .status = SILO_STATUS_ACTIVE}},
     };
     asking_open(&asking);
     asking_register(&asking, "a Order=1.0.0; b Order=2.0.0");
@@ -322,7 +323,7 @@ static void what_if_questions_follow_the_shares(void)
     EXPECT_TEXT(judge(with_share, ""), "SAFE");
     EXPECT_TEXT(judge(with_share, ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 to-target");
     const struct semver *current = registry_type_state(asking.scene.registry, share.actor_type)->placement.current;
-    const struct stop_added added = {share.actor_type, {.version = current, .status = PLACEMENT_ACTIVE}};
+    const struct stop_added added = {share.actor_type, {.version = current, .status = SILO_STATUS_ACTIVE}};
     EXPECT_TEXT(judge((struct stop_plan){.added = &added, .added_count = 1}, ALL_OLD),
                 "DEGRADED: DEGRADED Order 1.0.0 6>1 half");
     asking_close(&asking);

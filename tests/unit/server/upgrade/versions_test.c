@@ -29,7 +29,7 @@ static const char *show(const char *actor_type)
             qvt_slice name = version->callers[k].name;
             len += (size_t)snprintf(out + len, sizeof(out) - len, " %.*s*%d%s", (int)name.len, (const char *)name.data,
                                     (int)version->callers[k].finds,
-                                    version->callers[k].unserved == PLACEMENT_EMPTY_UNSPECIFIED ? "" : "!");
+                                    version->callers[k].unserved == EMPTY_REASON_UNSPECIFIED ? "" : "!");
         }
     }
     versions_deinit(&versions);
@@ -107,7 +107,7 @@ static void no_version_is_retirable_while_finds_found_no_room(void)
     asking_close(&asking);
 }
 
-static uint32_t count_unserved(enum placement_empty reason)
+static uint32_t count_unserved(enum proto_empty_reason reason)
 {
     struct caller_troubles troubles;
     CU_ASSERT_EQUAL(
@@ -121,14 +121,14 @@ static void a_caller_is_in_trouble_until_it_gets_a_silo_dies_or_stops_asking(voi
     asking_open(&asking);
     asking_register(&asking, "a Order=2.0.0; web Cart=1.0.0");
     asking_ask(&asking, "web Order 1.0.0; app Order 1.0.0; job Order 1.1.0; fine Order 2.0.0; app Typo");
-    CU_ASSERT_EQUAL(count_unserved(PLACEMENT_NO_COMPATIBLE_VERSION), 3);
-    CU_ASSERT_EQUAL(count_unserved(PLACEMENT_UNKNOWN_TYPE), 1);
+    CU_ASSERT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 3);
+    CU_ASSERT_EQUAL(count_unserved(EMPTY_REASON_UNKNOWN_TYPE), 1);
     asking_register(&asking, "b Order=1.1.0");
-    CU_ASSERT_EQUAL(count_unserved(PLACEMENT_NO_COMPATIBLE_VERSION), 2);
+    CU_ASSERT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 2);
     CU_ASSERT_EQUAL(scene_unregister(&asking.scene, "web"), QVT_OK);
-    CU_ASSERT_EQUAL(count_unserved(PLACEMENT_NO_COMPATIBLE_VERSION), 1);
+    CU_ASSERT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 1);
     virtual_clock_advance_ms(&asking.clock, 60000);
-    CU_ASSERT_EQUAL(count_unserved(PLACEMENT_NO_COMPATIBLE_VERSION), 0);
+    CU_ASSERT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 0);
     asking_close(&asking);
 }
 
