@@ -33,7 +33,7 @@ qvt_library(qvt_client
         core/facts.c
         core/fork_count.c
         core/headers.c
-        core/holder.c
+        core/id_owner.c
         core/lease.c
         core/link.c
         core/log.c

@@ -177,13 +177,13 @@ static bool read_instance_id(pb_istream_t *stream, const pb_field_t *field, void
     return stream->bytes_left <= INSTANCE_ID_BYTES && pb_read(stream, *arg, stream->bytes_left);
 }
 
-qvt_status silo_decode_get(qvt_slice answer, struct silo_holder *out, qvt_error *error)
+qvt_status silo_decode_get(qvt_slice answer, struct id_owner *out, qvt_error *error)
 {
     quark_version_v1_GetSiloResponse response = quark_version_v1_GetSiloResponse_init_zero;
     const char *address = "";
     struct arena arena;
     arena_init(&arena, DECODE_MEMORY_MAX);
-    *out = (struct silo_holder){.lives = false};
+    *out = (struct id_owner){.lives = false};
     response.silo.address = decode_text(&address);
     response.silo.instance_id = decode_each(read_instance_id, out->instance_id);
     qvt_status status = decode_message(answer, &arena, quark_version_v1_GetSiloResponse_fields, &response, error);

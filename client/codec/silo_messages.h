@@ -39,7 +39,7 @@ struct silo_name {
 };
 
 /* The process that has a silo id. */
-struct silo_holder {
+struct id_owner {
     bool lives; /* not DEAD */
     uint8_t instance_id[INSTANCE_ID_BYTES];
     uint32_t lease_ttl_ms;
@@ -83,6 +83,6 @@ struct silo_pulse_answer {
 QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out);
 
 /* INTERNAL: no such answer. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status silo_decode_get(qvt_slice answer, struct silo_holder *out, qvt_error *error);
+QVT_MUST_CHECK qvt_status silo_decode_get(qvt_slice answer, struct id_owner *out, qvt_error *error);
 
 #endif

@@ -9,7 +9,7 @@
 #include "client/cache/cache.h"
 #include "client/core/facts.h"
 #include "client/core/fork_count.h"
-#include "client/core/holder.h"
+#include "client/core/id_owner.h"
 #include "client/core/link.h"
 #include "client/core/loop.h"
 #include "client/core/registration.h"
@@ -37,7 +37,7 @@ struct qvt_client {
     unsigned channel_moves; /* how often the state of the channel changed */
     int64_t hops_until_us;  /* each move away from a cut tracker adds to this moment; see client_leave_cut_tracker */
     struct registration registration;
-    struct holder_notice notice;
+    struct id_owner_notice notice;
     struct printed_lines printed;
     struct list watches;  /* qvt_watch.node */
     struct list pursuits; /* finds that wait for their next attempt (cache/find.c) */

@@ -205,7 +205,7 @@ void registration_refused(struct registration *registration, const qvt_error *er
     if (error->status == QVT_ABORTED) {
         lease_lose(&registration->lease);
         if (registration->shown.state != QVT_SILO_SUPERSEDED) {
-            holder_notice_write(&registration->client->notice, registration->client, &registration->silo->options);
+            id_owner_notice_write(&registration->client->notice, registration->client, &registration->silo->options);
         }
         enter(registration, QVT_SILO_SUPERSEDED, error);
     } else if (error->status == QVT_NOT_FOUND) {

@@ -1,4 +1,4 @@
-/* Who asks for a write, and what this caller may touch in the cluster. The guard has checked the silo and the actor
+/* Who asks for a write, and what this caller may touch in the cluster. The authorizer has checked the silo and the actor
  * types that the request names. A command asks here before it touches others. Pure.
  *
  * Each function takes NULL for a caller without a credential: the tracker itself, or anybody if the tracker has no

@@ -44,7 +44,7 @@ struct proof {
     const char *certificate; /* NULL: it is a token */
     struct token_record token;
     unsigned line;
-    uint64_t number; /* what the guard calls callers with this proof; 0 at first */
+    uint64_t number; /* what the authorizer calls callers with this proof; 0 at first */
 };
 
 /* Invariants: proofs are sorted by credentials_compare, without duplicates; every credential has one. */

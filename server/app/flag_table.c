@@ -47,7 +47,7 @@ const struct settings settings_default = {
     .drain_grace_ms = 10 * SECOND,
     .reload_interval_ms = SECOND,
     .start_wait_ms = 5 * SECOND,
-    .guard = {.failures_a_minute = 100, .addresses = 4096},
+    .authorizer = {.failures_a_minute = 100, .addresses = 4096},
     .tls = QVT_RPC_TLS_SERVER_OPTIONS_INIT,
     .grpc = QVT_RPC_SERVER_OPTIONS_INIT,
     .http = {.connections_max = 10000, .idle_timeout_ms = 75 * SECOND, .keepalive_interval_ms = 10 * SECOND},
@@ -80,10 +80,10 @@ const struct flag flag_table[] = {
     DURATION(
         "reload-interval", reload_interval_ms, 0, HOUR,
         "how often to look whether --auth-file or the --tls- files have changed; 0s: only SIGHUP reads them again"),
-    COUNT("max-auth-failures", guard.failures_a_minute, 0, 1000000,
+    COUNT("max-auth-failures", authorizer.failures_a_minute, 0, 1000000,
           "how often calls from one address may fail to prove who they are in a minute, before further failures are "
           "slowed down; 0: no limit"),
-    COUNT("max-auth-addresses", guard.addresses, 8, 1000000,
+    COUNT("max-auth-addresses", authorizer.addresses, 8, 1000000,
           "how many addresses with such failures the tracker remembers"),
     TEXT("tls-cert", tls.certificate_file, "FILE",
          "the server's certificate in PEM, followed by those that lead to its authority; both ports then speak TLS"),

@@ -9,42 +9,42 @@
 
 /* ---- --auth-file ---- */
 
-static qvt_status load_credentials(struct guard *guard, const char *path, qvt_error *error)
+static qvt_status load_credentials(struct authorizer *authorizer, const char *path, qvt_error *error)
 {
     char *text = NULL;
     struct credentials *credentials = NULL;
     QVT_TRY(text_file_read(path, CREDENTIALS_FILE_MAX, &text, error));
     QVT_TRY(credentials_parse(&credentials, path, text, error));
-    if (guard_use(guard, credentials) != QVT_OK) {
+    if (authorizer_use(authorizer, credentials) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for %s", path);
     }
     return QVT_OK;
 }
 
-qvt_status security_start_guard(struct guard **out, const struct settings *settings, const struct log *log,
-                                qvt_error *error)
+qvt_status security_start_authorizer(struct authorizer **out, const struct settings *settings, const struct log *log,
+                                     qvt_error *error)
 {
-    struct guard_options options = settings->guard;
+    struct authorizer_options options = settings->authorizer;
     if (settings->auth_file == NULL) {
         return QVT_OK;
     }
     options.entropy = entropy_system();
     options.clock = clock_system();
     options.log = log;
-    if (guard_new(out, &options) != QVT_OK) {
+    if (authorizer_new(out, &options) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
     return load_credentials(*out, settings->auth_file, error);
 }
 
-bool security_reload_guard(struct guard *guard, const struct settings *settings, const struct log *log)
+bool security_reload_authorizer(struct authorizer *authorizer, const struct settings *settings, const struct log *log)
 {
     qvt_error error;
-    bool loaded = load_credentials(guard, settings->auth_file, &error) == QVT_OK;
-    guard_count_reload(guard, loaded);
+    bool loaded = load_credentials(authorizer, settings->auth_file, &error) == QVT_OK;
+    authorizer_count_reload(authorizer, loaded);
     if (loaded) {
         log_write(log, LOG_INFO, "credentials read again", log_text("file", settings->auth_file),
-                  log_uint("credentials", guard_credential_count(guard)));
+                  log_uint("credentials", authorizer_credential_count(authorizer)));
     } else {
         log_write(log, LOG_ERROR, "credentials not read again, those before stay in force",
                   log_text("error", error.message));

@@ -9,18 +9,18 @@
 #include "base/log.h"
 #include "qvt/rpc/tls.h"
 #include "server/app/settings.h"
-#include "server/identity/guard.h"
+#include "server/identity/authorizer.h"
 
 /* ---- --auth-file ---- */
 
 /* Leaves *out as it is without --auth-file. The caller frees *out also after an error: UNAVAILABLE or INVALID_ARGUMENT
  * for the file, *error says where and why; NO_MEMORY. */
-QVT_MUST_CHECK qvt_status security_start_guard(struct guard **out, const struct settings *settings,
-                                               const struct log *log, qvt_error *error);
+QVT_MUST_CHECK qvt_status security_start_authorizer(struct authorizer **out, const struct settings *settings,
+                                                    const struct log *log, qvt_error *error);
 
-/* Reads the file again. True: the guard has the new credentials. False: the file is broken, which is logged, and the
- * guard keeps the old ones. */
-bool security_reload_guard(struct guard *guard, const struct settings *settings, const struct log *log);
+/* Reads the file again. True: the authorizer has the new credentials. False: the file is broken, which is logged, and the
+ * authorizer keeps the old ones. */
+bool security_reload_authorizer(struct authorizer *authorizer, const struct settings *settings, const struct log *log);
 
 /* ---- the files of TLS ---- */
 

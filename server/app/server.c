@@ -47,7 +47,7 @@ struct server {
     struct file_watch tls_files;
     struct start_wait start_wait;
     struct store *store;
-    struct guard *guard; /* NULL: without --auth-file */
+    struct authorizer *authorizer; /* NULL: without --auth-file */
     struct service *service;
     struct driver driver;
     struct entropy_pool entropy;
@@ -279,11 +279,11 @@ static void reload_tls(struct server *server)
 
 static void reload_auth(struct server *server)
 {
-    if (server->guard == NULL) {
+    if (server->authorizer == NULL) {
         return;
     }
     file_watch_note_read(&server->auth_files);
-    if (!security_reload_guard(server->guard, server->settings, server->log)) {
+    if (!security_reload_authorizer(server->authorizer, server->settings, server->log)) {
         file_watch_note_failure(&server->auth_files);
     } else if (server->service != NULL) {
         service_recheck(server->service);
@@ -325,7 +325,7 @@ static qvt_status start_service(struct server *server, qvt_error *error)
     options.store = server->store;
     options.entropy = &server->entropy.entropy;
     options.log = server->log;
-    options.guard = server->guard;
+    options.authorizer = server->authorizer;
     options.message_bytes_max = server->settings->grpc.max_message_bytes;
     options.describe_caller = gateway_describe_caller;
     options.observer = (struct service_observer){on_wake, on_loaded, server};
@@ -340,7 +340,7 @@ static qvt_status start_grpc(struct server *server, qvt_error *error)
     qvt_rpc_runtime_options runtime = QVT_RPC_RUNTIME_OPTIONS_INIT;
     qvt_rpc_server_options options = server->settings->grpc;
     options.on_call_end = service_on_call_end;
-    options.on_headers = server->guard == NULL ? NULL : service_on_headers;
+    options.on_headers = server->authorizer == NULL ? NULL : service_on_headers;
     options.data = server->service;
     runtime.uv_loop = &server->loop;
     if (qvt_rpc_runtime_new(&server->runtime, &runtime) != QVT_OK) {
@@ -364,7 +364,7 @@ static qvt_status start_http(struct server *server, qvt_error *error)
     char address[LISTENING_ADDRESS_MAX];
     options.loop = &server->loop;
     options.service = server->service;
-    options.guard = server->guard;
+    options.authorizer = server->authorizer;
     options.log = server->log;
     options.grpc = server->grpc;
     options.tls = server->tls;
@@ -391,7 +391,7 @@ static void init_handles(struct server *server)
     uv_timer_init(&server->loop, &server->reload_timer);
     server->drain_timer.data = server->reload_timer.data = server;
     uint32_t every_ms = server->settings->reload_interval_ms;
-    if (every_ms > 0 && (server->guard != NULL || server->tls != NULL)) {
+    if (every_ms > 0 && (server->authorizer != NULL || server->tls != NULL)) {
         uv_timer_start(&server->reload_timer, on_reload_look, every_ms, every_ms);
     }
 }
@@ -449,7 +449,8 @@ static qvt_status open_store_when_free(struct server *server, qvt_error *error)
 
 static qvt_status run(struct server *server, qvt_error *error)
 {
-    QVT_TRY(blame_settings(security_start_guard(&server->guard, server->settings, server->log, error), error));
+    QVT_TRY(
+        blame_settings(security_start_authorizer(&server->authorizer, server->settings, server->log, error), error));
     start_wait_begin(&server->start_wait, server->log, server->settings->start_wait_ms);
     qvt_status status = open_store_when_free(server, error);
     if (status != QVT_OK || server->store == NULL) {
@@ -489,7 +490,7 @@ qvt_status server_run(const struct settings *settings, const struct log *log, qv
         return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "cannot make an event loop");
     }
     qvt_status status = run(&server, error);
-    guard_free(server.guard);
+    authorizer_free(server.authorizer);
     qvt_rpc_tls_unref(server.tls);
     QVT_ASSERT(uv_loop_close(&server.loop) == 0);
     if (status == QVT_OK) {

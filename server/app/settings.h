@@ -8,7 +8,7 @@
 #include "qvt/rpc/tls.h"
 #include "server/app/flag_table.h"
 #include "server/gateway/gateway.h"
-#include "server/identity/guard.h"
+#include "server/identity/authorizer.h"
 #include "server/service/service.h"
 
 /* Filled by flags_parse. Texts are in `texts`, config_text or static storage; NULL: not set. */
@@ -39,7 +39,7 @@ struct settings {
 
     /* The options of each part, as far as flags set them. The function that starts the part sets the rest. Where
      * `http` or `service` has the same limit as `grpc`, it gets the value of `grpc`. */
-    struct guard_options guard;
+    struct authorizer_options authorizer;
     qvt_rpc_tls_server_options tls; /* without a certificate_file: cleartext */
     qvt_rpc_server_options grpc;
     struct gateway_options http;

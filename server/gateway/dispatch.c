@@ -2,7 +2,7 @@
  *
  * After the checks for browsers, pages.c serves the paths that are no methods. For a method, the generated routes
  * match the path. The request message is filled from the body, the query, the path and the conditional headers. The
- * guard admits it, and the same handler runs as for gRPC. Watch goes to watch.c. A long answer is written in several
+ * authorizer admits it, and the same handler runs as for gRPC. Watch goes to watch.c. A long answer is written in several
  * turns.
  *
  * Each failure is answered with google.rpc.Status as JSON: a foreign Host or Origin, a bad credential, an unknown

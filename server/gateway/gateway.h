@@ -12,10 +12,10 @@
 struct gateway;
 
 struct gateway_options {
-    uv_loop_t *loop;         /* outlives the gateway */
-    struct service *service; /* outlives the gateway's requests */
-    struct guard *guard;     /* as the service's; NULL: everybody may do everything */
-    const struct log *log;   /* outlives the gateway; may be NULL */
+    uv_loop_t *loop;               /* outlives the gateway */
+    struct service *service;       /* outlives the gateway's requests */
+    struct authorizer *authorizer; /* as the service's; NULL: everybody may do everything */
+    const struct log *log;         /* outlives the gateway; may be NULL */
     uint32_t body_bytes_max;
     uint64_t unfinished_bytes_max; /* of all bodies that are not served yet; 0: any number */
     uint32_t request_memory_max;   /* what one request may cost decoded */

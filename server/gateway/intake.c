@@ -21,7 +21,7 @@
 #include "server/gateway/browser.h"
 #include "server/gateway/pages.h"
 #include "server/gateway/watch.h"
-#include "server/identity/guard.h"
+#include "server/identity/authorizer.h"
 
 /* A body that is larger than the limit by this factor is not read to its end. */
 enum { DISCARD_FACTOR = 16, RETRY_DELAY_MS = 1000 };
@@ -43,21 +43,21 @@ static enum MHD_Result wipe_authorization(void *data, enum MHD_ValueKind kind, c
  * never refused, but /readyz says more to a caller with a valid credential. */
 static void identify_caller(struct request *request)
 {
-    struct guard *guard = request->gateway->options.guard;
+    struct authorizer *authorizer = request->gateway->options.authorizer;
     char peer[NET_ADDRESS_TEXT_MAX];
     qvt_error error;
-    if (guard == NULL) {
+    if (authorizer == NULL) {
         return;
     }
     request_peer(request, peer);
-    const struct guard_shown shown = {
+    const struct authorizer_shown shown = {
         .authorization = qvt_slice_text(request_header(request, MHD_HTTP_HEADER_AUTHORIZATION)),
         .names = request_peer_names(request),
         .peer = peer,
     };
     if (pages_are_open(request) || browser_is_preflight(request)) {
-        request->unary.caller = guard_recognize(guard, &shown);
-    } else if (guard_identify(guard, NULL, &shown, &request->unary.caller, &error) != QVT_OK) {
+        request->unary.caller = authorizer_recognize(authorizer, &shown);
+    } else if (authorizer_identify(authorizer, NULL, &shown, &request->unary.caller, &error) != QVT_OK) {
         request_keep_refusal(request, &error);
     }
     (void)MHD_get_connection_values(request->connection, MHD_HEADER_KIND, wipe_authorization, NULL);

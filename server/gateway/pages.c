@@ -13,7 +13,7 @@
 #include "rules/validate.h"
 #include "server/gateway/console.h"
 #include "server/gateway/metrics/metrics.h"
-#include "server/identity/guard.h"
+#include "server/identity/authorizer.h"
 
 /* ---- /readyz and /readyz/writes ---- */
 
@@ -114,8 +114,8 @@ static void write_details(struct json_writer *writer, const struct readiness *re
 
 static bool caller_reads_all(const struct request *request)
 {
-    const struct guard *guard = request->gateway->options.guard;
-    return guard == NULL || guard_reads_all(guard, request->unary.caller);
+    const struct authorizer *authorizer = request->gateway->options.authorizer;
+    return authorizer == NULL || authorizer_reads_all(authorizer, request->unary.caller);
 }
 
 static qvt_status write_readiness(struct buf *out, const struct readiness *readiness, const struct request *request)
@@ -195,7 +195,7 @@ static void write_deploys(struct json_writer *writer, const struct credential *c
  * ports. */
 static void serve_whoami(struct request *request)
 {
-    const struct guard *guard = request->gateway->options.guard;
+    const struct authorizer *authorizer = request->gateway->options.authorizer;
     const char *asked = MHD_lookup_connection_value(request->connection, MHD_GET_ARGUMENT_KIND, "cluster");
     const char *cluster = asked == NULL || asked[0] == '\0' ? "default" : asked;
     qvt_error error;
@@ -203,8 +203,8 @@ static void serve_whoami(struct request *request)
         request_fail(request, &error);
         return;
     }
-    const char *name = guard == NULL ? NULL : guard_name(guard, request->unary.caller);
-    enum role role = guard == NULL ? ROLE_ADMIN : guard_role(guard, request->unary.caller, cluster);
+    const char *name = authorizer == NULL ? NULL : authorizer_name(authorizer, request->unary.caller);
+    enum role role = authorizer == NULL ? ROLE_ADMIN : authorizer_role(authorizer, request->unary.caller, cluster);
     struct buf body = BUF_INIT;
     struct json_writer writer;
     json_writer_init(&writer, &body);
@@ -217,7 +217,7 @@ static void serve_whoami(struct request *request)
         json_writer_name(&writer, "\"role\"");
         json_writer_string(&writer, role_name(role));
         if (role == ROLE_DEPLOYER) {
-            write_deploys(&writer, guard_credential(guard, request->unary.caller), cluster);
+            write_deploys(&writer, authorizer_credential(authorizer, request->unary.caller), cluster);
         }
         write_port(&writer, "\"grpcPort\"", qvt_rpc_server_address(request->gateway->options.grpc));
         write_port(&writer, "\"httpPort\"", gateway_address(request->gateway));
@@ -241,9 +241,10 @@ static void serve_openapi(struct request *request)
 
 static void serve_metrics(struct request *request)
 {
-    struct guard *guard = request->gateway->options.guard;
+    struct authorizer *authorizer = request->gateway->options.authorizer;
     qvt_error error;
-    if (guard != NULL && guard_admit_read(guard, request->unary.caller, "GET /metrics", NULL, &error) != QVT_OK) {
+    if (authorizer != NULL &&
+        authorizer_admit_read(authorizer, request->unary.caller, "GET /metrics", NULL, &error) != QVT_OK) {
         request_fail(request, &error);
         return;
     }

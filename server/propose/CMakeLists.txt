@@ -5,7 +5,7 @@ qvt_library(qvt_propose
         build.c
         cluster.c
         command.c
-        decisions.c
+        put_back.c
         draft.c
         drain.c
         homes.c
@@ -15,10 +15,10 @@ qvt_library(qvt_propose
         ready.c
         register.c
         rollout.c
-        rollout_edit.c
+        rollout_draft.c
         rollout_start.c
         silo.c
         snapshot.c
         type_state.c
-        validate.c
+        request_check.c
     LINK qvt_mirror qvt_credentials)

@@ -8,7 +8,7 @@
 #include "server/mirror/homes.h"
 #include "server/mirror/state.h"
 #include "server/propose/propose.h"
-#include "server/propose/validate.h"
+#include "server/propose/request_check.h"
 #include "server/record/silo_encode.h"
 #include "server/record/silo_view.h"
 #include "server/record/table.h"
@@ -216,7 +216,7 @@ QVT_MUST_CHECK qvt_status draft_check_names(const struct draft *draft, const Qua
 QVT_MUST_CHECK qvt_status draft_check_type(const struct draft *draft, qvt_slice actor_type, const char *field);
 QVT_MUST_CHECK qvt_status draft_check_types(const struct draft *draft, const struct map *versions, const char *field);
 
-/* ---- rollout_edit.c ---- */
+/* ---- rollout_draft.c ---- */
 
 /* For draft_commit: if the draft ends crashed silos, counts them in the open rollouts. */
 QVT_MUST_CHECK qvt_status draft_follow_crashes(struct draft *draft, uint32_t event);

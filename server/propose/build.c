@@ -18,7 +18,7 @@
 #include "base/utf8.h"
 #include "server/mirror/build.h"
 #include "server/propose/audit.h"
-#include "server/propose/rollout_edit.h"
+#include "server/propose/rollout_draft.h"
 
 typedef Quark__Version__V1__RolloutPolicy steps_message;
 
@@ -55,12 +55,12 @@ static qvt_slice current_of(const struct draft *draft, qvt_slice actor_type, con
 
 /* ---- types join ---- */
 
-static bool joins(const struct rollout_edit *edit, const struct silo_view_version *offer)
+static bool joins(const struct rollout_draft *edit, const struct silo_view_version *offer)
 {
     const struct batch *batch = edit->draft->batch;
     const type_state_message *state = draft_type_state(edit->draft, offer->actor_type);
     bool is_open = type_state_is_open(state);
-    if ((is_open && !rollout_edit_replaces(edit, state->rollout)) || !has_room_for(edit->draft, state) ||
+    if ((is_open && !rollout_draft_replaces(edit, state->rollout)) || !has_room_for(edit->draft, state) ||
         (edit->rollout->automatic && steps_of(batch, offer->actor_type) == NULL && !is_open)) {
         return false;
     }
@@ -69,7 +69,7 @@ static bool joins(const struct rollout_edit *edit, const struct silo_view_versio
            rollout_find_type(edit->rollout, offer->actor_type) == NULL;
 }
 
-static qvt_status add_offer(struct rollout_edit *edit, const struct silo_view_version *offer)
+static qvt_status add_offer(struct rollout_draft *edit, const struct silo_view_version *offer)
 {
     const type_state_message *state = draft_type_state(edit->draft, offer->actor_type);
     qvt_slice from = qvt_slice_text(state->current_version);
@@ -79,7 +79,7 @@ static qvt_status add_offer(struct rollout_edit *edit, const struct silo_view_ve
     return rollout_start_type(edit, offer, from);
 }
 
-qvt_status build_join(struct rollout_edit *edit, const struct registry_silo *silo)
+qvt_status build_join(struct rollout_draft *edit, const struct registry_silo *silo)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version offer;
@@ -121,12 +121,12 @@ static bool takes_whole_build(const struct image *image)
 }
 
 /* Puts the rollout with an audit entry. If it is frozen beside that, the freeze gets an entry of its own. */
-static qvt_status put_rollout(struct rollout_edit *edit, enum proto_change_event event, const char *why)
+static qvt_status put_rollout(struct rollout_draft *edit, enum proto_change_event event, const char *why)
 {
     struct draft *draft = edit->draft;
     size_t index = draft->change.put_count;
     bool was_frozen = edit->before != NULL && rollout_state_of(edit->before) == ROLLOUT_STATE_FROZEN;
-    QVT_TRY(rollout_edit_put(edit, event));
+    QVT_TRY(rollout_draft_put(edit, event));
     struct image *image = draft->change.puts[index];
     QVT_TRY(audit_put_by_tracker(draft, event, image, why));
     return rollout_state_of(image) == ROLLOUT_STATE_FROZEN && !was_frozen && event != CHANGE_EVENT_ROLLOUT_FROZEN
@@ -134,10 +134,10 @@ static qvt_status put_rollout(struct rollout_edit *edit, enum proto_change_event
                : QVT_OK;
 }
 
-static qvt_status extend(struct rollout_edit *edit, struct image *image, const struct registry_silo *silo)
+static qvt_status extend(struct rollout_draft *edit, struct image *image, const struct registry_silo *silo)
 {
     char why[WHY_MAX];
-    QVT_TRY(rollout_edit_open(edit, image));
+    QVT_TRY(rollout_draft_open(edit, image));
     size_t before = edit->rollout->n_actor_types;
     QVT_TRY(takes_whole_build(image) ? build_join(edit, silo) : QVT_OK);
     QVT_TRY(rollout_check_first_silo(edit, silo));
@@ -263,14 +263,14 @@ static bool undoes_rollback(const struct release *release)
     return false;
 }
 
-static qvt_status add_starter(struct rollout_edit *edit, const struct silo_view_version *offer)
+static qvt_status add_starter(struct rollout_draft *edit, const struct silo_view_version *offer)
 {
     const type_state_message *state = draft_type_state(edit->draft, offer->actor_type);
-    QVT_TRY(type_state_is_open(state) ? rollout_edit_will_replace(edit, state->rollout) : QVT_OK);
+    QVT_TRY(type_state_is_open(state) ? rollout_draft_will_replace(edit, state->rollout) : QVT_OK);
     return rollout_start_type(edit, offer, current_of(edit->draft, offer->actor_type, state));
 }
 
-static qvt_status start(struct rollout_edit *edit, const struct release *release)
+static qvt_status start(struct rollout_draft *edit, const struct release *release)
 {
     char why[WHY_MAX];
     const rollout_message asked = {
@@ -303,7 +303,7 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *s
     struct release release = {.draft = draft, .silo = silo, .is_late = is_late};
     struct image *open = find_rollout_of(draft, silo);
     size_t puts = draft->change.put_count;
-    struct rollout_edit edit;
+    struct rollout_draft edit;
     qvt_status status = QVT_OK;
     if (silo_is_schedulable(silo) &&
         (!is_late || registry_check_rolled_back(draft->batch->registry, silo, NULL) == QVT_OK)) {
@@ -311,14 +311,14 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *s
     }
     bool is_start =
         release.steps != NULL && (release.replaces || !takes_whole_build(open)) && !undoes_rollback(&release);
-    rollout_edit_init(&edit, draft);
+    rollout_draft_init(&edit, draft);
     edit.freezes_if_refused = true;
     if (is_start) {
         status = start(&edit, &release);
     } else if (open != NULL) {
         status = extend(&edit, open, silo);
     }
-    rollout_edit_deinit(&edit);
+    rollout_draft_deinit(&edit);
     if (draft->change.put_count > puts) {
         *event = is_start ? CHANGE_EVENT_ROLLOUT_STARTED : CHANGE_EVENT_ROLLOUT_EXTENDED;
     }

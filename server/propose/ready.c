@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "server/mirror/version_facts.h"
-#include "server/propose/rollout_edit.h"
+#include "server/propose/rollout_draft.h"
 
 typedef Quark__Version__V1__CheckSiloReadyRequest ready_request;
 

@@ -1,7 +1,7 @@
 /* The commands of open rollouts: an operator controls one, and a tracker moves it on. rollout_start.c starts them.
  *
  * An operator can pause, resume, advance, approve, freeze or roll back. A tracker's command names the record that the
- * tracker saw. It makes the plan again and follows it: the share grows, the next step begins, or the rollout stops. rollout_edit.c
+ * tracker saw. It makes the plan again and follows it: the share grows, the next step begins, or the rollout stops. rollout_draft.c
  * writes the records.
  *
  * A request is refused if it is invalid, if the rollout is closed, or if a rollback would strand actors. A tracker's
@@ -12,24 +12,24 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "server/mirror/version_facts.h"
-#include "server/propose/rollout_edit.h"
+#include "server/propose/rollout_draft.h"
 
 typedef Quark__Version__V1__ControlRolloutRequest control_request;
 
 #define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
 
-static const struct rollout_evidence *ask_witness(const struct rollout_edit *edit)
+static const struct rollout_evidence *ask_witness(const struct rollout_draft *edit)
 {
     const struct rollout_witness *witness = edit->draft->witness;
     return witness == NULL ? NULL : witness->evidence(witness->data, edit->rollout);
 }
 
 /* After the last step the rollout is complete. */
-static qvt_status take_next_step(struct rollout_edit *edit, struct proposal *out)
+static qvt_status take_next_step(struct rollout_draft *edit, struct proposal *out)
 {
     uint32_t next = edit->rollout->step + 1;
-    rollout_edit_begin_step(edit, next);
-    return rollout_edit_commit(
+    rollout_draft_begin_step(edit, next);
+    return rollout_draft_commit(
         edit, next == edit->rollout->n_steps ? CHANGE_EVENT_ROLLOUT_COMPLETED : CHANGE_EVENT_ROLLOUT_STEPPED, out);
 }
 
@@ -48,7 +48,7 @@ static qvt_status refuse_closed(const rollout_message *rollout, qvt_error *error
 }
 
 /* A finding stays in the record as accepted. A freeze by hand has nothing to accept. */
-static void forget_freeze(struct rollout_edit *edit)
+static void forget_freeze(struct rollout_draft *edit)
 {
     edit->rollout->reason = edit->nothing;
     if (edit->rollout->decision != NULL && (int)edit->rollout->decision->verdict == COMPARISON_STOPPED) {
@@ -57,7 +57,7 @@ static void forget_freeze(struct rollout_edit *edit)
 }
 
 /* Resumes or advances the rollout, unless a rollback would then strand actors. */
-static qvt_status go_on(struct rollout_edit *edit, int action, struct proposal *out)
+static qvt_status go_on(struct rollout_draft *edit, int action, struct proposal *out)
 {
     const rollout_message *rollout = edit->rollout;
     for (size_t i = 0; !rollout->one_way && i < rollout->n_actor_types; i++) {
@@ -71,13 +71,13 @@ static qvt_status go_on(struct rollout_edit *edit, int action, struct proposal *
     if (action == ACTION(ADVANCE)) {
         return take_next_step(edit, out);
     }
-    rollout_edit_set_state(edit, ROLLOUT_STATE_RUNNING);
-    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_RESUMED, out);
+    rollout_draft_set_state(edit, ROLLOUT_STATE_RUNNING);
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_RESUMED, out);
 }
 
 /* A completed rollout can be rolled back while it is the last one of all its types, and while the version before can
  * still read the saved states. */
-static qvt_status check_completed(const struct rollout_edit *edit, qvt_error *error)
+static qvt_status check_completed(const struct rollout_draft *edit, qvt_error *error)
 {
     const rollout_message *rollout = edit->rollout;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
@@ -116,29 +116,29 @@ static qvt_status check_completed(const struct rollout_edit *edit, qvt_error *er
     return QVT_OK;
 }
 
-static qvt_status roll_back(struct rollout_edit *edit, struct proposal *out)
+static qvt_status roll_back(struct rollout_draft *edit, struct proposal *out)
 {
     if (!rollout_is_open((enum proto_rollout_state)edit->rollout->state)) {
         QVT_TRY(check_completed(edit, edit->draft->error));
     }
-    QVT_TRY(rollout_edit_roll_back(edit));
-    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_ROLLED_BACK, out);
+    QVT_TRY(rollout_draft_roll_back(edit));
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_ROLLED_BACK, out);
 }
 
 /* Stops the rollout as a finding against the type would. */
-static qvt_status freeze(struct rollout_edit *edit, size_t type, char *why, struct proposal *out)
+static qvt_status freeze(struct rollout_draft *edit, size_t type, char *why, struct proposal *out)
 {
     QVT_TRY(rollout_note_finding(edit, type, &(const struct comparison){.verdict = COMPARISON_STOPPED}));
     edit->rollout->reason = why;
     if (edit->rollout->on_bad_version == QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK) {
         return roll_back(edit, out);
     }
-    rollout_edit_set_state(edit, ROLLOUT_STATE_FROZEN);
-    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
+    rollout_draft_set_state(edit, ROLLOUT_STATE_FROZEN);
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
 }
 
 /* Only notes the approval. The trackers end the step when it has its evidence too. */
-static qvt_status approve(struct rollout_edit *edit, struct proposal *out)
+static qvt_status approve(struct rollout_draft *edit, struct proposal *out)
 {
     const rollout_message *rollout = edit->rollout;
     if ((enum proto_rollout_state)rollout->state == ROLLOUT_STATE_FROZEN) {
@@ -153,7 +153,7 @@ static qvt_status approve(struct rollout_edit *edit, struct proposal *out)
                              rollout->number, rollout->step + 1, rollout->n_steps);
     }
     edit->step_state.approved = true;
-    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_APPROVED, out);
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_APPROVED, out);
 }
 
 /* Whether the rollout is as the action would leave it. A frozen one stands still already. An approval is repeated also if its
@@ -173,7 +173,7 @@ static bool is_done(const rollout_message *rollout, int action)
     }
 }
 
-static qvt_status control(struct rollout_edit *edit, const control_request *request, struct proposal *out)
+static qvt_status control(struct rollout_draft *edit, const control_request *request, struct proposal *out)
 {
     rollout_message *rollout = edit->rollout;
     int action = (int)request->action;
@@ -202,8 +202,8 @@ static qvt_status control(struct rollout_edit *edit, const control_request *requ
     }
     switch (action) {
     case ACTION(PAUSE):
-        rollout_edit_set_state(edit, ROLLOUT_STATE_PAUSED);
-        return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_PAUSED, out);
+        rollout_draft_set_state(edit, ROLLOUT_STATE_PAUSED);
+        return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_PAUSED, out);
     case ACTION(APPROVE): return approve(edit, out);
     case ACTION(FREEZE): return freeze(edit, type, request->why, out);
     default: return go_on(edit, action, out);
@@ -229,7 +229,7 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     int action = (int)request->action;
-    struct rollout_edit edit;
+    struct rollout_draft edit;
     QVT_TRY(check_control(request, draft->error));
     QVT_TRY(rollout_begin_write(draft, &meta, out));
     if (draft->repeats) {
@@ -244,17 +244,17 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
         *command->ends_freeze =
             (action == ACTION(ADVANCE) || action == ACTION(RESUME)) && rollout_state_of(image) == ROLLOUT_STATE_FROZEN;
     }
-    rollout_edit_init(&edit, draft);
-    qvt_status status = rollout_edit_open(&edit, image);
+    rollout_draft_init(&edit, draft);
+    qvt_status status = rollout_draft_open(&edit, image);
     status = status == QVT_OK ? draft_match(draft, qvt_slice_text(edit.rollout->etag)) : status;
     status = status == QVT_OK ? control(&edit, request, out) : status;
-    rollout_edit_deinit(&edit);
+    rollout_draft_deinit(&edit);
     return status;
 }
 
 /* ---- trackers ---- */
 
-static qvt_status stop(struct rollout_edit *edit, const struct rollout_plan *plan,
+static qvt_status stop(struct rollout_draft *edit, const struct rollout_plan *plan,
                        const struct rollout_evidence *evidence, struct proposal *out)
 {
     const struct verdict *verdict = &evidence->types[plan->type].verdict;
@@ -271,12 +271,12 @@ static qvt_status stop(struct rollout_edit *edit, const struct rollout_plan *pla
     if (plan->next == ROLLOUT_ROLLS_BACK) {
         return roll_back(edit, out);
     }
-    rollout_edit_set_state(edit, ROLLOUT_STATE_FROZEN);
-    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
+    rollout_draft_set_state(edit, ROLLOUT_STATE_FROZEN);
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
 }
 
 /* A finding that froze the rollout stays its decision. */
-static qvt_status follow_undo(struct rollout_edit *edit, struct proposal *out)
+static qvt_status follow_undo(struct rollout_draft *edit, struct proposal *out)
 {
     static const char WHY[] =
         "the deployment was undone: the target lost its silos, and the current version gained some";
@@ -285,7 +285,7 @@ static qvt_status follow_undo(struct rollout_edit *edit, struct proposal *out)
     return edit->rollout->reason == NULL ? QVT_NO_MEMORY : roll_back(edit, out);
 }
 
-static qvt_status follow_plan(struct rollout_edit *edit, const struct rollout_plan *plan,
+static qvt_status follow_plan(struct rollout_draft *edit, const struct rollout_plan *plan,
                               const struct rollout_evidence *evidence, struct proposal *out)
 {
     edit->draft->change.who = qvt_slice_text("qvtd");
@@ -305,11 +305,11 @@ static qvt_status follow_plan(struct rollout_edit *edit, const struct rollout_pl
         edit->step_state.basis_points = plan->basis_points;
     }
     QVT_TRY(rollout_note_suspicions(edit, evidence));
-    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_NOTED, out);
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_NOTED, out);
 }
 
 /* The tracker saw that something is due. The plan is made again here, on the newest silos and calls. */
-static qvt_status move(struct rollout_edit *edit, struct proposal *out)
+static qvt_status move(struct rollout_draft *edit, struct proposal *out)
 {
     const struct rollout_evidence *evidence = ask_witness(edit);
     struct rollout_view view;
@@ -328,14 +328,14 @@ qvt_status propose_move_rollout(struct draft *draft, const struct command *comma
     const struct rollout_move *move_asked = &command->move_rollout;
     char key[ROLLOUT_KEY_MAX];
     struct image *image = batch_image(draft->batch, RECORD_KIND_ROLLOUT, rollout_key(key, move_asked->number));
-    struct rollout_edit edit;
+    struct rollout_draft edit;
     if (image == NULL || image_origin(image).revision != move_asked->mod_revision) {
         draft_keep(draft, image, out);
         return QVT_OK;
     }
-    rollout_edit_init(&edit, draft);
-    qvt_status status = rollout_edit_open(&edit, image);
+    rollout_draft_init(&edit, draft);
+    qvt_status status = rollout_draft_open(&edit, image);
     status = status == QVT_OK ? move(&edit, out) : status;
-    rollout_edit_deinit(&edit);
+    rollout_draft_deinit(&edit);
     return status;
 }

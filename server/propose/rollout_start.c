@@ -17,7 +17,7 @@
 #include "base/utf8.h"
 #include "server/mirror/build.h"
 #include "server/mirror/version_facts.h"
-#include "server/propose/rollout_edit.h"
+#include "server/propose/rollout_draft.h"
 
 typedef Quark__Version__V1__RolloutStep step_message;
 typedef Quark__Version__V1__StartRolloutRequest start_request;
@@ -154,10 +154,10 @@ static qvt_status check_request(const struct registry_limits *limits, const star
 #define STEP_SECONDS_DEFAULT 120
 
 /* An approval stands in place of the step's time, unless the step has a time too. */
-static step_message *make_step(struct rollout_edit *edit, const step_message *asked)
+static step_message *make_step(struct rollout_draft *edit, const step_message *asked)
 {
-    step_message *step = rollout_edit_alloc(edit, sizeof *step);
-    Google__Protobuf__Duration *time = rollout_edit_alloc(edit, sizeof *time);
+    step_message *step = rollout_draft_alloc(edit, sizeof *step);
+    Google__Protobuf__Duration *time = rollout_draft_alloc(edit, sizeof *time);
     if (step == NULL || time == NULL) {
         return NULL;
     }
@@ -170,12 +170,12 @@ static step_message *make_step(struct rollout_edit *edit, const step_message *as
     return step;
 }
 
-static qvt_status set_steps(struct rollout_edit *edit, const rollout_message *asked)
+static qvt_status set_steps(struct rollout_draft *edit, const rollout_message *asked)
 {
     static const step_message USUAL[] = {
         {.basis_points = 100}, {.basis_points = 500}, {.basis_points = 2500}, {.basis_points = 10000}};
     size_t count = asked->n_steps == 0 ? sizeof USUAL / sizeof USUAL[0] : asked->n_steps;
-    step_message **steps = rollout_edit_alloc(edit, count * sizeof *steps);
+    step_message **steps = rollout_draft_alloc(edit, count * sizeof *steps);
     if (steps == NULL) {
         return QVT_NO_MEMORY;
     }
@@ -190,15 +190,15 @@ static qvt_status set_steps(struct rollout_edit *edit, const rollout_message *as
     return QVT_OK;
 }
 
-qvt_status rollout_start_empty(struct rollout_edit *edit, const rollout_message *asked)
+qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message *asked)
 {
-    rollout_message *rollout = rollout_edit_alloc(edit, sizeof *rollout);
+    rollout_message *rollout = rollout_draft_alloc(edit, sizeof *rollout);
     if (rollout == NULL) {
         return QVT_NO_MEMORY;
     }
     quark__version__v1__rollout__init(rollout);
     edit->rollout = rollout;
-    rollout->number = rollout_edit_next_number(edit);
+    rollout->number = rollout_draft_next_number(edit);
     rollout->target_version = asked->target_version;
     rollout->one_way = asked->one_way;
     rollout->require_comparison = asked->require_comparison;
@@ -206,13 +206,13 @@ qvt_status rollout_start_empty(struct rollout_edit *edit, const rollout_message 
     rollout->whole_build = asked->whole_build;
     rollout->started_at = &edit->changed_at;
     QVT_TRY(set_steps(edit, asked));
-    rollout_edit_begin_step(edit, 0);
+    rollout_draft_begin_step(edit, 0);
     return QVT_OK;
 }
 
 /* ---- a type joins ---- */
 
-static struct version_facts facts_of(const struct rollout_edit *edit, const char *actor_type, const char *text)
+static struct version_facts facts_of(const struct rollout_draft *edit, const char *actor_type, const char *text)
 {
     struct semver version;
     const char *why;
@@ -231,7 +231,7 @@ qvt_status rollout_refuse_unreadable(const rollout_message *rollout, size_t inde
                          type->from_version, UTF8_SHORT_TEXT(type->actor_type), rollout_target(rollout, type));
 }
 
-static struct version_schema schema_of(const struct rollout_edit *edit, const rollout_type_message *type,
+static struct version_schema schema_of(const struct rollout_draft *edit, const rollout_type_message *type,
                                        const struct silo_view_version *offer)
 {
     if (!offer->has_schema) {
@@ -241,7 +241,7 @@ static struct version_schema schema_of(const struct rollout_edit *edit, const ro
 }
 
 /* Actors have saved states at the target of the replaced rollout, and they may get the new target next. */
-static qvt_status check_replaced(const struct rollout_edit *edit, const rollout_type_message *type,
+static qvt_status check_replaced(const struct rollout_draft *edit, const rollout_type_message *type,
                                  const struct silo_view_version *offer, const rollout_message *replaced,
                                  qvt_error *error)
 {
@@ -258,7 +258,7 @@ static qvt_status check_replaced(const struct rollout_edit *edit, const rollout_
                          rollout_target(replaced, old), replaced->number);
 }
 
-static qvt_status check_states(const struct rollout_edit *edit, size_t i, const struct silo_view_version *offer,
+static qvt_status check_states(const struct rollout_draft *edit, size_t i, const struct silo_view_version *offer,
                                qvt_error *error)
 {
     const rollout_type_message *type = edit->rollout->actor_types[i];
@@ -274,7 +274,7 @@ static qvt_status check_states(const struct rollout_edit *edit, size_t i, const 
 
 /* In a single step of 100 %, the current version gets no calls. The baseline is then all that the target can be
  * compared with. */
-static qvt_status check_type(const struct rollout_edit *edit, size_t i, const struct silo_view_version *offer,
+static qvt_status check_type(const struct rollout_draft *edit, size_t i, const struct silo_view_version *offer,
                              qvt_error *error)
 {
     const struct rollout_witness *witness = edit->draft->witness;
@@ -291,7 +291,7 @@ static qvt_status check_type(const struct rollout_edit *edit, size_t i, const st
                : witness->check_callers(witness->data, offer->actor_type, offer->text, error);
 }
 
-static qvt_status take_baseline(struct rollout_edit *edit, rollout_type_message *type)
+static qvt_status take_baseline(struct rollout_draft *edit, rollout_type_message *type)
 {
     const struct rollout_witness *witness = edit->draft->witness;
     struct semver from;
@@ -303,22 +303,22 @@ static qvt_status take_baseline(struct rollout_edit *edit, rollout_type_message 
 }
 
 /* A rollout that is frozen without a decision gives its target no actors. */
-static qvt_status freeze_at_zero(struct rollout_edit *edit, const char *reason)
+static qvt_status freeze_at_zero(struct rollout_draft *edit, const char *reason)
 {
     if (edit->rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_FROZEN) {
         return QVT_OK;
     }
-    rollout_edit_set_state(edit, ROLLOUT_STATE_FROZEN);
+    rollout_draft_set_state(edit, ROLLOUT_STATE_FROZEN);
     edit->rollout->reason = draft_text(edit->draft, qvt_slice_text(reason));
     return edit->rollout->reason == NULL ? QVT_NO_MEMORY : rollout_note_finding(edit, 0, NULL);
 }
 
-static qvt_status add_type(struct rollout_edit *edit, const struct silo_view_version *offer, qvt_slice from,
+static qvt_status add_type(struct rollout_draft *edit, const struct silo_view_version *offer, qvt_slice from,
                            qvt_error *error)
 {
     size_t i = edit->rollout->n_actor_types;
     QVT_TRY(validate_type_count(i + 1, &edit->draft->batch->registry->limits, "rollout.actor_types", error));
-    QVT_TRY(rollout_edit_add_type(edit, offer->actor_type, offer->text, from));
+    QVT_TRY(rollout_draft_add_type(edit, offer->actor_type, offer->text, from));
     rollout_type_message *type = edit->rollout->actor_types[i];
     type->silos = facts_of(edit, type->actor_type, rollout_target(edit->rollout, type)).others.eligible;
     edit->states[i].size = edit->states[i].size > 0 ? edit->states[i].size : type->silos;
@@ -326,7 +326,7 @@ static qvt_status add_type(struct rollout_edit *edit, const struct silo_view_ver
     return check_type(edit, i, offer, error);
 }
 
-qvt_status rollout_start_type(struct rollout_edit *edit, const struct silo_view_version *offer, qvt_slice from)
+qvt_status rollout_start_type(struct rollout_draft *edit, const struct silo_view_version *offer, qvt_slice from)
 {
     qvt_error error;
     qvt_status status = add_type(edit, offer, from, edit->freezes_if_refused ? &error : edit->draft->error);
@@ -334,7 +334,7 @@ qvt_status rollout_start_type(struct rollout_edit *edit, const struct silo_view_
     return is_refused && edit->freezes_if_refused ? freeze_at_zero(edit, error.message) : status;
 }
 
-qvt_status rollout_check_first_silo(struct rollout_edit *edit, const struct registry_silo *silo)
+qvt_status rollout_check_first_silo(struct rollout_draft *edit, const struct registry_silo *silo)
 {
     const struct registry *registry = edit->draft->batch->registry;
     const rollout_message *replaced = NULL;
@@ -357,7 +357,7 @@ qvt_status rollout_check_first_silo(struct rollout_edit *edit, const struct regi
 
 /* ---- StartRollout ---- */
 
-static const type_state_message *state_of(const struct rollout_edit *edit, const rollout_type_message *type)
+static const type_state_message *state_of(const struct rollout_draft *edit, const rollout_type_message *type)
 {
     return draft_type_state(edit->draft, qvt_slice_text(type->actor_type));
 }
@@ -383,8 +383,8 @@ static qvt_status refuse_open(const type_state_message *state, const char *advic
     return QVT_FAILED_PRECONDITION;
 }
 
-static qvt_status replace_open(struct rollout_edit *edit, const start_request *request, const type_state_message *state,
-                               qvt_slice target)
+static qvt_status replace_open(struct rollout_draft *edit, const start_request *request,
+                               const type_state_message *state, qvt_slice target)
 {
     const rollout_message *open = image_message(batch_rollout(edit->draft->batch, state->rollout));
     qvt_error *error = edit->draft->error;
@@ -398,11 +398,11 @@ static qvt_status replace_open(struct rollout_edit *edit, const start_request *r
         return refuse_open(state, "let it end, roll it back, or replace it (--replace)", error);
     }
     QVT_TRY(rollout_check_caller(edit->draft, open));
-    return rollout_edit_will_replace(edit, open->number);
+    return rollout_draft_will_replace(edit, open->number);
 }
 
 /* *from empty: the type is new. */
-static qvt_status find_from(const struct rollout_edit *edit, const rollout_message *asked, size_t i, qvt_slice *from)
+static qvt_status find_from(const struct rollout_draft *edit, const rollout_message *asked, size_t i, qvt_slice *from)
 {
     const rollout_type_message *type = asked->actor_types[i];
     const struct silo_view_version offer = offer_of(asked, type);
@@ -427,7 +427,7 @@ static qvt_status find_from(const struct rollout_edit *edit, const rollout_messa
     return QVT_OK;
 }
 
-static bool is_unknown(const struct rollout_edit *edit, const rollout_type_message *type)
+static bool is_unknown(const struct rollout_draft *edit, const rollout_type_message *type)
 {
     return type->from_version[0] == '\0' && state_of(edit, type)->actor_type[0] == '\0' &&
            registry_candidate_count(edit->draft->batch->registry, qvt_slice_text(type->actor_type)) == 0;
@@ -436,7 +436,7 @@ static bool is_unknown(const struct rollout_edit *edit, const rollout_type_messa
 /* A type that no silo has is new, or its name is mistyped. It counts as mistyped if a known name differs only in case.
  * If the request names no known type, it also does if one name begins like the other, or if the cluster has other
  * types and the request is not for a whole build. */
-static qvt_status check_name(const struct rollout_edit *edit, const rollout_message *asked, size_t i, bool knows_some)
+static qvt_status check_name(const struct rollout_draft *edit, const rollout_message *asked, size_t i, bool knows_some)
 {
     const char *actor_type = asked->actor_types[i]->actor_type;
     struct rollout_path path = rollout_path("rollout", "actor_types", i, "actor_type");
@@ -462,7 +462,7 @@ static qvt_status check_name(const struct rollout_edit *edit, const rollout_mess
                            UTF8_SHORT_TEXT(actor_type));
 }
 
-static qvt_status check_names(const struct rollout_edit *edit, const rollout_message *asked)
+static qvt_status check_names(const struct rollout_draft *edit, const rollout_message *asked)
 {
     bool knows_some = false;
     for (size_t i = 0; i < asked->n_actor_types; i++) {
@@ -476,7 +476,7 @@ static qvt_status check_names(const struct rollout_edit *edit, const rollout_mes
 
 /* Whether some type has the target or is on its way to it, and all others are new. *found: the rollout that took such
  * a type there; NULL: there is none. */
-static bool is_repeated(const struct rollout_edit *edit, const rollout_message *asked, struct image **found)
+static bool is_repeated(const struct rollout_draft *edit, const rollout_message *asked, struct image **found)
 {
     const struct batch *batch = edit->draft->batch;
     bool has_some = false;
@@ -502,7 +502,7 @@ static bool is_repeated(const struct rollout_edit *edit, const rollout_message *
 }
 
 /* A type stays out if it has the target already, or if it is the same in the build before. */
-static qvt_status add_named(struct rollout_edit *edit, const start_request *request, size_t i)
+static qvt_status add_named(struct rollout_draft *edit, const start_request *request, size_t i)
 {
     const rollout_message *asked = request->rollout;
     const struct silo_view_version offer = offer_of(asked, asked->actor_types[i]);
@@ -521,7 +521,7 @@ static qvt_status add_named(struct rollout_edit *edit, const start_request *requ
 
 /* Types that join later have no caller to ask. So if the build is not known yet, the caller's patterns must fit all types
  * of the builds before. */
-static qvt_status check_companions(const struct rollout_edit *edit, const rollout_type_message *type)
+static qvt_status check_companions(const struct rollout_draft *edit, const rollout_type_message *type)
 {
     const struct draft *draft = edit->draft;
     const struct registry_silo *silo;
@@ -538,7 +538,7 @@ static qvt_status check_companions(const struct rollout_edit *edit, const rollou
     return QVT_OK;
 }
 
-static qvt_status add_builds(struct rollout_edit *edit, const rollout_message *asked)
+static qvt_status add_builds(struct rollout_draft *edit, const rollout_message *asked)
 {
     const struct registry *registry = edit->draft->batch->registry;
     const struct registry_silo *silo;
@@ -557,7 +557,7 @@ static qvt_status add_builds(struct rollout_edit *edit, const rollout_message *a
 }
 
 /* New types alone need no rollout, unless it ends another one or gives a version that was rolled back a new try. */
-static bool is_needed(const struct rollout_edit *edit)
+static bool is_needed(const struct rollout_draft *edit)
 {
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
         const rollout_type_message *type = edit->rollout->actor_types[i];
@@ -569,7 +569,7 @@ static bool is_needed(const struct rollout_edit *edit)
     return edit->replaced_count > 0;
 }
 
-static qvt_status start(struct rollout_edit *edit, const start_request *request, struct proposal *out)
+static qvt_status start(struct rollout_draft *edit, const start_request *request, struct proposal *out)
 {
     const rollout_message *asked = request->rollout;
     struct image *found;
@@ -588,21 +588,21 @@ static qvt_status start(struct rollout_edit *edit, const start_request *request,
         return QVT_OK;
     }
     QVT_TRY(rollout_check_caller(edit->draft, edit->rollout));
-    return rollout_edit_commit(edit, CHANGE_EVENT_ROLLOUT_STARTED, out);
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_STARTED, out);
 }
 
 qvt_status propose_start_rollout(struct draft *draft, const struct command *command, struct proposal *out)
 {
     const start_request *request = command->start_rollout;
     const struct write_meta meta = {&request->base, request->request_id, "", request->who, request->why};
-    struct rollout_edit edit;
+    struct rollout_draft edit;
     QVT_TRY(check_request(&draft->batch->registry->limits, request, draft->error));
     QVT_TRY(rollout_begin_write(draft, &meta, out));
     if (draft->repeats) {
         return QVT_OK;
     }
-    rollout_edit_init(&edit, draft);
+    rollout_draft_init(&edit, draft);
     qvt_status status = start(&edit, request, out);
-    rollout_edit_deinit(&edit);
+    rollout_draft_deinit(&edit);
     return status;
 }

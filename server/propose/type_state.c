@@ -11,7 +11,7 @@
 #include "server/mirror/version_facts.h"
 #include "server/propose/audit.h"
 #include "server/propose/batch_state.h"
-#include "server/propose/rollout_edit.h"
+#include "server/propose/rollout_draft.h"
 
 typedef Quark__Version__V1__SetStateFloorRequest floor_request;
 

@@ -14,7 +14,7 @@
 #include "base/array.h"
 #include "base/utf8.h"
 #include "server/mirror/audit.h"
-#include "server/propose/rollout_edit.h"
+#include "server/propose/rollout_draft.h"
 #include "server/record/silo_view.h"
 #include "server/service/service_impl.h"
 

@@ -1,10 +1,10 @@
-/* Connects the methods of the contract to their handlers in methods/, find/ and watch/. The guard admits each
+/* Connects the methods of the contract to their handlers in methods/, find/ and watch/. The authorizer admits each
  * request before its handler runs. */
 #include "server/service/handlers.h"
 
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.methods.h"
-#include "server/identity/guard.h"
+#include "server/identity/authorizer.h"
 
 /* ---- who may call ---- */
 
@@ -17,14 +17,14 @@ static bool is_of_open_watch(qvt_rpc_unary *unary, const qvt_rpc_method *method)
 }
 
 /* Puts the name of the caller's credential into the request, whatever the caller wrote there. The name is copied,
- * because the guard may forget it before the write is done. */
+ * because the authorizer may forget it before the write is done. */
 static qvt_status sign(struct service *service, qvt_rpc_unary *unary, ProtobufCMessage *request, qvt_error *error)
 {
     char **signature = permission_text_field(request, "who");
     if (signature == NULL) {
         return QVT_OK;
     }
-    const char *name = guard_name(service->options.guard, unary->caller);
+    const char *name = authorizer_name(service->options.authorizer, unary->caller);
     size_t size = strlen(name) + 1;
     char *who = qvt_rpc_unary_alloc(unary, size);
     if (who == NULL) {
@@ -39,22 +39,23 @@ qvt_status admit_request(void *self, qvt_rpc_unary *unary, const qvt_rpc_method 
                          qvt_error *error)
 {
     struct service *service = self;
-    if (service->options.guard == NULL || is_of_open_watch(unary, method)) {
+    if (service->options.authorizer == NULL || is_of_open_watch(unary, method)) {
         return QVT_OK;
     }
-    QVT_TRY(guard_admit(service->options.guard, unary->caller, method, request, error));
+    QVT_TRY(authorizer_admit(service->options.authorizer, unary->caller, method, request, error));
     return sign(service, unary, request, error);
 }
 
 qvt_status service_on_headers(void *data, qvt_rpc_server_call *call, const qvt_rpc_method *method, qvt_error *error)
 {
     struct service *service = data;
-    const struct guard_shown shown = {
+    const struct authorizer_shown shown = {
         .authorization = qvt_rpc_metadata_find(qvt_rpc_server_call_metadata(call), "authorization"),
         .names = qvt_rpc_server_call_peer_names(call),
         .peer = qvt_rpc_server_call_peer(call),
     };
-    return guard_identify(service->options.guard, method, &shown, &qvt_rpc_server_call_unary(call)->caller, error);
+    return authorizer_identify(service->options.authorizer, method, &shown, &qvt_rpc_server_call_unary(call)->caller,
+                               error);
 }
 
 /* ---- which handler serves which method ---- */

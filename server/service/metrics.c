@@ -14,7 +14,7 @@
 #include "server/mirror/drain.h"
 #include "server/mirror/rollout.h"
 #include "server/mirror/type_state.h"
-#include "server/propose/rollout_edit.h"
+#include "server/propose/rollout_draft.h"
 #include "server/service/service_impl.h"
 
 /* ---- calls ---- */

@@ -22,7 +22,7 @@
 #include "server/store/store.h"
 
 struct service;
-struct guard;
+struct authorizer;
 
 /* The service calls these. They must not free it. */
 struct service_observer {
@@ -44,7 +44,7 @@ struct service_options {
     struct store *store;           /* outlives the service */
     const struct entropy *entropy; /* outlives the service */
     const struct log *log;         /* outlives the service; may be NULL */
-    struct guard *guard;           /* who may do what; outlives the service; NULL: all is allowed */
+    struct authorizer *authorizer; /* who may do what; outlives the service; NULL: all is allowed */
     struct registry_limits limits;
     uint32_t clusters_max;
     uint32_t page_size_max;
@@ -91,10 +91,10 @@ const quark_version_v1_version_tracker_handlers *service_handlers(void);
  * cache. NO_MEMORY, ALREADY_EXISTS. */
 QVT_MUST_CHECK qvt_status service_serve(struct service *service, qvt_rpc_server *server);
 
-/* The on_headers of a gRPC server: lets the guard find out who calls. data is the service, which must have a guard. */
+/* The on_headers of a gRPC server: lets the authorizer find out who calls. data is the service, which must have an authorizer. */
 qvt_status service_on_headers(void *data, qvt_rpc_server_call *call, const qvt_rpc_method *method, qvt_error *error);
 
-/* Ends the watches of callers who may no longer watch. Call this when the guard has got other credentials. */
+/* Ends the watches of callers who may no longer watch. Call this when the authorizer has got other credentials. */
 void service_recheck(struct service *service);
 
 /* ---- metrics ---- */

@@ -5,7 +5,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "server/record/table.h"
-#include "server/propose/validate.h"
+#include "server/propose/request_check.h"
 #include "server/replica/replica.h"
 #include "server/service/find/answer_cache.h"
 #include "server/service/change_log.h"

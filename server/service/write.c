@@ -14,7 +14,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "credentials/caller.h"
-#include "server/identity/guard.h"
+#include "server/identity/authorizer.h"
 #include "server/propose/propose.h"
 
 /* How long writes wait after a new cluster could not be loaded. */
@@ -187,17 +187,17 @@ static bool creates_cluster(struct service *service, qvt_rpc_unary *unary, const
     return creates;
 }
 
-/* Copies the caller's credential into the call's memory, because the guard may forget it before the command is
+/* Copies the caller's credential into the call's memory, because the authorizer may forget it before the command is
  * proposed. The credential may have been removed already, if the write has waited for other trackers. */
 static qvt_status add_caller(struct service *service, qvt_rpc_unary *unary, const char *cluster,
                              struct command *command, qvt_error *error)
 {
-    struct guard *guard = service->options.guard;
-    if (guard == NULL) {
+    struct authorizer *authorizer = service->options.authorizer;
+    if (authorizer == NULL) {
         return QVT_OK;
     }
-    QVT_TRY(guard_admit_read(guard, unary->caller, "a write", cluster, error));
-    const struct credential *credential = guard_credential(guard, unary->caller);
+    QVT_TRY(authorizer_admit_read(authorizer, unary->caller, "a write", cluster, error));
+    const struct credential *credential = authorizer_credential(authorizer, unary->caller);
     void *room = qvt_rpc_unary_alloc(unary, caller_size(credential, cluster));
     if (room == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the request");

@@ -90,7 +90,7 @@ qvt_mutant(time_of_step_before server/upgrade/rollout.c 1000
 qvt_mutant(silence_passes common/rules/rollout_plan.c 1000
     "find_flagged(question, ROLLOUT_SILENT, plan)"
     "find_flagged(question, 0, plan)" --releases --from 31)
-qvt_mutant(crashes_unseen server/propose/rollout_edit.c 1000
+qvt_mutant(crashes_unseen server/propose/rollout_draft.c 1000
     "!has_crashed(draft, before, now)"
     "!has_crashed(draft, NULL, now)" --releases --from 10)
 qvt_mutant(one_crash_stops common/rules/crashes.c 1000
@@ -99,7 +99,7 @@ qvt_mutant(one_crash_stops common/rules/crashes.c 1000
 qvt_mutant(share_without_silos common/rules/rollout_plan.c 1000
     "carried < share ? carried : share"
     "carried > share ? carried : share" --releases --from 37)
-qvt_mutant(crash_shrinks_share server/propose/rollout_edit.c 1000
+qvt_mutant(crash_shrinks_share server/propose/rollout_draft.c 1000
     "rollout->step_state->passed = false"
     "rollout->step_state = NULL" --releases --from 20)
 qvt_mutant(always_ready server/propose/ready.c 1000
@@ -108,17 +108,17 @@ qvt_mutant(always_ready server/propose/ready.c 1000
 qvt_mutant(too_few_ready server/propose/ready.c 1000
     "type->target.living <"
     "type->target.living + 1 <" --releases --from 3)
-qvt_mutant(stop_stays_lost server/propose/decisions.c 1000
+qvt_mutant(stop_stays_lost server/propose/put_back.c 1000
     "return stored == ROLLOUT_STATE_ROLLED_BACK ||"
     "return !went_on ||" --releases --from 95)
-qvt_mutant(cordon_stays_lost server/propose/decisions.c 1000
+qvt_mutant(cordon_stays_lost server/propose/put_back.c 1000
     "lost->has_scheduling ? put_dead_silo(draft, edit.known)"
     "lost->has_drain ? put_dead_silo(draft, edit.known)" --releases --from 73)
 qvt_mutant(each_silo_starts server/propose/build.c 1000
     "version_order(offer->text, state->target_version) > 0"
     "version_order(offer->text, state->target_version) >= 0" --releases --from 6)
-qvt_mutant(replaced_stays_open server/propose/rollout_edit.c 1000
-    "rollout_edit_set_state(edit, ROLLOUT_STATE_REPLACED)"
+qvt_mutant(replaced_stays_open server/propose/rollout_draft.c 1000
+    "rollout_draft_set_state(edit, ROLLOUT_STATE_REPLACED)"
     "(void)ROLLOUT_STATE_REPLACED" --releases --from 6)
 
 # The mass of the seeds, in shares that run beside each other.

@@ -44,23 +44,23 @@ static void enter_phase(struct qvt_silo *silo, qvt_phase phase)
 #define SETTLE_MS 250
 
 /* An earlier attempt of ours may have registered this process, although it seemed to fail. */
-static bool is_another(const struct silo_holder *holder, const qvt_client *client)
+static bool is_another(const struct id_owner *owner, const qvt_client *client)
 {
-    return holder->lives && memcmp(holder->instance_id, client->registration.instance_id, INSTANCE_ID_BYTES) != 0;
+    return owner->lives && memcmp(owner->instance_id, client->registration.instance_id, INSTANCE_ID_BYTES) != 0;
 }
 
 /* Before each attempt to register: looks who has the silo id, if two processes of one id must not both deliver. The errors
  * are those of the tracker. */
 static qvt_status look_for_predecessor(struct qvt_silo *silo, uint32_t timeout_ms, qvt_error *error)
 {
-    struct silo_holder holder;
+    struct id_owner owner;
     if (atomic_load(&silo->is_alone)) {
         return QVT_OK;
     }
     silo->looked_us = monotonic_us();
-    QVT_TRY(holder_find(&holder, silo->client, silo->copy->options.silo_id, timeout_ms, error));
-    if (is_another(&holder, silo->client) && holder.lease_ttl_ms > silo->predecessor_ttl_ms) {
-        silo->predecessor_ttl_ms = holder.lease_ttl_ms;
+    QVT_TRY(id_owner_find(&owner, silo->client, silo->copy->options.silo_id, timeout_ms, error));
+    if (is_another(&owner, silo->client) && owner.lease_ttl_ms > silo->predecessor_ttl_ms) {
+        silo->predecessor_ttl_ms = owner.lease_ttl_ms;
     }
     return QVT_OK;
 }

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "server/gateway/metrics/process_stats.h"
-#include "server/identity/guard.h"
+#include "server/identity/authorizer.h"
 
 /* ---- calls ---- */
 
@@ -103,23 +103,24 @@ static void write_calls(struct prometheus *prometheus, const struct service_metr
 
 /* ---- credentials, store, connections and process ---- */
 
-static void write_auth(struct prometheus *prometheus, const struct guard *guard)
+static void write_auth(struct prometheus *prometheus, const struct authorizer *authorizer)
 {
-    if (guard == NULL) {
+    if (authorizer == NULL) {
         return;
     }
     prometheus_family(prometheus, "qvt_auth_failures_total", PROMETHEUS_COUNTER,
                       "Calls refused for who their caller is or is not, by ErrorInfo reason.");
-    for (int reason = 0; reason < GUARD_REASONS; reason++) {
-        prometheus_uint(prometheus, PROMETHEUS_LABELS({"reason", guard_reason_name((enum guard_reason)reason)}),
-                        guard_failures(guard, (enum guard_reason)reason));
+    for (int reason = 0; reason < DENIAL_REASONS; reason++) {
+        prometheus_uint(prometheus,
+                        PROMETHEUS_LABELS({"reason", authorizer_reason_name((enum authorizer_reason)reason)}),
+                        authorizer_failures(authorizer, (enum authorizer_reason)reason));
     }
     prometheus_single(prometheus, "qvt_auth_credentials", PROMETHEUS_GAUGE, "Credentials in force.",
-                      guard_credential_count(guard));
+                      authorizer_credential_count(authorizer));
     prometheus_family(prometheus, "qvt_auth_reloads_total", PROMETHEUS_COUNTER,
                       "How often the credentials were read again; failed: those before stayed in force.");
-    prometheus_uint(prometheus, PROMETHEUS_LABELS({"outcome", "loaded"}), guard_reloads(guard, true));
-    prometheus_uint(prometheus, PROMETHEUS_LABELS({"outcome", "failed"}), guard_reloads(guard, false));
+    prometheus_uint(prometheus, PROMETHEUS_LABELS({"outcome", "loaded"}), authorizer_reloads(authorizer, true));
+    prometheus_uint(prometheus, PROMETHEUS_LABELS({"outcome", "failed"}), authorizer_reloads(authorizer, false));
 }
 
 static void write_store(struct prometheus *prometheus, const struct store_metrics *metrics)
@@ -247,7 +248,7 @@ void metrics_serve(struct request *request)
     write_calls(&prometheus, service_metrics(gateway->options.service));
     metrics_clusters_write(&prometheus, gateway->options.service);
     metrics_rollouts_write(&prometheus, gateway->options.service);
-    write_auth(&prometheus, gateway->options.guard);
+    write_auth(&prometheus, gateway->options.authorizer);
     write_store(&prometheus, service_store_metrics(gateway->options.service));
     write_transport(&prometheus, gateway);
     write_process(&prometheus);

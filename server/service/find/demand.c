@@ -3,7 +3,7 @@
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "server/identity/guard.h"
+#include "server/identity/authorizer.h"
 
 #define COUNT_EVERY_US INT64_C(5000000)
 
@@ -15,8 +15,8 @@ static void note(const struct cluster *cluster, uint64_t caller, const struct de
                  uint64_t finds)
 {
     const struct service *service = cluster->service;
-    if (name.len == 0 && service->options.guard != NULL) {
-        name = qvt_slice_text(guard_name(service->options.guard, caller));
+    if (name.len == 0 && service->options.authorizer != NULL) {
+        name = qvt_slice_text(authorizer_name(service->options.authorizer, caller));
     }
     struct demand *demand = upgrade_demand(cluster->upgrade);
     name.len = utf8_cut(name, CALLER_BYTES_MAX);

@@ -14,7 +14,7 @@
 #include "quark/version/v1/version_tracker.methods.h"
 #include "qvt/rpc/message.h"
 #include "rules/placement_request.h"
-#include "server/identity/guard.h"
+#include "server/identity/authorizer.h"
 #include "server/mirror/homes.h"
 #include "server/mirror/many.h"
 #include "server/service/find/demand.h"
@@ -172,8 +172,9 @@ static bool answer_again(struct service *service, qvt_rpc_unary *unary, qvt_slic
     if (cluster == NULL) {
         return false;
     }
-    struct guard *guard = service->options.guard;
-    if (guard != NULL && guard_admit_read(guard, unary->caller, METHOD->name, cluster->name, &error) != QVT_OK) {
+    struct authorizer *authorizer = service->options.authorizer;
+    if (authorizer != NULL &&
+        authorizer_admit_read(authorizer, unary->caller, METHOD->name, cluster->name, &error) != QVT_OK) {
         qvt_rpc_unary_fail(unary, &error);
         return true;
     }

@@ -5,7 +5,7 @@
  * answer or the tracker stops. */
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "server/identity/guard.h"
+#include "server/identity/authorizer.h"
 #include "server/mirror/cluster.h"
 #include "server/service/find/demand.h"
 #include "server/service/handlers.h"
@@ -21,7 +21,7 @@ typedef Quark__Version__V1__ListClustersRequest list_request;
 
 static bool may_read(const struct service *service, uint64_t caller, const char *cluster)
 {
-    return service->options.guard == NULL || guard_reads(service->options.guard, caller, cluster);
+    return service->options.authorizer == NULL || authorizer_reads(service->options.authorizer, caller, cluster);
 }
 
 /* A cluster that cannot be read is shown with its name only, if the store has it. */

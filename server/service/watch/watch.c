@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/identity/guard.h"
+#include "server/identity/authorizer.h"
 #include "server/service/answer.h"
 #include "server/service/service_impl.h"
 #include "server/service/watch/watch.h"
@@ -298,8 +298,8 @@ static qvt_status check_caller(const struct service *service, uint64_t caller, c
     if (service->draining) {
         return service_refuse_stopping(error);
     }
-    struct guard *guard = service->options.guard;
-    return guard == NULL ? QVT_OK : guard_admit_read(guard, caller, "Watch", cluster, error);
+    struct authorizer *authorizer = service->options.authorizer;
+    return authorizer == NULL ? QVT_OK : authorizer_admit_read(authorizer, caller, "Watch", cluster, error);
 }
 
 /* A tracker that is cut from its store may know less than the caller. A walk would then make the caller forget what it has

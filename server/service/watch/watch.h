@@ -45,7 +45,7 @@ struct watch_query {
     const Quark__Version__V1__RecordKind *record_kinds; /* that the client knows, beside silos, policies and settings */
     size_t record_kind_count;
     const struct position *resume_after; /* NULL: walk */
-    uint64_t caller;                     /* who watches, for the guard */
+    uint64_t caller;                     /* who watches, for the authorizer */
 };
 
 /* Begins a watch. It may send messages before it returns, but does not call on_end. INVALID_ARGUMENT,

@@ -1,6 +1,6 @@
 /* What the maps and choices of a request must look like before any rule reads them. */
-#ifndef QVT_SERVER_PROPOSE_VALIDATE_H
-#define QVT_SERVER_PROPOSE_VALIDATE_H
+#ifndef QVT_SERVER_PROPOSE_REQUEST_CHECK_H
+#define QVT_SERVER_PROPOSE_REQUEST_CHECK_H
 
 #include "quark/version/v1/policy.pb-c.h"
 #include "quark/version/v1/silo.pb-c.h"

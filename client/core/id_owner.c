@@ -1,4 +1,4 @@
-#include "client/core/holder.h"
+#include "client/core/id_owner.h"
 
 #include <stdio.h>
 
@@ -30,7 +30,7 @@ struct inquiry {
     qvt_client *client;
     const char *silo_id;
     uint32_t timeout_ms;
-    struct silo_holder *out;
+    struct id_owner *out;
     qvt_error *error;
     uv_sem_t is_answered;
 };
@@ -53,8 +53,8 @@ static void on_start(struct job *job)
     ask(&inquiry->unary, inquiry->client, inquiry->silo_id, inquiry->timeout_ms, false);
 }
 
-qvt_status holder_find(struct silo_holder *out, qvt_client *client, const char *silo_id, uint32_t timeout_ms,
-                       qvt_error *error)
+qvt_status id_owner_find(struct id_owner *out, qvt_client *client, const char *silo_id, uint32_t timeout_ms,
+                         qvt_error *error)
 {
     struct inquiry inquiry = {
         .job.run = on_start,
@@ -65,7 +65,7 @@ qvt_status holder_find(struct silo_holder *out, qvt_client *client, const char *
         .out = out,
         .error = error,
     };
-    *out = (struct silo_holder){.lives = false};
+    *out = (struct id_owner){.lives = false};
     QVT_ASSERT(uv_sem_init(&inquiry.is_answered, 0) == 0);
     loop_post(&client->loop, &inquiry.job);
     uv_sem_wait(&inquiry.is_answered);
@@ -77,24 +77,24 @@ qvt_status holder_find(struct silo_holder *out, qvt_client *client, const char *
 
 static qvt_status on_named(struct unary *unary, qvt_slice answer, qvt_error *error)
 {
-    return silo_decode_get(answer, &LIST_ENTRY(unary, struct holder_notice, unary)->taken_by, error);
+    return silo_decode_get(answer, &LIST_ENTRY(unary, struct id_owner_notice, unary)->taken_by, error);
 }
 
 static void on_asked(struct unary *unary, const qvt_error *error)
 {
-    struct holder_notice *notice = LIST_ENTRY(unary, struct holder_notice, unary);
+    struct id_owner_notice *notice = LIST_ENTRY(unary, struct id_owner_notice, unary);
     (void)error;
     notice->is_asking = false;
     log_silo_taken(notice->client, notice->silo_id, notice->address, notice->taken_by.address);
     client_on_notice(notice->client);
 }
 
-void holder_notice_write(struct holder_notice *notice, qvt_client *client, const qvt_silo_options *silo)
+void id_owner_notice_write(struct id_owner_notice *notice, qvt_client *client, const qvt_silo_options *silo)
 {
     if (notice->is_asking) {
         return;
     }
-    *notice = (struct holder_notice){.unary = {.decode = on_named, .on_done = on_asked}, .client = client};
+    *notice = (struct id_owner_notice){.unary = {.decode = on_named, .on_done = on_asked}, .client = client};
     notice->is_asking = true;
     snprintf(notice->silo_id, sizeof notice->silo_id, "%s", silo->silo_id);
     silo_address_write(notice->address, silo->address, silo->port);

@@ -3,7 +3,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/propose/validate.h"
+#include "server/propose/request_check.h"
 #include "tests/support/suite.h"
 
 static void clusters_have_plain_names(void)

@@ -1,13 +1,13 @@
 /* Writes the records of rollouts. rollout.c decides what happens to a rollout, and mirror/rollout.c reads the
  * records.
  *
- * An edit works on copies of the rollout and of the states of its actor types. rollout_edit_commit derives the
+ * An edit works on copies of the rollout and of the states of its actor types. rollout_draft_commit derives the
  * states from the rollout, and puts all of them in one change. It also deletes the oldest closed rollouts if there
  * are too many.
  *
  * The rules here refuse nothing. A function may run out of memory, and a put fails if the store has the older
  * format. */
-#include "server/propose/rollout_edit.h"
+#include "server/propose/rollout_draft.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -52,36 +52,36 @@ const type_state_message *draft_type_state(const struct draft *draft, qvt_slice 
     return image == NULL ? &draft->batch->no_state : image_message(image);
 }
 
-void rollout_edit_init(struct rollout_edit *edit, struct draft *draft)
+void rollout_draft_init(struct rollout_draft *edit, struct draft *draft)
 {
-    *edit = (struct rollout_edit){.draft = draft};
+    *edit = (struct rollout_draft){.draft = draft};
     arena_init(&edit->arena, SIZE_MAX);
     quark__version__v1__step_state__init(&edit->step_state);
 }
 
-void rollout_edit_deinit(struct rollout_edit *edit)
+void rollout_draft_deinit(struct rollout_draft *edit)
 {
     arena_deinit(&edit->arena);
 }
 
-void *rollout_edit_alloc(struct rollout_edit *edit, size_t size)
+void *rollout_draft_alloc(struct rollout_draft *edit, size_t size)
 {
     void *memory = arena_alloc(&edit->arena, size);
     return memory == NULL ? NULL : memset(memory, 0, size);
 }
 
 /* A copy of an array of `count` pointers, with room for one more; NULL: out of memory. */
-static void *rollout_edit_grow(struct rollout_edit *edit, const void *pointers, size_t count)
+static void *rollout_draft_grow(struct rollout_draft *edit, const void *pointers, size_t count)
 {
-    void *grown = rollout_edit_alloc(edit, (count + 1) * sizeof(void *));
+    void *grown = rollout_draft_alloc(edit, (count + 1) * sizeof(void *));
     return grown == NULL || count == 0 ? grown : memcpy(grown, pointers, count * sizeof(void *));
 }
 
 /* Moves the types and their states into arrays for so many. */
-static qvt_status make_room(struct rollout_edit *edit, size_t room)
+static qvt_status make_room(struct rollout_draft *edit, size_t room)
 {
-    rollout_type_message **types = rollout_edit_alloc(edit, room * sizeof *types);
-    type_state_message *states = rollout_edit_alloc(edit, room * sizeof *states);
+    rollout_type_message **types = rollout_draft_alloc(edit, room * sizeof *types);
+    type_state_message *states = rollout_draft_alloc(edit, room * sizeof *states);
     if (types == NULL || states == NULL) {
         return QVT_NO_MEMORY;
     }
@@ -95,7 +95,7 @@ static qvt_status make_room(struct rollout_edit *edit, size_t room)
     return QVT_OK;
 }
 
-static qvt_status load_state(struct rollout_edit *edit, size_t i)
+static qvt_status load_state(struct rollout_draft *edit, size_t i)
 {
     char *actor_type = edit->rollout->actor_types[i]->actor_type;
     const type_state_message *known =
@@ -108,7 +108,7 @@ static qvt_status load_state(struct rollout_edit *edit, size_t i)
     return QVT_OK;
 }
 
-qvt_status rollout_edit_open(struct rollout_edit *edit, struct image *image)
+qvt_status rollout_draft_open(struct rollout_draft *edit, struct image *image)
 {
     edit->before = image;
     edit->rollout = message_clone(&edit->arena, image_message(image));
@@ -127,7 +127,7 @@ qvt_status rollout_edit_open(struct rollout_edit *edit, struct image *image)
 }
 
 /* The newest number is never deleted, because the oldest closed rollouts go first. */
-uint64_t rollout_edit_next_number(const struct rollout_edit *edit)
+uint64_t rollout_draft_next_number(const struct rollout_draft *edit)
 {
     const struct batch *batch = edit->draft->batch;
     const struct image *image = registry_record_after(batch->registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0));
@@ -156,7 +156,7 @@ static void drop_suspicions(rollout_message *rollout)
     }
 }
 
-void rollout_edit_set_state(struct rollout_edit *edit, enum proto_rollout_state state)
+void rollout_draft_set_state(struct rollout_draft *edit, enum proto_rollout_state state)
 {
     edit->rollout->state = (Quark__Version__V1__RolloutState)state;
     if (state != ROLLOUT_STATE_RUNNING && state != ROLLOUT_STATE_PAUSED) {
@@ -177,7 +177,7 @@ static void forgive(type_state_message *state, const char *version)
 }
 
 /* Silos that cannot read what the current version writes are not offered any more. */
-static void raise_floor(const struct rollout_edit *edit, type_state_message *state)
+static void raise_floor(const struct rollout_draft *edit, type_state_message *state)
 {
     struct semver current;
     const char *why;
@@ -201,9 +201,9 @@ static bool rollout_compared_any(const rollout_message *rollout)
     return false;
 }
 
-static void complete(struct rollout_edit *edit)
+static void complete(struct rollout_draft *edit)
 {
-    rollout_edit_set_state(edit, ROLLOUT_STATE_COMPLETED);
+    rollout_draft_set_state(edit, ROLLOUT_STATE_COMPLETED);
     edit->rollout->nothing_compared = !rollout_compared_any(edit->rollout);
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
         edit->states[i].current_version = rollout_target(edit->rollout, edit->rollout->actor_types[i]);
@@ -211,7 +211,7 @@ static void complete(struct rollout_edit *edit)
     }
 }
 
-void rollout_edit_begin_step(struct rollout_edit *edit, uint32_t step)
+void rollout_draft_begin_step(struct rollout_draft *edit, uint32_t step)
 {
     if (step == edit->rollout->n_steps) {
         complete(edit);
@@ -229,13 +229,13 @@ void rollout_edit_begin_step(struct rollout_edit *edit, uint32_t step)
 }
 
 /* Remembers that the version was rolled back; the oldest such versions are forgotten. */
-static qvt_status condemn(struct rollout_edit *edit, type_state_message *state, char *version)
+static qvt_status condemn(struct rollout_draft *edit, type_state_message *state, char *version)
 {
     forgive(state, version);
     size_t dropped = state->n_rolled_back_versions < ROLLED_BACK_MAX ? 0 : 1;
     size_t kept = state->n_rolled_back_versions - dropped;
     char **versions =
-        rollout_edit_grow(edit, dropped > 0 ? &state->rolled_back_versions[1] : state->rolled_back_versions, kept);
+        rollout_draft_grow(edit, dropped > 0 ? &state->rolled_back_versions[1] : state->rolled_back_versions, kept);
     if (versions == NULL) {
         return QVT_NO_MEMORY;
     }
@@ -245,12 +245,12 @@ static qvt_status condemn(struct rollout_edit *edit, type_state_message *state, 
     return QVT_OK;
 }
 
-qvt_status rollout_edit_roll_back(struct rollout_edit *edit)
+qvt_status rollout_draft_roll_back(struct rollout_draft *edit)
 {
     rollout_message *rollout = edit->rollout;
     bool was_completed = rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED;
-    rollout_edit_set_state(edit, ROLLOUT_STATE_ROLLED_BACK);
-    rollout->rolled_back_as = rollout_edit_next_number(edit);
+    rollout_draft_set_state(edit, ROLLOUT_STATE_ROLLED_BACK);
+    rollout->rolled_back_as = rollout_draft_next_number(edit);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         QVT_TRY(condemn(edit, &edit->states[i], rollout_target(rollout, rollout->actor_types[i])));
         if (was_completed) {
@@ -263,19 +263,19 @@ qvt_status rollout_edit_roll_back(struct rollout_edit *edit)
 /* ---- types that join, and rollouts that are replaced ---- */
 
 /* The target of a frozen rollout counts as rolled back when the rollout is replaced. */
-static qvt_status leave_replaced(struct rollout_edit *edit, type_state_message *state)
+static qvt_status leave_replaced(struct rollout_draft *edit, type_state_message *state)
 {
     bool was_frozen = type_state_is_open(state) &&
                       rollout_state_of(batch_rollout(edit->draft->batch, state->rollout)) == ROLLOUT_STATE_FROZEN;
     return was_frozen ? condemn(edit, state, state->target_version) : QVT_OK;
 }
 
-qvt_status rollout_edit_add_type(struct rollout_edit *edit, qvt_slice actor_type, qvt_slice target, qvt_slice from)
+qvt_status rollout_draft_add_type(struct rollout_draft *edit, qvt_slice actor_type, qvt_slice target, qvt_slice from)
 {
     rollout_message *rollout = edit->rollout;
     size_t i = rollout->n_actor_types;
     QVT_TRY(i < edit->room ? QVT_OK : make_room(edit, 2 * i + 1));
-    rollout_type_message *type = rollout_edit_alloc(edit, sizeof *type);
+    rollout_type_message *type = rollout_draft_alloc(edit, sizeof *type);
     if (type == NULL) {
         return QVT_NO_MEMORY;
     }
@@ -296,7 +296,7 @@ qvt_status rollout_edit_add_type(struct rollout_edit *edit, qvt_slice actor_type
     return QVT_OK;
 }
 
-bool rollout_edit_replaces(const struct rollout_edit *edit, uint64_t number)
+bool rollout_draft_replaces(const struct rollout_draft *edit, uint64_t number)
 {
     for (size_t i = 0; i < edit->replaced_count; i++) {
         if (edit->replaced[i]->number == number) {
@@ -306,12 +306,12 @@ bool rollout_edit_replaces(const struct rollout_edit *edit, uint64_t number)
     return false;
 }
 
-qvt_status rollout_edit_will_replace(struct rollout_edit *edit, uint64_t number)
+qvt_status rollout_draft_will_replace(struct rollout_draft *edit, uint64_t number)
 {
-    if (rollout_edit_replaces(edit, number)) {
+    if (rollout_draft_replaces(edit, number)) {
         return QVT_OK;
     }
-    edit->replaced = rollout_edit_grow(edit, edit->replaced, edit->replaced_count);
+    edit->replaced = rollout_draft_grow(edit, edit->replaced, edit->replaced_count);
     if (edit->replaced == NULL) {
         return QVT_NO_MEMORY;
     }
@@ -334,7 +334,7 @@ static uint32_t share_of(const rollout_message *rollout, const rollout_type_mess
 }
 
 /* The states follow from the rollout. */
-static void share_out(struct rollout_edit *edit, const rollout_type_message *type, type_state_message *state)
+static void share_out(struct rollout_draft *edit, const rollout_type_message *type, type_state_message *state)
 {
     const rollout_message *rollout = edit->rollout;
     bool is_open = rollout_is_open((enum proto_rollout_state)rollout->state);
@@ -352,7 +352,7 @@ static void share_out(struct rollout_edit *edit, const rollout_type_message *typ
 
 /* A note keeps the rollout's etag. It leaves the states alone unless the share grows, because every caller of the
  * types hears of a new state. */
-static qvt_status put_records(struct rollout_edit *edit, bool is_note)
+static qvt_status put_records(struct rollout_draft *edit, bool is_note)
 {
     struct draft *draft = edit->draft;
     rollout_message *rollout = edit->rollout;
@@ -381,7 +381,7 @@ static qvt_status put_records(struct rollout_edit *edit, bool is_note)
 }
 
 /* The oldest closed rollout after this key, other than the one that changes; NULL: none. */
-static const struct image *next_closed(const struct rollout_edit *edit, qvt_slice after)
+static const struct image *next_closed(const struct rollout_draft *edit, qvt_slice after)
 {
     const struct batch *batch = edit->draft->batch;
     const struct image *image = registry_record_after(batch->registry, RECORD_KIND_ROLLOUT, after);
@@ -396,7 +396,7 @@ static const struct image *next_closed(const struct rollout_edit *edit, qvt_slic
     return NULL;
 }
 
-static qvt_status purge(struct rollout_edit *edit)
+static qvt_status purge(struct rollout_draft *edit)
 {
     uint32_t limit = edit->draft->batch->registry->limits.closed_rollouts;
     uint32_t closed = rollout_is_open((enum proto_rollout_state)edit->rollout->state) ? 0 : 1;
@@ -413,37 +413,37 @@ static qvt_status purge(struct rollout_edit *edit)
 }
 
 /* The draft has the new rollout already, so the types that it took over are no longer in the old one. */
-static qvt_status put_replaced(struct rollout_edit *edit, const rollout_message *old, const rollout_message *next)
+static qvt_status put_replaced(struct rollout_draft *edit, const rollout_message *old, const rollout_message *next)
 {
     struct draft *draft = edit->draft;
     size_t index = draft->change.put_count;
     char why[64 + SEMVER_TEXT_MAX];
-    QVT_TRY(rollout_edit_open(edit, batch_rollout(draft->batch, old->number)));
+    QVT_TRY(rollout_draft_open(edit, batch_rollout(draft->batch, old->number)));
     for (size_t i = 0; i < old->n_actor_types; i++) {
         QVT_TRY(edit->states[i].rollout == old->number ? leave_replaced(edit, &edit->states[i]) : QVT_OK);
     }
-    rollout_edit_set_state(edit, ROLLOUT_STATE_REPLACED);
+    rollout_draft_set_state(edit, ROLLOUT_STATE_REPLACED);
     edit->rollout->replaced_by = next->number;
     QVT_TRY(put_records(edit, false));
     snprintf(why, sizeof why, "rollout %" PRIu64 " to version %s took its place", next->number, next->target_version);
     return audit_put_by_tracker(draft, CHANGE_EVENT_ROLLOUT_REPLACED, draft->change.puts[index], why);
 }
 
-qvt_status rollout_edit_put(struct rollout_edit *edit, enum proto_change_event event)
+qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event event)
 {
     qvt_status status = put_records(edit, event == CHANGE_EVENT_ROLLOUT_NOTED);
     for (size_t i = 0; status == QVT_OK && i < edit->replaced_count; i++) {
-        struct rollout_edit old;
-        rollout_edit_init(&old, edit->draft);
+        struct rollout_draft old;
+        rollout_draft_init(&old, edit->draft);
         status = put_replaced(&old, edit->replaced[i], edit->rollout);
-        rollout_edit_deinit(&old);
+        rollout_draft_deinit(&old);
     }
     return status != QVT_OK || event == CHANGE_EVENT_ROLLOUT_NOTED ? status : purge(edit);
 }
 
-qvt_status rollout_edit_commit(struct rollout_edit *edit, enum proto_change_event event, struct proposal *out)
+qvt_status rollout_draft_commit(struct rollout_draft *edit, enum proto_change_event event, struct proposal *out)
 {
-    QVT_TRY(rollout_edit_put(edit, event));
+    QVT_TRY(rollout_draft_put(edit, event));
     if (event != CHANGE_EVENT_ROLLOUT_NOTED) {
         edit->draft->audit = AUDIT_FIRST;
     }
@@ -465,7 +465,7 @@ qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *met
 #define STEP_ENTRIES_SHARED 4096u
 
 /* A copy that lives as long as the edit; NULL: out of memory. */
-static void *keep(struct rollout_edit *edit, const ProtobufCMessage *message)
+static void *keep(struct rollout_draft *edit, const ProtobufCMessage *message)
 {
     return message_clone(&edit->arena, message);
 }
@@ -485,7 +485,7 @@ static call_sum_message sum_of(struct comparison_calls *calls)
     return sum;
 }
 
-qvt_status rollout_note_baseline(struct rollout_edit *edit, rollout_type_message *type,
+qvt_status rollout_note_baseline(struct rollout_draft *edit, rollout_type_message *type,
                                  struct rollout_baseline baseline)
 {
     call_sum_message calls = sum_of(&baseline.calls);
@@ -502,7 +502,7 @@ qvt_status rollout_note_baseline(struct rollout_edit *edit, rollout_type_message
     return type->baseline == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
-static qvt_status set_entry(struct rollout_edit *edit, step_calls_message **entry, uint32_t step,
+static qvt_status set_entry(struct rollout_draft *edit, step_calls_message **entry, uint32_t step,
                             struct comparison_sides calls)
 {
     call_sum_message target = sum_of(&calls.target), current = sum_of(&calls.current);
@@ -516,7 +516,7 @@ static qvt_status set_entry(struct rollout_edit *edit, step_calls_message **entr
 }
 
 /* If the type has too many entries, its two oldest ones become one. */
-static qvt_status add_entry(struct rollout_edit *edit, rollout_type_message *type)
+static qvt_status add_entry(struct rollout_draft *edit, rollout_type_message *type)
 {
     if (type->n_steps >= 2 + STEP_ENTRIES_SHARED / edit->rollout->n_actor_types) {
         struct comparison_sides calls = rollout_read_step(type->steps[0]);
@@ -526,11 +526,11 @@ static qvt_status add_entry(struct rollout_edit *edit, rollout_type_message *typ
         type->steps++;
         type->n_steps--;
     }
-    type->steps = rollout_edit_grow(edit, type->steps, type->n_steps++);
+    type->steps = rollout_draft_grow(edit, type->steps, type->n_steps++);
     return type->steps == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
-static qvt_status note_calls(struct rollout_edit *edit, rollout_type_message *type,
+static qvt_status note_calls(struct rollout_draft *edit, rollout_type_message *type,
                              const struct comparison_sides *calls)
 {
     if (comparison_count(&calls->target) + comparison_count(&calls->current) == 0) {
@@ -542,7 +542,7 @@ static qvt_status note_calls(struct rollout_edit *edit, rollout_type_message *ty
     return set_entry(edit, &type->steps[type->n_steps - 1], edit->rollout->step, *calls);
 }
 
-qvt_status rollout_note_step(struct rollout_edit *edit, const struct rollout_evidence *evidence)
+qvt_status rollout_note_step(struct rollout_draft *edit, const struct rollout_evidence *evidence)
 {
     if (evidence == NULL) {
         return QVT_OK;
@@ -557,7 +557,7 @@ qvt_status rollout_note_step(struct rollout_edit *edit, const struct rollout_evi
 
 /* ---- suspicions and findings ---- */
 
-static qvt_status set_comparison(struct rollout_edit *edit, comparison_message **out, size_t type,
+static qvt_status set_comparison(struct rollout_draft *edit, comparison_message **out, size_t type,
                                  const struct comparison *comparison)
 {
     struct rollout_comparison room;
@@ -565,7 +565,7 @@ static qvt_status set_comparison(struct rollout_edit *edit, comparison_message *
     return *out == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
-qvt_status rollout_note_suspicions(struct rollout_edit *edit, const struct rollout_evidence *evidence)
+qvt_status rollout_note_suspicions(struct rollout_draft *edit, const struct rollout_evidence *evidence)
 {
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
         rollout_type_message *type = edit->rollout->actor_types[i];
@@ -580,11 +580,11 @@ qvt_status rollout_note_suspicions(struct rollout_edit *edit, const struct rollo
     return QVT_OK;
 }
 
-qvt_status rollout_note_finding(struct rollout_edit *edit, size_t type, const struct comparison *finding)
+qvt_status rollout_note_finding(struct rollout_draft *edit, size_t type, const struct comparison *finding)
 {
     step_state_message *step = &edit->step_state;
     if (edit->rollout->decision != NULL) {
-        step->accepted = rollout_edit_grow(edit, step->accepted, step->n_accepted);
+        step->accepted = rollout_draft_grow(edit, step->accepted, step->n_accepted);
         if (step->accepted == NULL) {
             return QVT_NO_MEMORY;
         }

@@ -1,13 +1,13 @@
 /* Decides who calls, and what this caller may do.
  *
- * guard_identify finds the credential for a token or for the names in a certificate, and gives the caller a number.
+ * authorizer_identify finds the credential for a token or for the names in a certificate, and gives the caller a number.
  * The number stays the same when the credentials are read again, as long as the token or name is still among them.
- * guard_admit then looks up what the method needs (permission.c), and searches the credential for a grant that
+ * authorizer_admit then looks up what the method needs (permission.c), and searches the credential for a grant that
  * allows it.
  *
  * Each refusal is counted by its reason, and at most one a second is logged. An address that fails to identify
  * itself too often gets TOO_MANY_FAILURES (limiter.c). */
-#include "server/identity/guard.h"
+#include "server/identity/authorizer.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -17,20 +17,20 @@
 #include "base/utf8.h"
 #include "server/identity/limiter.h"
 
-struct guard {
-    struct guard_options options;
+struct authorizer {
+    struct authorizer_options options;
     struct credentials *credentials; /* NULL: nobody */
     const struct proof **callers;    /* the proofs of credentials, by their numbers */
     uint64_t numbers;                /* given so far; none is given twice */
     struct limiter *limiter;
-    uint64_t failures[GUARD_REASONS];
+    uint64_t failures[DENIAL_REASONS];
     uint64_t reloads[2];  /* failed, loaded */
     struct log_pace pace; /* of the lines about failures */
 };
 
 /* Who failed at what; texts may be NULL. */
-struct guard_fault {
-    enum guard_reason reason;
+struct authorizer_fault {
+    enum authorizer_reason reason;
     const char *credential;
     const char *peer;
     const char *method;
@@ -42,38 +42,38 @@ struct guard_fault {
 
 enum { FIELDS_MAX = 7 };
 
-static const char *const REASON_NAMES[GUARD_REASONS] = {
-    [GUARD_TOKEN_MISSING] = "TOKEN_MISSING",
-    [GUARD_TOKEN_MALFORMED] = "TOKEN_MALFORMED",
-    [GUARD_TOKEN_UNKNOWN] = "TOKEN_UNKNOWN",
-    [GUARD_CERTIFICATE_UNKNOWN] = "CERTIFICATE_UNKNOWN",
-    [GUARD_CREDENTIAL_REVOKED] = "CREDENTIAL_REVOKED",
-    [GUARD_TOO_MANY_FAILURES] = "TOO_MANY_FAILURES",
-    [GUARD_CLUSTER_NOT_ALLOWED] = "CLUSTER_NOT_ALLOWED",
-    [GUARD_ROLE_TOO_LOW] = "ROLE_TOO_LOW",
-    [GUARD_SILO_NOT_ALLOWED] = "SILO_NOT_ALLOWED",
-    [GUARD_ACTOR_TYPE_NOT_ALLOWED] = "ACTOR_TYPE_NOT_ALLOWED",
-    [GUARD_FIELD_NOT_ALLOWED] = "FIELD_NOT_ALLOWED",
+static const char *const REASON_NAMES[DENIAL_REASONS] = {
+    [DENIAL_TOKEN_MISSING] = "TOKEN_MISSING",
+    [DENIAL_TOKEN_MALFORMED] = "TOKEN_MALFORMED",
+    [DENIAL_TOKEN_UNKNOWN] = "TOKEN_UNKNOWN",
+    [DENIAL_CERTIFICATE_UNKNOWN] = "CERTIFICATE_UNKNOWN",
+    [DENIAL_CREDENTIAL_REVOKED] = "CREDENTIAL_REVOKED",
+    [DENIAL_TOO_MANY_FAILURES] = "TOO_MANY_FAILURES",
+    [DENIAL_CLUSTER_NOT_ALLOWED] = "CLUSTER_NOT_ALLOWED",
+    [DENIAL_ROLE_TOO_LOW] = "ROLE_TOO_LOW",
+    [DENIAL_SILO_NOT_ALLOWED] = "SILO_NOT_ALLOWED",
+    [DENIAL_ACTOR_TYPE_NOT_ALLOWED] = "ACTOR_TYPE_NOT_ALLOWED",
+    [DENIAL_FIELD_NOT_ALLOWED] = "FIELD_NOT_ALLOWED",
 };
 
-const char *guard_reason_name(enum guard_reason reason)
+const char *authorizer_reason_name(enum authorizer_reason reason)
 {
     return REASON_NAMES[reason];
 }
 
-uint64_t guard_failures(const struct guard *guard, enum guard_reason reason)
+uint64_t authorizer_failures(const struct authorizer *authorizer, enum authorizer_reason reason)
 {
-    return guard->failures[reason];
+    return authorizer->failures[reason];
 }
 
-void guard_count_reload(struct guard *guard, bool loaded)
+void authorizer_count_reload(struct authorizer *authorizer, bool loaded)
 {
-    guard->reloads[loaded ? 1 : 0]++;
+    authorizer->reloads[loaded ? 1 : 0]++;
 }
 
-uint64_t guard_reloads(const struct guard *guard, bool loaded)
+uint64_t authorizer_reloads(const struct authorizer *authorizer, bool loaded)
 {
-    return guard->reloads[loaded ? 1 : 0];
+    return authorizer->reloads[loaded ? 1 : 0];
 }
 
 static unsigned add_field(struct log_field *fields, unsigned count, const char *key, const char *text)
@@ -85,7 +85,7 @@ static unsigned add_field(struct log_field *fields, unsigned count, const char *
 }
 
 /* The line never has what the caller showed, because a mistyped secret is still a secret. */
-static void write_line(const struct guard *guard, const struct guard_fault *fault, uint64_t unlogged)
+static void write_line(const struct authorizer *authorizer, const struct authorizer_fault *fault, uint64_t unlogged)
 {
     struct log_field fields[FIELDS_MAX];
     unsigned count = add_field(fields, 0, "reason", REASON_NAMES[fault->reason]);
@@ -95,49 +95,49 @@ static void write_line(const struct guard *guard, const struct guard_fault *faul
     count = add_field(fields, count, "method", fault->method);
     count = add_field(fields, count, "cluster", fault->cluster);
     fields[count++] = log_uint("unlogged", unlogged);
-    log_event(guard->options.log, LOG_WARN, "call refused", fields, count);
+    log_event(authorizer->options.log, LOG_WARN, "call refused", fields, count);
 }
 
 /* Counts the failure, and logs it unless one was logged within the last second. */
-static void note_fault(struct guard *guard, const struct guard_fault *fault)
+static void note_fault(struct authorizer *authorizer, const struct authorizer_fault *fault)
 {
     uint64_t unlogged = 0;
-    guard->failures[fault->reason]++;
-    if (log_pace_allows(&guard->pace, (uint64_t)clock_monotonic_us(guard->options.clock) / 1000, &unlogged)) {
-        write_line(guard, fault, unlogged);
+    authorizer->failures[fault->reason]++;
+    if (log_pace_allows(&authorizer->pace, (uint64_t)clock_monotonic_us(authorizer->options.clock) / 1000, &unlogged)) {
+        write_line(authorizer, fault, unlogged);
     }
 }
 
-/* ---- the guard and its credentials ---- */
+/* ---- the authorizer and its credentials ---- */
 
-qvt_status guard_new(struct guard **out, const struct guard_options *options)
+qvt_status authorizer_new(struct authorizer **out, const struct authorizer_options *options)
 {
-    struct guard *guard = calloc(1, sizeof(*guard));
-    if (guard == NULL) {
+    struct authorizer *authorizer = calloc(1, sizeof(*authorizer));
+    if (authorizer == NULL) {
         return QVT_NO_MEMORY;
     }
-    guard->options = *options;
-    if (limiter_new(&guard->limiter, options->failures_a_minute, options->addresses, options->entropy) != QVT_OK) {
-        free(guard);
+    authorizer->options = *options;
+    if (limiter_new(&authorizer->limiter, options->failures_a_minute, options->addresses, options->entropy) != QVT_OK) {
+        free(authorizer);
         return QVT_NO_MEMORY;
     }
-    *out = guard;
+    *out = authorizer;
     return QVT_OK;
 }
 
-void guard_free(struct guard *guard)
+void authorizer_free(struct authorizer *authorizer)
 {
-    if (guard != NULL) {
-        credentials_free(guard->credentials);
-        limiter_free(guard->limiter);
-        free(guard->callers);
-        free(guard);
+    if (authorizer != NULL) {
+        credentials_free(authorizer->credentials);
+        limiter_free(authorizer->limiter);
+        free(authorizer->callers);
+        free(authorizer);
     }
 }
 
-size_t guard_credential_count(const struct guard *guard)
+size_t authorizer_credential_count(const struct authorizer *authorizer)
 {
-    return guard->credentials == NULL ? 0 : guard->credentials->count;
+    return authorizer->credentials == NULL ? 0 : authorizer->credentials->count;
 }
 
 /* ---- the numbers of callers ---- */
@@ -150,44 +150,44 @@ static int compare_numbers(const void *a, const void *b)
 }
 
 /* The caller's proof, or NULL. */
-static const struct proof *proof_of(const struct guard *guard, uint64_t caller)
+static const struct proof *proof_of(const struct authorizer *authorizer, uint64_t caller)
 {
     const struct proof *wanted = &(struct proof){.number = caller};
-    const struct proof **found =
-        guard->credentials == NULL
-            ? NULL
-            : bsearch(&wanted, guard->callers, guard->credentials->proof_count, sizeof(wanted), compare_numbers);
+    const struct proof **found = authorizer->credentials == NULL
+                                     ? NULL
+                                     : bsearch(&wanted, authorizer->callers, authorizer->credentials->proof_count,
+                                               sizeof(wanted), compare_numbers);
     return found == NULL ? NULL : *found;
 }
 
-const struct credential *guard_credential(const struct guard *guard, uint64_t caller)
+const struct credential *authorizer_credential(const struct authorizer *authorizer, uint64_t caller)
 {
-    const struct proof *proof = proof_of(guard, caller);
+    const struct proof *proof = proof_of(authorizer, caller);
     return proof == NULL ? NULL : proof->credential;
 }
 
-const char *guard_name(const struct guard *guard, uint64_t caller)
+const char *authorizer_name(const struct authorizer *authorizer, uint64_t caller)
 {
-    const struct credential *credential = guard_credential(guard, caller);
+    const struct credential *credential = authorizer_credential(authorizer, caller);
     return credential == NULL ? NULL : credential->name;
 }
 
 /* The proof in the old credentials with the same token and secret, or the same certificate name. */
-static const struct proof *find_same(const struct guard *guard, const struct proof *proof)
+static const struct proof *find_same(const struct authorizer *authorizer, const struct proof *proof)
 {
-    if (guard->credentials == NULL) {
+    if (authorizer->credentials == NULL) {
         return NULL;
     }
     if (proof->certificate != NULL) {
-        return credentials_certificate(guard->credentials, proof->certificate);
+        return credentials_certificate(authorizer->credentials, proof->certificate);
     }
-    const struct proof *same = credentials_token(guard->credentials, proof->token.id);
+    const struct proof *same = credentials_token(authorizer->credentials, proof->token.id);
     bool is_same = same != NULL && memcmp(same->token.salt, proof->token.salt, sizeof(proof->token.salt)) == 0 &&
                    memcmp(same->token.digest, proof->token.digest, sizeof(proof->token.digest)) == 0;
     return is_same ? same : NULL;
 }
 
-qvt_status guard_use(struct guard *guard, struct credentials *credentials)
+qvt_status authorizer_use(struct authorizer *authorizer, struct credentials *credentials)
 {
     const struct proof **callers = malloc(credentials->proof_count * sizeof(const struct proof *));
     if (callers == NULL) {
@@ -196,44 +196,44 @@ qvt_status guard_use(struct guard *guard, struct credentials *credentials)
     }
     for (size_t i = 0; i < credentials->proof_count; i++) {
         struct proof *proof = &credentials->proofs[i];
-        const struct proof *same = find_same(guard, proof);
-        proof->number = same != NULL ? same->number : ++guard->numbers;
+        const struct proof *same = find_same(authorizer, proof);
+        proof->number = same != NULL ? same->number : ++authorizer->numbers;
         callers[i] = proof;
     }
     qsort(callers, credentials->proof_count, sizeof(const struct proof *), compare_numbers);
-    free(guard->callers);
-    credentials_free(guard->credentials);
-    guard->callers = callers;
-    guard->credentials = credentials;
+    free(authorizer->callers);
+    credentials_free(authorizer->credentials);
+    authorizer->callers = callers;
+    authorizer->credentials = credentials;
     return QVT_OK;
 }
 
 /* ---- who calls ---- */
 
-static const char *message_of(enum guard_reason reason)
+static const char *message_of(enum authorizer_reason reason)
 {
     switch (reason) {
-    case GUARD_TOKEN_MISSING: return "a credential is needed: send authorization \"Bearer qvt_ID_SECRET\"";
-    case GUARD_TOKEN_MALFORMED: return "authorization is not \"Bearer qvt_ID_SECRET\"";
-    case GUARD_TOKEN_UNKNOWN: return "the token is not in force here";
+    case DENIAL_TOKEN_MISSING: return "a credential is needed: send authorization \"Bearer qvt_ID_SECRET\"";
+    case DENIAL_TOKEN_MALFORMED: return "authorization is not \"Bearer qvt_ID_SECRET\"";
+    case DENIAL_TOKEN_UNKNOWN: return "the token is not in force here";
     default: return "no name in the client's certificate is a credential here";
     }
 }
 
 /* An address may have many users. So the answer says what is wrong with this call also when the address is over its
  * limit. */
-static qvt_status refuse(struct guard *guard, struct guard_fault *fault, qvt_error *error)
+static qvt_status refuse(struct authorizer *authorizer, struct authorizer_fault *fault, qvt_error *error)
 {
-    uint32_t wait_ms = limiter_fail(guard->limiter, fault->peer, clock_monotonic_us(guard->options.clock));
+    uint32_t wait_ms = limiter_fail(authorizer->limiter, fault->peer, clock_monotonic_us(authorizer->options.clock));
     const char *message = message_of(fault->reason);
     if (wait_ms == 0) {
-        note_fault(guard, fault);
-        return qvt_error_set(error, QVT_UNAUTHENTICATED, guard_reason_name(fault->reason), "%s", message);
+        note_fault(authorizer, fault);
+        return qvt_error_set(error, QVT_UNAUTHENTICATED, authorizer_reason_name(fault->reason), "%s", message);
     }
-    fault->cause = guard_reason_name(fault->reason);
-    fault->reason = GUARD_TOO_MANY_FAILURES;
-    note_fault(guard, fault);
-    (void)qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, guard_reason_name(fault->reason),
+    fault->cause = authorizer_reason_name(fault->reason);
+    fault->reason = DENIAL_TOO_MANY_FAILURES;
+    note_fault(authorizer, fault);
+    (void)qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, authorizer_reason_name(fault->reason),
                         "%s; too many calls from this address had no valid credential", message);
     qvt_error_fact(error, "cause", "%s", fault->cause);
     error->retry_delay_ms = wait_ms;
@@ -251,9 +251,11 @@ static bool read_bearer(struct token *out, qvt_slice authorization)
     return token_parse(out, trim_blanks(qvt_slice_make(authorization.data + len, authorization.len - len))) == QVT_OK;
 }
 
-static const struct proof *find_token(const struct guard *guard, const struct token *token, struct guard_fault *fault)
+static const struct proof *find_token(const struct authorizer *authorizer, const struct token *token,
+                                      struct authorizer_fault *fault)
 {
-    const struct proof *proof = guard->credentials == NULL ? NULL : credentials_token(guard->credentials, token->id);
+    const struct proof *proof =
+        authorizer->credentials == NULL ? NULL : credentials_token(authorizer->credentials, token->id);
     if (proof == NULL) {
         return NULL;
     }
@@ -261,77 +263,78 @@ static const struct proof *find_token(const struct guard *guard, const struct to
     return token_record_matches(&proof->token, token) ? proof : NULL;
 }
 
-static const struct proof *find_by_token(const struct guard *guard, qvt_slice authorization, struct guard_fault *fault)
+static const struct proof *find_by_token(const struct authorizer *authorizer, qvt_slice authorization,
+                                         struct authorizer_fault *fault)
 {
     struct token token;
     const struct proof *proof = NULL;
-    fault->reason = GUARD_TOKEN_MALFORMED;
+    fault->reason = DENIAL_TOKEN_MALFORMED;
     if (read_bearer(&token, authorization)) {
-        fault->reason = GUARD_TOKEN_UNKNOWN;
-        proof = find_token(guard, &token, fault);
+        fault->reason = DENIAL_TOKEN_UNKNOWN;
+        proof = find_token(authorizer, &token, fault);
     }
     token_wipe(&token);
     return proof;
 }
 
-static const struct proof *find_any(const struct guard *guard, const char *const *names, size_t count)
+static const struct proof *find_any(const struct authorizer *authorizer, const char *const *names, size_t count)
 {
     const struct proof *proof = NULL;
     for (size_t i = 0; proof == NULL && i < count; i++) {
-        proof = credentials_certificate(guard->credentials, names[i]);
+        proof = credentials_certificate(authorizer->credentials, names[i]);
     }
     return proof;
 }
 
 /* The common name is tried last, because only URIs and DNS names say what kind of name they are. */
-static const struct proof *find_names(const struct guard *guard, const qvt_rpc_peer_names *names)
+static const struct proof *find_names(const struct authorizer *authorizer, const qvt_rpc_peer_names *names)
 {
-    if (guard->credentials == NULL) {
+    if (authorizer->credentials == NULL) {
         return NULL;
     }
-    const struct proof *proof = find_any(guard, names->uris, names->uri_count);
+    const struct proof *proof = find_any(authorizer, names->uris, names->uri_count);
     if (proof == NULL) {
-        proof = find_any(guard, names->dns, names->dns_count);
+        proof = find_any(authorizer, names->dns, names->dns_count);
     }
-    return proof != NULL || names->common_name[0] == '\0' ? proof : find_any(guard, &names->common_name, 1);
+    return proof != NULL || names->common_name[0] == '\0' ? proof : find_any(authorizer, &names->common_name, 1);
 }
 
-static const struct proof *find_by_names(const struct guard *guard, const qvt_rpc_peer_names *names,
-                                         struct guard_fault *fault)
+static const struct proof *find_by_names(const struct authorizer *authorizer, const qvt_rpc_peer_names *names,
+                                         struct authorizer_fault *fault)
 {
     bool has_none = names->common_name[0] == '\0' && names->dns_count == 0 && names->uri_count == 0;
-    fault->reason = has_none ? GUARD_TOKEN_MISSING : GUARD_CERTIFICATE_UNKNOWN;
-    return has_none ? NULL : find_names(guard, names);
+    fault->reason = has_none ? DENIAL_TOKEN_MISSING : DENIAL_CERTIFICATE_UNKNOWN;
+    return has_none ? NULL : find_names(authorizer, names);
 }
 
 /* NULL: the fault says why. */
-static const struct proof *find_proof(const struct guard *guard, const struct guard_shown *shown,
-                                      struct guard_fault *fault)
+static const struct proof *find_proof(const struct authorizer *authorizer, const struct authorizer_shown *shown,
+                                      struct authorizer_fault *fault)
 {
-    return shown->authorization.data != NULL ? find_by_token(guard, shown->authorization, fault)
-                                             : find_by_names(guard, shown->names, fault);
+    return shown->authorization.data != NULL ? find_by_token(authorizer, shown->authorization, fault)
+                                             : find_by_names(authorizer, shown->names, fault);
 }
 
-qvt_status guard_identify(struct guard *guard, const qvt_rpc_method *method, const struct guard_shown *shown,
-                          uint64_t *caller, qvt_error *error)
+qvt_status authorizer_identify(struct authorizer *authorizer, const qvt_rpc_method *method,
+                               const struct authorizer_shown *shown, uint64_t *caller, qvt_error *error)
 {
-    struct guard_fault fault = {.peer = shown->peer, .method = method == NULL ? NULL : method->name};
+    struct authorizer_fault fault = {.peer = shown->peer, .method = method == NULL ? NULL : method->name};
     *caller = 0;
     if (method != NULL && permission_of(method)->kind == PERMISSION_OPEN) {
         return QVT_OK;
     }
-    const struct proof *proof = find_proof(guard, shown, &fault);
+    const struct proof *proof = find_proof(authorizer, shown, &fault);
     if (proof == NULL) {
-        return refuse(guard, &fault, error);
+        return refuse(authorizer, &fault, error);
     }
     *caller = proof->number;
     return QVT_OK;
 }
 
-uint64_t guard_recognize(const struct guard *guard, const struct guard_shown *shown)
+uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct authorizer_shown *shown)
 {
-    struct guard_fault fault = {.peer = shown->peer};
-    const struct proof *proof = find_proof(guard, shown, &fault);
+    struct authorizer_fault fault = {.peer = shown->peer};
+    const struct proof *proof = find_proof(authorizer, shown, &fault);
     return proof == NULL ? 0 : proof->number;
 }
 
@@ -365,19 +368,19 @@ static bool may_act_for(const struct grant *grant, const struct action *action)
 
 /* The highest grant that allows the action. NULL: none does, and *reason says what is missing. */
 static const struct grant *find_grant(const struct credential *credential, const struct action *action,
-                                      enum guard_reason *reason)
+                                      enum authorizer_reason *reason)
 {
     const struct grant *found = NULL;
-    *reason = GUARD_CLUSTER_NOT_ALLOWED;
+    *reason = DENIAL_CLUSTER_NOT_ALLOWED;
     for (size_t i = 0; i < credential->grant_count; i++) {
         const struct grant *grant = &credential->grants[i];
         if (!covers(grant, action)) {
             continue;
         }
         if (!has_role(grant, action)) {
-            *reason = *reason == GUARD_CLUSTER_NOT_ALLOWED ? GUARD_ROLE_TOO_LOW : *reason;
+            *reason = *reason == DENIAL_CLUSTER_NOT_ALLOWED ? DENIAL_ROLE_TOO_LOW : *reason;
         } else if (!may_act_for(grant, action)) {
-            *reason = GUARD_SILO_NOT_ALLOWED;
+            *reason = DENIAL_SILO_NOT_ALLOWED;
         } else if (found == NULL || grant->role > found->role) {
             found = grant;
         }
@@ -405,28 +408,28 @@ static const char *find_foreign_type(const struct credential *credential, const 
 }
 
 /* what: the actor type or the field that the reason is about; else NULL. */
-static qvt_status deny(struct guard *guard, const struct credential *credential, const struct action *action,
-                       enum guard_reason reason, const char *what, qvt_error *error)
+static qvt_status deny(struct authorizer *authorizer, const struct credential *credential, const struct action *action,
+                       enum authorizer_reason reason, const char *what, qvt_error *error)
 {
-    const struct guard_fault fault = {
+    const struct authorizer_fault fault = {
         .reason = reason, .credential = credential->name, .method = action->method, .cluster = action->cluster};
-    const char *name = guard_reason_name(reason);
-    note_fault(guard, &fault);
+    const char *name = authorizer_reason_name(reason);
+    note_fault(authorizer, &fault);
     switch (reason) {
-    case GUARD_ROLE_TOO_LOW:
+    case DENIAL_ROLE_TOO_LOW:
         return qvt_error_set(error, QVT_PERMISSION_DENIED, name, "%s needs the role %s; \"%s\" does not have it here",
                              action->method, role_name(action->least), credential->name);
-    case GUARD_SILO_NOT_ALLOWED:
+    case DENIAL_SILO_NOT_ALLOWED:
         return qvt_error_set(error, QVT_PERMISSION_DENIED, name, "\"%s\" may not act for silo \"%s\"", credential->name,
                              UTF8_SHORT_TEXT(action->silo_id));
-    case GUARD_ACTOR_TYPE_NOT_ALLOWED:
+    case DENIAL_ACTOR_TYPE_NOT_ALLOWED:
         if (action->silo_id == NULL) {
             return credential_refuse_rollout(credential->name, qvt_slice_text(what), error);
         }
         return qvt_error_set(error, QVT_PERMISSION_DENIED, name,
                              "\"%s\" may not serve actor type \"%s\" with silo \"%s\"", credential->name,
                              UTF8_SHORT_TEXT(what), UTF8_SHORT_TEXT(action->silo_id));
-    case GUARD_FIELD_NOT_ALLOWED:
+    case DENIAL_FIELD_NOT_ALLOWED:
         return qvt_error_set(error, QVT_PERMISSION_DENIED, name,
                              "%s is set by operators: \"%s\", with the role silo, may set DRAINING only", what,
                              credential->name);
@@ -437,17 +440,17 @@ static qvt_status deny(struct guard *guard, const struct credential *credential,
     }
 }
 
-static qvt_status find_caller(struct guard *guard, uint64_t caller, const char *method, const struct credential **out,
-                              qvt_error *error)
+static qvt_status find_caller(struct authorizer *authorizer, uint64_t caller, const char *method,
+                              const struct credential **out, qvt_error *error)
 {
-    const struct proof *proof = proof_of(guard, caller);
+    const struct proof *proof = proof_of(authorizer, caller);
     if (proof != NULL) {
         *out = proof->credential;
         return QVT_OK;
     }
-    const struct guard_fault fault = {.reason = GUARD_CREDENTIAL_REVOKED, .method = method};
-    note_fault(guard, &fault);
-    return qvt_error_set(error, QVT_UNAUTHENTICATED, guard_reason_name(fault.reason),
+    const struct authorizer_fault fault = {.reason = DENIAL_CREDENTIAL_REVOKED, .method = method};
+    note_fault(authorizer, &fault);
+    return qvt_error_set(error, QVT_UNAUTHENTICATED, authorizer_reason_name(fault.reason),
                          "the credential is not in force any more");
 }
 
@@ -457,13 +460,13 @@ static const char *cluster_named(const char *cluster)
     return cluster != NULL && cluster[0] == '\0' ? "default" : cluster;
 }
 
-static qvt_status admit_action(struct guard *guard, uint64_t caller, const struct action *action,
+static qvt_status admit_action(struct authorizer *authorizer, uint64_t caller, const struct action *action,
                                const struct grant **grant, const struct credential **credential, qvt_error *error)
 {
-    enum guard_reason reason;
-    QVT_TRY(find_caller(guard, caller, action->method, credential, error));
+    enum authorizer_reason reason;
+    QVT_TRY(find_caller(authorizer, caller, action->method, credential, error));
     *grant = find_grant(*credential, action, &reason);
-    return *grant != NULL ? QVT_OK : deny(guard, *credential, action, reason, NULL, error);
+    return *grant != NULL ? QVT_OK : deny(authorizer, *credential, action, reason, NULL, error);
 }
 
 static enum role least_role(enum permission_kind kind)
@@ -476,8 +479,8 @@ static enum role least_role(enum permission_kind kind)
     }
 }
 
-qvt_status guard_admit(struct guard *guard, uint64_t caller, const qvt_rpc_method *method, ProtobufCMessage *request,
-                       qvt_error *error)
+qvt_status authorizer_admit(struct authorizer *authorizer, uint64_t caller, const qvt_rpc_method *method,
+                            ProtobufCMessage *request, qvt_error *error)
 {
     const struct permission *permission = permission_of(method);
     const struct credential *credential = NULL;
@@ -486,7 +489,7 @@ qvt_status guard_admit(struct guard *guard, uint64_t caller, const qvt_rpc_metho
         return QVT_OK;
     }
     if (permission->kind == PERMISSION_ANYONE) {
-        return find_caller(guard, caller, method->name, &credential, error);
+        return find_caller(authorizer, caller, method->name, &credential, error);
     }
     if (permission->kind == PERMISSION_MISSING) {
         return qvt_error_set(error, QVT_PERMISSION_DENIED, NULL, "%s is for nobody: no rule says who may call it",
@@ -499,41 +502,41 @@ qvt_status guard_admit(struct guard *guard, uint64_t caller, const qvt_rpc_metho
         .least = least_role(permission->kind),
         .only_drains = permission->only_drains != NULL && permission->only_drains(request),
     };
-    QVT_TRY(admit_action(guard, caller, &action, &grant, &credential, error));
+    QVT_TRY(admit_action(authorizer, caller, &action, &grant, &credential, error));
     const char *type = find_foreign_type(credential, &action, permission, request);
     if (type != NULL) {
-        return deny(guard, credential, &action, GUARD_ACTOR_TYPE_NOT_ALLOWED, type, error);
+        return deny(authorizer, credential, &action, DENIAL_ACTOR_TYPE_NOT_ALLOWED, type, error);
     }
     const char *field = permission->operators_field == NULL ? NULL : permission->operators_field(request);
     return field == NULL || grant->role == ROLE_ADMIN
                ? QVT_OK
-               : deny(guard, credential, &action, GUARD_FIELD_NOT_ALLOWED, field, error);
+               : deny(authorizer, credential, &action, DENIAL_FIELD_NOT_ALLOWED, field, error);
 }
 
-qvt_status guard_admit_read(struct guard *guard, uint64_t caller, const char *what, const char *cluster,
-                            qvt_error *error)
+qvt_status authorizer_admit_read(struct authorizer *authorizer, uint64_t caller, const char *what, const char *cluster,
+                                 qvt_error *error)
 {
     const struct action action = {.method = what, .cluster = cluster_named(cluster), .least = ROLE_READER};
     const struct credential *credential = NULL;
     const struct grant *grant = NULL;
-    return admit_action(guard, caller, &action, &grant, &credential, error);
+    return admit_action(authorizer, caller, &action, &grant, &credential, error);
 }
 
-bool guard_reads_all(const struct guard *guard, uint64_t caller)
+bool authorizer_reads_all(const struct authorizer *authorizer, uint64_t caller)
 {
-    return guard_reads(guard, caller, NULL);
+    return authorizer_reads(authorizer, caller, NULL);
 }
 
-bool guard_reads(const struct guard *guard, uint64_t caller, const char *cluster)
+bool authorizer_reads(const struct authorizer *authorizer, uint64_t caller, const char *cluster)
 {
-    return guard_role(guard, caller, cluster) != ROLE_NONE;
+    return authorizer_role(authorizer, caller, cluster) != ROLE_NONE;
 }
 
-enum role guard_role(const struct guard *guard, uint64_t caller, const char *cluster)
+enum role authorizer_role(const struct authorizer *authorizer, uint64_t caller, const char *cluster)
 {
     const struct action action = {.cluster = cluster, .least = ROLE_READER};
-    const struct proof *proof = proof_of(guard, caller);
-    enum guard_reason reason;
+    const struct proof *proof = proof_of(authorizer, caller);
+    enum authorizer_reason reason;
     const struct grant *grant = proof == NULL ? NULL : find_grant(proof->credential, &action, &reason);
     return grant == NULL ? ROLE_NONE : grant->role;
 }

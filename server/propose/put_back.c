@@ -14,7 +14,7 @@
 #include "server/mirror/homes.h"
 #include "server/mirror/rollout.h"
 #include "server/propose/audit.h"
-#include "server/propose/rollout_edit.h"
+#include "server/propose/rollout_draft.h"
 
 /* ---- silos ---- */
 

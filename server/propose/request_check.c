@@ -1,4 +1,4 @@
-#include "server/propose/validate.h"
+#include "server/propose/request_check.h"
 
 #include <inttypes.h>
 

@@ -1,17 +1,17 @@
 /* A rollout while a command changes it: its record and the states of its actor types, which one change puts together.
  * Private to this folder. */
-#ifndef QVT_SERVER_PROPOSE_ROLLOUT_EDIT_H
-#define QVT_SERVER_PROPOSE_ROLLOUT_EDIT_H
+#ifndef QVT_SERVER_PROPOSE_ROLLOUT_DRAFT_H
+#define QVT_SERVER_PROPOSE_ROLLOUT_DRAFT_H
 
 #include "base/arena.h"
 #include "server/mirror/rollout.h"
 #include "server/propose/batch_state.h"
 
-struct rollout_edit {
+struct rollout_draft {
     struct draft *draft;
     struct arena arena;               /* what the messages consist of, so their texts may be replaced */
     struct image *before;             /* the rollout's record; NULL: it starts. Borrowed */
-    rollout_message *rollout;         /* from rollout_edit_open or rollout_start_empty */
+    rollout_message *rollout;         /* from rollout_draft_open or rollout_start_empty */
     type_state_message *states;       /* one for each of rollout->actor_types, in their order */
     size_t room;                      /* for so many types in both arrays */
     const rollout_message **replaced; /* the open rollouts that this one ends */
@@ -36,44 +36,44 @@ const type_state_message *draft_type_state(const struct draft *draft, qvt_slice 
 
 /* ---- edits ---- */
 
-void rollout_edit_init(struct rollout_edit *edit, struct draft *draft);
-void rollout_edit_deinit(struct rollout_edit *edit);
+void rollout_draft_init(struct rollout_draft *edit, struct draft *draft);
+void rollout_draft_deinit(struct rollout_draft *edit);
 
 /* Memory that lives as long as the edit, all zero; NULL: out of memory. */
-void *rollout_edit_alloc(struct rollout_edit *edit, size_t size);
+void *rollout_draft_alloc(struct rollout_draft *edit, size_t size);
 
 /* Reads the record of a rollout, and the states of its types. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_edit_open(struct rollout_edit *edit, struct image *image);
+QVT_MUST_CHECK qvt_status rollout_draft_open(struct rollout_draft *edit, struct image *image);
 
 /* Appends a type and its state. from empty: the type is new. If the type is in an open rollout, call
- * rollout_edit_will_replace first. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_edit_add_type(struct rollout_edit *edit, qvt_slice actor_type, qvt_slice target,
-                                                qvt_slice from);
+ * rollout_draft_will_replace first. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_draft_add_type(struct rollout_draft *edit, qvt_slice actor_type, qvt_slice target,
+                                                 qvt_slice from);
 
 /* The open rollout with this number ends as REPLACED when the edit is put. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_edit_will_replace(struct rollout_edit *edit, uint64_t number);
-bool rollout_edit_replaces(const struct rollout_edit *edit, uint64_t number);
+QVT_MUST_CHECK qvt_status rollout_draft_will_replace(struct rollout_draft *edit, uint64_t number);
+bool rollout_draft_replaces(const struct rollout_draft *edit, uint64_t number);
 
 /* The number of a new rollout or rollback: higher than any before. */
-uint64_t rollout_edit_next_number(const struct rollout_edit *edit);
+uint64_t rollout_draft_next_number(const struct rollout_draft *edit);
 
 /* A rollout that does not run or pause has no suspicions. */
-void rollout_edit_set_state(struct rollout_edit *edit, enum proto_rollout_state state);
+void rollout_draft_set_state(struct rollout_draft *edit, enum proto_rollout_state state);
 
 /* Begins the step with this index. If there is no such step, the rollout is complete and its target version becomes
  * current. */
-void rollout_edit_begin_step(struct rollout_edit *edit, uint32_t step);
+void rollout_draft_begin_step(struct rollout_draft *edit, uint32_t step);
 
 /* Makes the version before current again, under a new number. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_edit_roll_back(struct rollout_edit *edit);
+QVT_MUST_CHECK qvt_status rollout_draft_roll_back(struct rollout_draft *edit);
 
 /* Puts the rollout first, then the states, then the rollouts that it replaces. Deletes the oldest closed rollouts if there
  * are too many. */
-QVT_MUST_CHECK qvt_status rollout_edit_put(struct rollout_edit *edit, enum proto_change_event event);
+QVT_MUST_CHECK qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event event);
 
 /* The same, and makes the change. */
-QVT_MUST_CHECK qvt_status rollout_edit_commit(struct rollout_edit *edit, enum proto_change_event event,
-                                              struct proposal *out);
+QVT_MUST_CHECK qvt_status rollout_draft_commit(struct rollout_draft *edit, enum proto_change_event event,
+                                               struct proposal *out);
 
 /* draft_begin for a write that changes a rollout: a repeated write is answered with the rollout as it was then. */
 QVT_MUST_CHECK qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *meta, struct proposal *out);
@@ -84,16 +84,16 @@ QVT_MUST_CHECK qvt_status rollout_begin_write(struct draft *draft, const struct 
 QVT_MUST_CHECK qvt_status rollout_check_version(const char *text, const char *field, qvt_error *error);
 
 /* Makes a rollout in its first step, with the steps and options of `asked`, but without types. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_start_empty(struct rollout_edit *edit, const rollout_message *asked);
+QVT_MUST_CHECK qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message *asked);
 
-/* Lets a type join, with the offered version as its target. from: as for rollout_edit_add_type. If a start would be refused,
+/* Lets a type join, with the offered version as its target. from: as for rollout_draft_add_type. If a start would be refused,
  * this fails with that error. With edit->freezes_if_refused, the rollout is frozen at 0 % instead. */
-QVT_MUST_CHECK qvt_status rollout_start_type(struct rollout_edit *edit, const struct silo_view_version *offer,
+QVT_MUST_CHECK qvt_status rollout_start_type(struct rollout_draft *edit, const struct silo_view_version *offer,
                                              qvt_slice from);
 
 /* A start may come before any silo has told the target's schemas. If this silo is the first to tell them, and cannot read the
  * states of a target that the rollout replaced, the rollout is frozen at 0 %. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_check_first_silo(struct rollout_edit *edit, const struct registry_silo *silo);
+QVT_MUST_CHECK qvt_status rollout_check_first_silo(struct rollout_draft *edit, const struct registry_silo *silo);
 
 /* FAILED_PRECONDITION STATE_UNREADABLE: a rollback of the type with this index would strand actors. */
 QVT_MUST_CHECK qvt_status rollout_refuse_unreadable(const rollout_message *rollout, size_t index, qvt_error *error);
@@ -101,25 +101,25 @@ QVT_MUST_CHECK qvt_status rollout_refuse_unreadable(const rollout_message *rollo
 /* ---- build.c ---- */
 
 /* Lets the types join that the silo offers in a new version. The errors are those of rollout_start_type. */
-QVT_MUST_CHECK qvt_status build_join(struct rollout_edit *edit, const struct registry_silo *silo);
+QVT_MUST_CHECK qvt_status build_join(struct rollout_draft *edit, const struct registry_silo *silo);
 
 /* Whether the silo's build may get a rollout that the mirror does not show yet. */
 bool build_is_pending(struct draft *draft, const struct registry_silo *silo);
 
 /* ---- what a tracker has measured; each may fail with NO_MEMORY ---- */
 
-QVT_MUST_CHECK qvt_status rollout_note_baseline(struct rollout_edit *edit, rollout_type_message *type,
+QVT_MUST_CHECK qvt_status rollout_note_baseline(struct rollout_draft *edit, rollout_type_message *type,
                                                 struct rollout_baseline baseline);
 
 /* The time and the calls of the step. evidence NULL: they stay as they are. */
-QVT_MUST_CHECK qvt_status rollout_note_step(struct rollout_edit *edit, const struct rollout_evidence *evidence);
+QVT_MUST_CHECK qvt_status rollout_note_step(struct rollout_draft *edit, const struct rollout_evidence *evidence);
 
 /* Raises and clears suspicions as the verdicts say. */
-QVT_MUST_CHECK qvt_status rollout_note_suspicions(struct rollout_edit *edit, const struct rollout_evidence *evidence);
+QVT_MUST_CHECK qvt_status rollout_note_suspicions(struct rollout_draft *edit, const struct rollout_evidence *evidence);
 
 /* Makes the finding about the type with this index the rollout's decision. The decision before stays accepted.
  * finding NULL: the rollout stops for another reason. */
-QVT_MUST_CHECK qvt_status rollout_note_finding(struct rollout_edit *edit, size_t type,
+QVT_MUST_CHECK qvt_status rollout_note_finding(struct rollout_draft *edit, size_t type,
                                                const struct comparison *finding);
 
 /* PERMISSION_DENIED, reason ACTOR_TYPE_NOT_ALLOWED, unless the caller may start and control a rollout of all these types. */

@@ -1,7 +1,7 @@
 /* Who holds the id of this client's silo at the tracker: a process that superseded this one, or one that this process is
  * about to supersede. */
-#ifndef QVT_CLIENT_CORE_HOLDER_H
-#define QVT_CLIENT_CORE_HOLDER_H
+#ifndef QVT_CLIENT_CORE_ID_OWNER_H
+#define QVT_CLIENT_CORE_ID_OWNER_H
 
 #include <stdbool.h>
 
@@ -11,20 +11,20 @@
 
 /* Asks the tracker and waits for the answer, at most timeout_ms. *out says who holds the id; if lives is false, nobody
  * does. Any thread but the client's. UNAVAILABLE, DEADLINE_EXCEEDED, PERMISSION_DENIED and others of the tracker. */
-QVT_MUST_CHECK qvt_status holder_find(struct silo_holder *out, qvt_client *client, const char *silo_id,
-                                      uint32_t timeout_ms, qvt_error *error);
+QVT_MUST_CHECK qvt_status id_owner_find(struct id_owner *out, qvt_client *client, const char *silo_id,
+                                        uint32_t timeout_ms, qvt_error *error);
 
 /* Writes into the log who took the silo id, as soon as the tracker has said it. */
-struct holder_notice {
+struct id_owner_notice {
     struct unary unary;
     qvt_client *client;
     bool is_asking;
-    struct silo_holder taken_by;
+    struct id_owner taken_by;
     char silo_id[SILO_ID_BYTES];
     char address[SILO_ADDRESS_BYTES]; /* of this process */
 };
 
 /* Asks the tracker who has superseded this silo, and logs it. The silo is borrowed. Loop thread. */
-void holder_notice_write(struct holder_notice *notice, qvt_client *client, const qvt_silo_options *silo);
+void id_owner_notice_write(struct id_owner_notice *notice, qvt_client *client, const qvt_silo_options *silo);
 
 #endif
