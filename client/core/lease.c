@@ -234,6 +234,7 @@ static void leave_weak_endpoint(struct lease *lease)
     lease_retry(lease);
 }
 
+/* Waits until the next heartbeat is due: a third of the lease after the last one. The tracker's rules assume that period. */
 static void rest(struct lease *lease)
 {
     const uint32_t third_ms = ttl_ms(lease) / 3;

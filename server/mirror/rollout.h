@@ -169,7 +169,7 @@ QVT_MUST_CHECK qvt_status rollout_view_init(struct rollout_view *view, const str
                                             const rollout_message *rollout, const struct rollout_evidence *evidence);
 void rollout_view_deinit(struct rollout_view *view);
 
-/* What the silos say of one of the rollout's types. Of the marks, only UNREADABLE is set. DATA_LOSS. */
+/* What the silos say of one of the rollout's types. Of the flags, only UNREADABLE is set. DATA_LOSS. */
 QVT_MUST_CHECK qvt_status rollout_read_type(const struct registry *registry, const rollout_message *rollout,
                                             size_t index, struct rollout_plan_type *out);
 

@@ -132,7 +132,7 @@ struct command {
     const struct caller *caller; /* credentials/caller.h; NULL: the tracker itself, or nobody is authenticated */
     const char *traceparent;     /* of the call, for the change; NULL or "": none */
     const struct rollout_witness
-        *witness; /* for the commands of rollouts (rollout_view.h); NULL: nothing was measured */
+        *witness; /* for the commands of rollouts (mirror/rollout.h); NULL: nothing was measured */
     union {
         const Quark__Version__V1__RegisterSiloRequest *register_silo;
         const Quark__Version__V1__RegisterSiloVersionsRequest *register_versions;

@@ -22,7 +22,7 @@ struct registration {
     qvt_slice instance_id;
     struct new_silo silo;
     bool is_homed; /* it asks for homes for a type */
-    bool has_news; /* as home_claims_check */
+    bool has_news; /* its claims of slots say more than the records do */
 };
 
 static qvt_status validate_instance(const struct registration *registration, qvt_error *error)
@@ -102,7 +102,7 @@ static qvt_status decide(const struct registration *registration, const struct d
     /* Most silos hold the number of their own record, and no other silo has it. */
     bool is_foreign =
         held != NULL && held->incarnation != 0 && (silo == NULL || silo->incarnation != held->incarnation);
-    /* After the hold, the tracker may have given away slots that only this silo knew to be its own. */
+    /* After a loss of data, silos may claim their slots only while homes are on hold. Later, another silo may have got them. */
     bool is_too_late =
         registration->is_homed && (is_foreign || registration->has_news) && !batch_homes_are_on_hold(batch);
     const struct incarnation_claim claim = {
@@ -127,7 +127,7 @@ static qvt_status decide(const struct registration *registration, const struct d
     return incarnation_decide(out, &claim, before, draft->error);
 }
 
-/* A team may have nine silos for each place that is still free. So it cannot take the last places from other teams. */
+/* One team may take at most nine tenths of the room that the other teams leave below the limit of silos. */
 static qvt_status check_room_of_team(const struct draft *draft, const char *team)
 {
     const struct batch *batch = draft->batch;

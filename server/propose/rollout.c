@@ -47,7 +47,7 @@ static qvt_status refuse_closed(const rollout_message *rollout, qvt_error *error
                          rollout->number, was_completed ? "is complete" : "was rolled back");
 }
 
-/* A finding stays in the record as accepted. A freeze by hand has nothing to accept. */
+/* Clears what `rollout freeze` wrote. The tracker's own finding stays, so that it does not stop the rollout again. */
 static void forget_freeze(struct rollout_draft *edit)
 {
     edit->rollout->reason = edit->nothing;
@@ -156,8 +156,8 @@ static qvt_status approve(struct rollout_draft *edit, struct proposal *out)
     return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_APPROVED, out);
 }
 
-/* Whether the rollout is as the action would leave it. A frozen one stands still already. An approval is repeated also if its
- * step has ended since. */
+/* Whether the rollout is as the action would leave it. A frozen one stands still already. A second approval counts as a repeat,
+ * also if the approved step has ended. */
 static bool is_done(const rollout_message *rollout, int action)
 {
     enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;

@@ -19,7 +19,7 @@ struct rollout_draft {
     bool freezes_if_refused; /* as rollout_start_type says */
     Google__Protobuf__Timestamp changed_at;
     step_state_message step_state;        /* of the rollout */
-    Google__Protobuf__Duration step_time; /* of that */
+    Google__Protobuf__Duration step_time; /* of step_state */
     char nothing[1];                      /* the empty text */
 };
 

@@ -1,4 +1,4 @@
-/* The callers of questions, as lists and checks show them. */
+/* Collects who has made a certain find (a question), for the list of versions and for the stop check. */
 #ifndef QVT_SERVER_UPGRADE_QUESTIONS_H
 #define QVT_SERVER_UPGRADE_QUESTIONS_H
 

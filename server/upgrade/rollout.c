@@ -75,7 +75,7 @@ static uint32_t count_crashed(const rollout_message *rollout)
 
 /* ---- time ---- */
 
-/* If steps are held although they were not before, the store has had a fail-over. */
+/* Adds the time since the last call. If the replica has begun to forbid steps, the store has had a fail-over. */
 static void advance_clock(struct measure *measure)
 {
     int64_t now_us = store_monotonic_us(store_of(measure));
@@ -199,6 +199,8 @@ static void join_late(struct measure *measure)
 /* Begins to count the calls of the rollout in this record. was_open: this tracker has not seen the rollout begin, so it first waits
  * for the reports of the target's silos. calls is borrowed. NO_MEMORY.
  * A shared store still has the counts of the process before this one. On other stores, the record has the last of them. */
+/* Begins to count the calls of the rollout in this record. was_open: this tracker has not seen the rollout begin, so it first waits
+ * for the reports of the target's silos. calls is borrowed. NO_MEMORY. */
 static qvt_status measure_new(struct measure **out, struct calls *calls, struct image *image, bool was_open)
 {
     const rollout_message *rollout = image_message(image);
@@ -232,8 +234,6 @@ static qvt_status measure_new(struct measure **out, struct calls *calls, struct 
     return QVT_OK;
 }
 
-/* Begins to count the calls of the rollout in this record. was_open: this tracker has not seen the rollout begin, so it first waits
- * for the reports of the target's silos. calls is borrowed. NO_MEMORY. */
 static void measure_free(struct measure *measure)
 {
     for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
@@ -358,7 +358,7 @@ static void look_for_undo(const struct measure *measure, struct measured_type *t
     type->is_undone = undo_note(&type->undo, silos, rollout_basis_points(rollout), measure->counted_us);
 }
 
-/* Sets has_silos before calls are judged, because only calls that come while the target has silos count for silence. */
+/* Sets has_silos before calls are judged, because a target without silos must not count as silent. */
 static qvt_status look_for_silos(struct measure *measure)
 {
     const rollout_message *rollout = rollout_of(measure);

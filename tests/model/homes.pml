@@ -281,7 +281,7 @@ inline stay() {
 #define IS_TOO_LATE \
     (!is_on_hold && (ME.incarnation != entries[s].incarnation || IS_NEWER(ME.claim, SLOT)) && RULE(TOO_LATE))
 
-/* propose_register.c and common/rules/incarnation.c */
+/* server/propose/register.c and common/rules/incarnation.c */
 inline register_silo() {
     if
     :: ME.incarnation > entries[s].incarnation && !ME.has_given_up && !IS_TOO_LATE ->
