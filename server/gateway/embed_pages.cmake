@@ -23,11 +23,11 @@ foreach(extension content_type IN ZIP_LISTS extensions content_types)
         get_filename_component(name "${path}" NAME)
         string(MAKE_C_IDENTIFIER "console_${name}" symbol)
         string(REPLACE "/console/index.html" "/" target "/console/${name}")
-        if(extension STREQUAL "js")
+        if(extension MATCHES "js|css")
             set(stripped "${CMAKE_CURRENT_BINARY_DIR}/${name}")
             add_custom_command(OUTPUT "${stripped}"
-                COMMAND "${CMAKE_COMMAND}" "-DINPUT=${path}" "-DOUTPUT=${stripped}" -P "${CMAKE_CURRENT_LIST_DIR}/strip_types.cmake"
-                DEPENDS "${path}" strip_types.cmake
+                COMMAND "${CMAKE_COMMAND}" "-DINPUT=${path}" "-DOUTPUT=${stripped}" -P "${CMAKE_CURRENT_LIST_DIR}/strip_comments.cmake"
+                DEPENDS "${path}" strip_comments.cmake
                 VERBATIM)
             set(path "${stripped}")
         endif()
