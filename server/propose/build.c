@@ -38,8 +38,7 @@ static const steps_message *own_steps(const struct batch *batch, qvt_slice actor
     return image == NULL ? NULL : ((const Quark__Version__V1__Policy *)image_message(image))->rollout;
 }
 
-/* A policy without steps inherits those of the cluster's default. NULL: neither has any. */
-static const steps_message *steps_of(const struct batch *batch, qvt_slice actor_type)
+const steps_message *build_steps_of(const struct batch *batch, qvt_slice actor_type)
 {
     const steps_message *own = own_steps(batch, actor_type);
     return own != NULL ? own : own_steps(batch, qvt_slice_make(NULL, 0));
@@ -61,7 +60,7 @@ static bool joins(const struct rollout_draft *edit, const struct silo_view_versi
     const type_state_message *state = draft_type_state(edit->draft, offer->actor_type);
     bool is_open = type_state_is_open(state);
     if ((is_open && !rollout_draft_replaces(edit, state->rollout)) || !has_room_for(edit->draft, state) ||
-        (edit->rollout->automatic && steps_of(batch, offer->actor_type) == NULL && !is_open)) {
+        (edit->rollout->automatic && build_steps_of(batch, offer->actor_type) == NULL && !is_open)) {
         return false;
     }
     bool goes_on = is_open && version_order(offer->text, state->target_version) == 0;
@@ -175,7 +174,7 @@ static bool was_left(const struct draft *draft, const struct silo_view_version *
 static bool starts(const struct release *release, const struct silo_view_version *offer)
 {
     const struct draft *draft = release->draft;
-    if (steps_of(draft->batch, offer->actor_type) == NULL) {
+    if (build_steps_of(draft->batch, offer->actor_type) == NULL) {
         return false;
     }
     const type_state_message *state = draft_type_state(draft, offer->actor_type);
@@ -230,7 +229,7 @@ static void read_release(struct release *release)
         release->lead = votes == 0 ? offer : release->lead;
         votes = version_compare_texts(offer.text, release->lead.text) == 0 ? votes + 1 : votes - 1;
         own = own != NULL ? own : own_steps(batch, offer.actor_type);
-        release->steps = own != NULL ? own : steps_of(batch, offer.actor_type);
+        release->steps = own != NULL ? own : build_steps_of(batch, offer.actor_type);
     }
 }
 
@@ -331,7 +330,7 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *s
  * of a whole build needs one too: when the old silos are gone, it would look like a new type otherwise. */
 static qvt_status give_current(struct draft *draft, const struct silo_view_version *offer, bool is_in_rollout)
 {
-    bool has_steps = steps_of(draft->batch, offer->actor_type) != NULL;
+    bool has_steps = build_steps_of(draft->batch, offer->actor_type) != NULL;
     if (!has_steps && !is_in_rollout) {
         return QVT_OK;
     }

@@ -100,6 +100,9 @@ QVT_MUST_CHECK qvt_status rollout_refuse_unreadable(const rollout_message *rollo
 
 /* ---- build.c ---- */
 
+/* The steps in the type's policy. A policy without steps inherits those of the cluster's default. NULL: neither has any. */
+const Quark__Version__V1__RolloutPolicy *build_steps_of(const struct batch *batch, qvt_slice actor_type);
+
 /* Lets the types join that the silo offers in a new version. The errors are those of rollout_start_type. */
 QVT_MUST_CHECK qvt_status build_join(struct rollout_draft *edit, const struct registry_silo *silo);
 

@@ -569,6 +569,24 @@ static bool is_needed(const struct rollout_draft *edit)
     return edit->replaced_count > 0;
 }
 
+/* What the request leaves out comes from the policy of the first named type that has steps. */
+static rollout_message complete_by_policy(const struct batch *batch, rollout_message asked)
+{
+    const Quark__Version__V1__RolloutPolicy *policy = NULL;
+    for (size_t i = 0; i < asked.n_actor_types && policy == NULL; i++) {
+        policy = build_steps_of(batch, qvt_slice_text(asked.actor_types[i]->actor_type));
+    }
+    if (policy != NULL && asked.n_steps == 0) {
+        asked.steps = policy->steps;
+        asked.n_steps = policy->n_steps;
+        asked.require_comparison = asked.require_comparison || policy->require_comparison;
+    }
+    if (policy != NULL && (int)asked.on_bad_version == BAD_VERSION_ACTION_UNSPECIFIED) {
+        asked.on_bad_version = policy->on_bad_version;
+    }
+    return asked;
+}
+
 static qvt_status start(struct rollout_draft *edit, const start_request *request, struct proposal *out)
 {
     const rollout_message *asked = request->rollout;
@@ -578,7 +596,8 @@ static qvt_status start(struct rollout_draft *edit, const start_request *request
         return QVT_OK;
     }
     QVT_TRY(check_names(edit, asked));
-    QVT_TRY(rollout_start_empty(edit, asked));
+    const rollout_message completed = complete_by_policy(edit->draft->batch, *asked);
+    QVT_TRY(rollout_start_empty(edit, &completed));
     for (size_t i = 0; i < asked->n_actor_types; i++) {
         QVT_TRY(add_named(edit, request, i));
     }

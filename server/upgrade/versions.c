@@ -203,8 +203,8 @@ static void set_states(struct versions *versions, const struct registry_type_sta
     if (target != NULL) {
         target->state = placement_has_rollout(&state->placement) ? VERSION_RAMPING : VERSION_IN_USE;
     }
-    /* A new type has no current version while its first rollout is open. */
-    if (current != NULL && (has_current || current != target)) {
+    /* A new type has no current version while its first rollout is open, and after that was rolled back. */
+    if (current != NULL && (has_current || !(has_target || registry_type_was_rolled_back(state, &current->semver)))) {
         current->state = VERSION_CURRENT;
     }
 }

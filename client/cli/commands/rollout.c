@@ -117,7 +117,8 @@ static enum exit_code start(const struct invocation *invocation)
 }
 
 static const struct flag start_flags[] = {
-    {"--steps", "SHARE[:TIME][:approval],...", "the shares of the actors that get the version (1%,5%,25%,100%)",
+    {"--steps", "SHARE[:TIME][:approval],...",
+     "the shares of the actors that get the version (the policy's, or 1%,5%,25%,100%)",
      OPTION(STRING, struct start_options, steps)},
     {"--step-time", "DURATION", "how long each step takes at least (2m)",
      OPTION(MESSAGE, struct start_options, step_time), .takes_no_time = true},

@@ -225,6 +225,9 @@ struct waiting {
 struct sighting {
     const rollout_answer *answer; /* NULL: the type has no rollout to the version */
     bool is_current;
+    /* These two say why no rollout has begun. */
+    bool has_current;
+    bool is_offered; /* by a silo */
 };
 
 static bool is_awaited(const struct waiting *waiting, const char *text)
@@ -235,18 +238,20 @@ static bool is_awaited(const struct waiting *waiting, const char *text)
            semver_compare(&version, &waiting->version) == 0;
 }
 
-/* An older tracker answers with the type's last rollout, whatever its target is. */
-static bool has_awaited_target(const struct waiting *waiting, const rollout_message *rollout)
+/* The awaited type in the rollout. NULL: it has another target, as in the answer of an older tracker. */
+static const Quark__Version__V1__RolloutType *find_awaited(const struct waiting *waiting,
+                                                           const rollout_message *rollout)
 {
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        if (strcmp(rollout->actor_types[i]->actor_type, waiting->request->actor_type) == 0) {
-            return is_awaited(waiting, rollout_target(rollout, rollout->actor_types[i]));
+        const Quark__Version__V1__RolloutType *type = rollout->actor_types[i];
+        if (strcmp(type->actor_type, waiting->request->actor_type) == 0) {
+            return is_awaited(waiting, rollout_target(rollout, type)) ? type : NULL;
         }
     }
-    return false;
+    return NULL;
 }
 
-static qvt_status look_for_current(struct waiting *waiting, bool *is_current, qvt_error *error)
+static qvt_status look_for_current(struct waiting *waiting, struct sighting *out, qvt_error *error)
 {
     Quark__Version__V1__ListVersionsRequest request;
     const Quark__Version__V1__ListVersionsResponse *list;
@@ -257,8 +262,10 @@ static qvt_status look_for_current(struct waiting *waiting, bool *is_current, qv
                       error));
     for (size_t i = 0; i < list->n_versions; i++) {
         if (list->versions[i]->state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_CURRENT) {
-            *is_current = is_awaited(waiting, list->versions[i]->version);
+            out->is_current = is_awaited(waiting, list->versions[i]->version);
+            out->has_current = true;
         }
+        out->is_offered |= list->versions[i]->silos > 0 && is_awaited(waiting, list->versions[i]->version);
     }
     return QVT_OK;
 }
@@ -272,21 +279,36 @@ static qvt_status look(struct waiting *waiting, struct sighting *out, qvt_error 
     if (status != QVT_OK && status != QVT_NOT_FOUND) {
         return status;
     }
-    out->answer = status == QVT_OK && has_awaited_target(waiting, answer->rollout) ? answer : NULL;
-    bool may_be_current = out->answer == NULL || rollout_has_failed(answer->rollout);
-    return may_be_current ? look_for_current(waiting, &out->is_current, error) : QVT_OK;
+    const Quark__Version__V1__RolloutType *type = status == QVT_OK ? find_awaited(waiting, answer->rollout) : NULL;
+    out->answer = type != NULL ? answer : NULL;
+    /* A new type has no other version, so its silos still serve it after its rollout has failed. */
+    bool may_be_current = type == NULL || (rollout_has_failed(answer->rollout) && type->from_version[0] != '\0');
+    return may_be_current ? look_for_current(waiting, out, error) : QVT_OK;
+}
+
+static const char *why_not_begun(const struct sighting *sighting)
+{
+    if (sighting->is_offered) {
+        return "silos offer the version, but it is not higher than the current one, the policy has no steps, or "
+               "another "
+               "rollout is in the way";
+    }
+    return sighting->has_current ? "no silo offers the version" : "no silo of this cluster has the type";
 }
 
 /* Prints a line if the step or the kind of wait has changed. The kind is the text before the colon. */
-static void show_progress(struct waiting *waiting, const rollout_answer *answer)
+static void show_progress(struct waiting *waiting, const struct sighting *sighting)
 {
+    const rollout_answer *answer = sighting->answer;
     const rollout_message *rollout = answer != NULL ? answer->rollout : NULL;
     const char *waits_for = answer != NULL && answer->progress != NULL ? answer->progress->waits_for : "the tracker";
-    char news[sizeof waiting->news] = "no rollout";
+    char news[sizeof waiting->news];
     struct table line = TABLE_INIT(1);
     if (rollout != NULL) {
         snprintf(news, sizeof news, "%" PRIu64 " %u %.*s", rollout->number, (unsigned)rollout->step,
                  (int)strcspn(waits_for, ":"), waits_for);
+    } else {
+        snprintf(news, sizeof news, "%.40s", why_not_begun(sighting));
     }
     if (waiting->session.settings->json || strcmp(news, waiting->news) == 0) {
         return;
@@ -296,8 +318,8 @@ static void show_progress(struct waiting *waiting, const rollout_answer *answer)
         table_add_format(&line, "rollout %" PRIu64 ", step %u/%zu: waits for %s", rollout->number,
                          (unsigned)rollout->step + 1, rollout->n_steps, waits_for);
     } else {
-        table_add_format(&line, "the rollout of %s to %s has not begun", waiting->request->actor_type,
-                         waiting->request->version);
+        table_add_format(&line, "the rollout of %s to %s has not begun: %s", waiting->request->actor_type,
+                         waiting->request->version, why_not_begun(sighting));
     }
     table_print(&line, stdout);
     (void)fflush(stdout);
@@ -356,7 +378,7 @@ static enum exit_code wait_until(struct waiting *waiting, int64_t end_ms)
             return show_result(waiting, &sighting);
         }
         if (status == QVT_OK) {
-            show_progress(waiting, sighting.answer);
+            show_progress(waiting, &sighting);
             has_answered = true;
         } else if (!session_is_away(status) || (!has_answered && (is_over || session_now_ms() >= give_up_ms))) {
             return report_error(&error);

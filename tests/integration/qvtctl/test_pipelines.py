@@ -88,6 +88,25 @@ class Rollouts(PipelineCase):
         self.assertIn("OTHER_TARGET", self.fails(REFUSED, "rollout", "rollback", "Order", "--version", "2.0.0"))
         self.assertIn("ROLLED_BACK", self.run_ok("rollout", "freeze", "Order", "--version", "2.0.1", "--why", "errors"))
 
+    def test_a_new_type_fails_with_its_release_and_a_second_try_takes_the_steps_of_the_policy(self):
+        self.run_ok("policy", "set", "--steps", "10%:approval,100%", "--on-bad-version", "roll_back")
+        self.silo("new", "2.0.0", types=("Order", "Cart"))
+        self.run_ok("rollout", "freeze", "Order", "--why", "errors")
+        self.ends(ROLLED_BACK, "rollout", "wait", "Cart", "2.0.0")
+        self.assertNotIn("CURRENT", self.run_ok("versions", "Cart"))
+        rollout = json.loads(self.run_ok("rollout", "start", "Order", "2.0.0", "-o", "json"))["rollout"]
+        self.assertEqual([1000, 10000], [step["basisPoints"] for step in rollout["steps"]])
+        self.assertTrue(rollout["steps"][0]["approval"])
+        self.assertEqual("BAD_VERSION_ACTION_ROLL_BACK", rollout["onBadVersion"])
+
+    def test_wait_says_why_no_rollout_has_begun(self):
+        self.read_until(self.spawn("rollout", "wait", "Ordr", "2.0.0"), "no silo of this cluster has the type")
+        wait = self.spawn("rollout", "wait", "Order", "0.9.0")
+        self.read_until(wait, "no silo offers the version")
+        self.silo("old-2", "1.0.0")
+        self.silo("lower", "0.9.0")
+        self.read_until(wait, "not higher than the current one")
+
     def test_follow_stays_with_its_rollout(self):
         self.start("2.0.0")
         follow = self.spawn("rollout", "status", "Order", "--follow")

@@ -82,7 +82,8 @@ class StopCheck(harness.TestCase):
         self.register("old", Order="1.0.0")
         self.find("1.0.0", "web")
         added = [{"actorTypeVersions": {name: {"version": "1.0.0"}}} for name in ["Zoo", "Order", "Cart"] * 334]
-        self.assertEqual(self.server.curl("POST", "/v1/stop-check", {"siloIds": ["old"], "addedSilos": added[:1000]}).json["result"], "STOP_RESULT_SAFE")
+        answer = self.server.curl("POST", "/v1/stop-check", {"siloIds": ["old"], "addedSilos": added[:1000]})
+        self.assertEqual(answer.json["result"], "STOP_RESULT_SAFE")
         refused = self.server.curl("POST", "/v1/stop-check", {"addedSilos": added})
         self.assertEqual((refused.status, "1002 entries, at most 1000" in refused.body), (400, True))
 
@@ -223,7 +224,8 @@ class StopCheck(harness.TestCase):
         name = "T" * 4000
         self.register("old", Order="1.2.0", **{name: "1.0.0"})
         self.register("new", Order="2.0.0")
-        self.report(dict(actor_type="Order", version=f"1.0.{n}", mode="COMPATIBILITY_MODE_MINOR", caller=f"{n:0250}") for n in range(6000))
+        self.report(dict(actor_type="Order", version=f"1.0.{n}", mode="COMPATIBILITY_MODE_MINOR", caller=f"{n:0250}")
+                    for n in range(6000))
         self.report(dict(actor_type=name, version=f"1.0.0+{n}") for n in range(500))
         answer = self.stub.CheckStop(self.messages.CheckStopRequest(silo_ids=["old"]), timeout=30)
         self.assertEqual(answer.result, self.messages.STOP_RESULT_BLOCKED)

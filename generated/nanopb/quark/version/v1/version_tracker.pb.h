@@ -849,8 +849,8 @@ typedef struct _quark_version_v1_ResumeExpiryResponse {
 
 typedef struct _quark_version_v1_StartRolloutRequest {
     pb_callback_t cluster;
-    /* The types, the target version, the steps, and how the rollout behaves. Without steps, these are 1 %, 5 %, 25 % and
- 100 %, each for 2 minutes.
+    /* The types, the target version, the steps, and how the rollout behaves. Without steps, these are the policy's, or
+ else 1 %, 5 %, 25 % and 100 %, each for 2 minutes.
  `from_version` may be left out if the type has a current version, or if silos offer it at another version. */
     bool has_rollout;
     quark_version_v1_Rollout rollout;

@@ -1548,8 +1548,8 @@ struct  Quark__Version__V1__StartRolloutRequest
   ProtobufCMessage base;
   char *cluster;
   /*
-   * The types, the target version, the steps, and how the rollout behaves. Without steps, these are 1 %, 5 %, 25 % and
-   * 100 %, each for 2 minutes.
+   * The types, the target version, the steps, and how the rollout behaves. Without steps, these are the policy's, or
+   * else 1 %, 5 %, 25 % and 100 %, each for 2 minutes.
    * `from_version` may be left out if the type has a current version, or if silos offer it at another version.
    */
   Quark__Version__V1__Rollout *rollout;
