@@ -47,9 +47,9 @@ qvt_mutant(stale_refusal server/replica/commit.c 400
 qvt_mutant(retry_applied_twice server/propose/batch.c 400
     "return requests_find(&batch->registry->requests, request_id)"
     "return request_id.len == 0 ? requests_find(&batch->registry->requests, request_id) : NULL")
-qvt_mutant(actor_goes_back common/rules/rollout.c 400
+qvt_mutant(actor_goes_back common/rules/rollout.c 1000
     "return rollout_rank(number, slot)"
-    "return rollout_rank(number + basis_points, slot)")
+    "return rollout_rank(number + basis_points, slot)" --from 416)
 qvt_mutant(drain_without_check server/service/methods/drain.c 400
     "check.result == STOP_BLOCKED && may_refuse"
     "check.result == STOP_BLOCKED && may_refuse && request->force" --from 13)
