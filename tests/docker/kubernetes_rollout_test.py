@@ -163,6 +163,8 @@ class Deployment(Case):
         (pod,) = self.kubelet.until(lambda: self.kubelet.find(bad, None), "the first bad pod")
         for _ in range(3):
             self.crash(pod)
+        # The kubelet rests until then, because a real container that crashes passes no probe.
+        harness.until(lambda: self.rollout()["state"] == "ROLLOUT_STATE_ROLLED_BACK", what="the rollback")
         self.expect_end(bad, "ROLLED_BACK", {OLD_READY: 4, (bad, False): 1})
 
         self.set_image(fix)
