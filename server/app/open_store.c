@@ -1,3 +1,9 @@
+/* Opens the store that --store names: memory, a SQLite file, or Redis.
+ *
+ * For SQLite, it takes quotes and blanks off the path. It creates no database whose name looks like a slip, such as a path
+ * with a comment behind it. For Redis, it reads the passwords and the TLS files first.
+ *
+ * Each failure is one line that names the cause, and never a password. */
 #include "server/app/open_store.h"
 
 #include <errno.h>
