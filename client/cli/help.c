@@ -15,7 +15,7 @@ static void print_command(const struct command *command)
 {
     char usage[64];
     snprintf(usage, sizeof usage, "%s%s%s", command->words, command->argument[0] != '\0' ? " " : "", command->argument);
-    printf("  %-32s%s\n", usage, command->summary);
+    printf("  %-30s  %s\n", usage, command->summary);
 }
 
 static void print_tail(void)
