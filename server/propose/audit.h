@@ -5,14 +5,6 @@
 
 #include "server/propose/batch_state.h"
 
-/* Which records of a draft get an audit entry. */
-enum audit_scope {
-    AUDIT_NOTHING,
-    AUDIT_FIRST,  /* the first that it puts, or deletes if it puts none: what the command was about */
-    AUDIT_DETAIL, /* the same, for a write to a silo that leaves its scheduling alone */
-    AUDIT_ALL
-};
-
 /* Puts the entries that draft->audit asks for, after all other records, and deletes some that are too old or too
  * many. draft_commit calls it. Does nothing if the store may not have such records yet. event: enum proto_change_event.
  * NO_MEMORY. */

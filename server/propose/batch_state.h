@@ -91,6 +91,14 @@ struct write_meta {
     const char *why;
 };
 
+/* Which records of a draft get an audit entry. */
+enum audit_scope {
+    AUDIT_NOTHING,
+    AUDIT_FIRST,  /* the first that it puts, or deletes if it puts none: what the command was about */
+    AUDIT_DETAIL, /* the same, for a write to a silo that leaves its scheduling alone */
+    AUDIT_ALL
+};
+
 struct draft {
     struct batch *batch;
     int64_t now_us;
@@ -102,9 +110,9 @@ struct draft {
     const struct rollout_witness *witness; /* of the command */
     const struct caller *caller;           /* of the command */
     const char *if_match;
-    bool repeats; /* the same write was made before */
-    int audit;    /* enum audit_scope (audit.h): set it if the change is administrative */
-    bool forced;  /* the caller overrode a warning: the audit entry says so */
+    bool repeats;           /* the same write was made before */
+    enum audit_scope audit; /* set it if the change is administrative */
+    bool forced;            /* the caller overrode a warning: the audit entry says so */
     char etag[POSITION_TEXT_MAX];
 };
 
