@@ -148,12 +148,13 @@ void json_message_write(struct json_writer *writer, const struct json_message_ty
 qvt_status json_members_begin(struct json_members *members, struct json_reader *reader, const struct json_value *value,
                               const struct json_message_type *type)
 {
+    *members = (struct json_members){.type = type, .object = value};
     QVT_TRY(json_reader_expect_object(reader, value));
     if (reader->depth == JSON_DEPTH_MAX) {
         return json_reader_refuse(reader, "more than %d messages in each other", JSON_DEPTH_MAX);
     }
     reader->depth++;
-    *members = (struct json_members){.type = type, .object = value, .next = value->first};
+    members->next = value->first;
     return QVT_OK;
 }
 
