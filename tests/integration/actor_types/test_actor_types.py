@@ -21,6 +21,7 @@ LIBRARY += ["common/rules/scan.c", "common/rules/semver.c", "common/base/trim.c"
 LIBRARY += [f"common/base/{name}.c" for name in ("arena", "buf", "check", "error", "hex", "secrets", "status", "utf8")]
 INCLUDES = [f"-I{ROOT / folder}" for folder in ("", "common", "common/base/include", "client/include")]
 INCLUDES += [f"-I{ROOT / 'generated' / folder}" for folder in ("", "nanopb", "qvt")]
+INCLUDES += ["-isystem", "/usr/include/nanopb"]  # where Debian 13 has pb.h
 COMPILERS = {"gcc": "g++", "clang": "clang++"}
 WAYS = {
     "plain": ([], []),
