@@ -1,6 +1,7 @@
 /* The silo of the example host, with options from HOOK_ variables, traps at the steps of a move, and orders. */
 #include "hooks.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -133,11 +134,24 @@ static void obey_order(qvt_silo *silo, const char *order, const char *argument)
     }
 }
 
+/* Reads without stdio, because on Debian 13, exit waits for a thread that waits in fgets. */
+static bool read_line(char *line, size_t size)
+{
+    size_t len = 0;
+    ssize_t got = 1;
+    while (len + 1 < size && (len == 0 || line[len - 1] != '\n') && (got > 0 || (got < 0 && errno == EINTR))) {
+        got = read(STDIN_FILENO, line + len, 1);
+        len += got > 0 ? 1 : 0;
+    }
+    line[len] = '\0';
+    return len > 0;
+}
+
 static void *read_orders(void *silo)
 {
     char line[TEXT_BYTES];
     char *space;
-    while (fgets(line, sizeof line, stdin) != NULL && (space = strchr(line, ' ')) != NULL) {
+    while (read_line(line, sizeof line) && (space = strchr(line, ' ')) != NULL) {
         line[strcspn(line, "\n")] = '\0';
         *space = '\0';
         obey_order(silo, line, space + 1);
