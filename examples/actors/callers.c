@@ -1,6 +1,7 @@
 #include "callers.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
@@ -14,7 +15,6 @@ enum { LINE_BYTES = 2048 };
 
 struct caller {
     int socket;
-    FILE *lines;
     atomic_uint users; /* its thread, and each message that has no answer yet */
 };
 
@@ -25,7 +25,7 @@ static qvt_silo *served;
 static void release_caller(struct caller *caller)
 {
     if (atomic_fetch_sub(&caller->users, 1) == 1) {
-        fclose(caller->lines);
+        close(caller->socket);
         free(caller);
     }
 }
@@ -83,15 +83,26 @@ static void post_line(struct caller *caller, const char *line)
     }
 }
 
-/* A line that is too long ends the connection. */
+/* A line that is too long ends the connection. This reads without stdio, because with a newer glibc, exit waits for
+ * each thread that waits in fgets. */
 static void *read_lines(void *data)
 {
     struct caller *caller = data;
-    char line[LINE_BYTES];
-    char *end;
-    while (fgets(line, sizeof line, caller->lines) != NULL && (end = strchr(line, '\n')) != NULL) {
-        *end = '\0';
-        post_line(caller, line);
+    char text[LINE_BYTES - 1];
+    size_t len = 0;
+    while (len < sizeof text) {
+        ssize_t got = read(caller->socket, text + len, sizeof text - len);
+        if (got == 0 || (got < 0 && errno != EINTR)) {
+            break;
+        }
+        len += got > 0 ? (size_t)got : 0;
+        char *line = text;
+        for (char *end; (end = memchr(line, '\n', len)) != NULL; line = end + 1) {
+            *end = '\0';
+            post_line(caller, line);
+            len -= (size_t)(end + 1 - line);
+        }
+        memmove(text, line, len);
     }
     release_caller(caller);
     return NULL;
@@ -106,14 +117,12 @@ static bool start_thread(void *(*body)(void *), void *data)
 static void start_caller(int connection)
 {
     struct caller *caller = malloc(sizeof *caller);
-    FILE *lines = caller != NULL ? fdopen(connection, "r") : NULL;
-    if (lines == NULL) {
-        free(caller);
+    if (caller == NULL) {
         close(connection);
         return;
     }
     setsockopt(connection, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
-    *caller = (struct caller){.socket = connection, .lines = lines, .users = 1};
+    *caller = (struct caller){.socket = connection, .users = 1};
     if (!start_thread(read_lines, caller)) {
         release_caller(caller);
     }
