@@ -190,6 +190,7 @@ def roll_out(cluster: Cluster, deadline: float) -> None:
         time.sleep(ROUND_S)
     for release, _ in running:
         show(release)
+        print("    it waits for", cluster.ask("rollout", "status", release.actor_type).get("progress", {}).get("waitsFor"))
 
 
 def main() -> int:
