@@ -1,8 +1,8 @@
 /* Prints the help of qvtctl from the tables of commands and flags, and suggests a command or flag for a word that
  * qvtctl does not know.
  *
- * A suggestion comes from the habits of kubectl users, or else from the edit distance. There is none if more than a
- * third of the letters are wrong. */
+ * A suggestion comes from the habits of kubectl users, or else from the edit distance. Nothing is suggested if
+ * more than a third of the letters are wrong. */
 #include "client/cli/help.h"
 
 #include <stdio.h>

@@ -22,7 +22,7 @@ struct qvt_capabilities {
     qvt_answer answer;
     struct decode_list list; /* of qvt_silo_versions, over all pages */
     const qvt_silo_versions *silos;
-    const char *next_page;      /* "": there is none */
+    const char *next_page;      /* empty on the last page */
     struct cached_silo *cached; /* of a silo from the snapshot; NULL: from the tracker */
     qvt_silo_versions single;   /* of the cached silo */
 };

@@ -101,7 +101,7 @@ static double parse_real(const char *text)
     return strtod(local, NULL);
 }
 
-/* Any number as JSON writes it, and "NaN", "Infinity", "-Infinity"; false when it is none or is too large. */
+/* Reads a JSON number, "NaN", "Infinity" or "-Infinity". Returns false for other text, or if the number is too large. */
 static bool number_double_from_text(const char *text, double *out)
 {
     bool negative = text[0] == '-';

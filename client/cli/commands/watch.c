@@ -315,7 +315,7 @@ static enum exit_code watch_until_end(const struct invocation *invocation)
     return watch.code;
 }
 
-/* "STORE-ID/REVISION.TOKEN", cut in place; false: it is none. */
+/* Reads "STORE-ID/REVISION.TOKEN", and splits the text in place. Returns false if the text has another form. */
 static bool read_position(char *text, Quark__Version__V1__Position *out)
 {
     char *slash = strchr(text, '/');

@@ -33,7 +33,7 @@ static void enter_phase(struct qvt_silo *silo, qvt_phase phase)
 
 /* --- another process with the same silo id --- */
 
-/* With QVT_LEASE_LOST_STOP, two processes of one silo id never both deliver. Whoever registers an id takes it from the
+/* With QVT_LEASE_LOST_STOP, two processes of one silo id never both deliver. A new registration takes the id from the
  * process that has it. That process finds out with its next heartbeat, or, if it reaches no tracker, when its lease is over.
  * So the new one looks who has the id, registers, and waits for that one's lease time before it delivers. Meanwhile the old
  * one hands its actors back.
