@@ -6,6 +6,7 @@ qvt_library(qvtctl_commands
         document.c
         flags.c
         help.c
+        library.c
         redis_link.c
         request.c
         session.c
@@ -41,7 +42,7 @@ qvt_library(qvtctl_commands
         output/show.c
         output/table.c
     LINK qvt_base qvt_rules qvt_rpc qvt_rpc_codec qvt_messages qvt_tables qvt_json_messages qvt_standard_services
-         qvt_credentials dep::gnutls dep::uv dep::hiredis dep::yaml)
+         qvt_client qvt_credentials dep::gnutls dep::uv dep::hiredis dep::yaml)
 
 qvt_program(qvtctl SOURCES main.c LINK qvtctl_commands INSTALL)
 target_compile_definitions(qvtctl PRIVATE "QVT_VERSION=\"${PROJECT_VERSION}\"")

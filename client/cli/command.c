@@ -101,6 +101,17 @@ bool command_is_list(const struct command *command)
     return command->question.list != NULL && command->question.show != NULL;
 }
 
+bool command_uses_tls(const struct settings *settings)
+{
+    return settings->tls || settings->tls_ca != NULL || settings->tls_cert != NULL || settings->tls_key != NULL ||
+           settings->tls_server_name != NULL;
+}
+
+uint32_t command_milliseconds(const Google__Protobuf__Duration *duration, uint32_t otherwise)
+{
+    return duration != NULL ? (uint32_t)(duration->seconds * 1000 + duration->nanos / 1000000) : otherwise;
+}
+
 char *command_or_empty(char *text)
 {
     static char empty[] = "";

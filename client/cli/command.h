@@ -127,6 +127,12 @@ bool command_is_list(const struct command *command);
         REQUEST_ID_FLAG
 extern const struct flag command_audit_flags[];
 
+/* Whether the tracker is reached over TLS. */
+bool command_uses_tls(const struct settings *settings);
+
+/* The value of a flag for a duration, or `otherwise` if the flag was not given. */
+uint32_t command_milliseconds(const Google__Protobuf__Duration *duration, uint32_t otherwise);
+
 /* Returns "" for an option that was not given. */
 char *command_or_empty(char *text);
 

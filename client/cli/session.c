@@ -23,8 +23,7 @@ static qvt_status read_tls(qvt_rpc_tls **out, const struct settings *settings, q
 {
     qvt_rpc_tls_client_options options = QVT_RPC_TLS_CLIENT_OPTIONS_INIT;
     *out = NULL;
-    if (!settings->tls && settings->tls_ca == NULL && settings->tls_cert == NULL && settings->tls_key == NULL &&
-        settings->tls_server_name == NULL) {
+    if (!command_uses_tls(settings)) {
         return QVT_OK;
     }
     options.authority_file = settings->tls_ca;
@@ -116,10 +115,9 @@ qvt_status session_decode(struct session *session, const ProtobufCMessageDescrip
 static qvt_status call_once(struct session *session, const qvt_rpc_method *method, const ProtobufCMessage *request,
                             const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer, qvt_error *error)
 {
-    const Google__Protobuf__Duration *timeout = session->settings->timeout;
     qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
     qvt_blob *response;
-    options.timeout_ms = (uint32_t)(timeout->seconds * 1000 + timeout->nanos / 1000000);
+    options.timeout_ms = command_milliseconds(session->settings->timeout, 0);
     QVT_TRY(qvt_rpc_call_blocking(session->runtime, session->channel, method, session_encode(session, request),
                                   &options, &response, error));
     qvt_status status = session_decode(session, type, qvt_blob_slice(response), answer, error);

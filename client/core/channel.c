@@ -217,7 +217,8 @@ qvt_status channel_open(qvt_client *client, const char *const *endpoints, size_t
     channel.backoff_first_ms =
         options->reconnect_max_ms < RECONNECT_FIRST_MS ? options->reconnect_max_ms : RECONNECT_FIRST_MS;
     QVT_TRY(read_tls(&channel.tls, options, environment, error));
-    status = headers_init(&client->headers, environment, options->token, channel.tls != NULL, error);
+    status =
+        headers_init(&client->headers, environment, options->token, options->token_file, channel.tls != NULL, error);
     if (status == QVT_OK) {
         status = qvt_rpc_channel_new(&client->link.channel, client->runtime, endpoints, count, &channel, error);
     }

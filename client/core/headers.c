@@ -12,17 +12,18 @@ static uint64_t stamp_token_file(const struct headers *headers)
     return file_stamp(&path, 1);
 }
 
-qvt_status headers_init(struct headers *headers, const struct environment *environment, const char *token, bool has_tls,
-                        qvt_error *error)
+qvt_status headers_init(struct headers *headers, const struct environment *environment, const char *token,
+                        const char *file, bool has_tls, qvt_error *error)
 {
-    if (token == NULL && environment->token_file != NULL) {
-        headers->token_file = file_stamp_keep_path(environment->token_file);
+    file = file != NULL ? file : environment->token_file;
+    if (token == NULL && file != NULL) {
+        headers->token_file = file_stamp_keep_path(file);
         if (headers->token_file == NULL) {
             return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a client");
         }
     }
     headers->stamp = stamp_token_file(headers);
-    return environment_authorize(headers->authorization, environment, token, NULL, has_tls, error);
+    return environment_authorize(headers->authorization, environment, token, file, has_tls, error);
 }
 
 static void renew_token(struct headers *headers)

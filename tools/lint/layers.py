@@ -50,7 +50,7 @@ MAY_INCLUDE = {
     "client/local": THIN_CLIENT,
     "client/host": THIN_CLIENT + ["client/local"],
     "client/client_new.c": THIN_CLIENT + ["client/local"],
-    "client/cli": CORE + RPC + ["common/json", "common/credentials", "generated"],
+    "client/cli": BELOW_CLIENT + ["common/json", "common/credentials"],
     "examples": ["common/base/include", "common/rpc/include", "client/include"],
 }
 

@@ -105,12 +105,15 @@ typedef struct qvt_client_options {
      * qvt_silo does this by itself. NONE: the silo goes back to work. May be NULL. Background thread. */
     void (*on_drain)(void *data, qvt_drain_phase phase, uint32_t left_ms);
     bool without_local_tracker; /* true: if no tracker is named, qvt_client_new fails */
+    /* A file whose first line is the token. It counts if token is NULL, and comes before the variables. The client reads it
+     * again when it changes. May be NULL. */
+    const char *token_file;
 } qvt_client_options;
 
 #define QVT_CLIENT_OPTIONS_INIT                                                                                        \
     {                                                                                                                  \
         sizeof(qvt_client_options), NULL, 0, NULL, 5000, 10000, NULL, NULL, NULL, NULL, NULL, NULL, 2000, NULL, 0,     \
-            false, NULL, NULL, NULL, NULL, false, NULL, NULL, false                                                    \
+            false, NULL, NULL, NULL, NULL, false, NULL, NULL, false, NULL                                              \
     }
 
 /* Options of one call. Pass NULL, or leave members 0, for the defaults. */
