@@ -158,6 +158,7 @@ static const struct permission TRACKER[QUARK_VERSION_V1_VERSION_TRACKER_METHOD_C
     METHOD(DRAIN_SILO) = {.kind = PERMISSION_OWN_SILO, .only_drains = always},
     METHOD(END_MOVES) = {.kind = PERMISSION_OWN_SILO},
     METHOD(GET_HOMES) = {.kind = PERMISSION_READ},
+    METHOD(GET_ROUTES) = {.kind = PERMISSION_READ},
     METHOD(MOVE_ACTOR) = {.kind = PERMISSION_OPERATE},
 };
 

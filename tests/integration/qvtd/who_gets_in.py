@@ -63,6 +63,7 @@ SetStateFloor           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 DrainSilo               MMMM    UUUU  RRRC    .S.C  .S.C      ...C
 EndMoves                MMMM    UUUU  RRRC    .S.C  RRRC      ...C
 GetHomes                MMMM    UUUU  ...C    ...C  ...C      ...C
+GetRoutes               MMMM    UUUU  ...C    ...C  ...C      ...C
 MoveActor               MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 ListClusters            MMMM    UUUU  ....    ....  ....      ....
 """

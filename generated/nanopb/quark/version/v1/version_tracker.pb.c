@@ -93,6 +93,15 @@ PB_BIND(quark_version_v1_DroppedSilo, quark_version_v1_DroppedSilo, AUTO)
 PB_BIND(quark_version_v1_FindCompatibleSilosResponse, quark_version_v1_FindCompatibleSilosResponse, AUTO)
 
 
+PB_BIND(quark_version_v1_GetRoutesRequest, quark_version_v1_GetRoutesRequest, AUTO)
+
+
+PB_BIND(quark_version_v1_SlotRoute, quark_version_v1_SlotRoute, AUTO)
+
+
+PB_BIND(quark_version_v1_GetRoutesResponse, quark_version_v1_GetRoutesResponse, AUTO)
+
+
 PB_BIND(quark_version_v1_SetPolicyRequest, quark_version_v1_SetPolicyRequest, AUTO)
 
 

@@ -518,6 +518,53 @@ typedef struct _quark_version_v1_FindCompatibleSilosResponse {
     quark_version_v1_Home home;
 } quark_version_v1_FindCompatibleSilosResponse;
 
+/* The fields up to `caller` mean the same as in a find. */
+typedef struct _quark_version_v1_GetRoutesRequest {
+    pb_callback_t cluster;
+    /* Required. */
+    pb_callback_t actor_type;
+    pb_callback_t version;
+    pb_callback_t range;
+    quark_version_v1_CompatibilityMode mode;
+    quark_version_v1_Selector selector;
+    pb_callback_t caller;
+    /* The `digest` of the routes that the caller has. The tracker answers when the routes are others, or when `wait` is over.
+ Empty: it answers at once. */
+    pb_callback_t known_digest;
+    /* At most 60 s. Left out: 30 s. */
+    bool has_wait;
+    google_protobuf_Duration wait;
+    bool has_min_position;
+    quark_version_v1_Position min_position;
+    bool linearizable;
+} quark_version_v1_GetRoutesRequest;
+
+/* Where the actors of one slot are served. */
+typedef struct _quark_version_v1_SlotRoute {
+    /* Indexes into `silos` of the answer. Call the first one. These are the best 8 silos that a find lists for an actor of the
+ slot. Equally good silos have another order in each slot, so that they share the slots. */
+    pb_callback_t silos;
+    /* Why `silos` is empty. */
+    quark_version_v1_EmptyReason empty_reason;
+    /* The type has homes, and the slot is moving to another silo. `silos` has its holder until the move has ended. */
+    bool moving;
+} quark_version_v1_SlotRoute;
+
+typedef struct _quark_version_v1_GetRoutesResponse {
+    bool has_position;
+    quark_version_v1_Position position;
+    bool has_cache_ttl;
+    google_protobuf_Duration cache_ttl;
+    bool has_age;
+    google_protobuf_Duration age;
+    /* Each silo that a slot names, once. */
+    pb_callback_t silos;
+    /* Always 1,024. An actor's slot is `XXH64(actor type, a zero byte, actor id) & 1023`. */
+    pb_callback_t slots;
+    /* Equal routes have the same digest, at every tracker. */
+    pb_callback_t digest;
+} quark_version_v1_GetRoutesResponse;
+
 typedef struct _quark_version_v1_SetPolicyRequest {
     pb_callback_t cluster;
     /* Empty: the cluster's default. */
@@ -1559,6 +1606,12 @@ extern "C" {
 
 #define quark_version_v1_FindCompatibleSilosResponse_empty_reason_ENUMTYPE quark_version_v1_EmptyReason
 
+#define quark_version_v1_GetRoutesRequest_mode_ENUMTYPE quark_version_v1_CompatibilityMode
+#define quark_version_v1_GetRoutesRequest_selector_ENUMTYPE quark_version_v1_Selector
+
+#define quark_version_v1_SlotRoute_empty_reason_ENUMTYPE quark_version_v1_EmptyReason
+
+
 
 
 
@@ -1683,6 +1736,9 @@ extern "C" {
 #define quark_version_v1_CompatibleSilo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_DroppedSilo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_DropReason_MIN, {{NULL}, NULL}}
 #define quark_version_v1_FindCompatibleSilosResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, {{NULL}, NULL}, 0, false, quark_version_v1_Home_init_default}
+#define quark_version_v1_GetRoutesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Duration_init_default, false, quark_version_v1_Position_init_default, 0}
+#define quark_version_v1_SlotRoute_init_default  {{{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, 0}
+#define quark_version_v1_GetRoutesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SetPolicyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Policy_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SetPolicyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Policy_init_default}
 #define quark_version_v1_GetPolicyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
@@ -1790,6 +1846,9 @@ extern "C" {
 #define quark_version_v1_CompatibleSilo_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_DroppedSilo_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_DropReason_MIN, {{NULL}, NULL}}
 #define quark_version_v1_FindCompatibleSilosResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, {{NULL}, NULL}, 0, false, quark_version_v1_Home_init_zero}
+#define quark_version_v1_GetRoutesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Position_init_zero, 0}
+#define quark_version_v1_SlotRoute_init_zero     {{{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, 0}
+#define quark_version_v1_GetRoutesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SetPolicyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Policy_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SetPolicyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Policy_init_zero}
 #define quark_version_v1_GetPolicyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
@@ -2035,6 +2094,26 @@ extern "C" {
 #define quark_version_v1_FindCompatibleSilosResponse_dropped_tag 6
 #define quark_version_v1_FindCompatibleSilosResponse_other_version_tag 7
 #define quark_version_v1_FindCompatibleSilosResponse_home_tag 8
+#define quark_version_v1_GetRoutesRequest_cluster_tag 1
+#define quark_version_v1_GetRoutesRequest_actor_type_tag 2
+#define quark_version_v1_GetRoutesRequest_version_tag 3
+#define quark_version_v1_GetRoutesRequest_range_tag 4
+#define quark_version_v1_GetRoutesRequest_mode_tag 5
+#define quark_version_v1_GetRoutesRequest_selector_tag 6
+#define quark_version_v1_GetRoutesRequest_caller_tag 7
+#define quark_version_v1_GetRoutesRequest_known_digest_tag 8
+#define quark_version_v1_GetRoutesRequest_wait_tag 9
+#define quark_version_v1_GetRoutesRequest_min_position_tag 15
+#define quark_version_v1_GetRoutesRequest_linearizable_tag 16
+#define quark_version_v1_SlotRoute_silos_tag     1
+#define quark_version_v1_SlotRoute_empty_reason_tag 2
+#define quark_version_v1_SlotRoute_moving_tag    3
+#define quark_version_v1_GetRoutesResponse_position_tag 1
+#define quark_version_v1_GetRoutesResponse_cache_ttl_tag 2
+#define quark_version_v1_GetRoutesResponse_age_tag 3
+#define quark_version_v1_GetRoutesResponse_silos_tag 4
+#define quark_version_v1_GetRoutesResponse_slots_tag 5
+#define quark_version_v1_GetRoutesResponse_digest_tag 6
 #define quark_version_v1_SetPolicyRequest_cluster_tag 1
 #define quark_version_v1_SetPolicyRequest_actor_type_tag 2
 #define quark_version_v1_SetPolicyRequest_policy_tag 3
@@ -2784,6 +2863,45 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  home,              8)
 #define quark_version_v1_FindCompatibleSilosResponse_silos_MSGTYPE quark_version_v1_CompatibleSilo
 #define quark_version_v1_FindCompatibleSilosResponse_dropped_MSGTYPE quark_version_v1_DroppedSilo
 #define quark_version_v1_FindCompatibleSilosResponse_home_MSGTYPE quark_version_v1_Home
+
+#define quark_version_v1_GetRoutesRequest_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
+X(a, CALLBACK, SINGULAR, STRING,   actor_type,        2) \
+X(a, CALLBACK, SINGULAR, STRING,   version,           3) \
+X(a, CALLBACK, SINGULAR, STRING,   range,             4) \
+X(a, STATIC,   SINGULAR, UENUM,    mode,              5) \
+X(a, STATIC,   SINGULAR, UENUM,    selector,          6) \
+X(a, CALLBACK, SINGULAR, STRING,   caller,            7) \
+X(a, CALLBACK, SINGULAR, STRING,   known_digest,      8) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  wait,              9) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  min_position,     15) \
+X(a, STATIC,   SINGULAR, BOOL,     linearizable,     16)
+#define quark_version_v1_GetRoutesRequest_CALLBACK pb_default_field_callback
+#define quark_version_v1_GetRoutesRequest_DEFAULT NULL
+#define quark_version_v1_GetRoutesRequest_wait_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_GetRoutesRequest_min_position_MSGTYPE quark_version_v1_Position
+
+#define quark_version_v1_SlotRoute_FIELDLIST(X, a) \
+X(a, CALLBACK, REPEATED, UINT32,   silos,             1) \
+X(a, STATIC,   SINGULAR, UENUM,    empty_reason,      2) \
+X(a, STATIC,   SINGULAR, BOOL,     moving,            3)
+#define quark_version_v1_SlotRoute_CALLBACK pb_default_field_callback
+#define quark_version_v1_SlotRoute_DEFAULT NULL
+
+#define quark_version_v1_GetRoutesResponse_FIELDLIST(X, a) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
+X(a, CALLBACK, REPEATED, MESSAGE,  silos,             4) \
+X(a, CALLBACK, REPEATED, MESSAGE,  slots,             5) \
+X(a, CALLBACK, SINGULAR, STRING,   digest,            6)
+#define quark_version_v1_GetRoutesResponse_CALLBACK pb_default_field_callback
+#define quark_version_v1_GetRoutesResponse_DEFAULT NULL
+#define quark_version_v1_GetRoutesResponse_position_MSGTYPE quark_version_v1_Position
+#define quark_version_v1_GetRoutesResponse_cache_ttl_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_GetRoutesResponse_age_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_GetRoutesResponse_silos_MSGTYPE quark_version_v1_CompatibleSilo
+#define quark_version_v1_GetRoutesResponse_slots_MSGTYPE quark_version_v1_SlotRoute
 
 #define quark_version_v1_SetPolicyRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
@@ -3699,6 +3817,9 @@ extern const pb_msgdesc_t quark_version_v1_FindCompatibleSilosRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_CompatibleSilo_msg;
 extern const pb_msgdesc_t quark_version_v1_DroppedSilo_msg;
 extern const pb_msgdesc_t quark_version_v1_FindCompatibleSilosResponse_msg;
+extern const pb_msgdesc_t quark_version_v1_GetRoutesRequest_msg;
+extern const pb_msgdesc_t quark_version_v1_SlotRoute_msg;
+extern const pb_msgdesc_t quark_version_v1_GetRoutesResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_SetPolicyRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_SetPolicyResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_GetPolicyRequest_msg;
@@ -3808,6 +3929,9 @@ extern const pb_msgdesc_t quark_version_v1_WatchProgress_msg;
 #define quark_version_v1_CompatibleSilo_fields &quark_version_v1_CompatibleSilo_msg
 #define quark_version_v1_DroppedSilo_fields &quark_version_v1_DroppedSilo_msg
 #define quark_version_v1_FindCompatibleSilosResponse_fields &quark_version_v1_FindCompatibleSilosResponse_msg
+#define quark_version_v1_GetRoutesRequest_fields &quark_version_v1_GetRoutesRequest_msg
+#define quark_version_v1_SlotRoute_fields &quark_version_v1_SlotRoute_msg
+#define quark_version_v1_GetRoutesResponse_fields &quark_version_v1_GetRoutesResponse_msg
 #define quark_version_v1_SetPolicyRequest_fields &quark_version_v1_SetPolicyRequest_msg
 #define quark_version_v1_SetPolicyResponse_fields &quark_version_v1_SetPolicyResponse_msg
 #define quark_version_v1_GetPolicyRequest_fields &quark_version_v1_GetPolicyRequest_msg
@@ -3913,6 +4037,9 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_CompatibleSilo_size depends on runtime parameters */
 /* quark_version_v1_DroppedSilo_size depends on runtime parameters */
 /* quark_version_v1_FindCompatibleSilosResponse_size depends on runtime parameters */
+/* quark_version_v1_GetRoutesRequest_size depends on runtime parameters */
+/* quark_version_v1_SlotRoute_size depends on runtime parameters */
+/* quark_version_v1_GetRoutesResponse_size depends on runtime parameters */
 /* quark_version_v1_SetPolicyRequest_size depends on runtime parameters */
 /* quark_version_v1_GetPolicyRequest_size depends on runtime parameters */
 /* quark_version_v1_ListPoliciesRequest_size depends on runtime parameters */

@@ -1234,6 +1234,141 @@ void   quark__version__v1__find_compatible_silos_response__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__find_compatible_silos_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__get_routes_request__init
+                     (Quark__Version__V1__GetRoutesRequest         *message)
+{
+  static const Quark__Version__V1__GetRoutesRequest init_value = QUARK__VERSION__V1__GET_ROUTES_REQUEST__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__get_routes_request__get_packed_size
+                     (const Quark__Version__V1__GetRoutesRequest *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_routes_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__get_routes_request__pack
+                     (const Quark__Version__V1__GetRoutesRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_routes_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__get_routes_request__pack_to_buffer
+                     (const Quark__Version__V1__GetRoutesRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_routes_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__GetRoutesRequest *
+       quark__version__v1__get_routes_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__GetRoutesRequest *)
+     protobuf_c_message_unpack (&quark__version__v1__get_routes_request__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__get_routes_request__free_unpacked
+                     (Quark__Version__V1__GetRoutesRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__get_routes_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__slot_route__init
+                     (Quark__Version__V1__SlotRoute         *message)
+{
+  static const Quark__Version__V1__SlotRoute init_value = QUARK__VERSION__V1__SLOT_ROUTE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__slot_route__get_packed_size
+                     (const Quark__Version__V1__SlotRoute *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__slot_route__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__slot_route__pack
+                     (const Quark__Version__V1__SlotRoute *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__slot_route__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__slot_route__pack_to_buffer
+                     (const Quark__Version__V1__SlotRoute *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__slot_route__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__SlotRoute *
+       quark__version__v1__slot_route__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__SlotRoute *)
+     protobuf_c_message_unpack (&quark__version__v1__slot_route__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__slot_route__free_unpacked
+                     (Quark__Version__V1__SlotRoute *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__slot_route__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__get_routes_response__init
+                     (Quark__Version__V1__GetRoutesResponse         *message)
+{
+  static const Quark__Version__V1__GetRoutesResponse init_value = QUARK__VERSION__V1__GET_ROUTES_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__get_routes_response__get_packed_size
+                     (const Quark__Version__V1__GetRoutesResponse *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_routes_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__get_routes_response__pack
+                     (const Quark__Version__V1__GetRoutesResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_routes_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__get_routes_response__pack_to_buffer
+                     (const Quark__Version__V1__GetRoutesResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_routes_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__GetRoutesResponse *
+       quark__version__v1__get_routes_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__GetRoutesResponse *)
+     protobuf_c_message_unpack (&quark__version__v1__get_routes_response__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__get_routes_response__free_unpacked
+                     (Quark__Version__V1__GetRoutesResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__get_routes_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__set_policy_request__init
                      (Quark__Version__V1__SetPolicyRequest         *message)
 {
@@ -7625,6 +7760,342 @@ const ProtobufCMessageDescriptor quark__version__v1__find_compatible_silos_respo
   quark__version__v1__find_compatible_silos_response__field_indices_by_name,
   1,  quark__version__v1__find_compatible_silos_response__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__find_compatible_silos_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__get_routes_request__field_descriptors[11] =
+{
+  {
+    "cluster",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesRequest, cluster),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "actor_type",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesRequest, actor_type),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "version",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesRequest, version),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "range",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesRequest, range),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "mode",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesRequest, mode),
+    &quark__version__v1__compatibility_mode__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "selector",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesRequest, selector),
+    &quark__version__v1__selector__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "caller",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesRequest, caller),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "known_digest",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesRequest, known_digest),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "wait",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesRequest, wait),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "min_position",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesRequest, min_position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "linearizable",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesRequest, linearizable),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__get_routes_request__field_indices_by_name[] = {
+  1,   /* field[1] = actor_type */
+  6,   /* field[6] = caller */
+  0,   /* field[0] = cluster */
+  7,   /* field[7] = known_digest */
+  10,   /* field[10] = linearizable */
+  9,   /* field[9] = min_position */
+  4,   /* field[4] = mode */
+  3,   /* field[3] = range */
+  5,   /* field[5] = selector */
+  2,   /* field[2] = version */
+  8,   /* field[8] = wait */
+};
+static const ProtobufCIntRange quark__version__v1__get_routes_request__number_ranges[2 + 1] =
+{
+  { 1, 0 },
+  { 15, 9 },
+  { 0, 11 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__get_routes_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.GetRoutesRequest",
+  "GetRoutesRequest",
+  "Quark__Version__V1__GetRoutesRequest",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__GetRoutesRequest),
+  11,
+  quark__version__v1__get_routes_request__field_descriptors,
+  quark__version__v1__get_routes_request__field_indices_by_name,
+  2,  quark__version__v1__get_routes_request__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__get_routes_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__slot_route__field_descriptors[3] =
+{
+  {
+    "silos",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT32,
+    offsetof(Quark__Version__V1__SlotRoute, n_silos),
+    offsetof(Quark__Version__V1__SlotRoute, silos),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "empty_reason",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotRoute, empty_reason),
+    &quark__version__v1__empty_reason__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "moving",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotRoute, moving),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__slot_route__field_indices_by_name[] = {
+  1,   /* field[1] = empty_reason */
+  2,   /* field[2] = moving */
+  0,   /* field[0] = silos */
+};
+static const ProtobufCIntRange quark__version__v1__slot_route__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__slot_route__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.SlotRoute",
+  "SlotRoute",
+  "Quark__Version__V1__SlotRoute",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__SlotRoute),
+  3,
+  quark__version__v1__slot_route__field_descriptors,
+  quark__version__v1__slot_route__field_indices_by_name,
+  1,  quark__version__v1__slot_route__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__slot_route__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__get_routes_response__field_descriptors[6] =
+{
+  {
+    "position",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesResponse, position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cache_ttl",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesResponse, cache_ttl),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "age",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesResponse, age),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "silos",
+    4,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__GetRoutesResponse, n_silos),
+    offsetof(Quark__Version__V1__GetRoutesResponse, silos),
+    &quark__version__v1__compatible_silo__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "slots",
+    5,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__GetRoutesResponse, n_slots),
+    offsetof(Quark__Version__V1__GetRoutesResponse, slots),
+    &quark__version__v1__slot_route__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "digest",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetRoutesResponse, digest),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__get_routes_response__field_indices_by_name[] = {
+  2,   /* field[2] = age */
+  1,   /* field[1] = cache_ttl */
+  5,   /* field[5] = digest */
+  0,   /* field[0] = position */
+  3,   /* field[3] = silos */
+  4,   /* field[4] = slots */
+};
+static const ProtobufCIntRange quark__version__v1__get_routes_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 6 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__get_routes_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.GetRoutesResponse",
+  "GetRoutesResponse",
+  "Quark__Version__V1__GetRoutesResponse",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__GetRoutesResponse),
+  6,
+  quark__version__v1__get_routes_response__field_descriptors,
+  quark__version__v1__get_routes_response__field_indices_by_name,
+  1,  quark__version__v1__get_routes_response__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__get_routes_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor quark__version__v1__set_policy_request__field_descriptors[7] =

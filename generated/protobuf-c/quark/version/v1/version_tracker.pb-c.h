@@ -52,6 +52,9 @@ typedef struct Quark__Version__V1__FindCompatibleSilosRequest Quark__Version__V1
 typedef struct Quark__Version__V1__CompatibleSilo Quark__Version__V1__CompatibleSilo;
 typedef struct Quark__Version__V1__DroppedSilo Quark__Version__V1__DroppedSilo;
 typedef struct Quark__Version__V1__FindCompatibleSilosResponse Quark__Version__V1__FindCompatibleSilosResponse;
+typedef struct Quark__Version__V1__GetRoutesRequest Quark__Version__V1__GetRoutesRequest;
+typedef struct Quark__Version__V1__SlotRoute Quark__Version__V1__SlotRoute;
+typedef struct Quark__Version__V1__GetRoutesResponse Quark__Version__V1__GetRoutesResponse;
 typedef struct Quark__Version__V1__SetPolicyRequest Quark__Version__V1__SetPolicyRequest;
 typedef struct Quark__Version__V1__SetPolicyResponse Quark__Version__V1__SetPolicyResponse;
 typedef struct Quark__Version__V1__GetPolicyRequest Quark__Version__V1__GetPolicyRequest;
@@ -977,6 +980,91 @@ struct  Quark__Version__V1__FindCompatibleSilosResponse
 #define QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__find_compatible_silos_response__descriptor) \
     , NULL, NULL, NULL, 0,NULL, QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED, 0,NULL, 0, NULL }
+
+
+/*
+ * The fields up to `caller` mean the same as in a find.
+ */
+struct  Quark__Version__V1__GetRoutesRequest
+{
+  ProtobufCMessage base;
+  char *cluster;
+  /*
+   * Required.
+   */
+  char *actor_type;
+  char *version;
+  char *range;
+  Quark__Version__V1__CompatibilityMode mode;
+  Quark__Version__V1__Selector selector;
+  char *caller;
+  /*
+   * The `digest` of the routes that the caller has. The tracker answers when the routes are others, or when `wait` is over.
+   * Empty: it answers at once.
+   */
+  char *known_digest;
+  /*
+   * At most 60 s. Left out: 30 s.
+   */
+  Google__Protobuf__Duration *wait;
+  Quark__Version__V1__Position *min_position;
+  protobuf_c_boolean linearizable;
+};
+#define QUARK__VERSION__V1__GET_ROUTES_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_routes_request__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, QUARK__VERSION__V1__SELECTOR__SELECTOR_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0 }
+
+
+/*
+ * Where the actors of one slot are served.
+ */
+struct  Quark__Version__V1__SlotRoute
+{
+  ProtobufCMessage base;
+  /*
+   * Indexes into `silos` of the answer. Call the first one. These are the best 8 silos that a find lists for an actor of the
+   * slot. Equally good silos have another order in each slot, so that they share the slots.
+   */
+  size_t n_silos;
+  uint32_t *silos;
+  /*
+   * Why `silos` is empty.
+   */
+  Quark__Version__V1__EmptyReason empty_reason;
+  /*
+   * The type has homes, and the slot is moving to another silo. `silos` has its holder until the move has ended.
+   */
+  protobuf_c_boolean moving;
+};
+#define QUARK__VERSION__V1__SLOT_ROUTE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__slot_route__descriptor) \
+    , 0,NULL, QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED, 0 }
+
+
+struct  Quark__Version__V1__GetRoutesResponse
+{
+  ProtobufCMessage base;
+  Quark__Version__V1__Position *position;
+  Google__Protobuf__Duration *cache_ttl;
+  Google__Protobuf__Duration *age;
+  /*
+   * Each silo that a slot names, once.
+   */
+  size_t n_silos;
+  Quark__Version__V1__CompatibleSilo **silos;
+  /*
+   * Always 1,024. An actor's slot is `XXH64(actor type, a zero byte, actor id) & 1023`.
+   */
+  size_t n_slots;
+  Quark__Version__V1__SlotRoute **slots;
+  /*
+   * Equal routes have the same digest, at every tracker.
+   */
+  char *digest;
+};
+#define QUARK__VERSION__V1__GET_ROUTES_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_routes_response__descriptor) \
+    , NULL, NULL, NULL, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__SetPolicyRequest
@@ -3201,6 +3289,63 @@ Quark__Version__V1__FindCompatibleSilosResponse *
 void   quark__version__v1__find_compatible_silos_response__free_unpacked
                      (Quark__Version__V1__FindCompatibleSilosResponse *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__GetRoutesRequest methods */
+void   quark__version__v1__get_routes_request__init
+                     (Quark__Version__V1__GetRoutesRequest         *message);
+size_t quark__version__v1__get_routes_request__get_packed_size
+                     (const Quark__Version__V1__GetRoutesRequest   *message);
+size_t quark__version__v1__get_routes_request__pack
+                     (const Quark__Version__V1__GetRoutesRequest   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__get_routes_request__pack_to_buffer
+                     (const Quark__Version__V1__GetRoutesRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__GetRoutesRequest *
+       quark__version__v1__get_routes_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__get_routes_request__free_unpacked
+                     (Quark__Version__V1__GetRoutesRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__SlotRoute methods */
+void   quark__version__v1__slot_route__init
+                     (Quark__Version__V1__SlotRoute         *message);
+size_t quark__version__v1__slot_route__get_packed_size
+                     (const Quark__Version__V1__SlotRoute   *message);
+size_t quark__version__v1__slot_route__pack
+                     (const Quark__Version__V1__SlotRoute   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__slot_route__pack_to_buffer
+                     (const Quark__Version__V1__SlotRoute   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__SlotRoute *
+       quark__version__v1__slot_route__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__slot_route__free_unpacked
+                     (Quark__Version__V1__SlotRoute *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__GetRoutesResponse methods */
+void   quark__version__v1__get_routes_response__init
+                     (Quark__Version__V1__GetRoutesResponse         *message);
+size_t quark__version__v1__get_routes_response__get_packed_size
+                     (const Quark__Version__V1__GetRoutesResponse   *message);
+size_t quark__version__v1__get_routes_response__pack
+                     (const Quark__Version__V1__GetRoutesResponse   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__get_routes_response__pack_to_buffer
+                     (const Quark__Version__V1__GetRoutesResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__GetRoutesResponse *
+       quark__version__v1__get_routes_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__get_routes_response__free_unpacked
+                     (Quark__Version__V1__GetRoutesResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__SetPolicyRequest methods */
 void   quark__version__v1__set_policy_request__init
                      (Quark__Version__V1__SetPolicyRequest         *message);
@@ -4772,6 +4917,15 @@ typedef void (*Quark__Version__V1__DroppedSilo_Closure)
 typedef void (*Quark__Version__V1__FindCompatibleSilosResponse_Closure)
                  (const Quark__Version__V1__FindCompatibleSilosResponse *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__GetRoutesRequest_Closure)
+                 (const Quark__Version__V1__GetRoutesRequest *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__SlotRoute_Closure)
+                 (const Quark__Version__V1__SlotRoute *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__GetRoutesResponse_Closure)
+                 (const Quark__Version__V1__GetRoutesResponse *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__SetPolicyRequest_Closure)
                  (const Quark__Version__V1__SetPolicyRequest *message,
                   void *closure_data);
@@ -5049,6 +5203,9 @@ extern const ProtobufCMessageDescriptor quark__version__v1__find_compatible_silo
 extern const ProtobufCMessageDescriptor quark__version__v1__compatible_silo__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__dropped_silo__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__find_compatible_silos_response__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__get_routes_request__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__slot_route__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__get_routes_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__set_policy_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__set_policy_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__get_policy_request__descriptor;

@@ -436,6 +436,17 @@ static void dispatch_version_tracker__move_actor(const void *handlers, void *sel
     typed->move_actor(self, unary, (const Quark__Version__V1__MoveActorRequest *)request);
 }
 
+static void dispatch_version_tracker__get_routes(const void *handlers, void *self, qvt_rpc_unary *unary,
+    const ProtobufCMessage *request)
+{
+    const quark_version_v1_version_tracker_handlers *typed = handlers;
+    if (typed->get_routes == NULL) {
+        refuse(unary, "GetRoutes");
+        return;
+    }
+    typed->get_routes(self, unary, (const Quark__Version__V1__GetRoutesRequest *)request);
+}
+
 static void dispatch_version_tracker__list_audit_entries(const void *handlers, void *self, qvt_rpc_unary *unary,
     const ProtobufCMessage *request)
 {
@@ -605,10 +616,14 @@ const struct json_binding quark_version_v1_version_tracker_bindings[] = {
      &quark_version_v1_move_actor_response_json_type,
      dispatch_version_tracker__move_actor},
     {&quark_version_v1_version_tracker_methods[39],
+     &quark_version_v1_get_routes_request_json_type,
+     &quark_version_v1_get_routes_response_json_type,
+     dispatch_version_tracker__get_routes},
+    {&quark_version_v1_version_tracker_methods[40],
      &quark_version_v1_list_audit_entries_request_json_type,
      &quark_version_v1_list_audit_entries_response_json_type,
      dispatch_version_tracker__list_audit_entries},
-    {&quark_version_v1_version_tracker_methods[40],
+    {&quark_version_v1_version_tracker_methods[41],
      &quark_version_v1_watch_request_json_type,
      &quark_version_v1_watch_response_json_type,
      NULL},

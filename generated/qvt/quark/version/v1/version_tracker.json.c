@@ -304,6 +304,41 @@ static const struct json_field quark_version_v1_find_compatible_silos_response_f
 const struct json_message_type quark_version_v1_find_compatible_silos_response_json_type = {
     &quark__version__v1__find_compatible_silos_response__descriptor, quark_version_v1_find_compatible_silos_response_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_get_routes_request_fields[] = {
+    {"cluster", ",\"cluster\":", NULL, NULL},
+    {"actorType", ",\"actorType\":", NULL, NULL},
+    {"version", ",\"version\":", NULL, NULL},
+    {"range", ",\"range\":", NULL, NULL},
+    {"mode", ",\"mode\":", NULL, NULL},
+    {"selector", ",\"selector\":", NULL, NULL},
+    {"caller", ",\"caller\":", NULL, NULL},
+    {"knownDigest", ",\"knownDigest\":", NULL, NULL},
+    {"wait", ",\"wait\":", &google_protobuf_duration_json_type, NULL},
+    {"minPosition", ",\"minPosition\":", &quark_version_v1_position_json_type, NULL},
+    {"linearizable", ",\"linearizable\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_get_routes_request_json_type = {
+    &quark__version__v1__get_routes_request__descriptor, quark_version_v1_get_routes_request_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_slot_route_fields[] = {
+    {"silos", ",\"silos\":", NULL, NULL},
+    {"emptyReason", ",\"emptyReason\":", NULL, NULL},
+    {"moving", ",\"moving\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_slot_route_json_type = {
+    &quark__version__v1__slot_route__descriptor, quark_version_v1_slot_route_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_get_routes_response_fields[] = {
+    {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
+    {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
+    {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
+    {"silos", ",\"silos\":", &quark_version_v1_compatible_silo_json_type, NULL},
+    {"slots", ",\"slots\":", &quark_version_v1_slot_route_json_type, NULL},
+    {"digest", ",\"digest\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_get_routes_response_json_type = {
+    &quark__version__v1__get_routes_response__descriptor, quark_version_v1_get_routes_response_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_set_policy_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"actorType", ",\"actorType\":", NULL, NULL},
@@ -1123,6 +1158,9 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_compatible_silo_json_type,
     &quark_version_v1_dropped_silo_json_type,
     &quark_version_v1_find_compatible_silos_response_json_type,
+    &quark_version_v1_get_routes_request_json_type,
+    &quark_version_v1_slot_route_json_type,
+    &quark_version_v1_get_routes_response_json_type,
     &quark_version_v1_set_policy_request_json_type,
     &quark_version_v1_set_policy_response_json_type,
     &quark_version_v1_get_policy_request_json_type,

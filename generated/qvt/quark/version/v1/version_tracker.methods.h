@@ -29,7 +29,7 @@ extern "C" {
  * Errors are google.rpc.Status. docs/reference/errors.md explains their details and lists every reason. */
 extern const qvt_rpc_service quark_version_v1_version_tracker;
 
-extern const qvt_rpc_method quark_version_v1_version_tracker_methods[41];
+extern const qvt_rpc_method quark_version_v1_version_tracker_methods[42];
 
 /* Where each method is in it. */
 enum {
@@ -72,9 +72,10 @@ enum {
     QUARK_VERSION_V1_VERSION_TRACKER_END_MOVES = 36,
     QUARK_VERSION_V1_VERSION_TRACKER_GET_HOMES = 37,
     QUARK_VERSION_V1_VERSION_TRACKER_MOVE_ACTOR = 38,
-    QUARK_VERSION_V1_VERSION_TRACKER_LIST_AUDIT_ENTRIES = 39,
-    QUARK_VERSION_V1_VERSION_TRACKER_WATCH = 40,
-    QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT = 41
+    QUARK_VERSION_V1_VERSION_TRACKER_GET_ROUTES = 39,
+    QUARK_VERSION_V1_VERSION_TRACKER_LIST_AUDIT_ENTRIES = 40,
+    QUARK_VERSION_V1_VERSION_TRACKER_WATCH = 41,
+    QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT = 42
 };
 
 #ifdef __cplusplus

@@ -372,32 +372,31 @@ static const struct json_segment quark_version_v1_version_tracker_segments_58[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_59[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"audit", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"routes", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_60[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"watch", NULL},
+    {"audit", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_61[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"expiry", NULL},
-    {"resume", NULL},
+    {"watch", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_62[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
+    {"expiry", NULL},
+    {"resume", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_63[] = {
@@ -418,27 +417,26 @@ static const struct json_segment quark_version_v1_version_tracker_segments_64[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_65[] = {
     {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_66[] = {
+    {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_66[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_67[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"rollouts", NULL},
     {NULL, "number"},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_67[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_68[] = {
@@ -447,7 +445,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_68[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_69[] = {
@@ -463,9 +461,9 @@ static const struct json_segment quark_version_v1_version_tracker_segments_70[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"compatible-silos", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_71[] = {
@@ -474,7 +472,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_71[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"policy", NULL},
+    {"compatible-silos", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_72[] = {
@@ -501,7 +499,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_74[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_75[] = {
@@ -517,9 +515,9 @@ static const struct json_segment quark_version_v1_version_tracker_segments_76[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"ready", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_77[] = {
@@ -528,7 +526,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_77[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"drain", NULL},
+    {"ready", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_78[] = {
@@ -553,9 +551,9 @@ static const struct json_segment quark_version_v1_version_tracker_segments_80[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_81[] = {
@@ -564,10 +562,19 @@ static const struct json_segment quark_version_v1_version_tracker_segments_81[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"state-floor", NULL},
+    {"state", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_82[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"state-floor", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_83[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -576,7 +583,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_82[] 
     {"ended-moves", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_83[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_84[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -585,7 +592,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_83[] 
     {"homes", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_84[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_85[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -594,7 +601,16 @@ static const struct json_segment quark_version_v1_version_tracker_segments_84[] 
     {"moves", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_85[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_86[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"routes", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_87[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -640,9 +656,9 @@ static const struct json_route quark_version_v1_version_tracker_route_list[] = {
     {JSON_VERB_GET, "/v1/drains",
      quark_version_v1_version_tracker_segments_16, 2, 32, NULL},
     {JSON_VERB_GET, "/v1/audit",
-     quark_version_v1_version_tracker_segments_17, 2, 39, NULL},
+     quark_version_v1_version_tracker_segments_17, 2, 40, NULL},
     {JSON_VERB_GET, "/v1/watch",
-     quark_version_v1_version_tracker_segments_18, 2, 40, NULL},
+     quark_version_v1_version_tracker_segments_18, 2, 41, NULL},
     {JSON_VERB_POST, "/v1/expiry/resume",
      quark_version_v1_version_tracker_segments_19, 3, 22, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}",
@@ -723,61 +739,65 @@ static const struct json_route quark_version_v1_version_tracker_route_list[] = {
      quark_version_v1_version_tracker_segments_57, 4, 37, NULL},
     {JSON_VERB_POST, "/v1/actor-types/{actor_type}/moves",
      quark_version_v1_version_tracker_segments_58, 4, 38, "*"},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/audit",
+    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/routes",
      quark_version_v1_version_tracker_segments_59, 4, 39, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/watch",
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/audit",
      quark_version_v1_version_tracker_segments_60, 4, 40, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/watch",
+     quark_version_v1_version_tracker_segments_61, 4, 41, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/expiry/resume",
-     quark_version_v1_version_tracker_segments_61, 5, 22, "*"},
+     quark_version_v1_version_tracker_segments_62, 5, 22, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_62, 5, 1, NULL},
+     quark_version_v1_version_tracker_segments_63, 5, 1, NULL},
     {JSON_VERB_PATCH, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_63, 5, 3, "*"},
+     quark_version_v1_version_tracker_segments_64, 5, 3, "*"},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_64, 5, 4, NULL},
+     quark_version_v1_version_tracker_segments_65, 5, 4, NULL},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_65, 5, 10, NULL},
+     quark_version_v1_version_tracker_segments_66, 5, 10, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts/{number}",
-     quark_version_v1_version_tracker_segments_66, 5, 24, NULL},
+     quark_version_v1_version_tracker_segments_67, 5, 24, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/heartbeat",
-     quark_version_v1_version_tracker_segments_67, 6, 5, "*"},
+     quark_version_v1_version_tracker_segments_68, 6, 5, "*"},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_68, 6, 7, "*"},
+     quark_version_v1_version_tracker_segments_69, 6, 7, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_69, 6, 8, NULL},
+     quark_version_v1_version_tracker_segments_70, 6, 8, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/compatible-silos",
-     quark_version_v1_version_tracker_segments_70, 6, 11, NULL},
+     quark_version_v1_version_tracker_segments_71, 6, 11, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_71, 6, 12, "*"},
+     quark_version_v1_version_tracker_segments_72, 6, 12, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_72, 6, 13, NULL},
+     quark_version_v1_version_tracker_segments_73, 6, 13, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_73, 6, 15, NULL},
+     quark_version_v1_version_tracker_segments_74, 6, 15, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_74, 6, 24, NULL},
+     quark_version_v1_version_tracker_segments_75, 6, 24, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_75, 6, 26, "*"},
+     quark_version_v1_version_tracker_segments_76, 6, 26, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/ready",
-     quark_version_v1_version_tracker_segments_76, 6, 27, NULL},
+     quark_version_v1_version_tracker_segments_77, 6, 27, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_77, 6, 30, "*"},
+     quark_version_v1_version_tracker_segments_78, 6, 30, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_78, 6, 31, NULL},
+     quark_version_v1_version_tracker_segments_79, 6, 31, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_79, 6, 33, NULL},
+     quark_version_v1_version_tracker_segments_80, 6, 33, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/state",
-     quark_version_v1_version_tracker_segments_80, 6, 34, NULL},
+     quark_version_v1_version_tracker_segments_81, 6, 34, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/state-floor",
-     quark_version_v1_version_tracker_segments_81, 6, 35, "*"},
+     quark_version_v1_version_tracker_segments_82, 6, 35, "*"},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/ended-moves",
-     quark_version_v1_version_tracker_segments_82, 6, 36, "*"},
+     quark_version_v1_version_tracker_segments_83, 6, 36, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/homes",
-     quark_version_v1_version_tracker_segments_83, 6, 37, NULL},
+     quark_version_v1_version_tracker_segments_84, 6, 37, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/moves",
-     quark_version_v1_version_tracker_segments_84, 6, 38, "*"},
+     quark_version_v1_version_tracker_segments_85, 6, 38, "*"},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/routes",
+     quark_version_v1_version_tracker_segments_86, 6, 39, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_85, 7, 10, NULL},
+     quark_version_v1_version_tracker_segments_87, 7, 10, NULL},
 };
 
-const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 86};
+const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 88};
 

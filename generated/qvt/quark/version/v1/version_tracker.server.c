@@ -471,11 +471,21 @@ static void version_tracker__move_actor(qvt_rpc_server_call *call, qvt_slice wir
     }
 }
 
+static void version_tracker__get_routes(qvt_rpc_server_call *call, qvt_slice wire, void *data)
+{
+    const quark_version_v1_version_tracker_service *service = data;
+    qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 39, &quark__version__v1__get_routes_request__descriptor, wire);
+    if (request != NULL) {
+        service->handlers->get_routes(service->self, unary, (const Quark__Version__V1__GetRoutesRequest *)request);
+    }
+}
+
 static void version_tracker__list_audit_entries(qvt_rpc_server_call *call, qvt_slice wire, void *data)
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 39, &quark__version__v1__list_audit_entries_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 40, &quark__version__v1__list_audit_entries_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->list_audit_entries(service->self, unary, (const Quark__Version__V1__ListAuditEntriesRequest *)request);
     }
@@ -499,7 +509,7 @@ static void version_tracker__watch__on_message(qvt_rpc_server_call *call, qvt_sl
     qvt_error error;
     qvt_status status = qvt_rpc_message_decode(&request, &quark__version__v1__watch_request__descriptor, wire, &memory, &error);
     if (status == QVT_OK) {
-        status = admit_version_tracker(service, qvt_rpc_server_call_unary(call), 40, request, &error);
+        status = admit_version_tracker(service, qvt_rpc_server_call_unary(call), 41, request, &error);
     }
     if (status == QVT_OK) {
         handler->on_message(service->self, call, (const Quark__Version__V1__WatchRequest *)request);
@@ -776,11 +786,17 @@ qvt_status quark_version_v1_version_tracker_serve(qvt_rpc_server *server, const 
         };
         status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[38], &handler, (void *)service);
     }
+    if (status == QVT_OK && service->handlers->get_routes != NULL) {
+        static const qvt_rpc_handler handler = {
+            .on_request = version_tracker__get_routes,
+        };
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[39], &handler, (void *)service);
+    }
     if (status == QVT_OK && service->handlers->list_audit_entries != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__list_audit_entries,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[39], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[40], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->watch.on_message != NULL) {
         static const qvt_rpc_handler handler = {
@@ -790,7 +806,7 @@ qvt_status quark_version_v1_version_tracker_serve(qvt_rpc_server *server, const 
             .on_cancel = version_tracker__watch__on_cancel,
             .on_drain = version_tracker__watch__on_drain,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[40], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[41], &handler, (void *)service);
     }
     return status;
 }

@@ -143,6 +143,9 @@ typedef struct quark_version_v1_version_tracker_handlers {
     /* Moves the slot of an actor to a silo and pins it there, or cancels that. All other actors of the slot move too. The
      * answer comes when the move has begun. FAILED_PRECONDITION, reason CANNOT_MOVE: the message says why. */
     void (*move_actor)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__MoveActorRequest *request);
+    /* Says for each of the 1,024 slots of an actor type which silos serve it, with rollouts and homes applied. The call can
+     * wait until that changes. It counts as a find for stop checks and drains. */
+    void (*get_routes)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__GetRoutesRequest *request);
     /* Lists who made which administrative change, in pages, the oldest first. */
     void (*list_audit_entries)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ListAuditEntriesRequest *request);
     /* Delivers every change, in order and without a gap. The first request says what to deliver, and from which position
