@@ -9,6 +9,9 @@
 PB_BIND(quark_version_v1_SlotGroup, quark_version_v1_SlotGroup, AUTO)
 
 
+PB_BIND(quark_version_v1_PeerLink, quark_version_v1_PeerLink, AUTO)
+
+
 PB_BIND(quark_version_v1_HomeBlock, quark_version_v1_HomeBlock, AUTO)
 
 
@@ -19,6 +22,7 @@ PB_BIND(quark_version_v1_Home, quark_version_v1_Home, AUTO)
 
 
 PB_BIND(quark_version_v1_MoveEnd, quark_version_v1_MoveEnd, AUTO)
+
 
 
 

@@ -20,6 +20,25 @@ typedef enum _quark_version_v1_Homed {
     quark_version_v1_Homed_HOMED_CONTINUE = 2
 } quark_version_v1_Homed;
 
+/* Why a holder gave a move up. */
+typedef enum _quark_version_v1_MoveFailure {
+    /* The holder did not say why. */
+    quark_version_v1_MoveFailure_MOVE_FAILURE_UNSPECIFIED = 0,
+    /* The target did not answer on its `peer_port`. */
+    quark_version_v1_MoveFailure_MOVE_FAILURE_UNREACHABLE = 1,
+    /* The target answered, but then took no packets for a long time. */
+    quark_version_v1_MoveFailure_MOVE_FAILURE_NO_PROGRESS = 2,
+    /* An actor could not be saved. */
+    quark_version_v1_MoveFailure_MOVE_FAILURE_SAVE_FAILED = 3,
+    /* A call or a save took too long, or no thread was free for the saves. */
+    quark_version_v1_MoveFailure_MOVE_FAILURE_CALL_TOO_LONG = 4,
+    quark_version_v1_MoveFailure_MOVE_FAILURE_TARGET_ENDING = 5,
+    /* An operator cancelled the move. */
+    quark_version_v1_MoveFailure_MOVE_FAILURE_CANCELLED = 6,
+    /* The holder had no memory for the packets. */
+    quark_version_v1_MoveFailure_MOVE_FAILURE_NO_MEMORY = 7
+} quark_version_v1_MoveFailure;
+
 /* Struct definitions */
 /* Slots of one block that are in the same state. */
 typedef struct _quark_version_v1_SlotGroup {
@@ -39,12 +58,28 @@ typedef struct _quark_version_v1_SlotGroup {
     bool pinned;
     /* The move takes longer than it should. */
     bool overdue;
+    /* Why the holder gave the last move up. It stays until the slots have moved, or need not move any more. */
+    quark_version_v1_MoveFailure failure;
+    /* An operator allows the next move to leave out the actors whose save fails. They start from storage. */
+    bool from_storage;
 } quark_version_v1_SlotGroup;
+
+/* What the tracker knows of the way from one silo to the `peer_port` of another. If a link to a target has a failure, the
+ tracker moves slots to that target only from silos that have a link to it without a failure. */
+typedef struct _quark_version_v1_PeerLink {
+    /* Two incarnations. */
+    uint64_t holder;
+    uint64_t target;
+    /* UNREACHABLE or NO_PROGRESS. UNSPECIFIED: the holder has reached the target. */
+    quark_version_v1_MoveFailure failure;
+} quark_version_v1_PeerLink;
 
 /* Who holds 32 of the 1,024 slots of an actor type. The key of the record is `<block, 2 digits>/<actor type>`. */
 typedef struct _quark_version_v1_HomeBlock {
     /* Slots that are in no group never had a holder. */
     pb_callback_t groups;
+    /* Only in the first block of a type. */
+    pb_callback_t links;
     uint64_t mod_revision;
     pb_callback_t etag;
 } quark_version_v1_HomeBlock;
@@ -73,6 +108,8 @@ typedef struct _quark_version_v1_MoveEnd {
     uint64_t target_term;
     /* True: the holder keeps the slot. False: the target has all packets, and becomes the holder. */
     bool given_up;
+    /* With `given_up`: why. */
+    quark_version_v1_MoveFailure failure;
 } quark_version_v1_MoveEnd;
 
 
@@ -85,23 +122,33 @@ extern "C" {
 #define _quark_version_v1_Homed_MAX quark_version_v1_Homed_HOMED_CONTINUE
 #define _quark_version_v1_Homed_ARRAYSIZE ((quark_version_v1_Homed)(quark_version_v1_Homed_HOMED_CONTINUE+1))
 
+#define _quark_version_v1_MoveFailure_MIN quark_version_v1_MoveFailure_MOVE_FAILURE_UNSPECIFIED
+#define _quark_version_v1_MoveFailure_MAX quark_version_v1_MoveFailure_MOVE_FAILURE_NO_MEMORY
+#define _quark_version_v1_MoveFailure_ARRAYSIZE ((quark_version_v1_MoveFailure)(quark_version_v1_MoveFailure_MOVE_FAILURE_NO_MEMORY+1))
+
+#define quark_version_v1_SlotGroup_failure_ENUMTYPE quark_version_v1_MoveFailure
+
+#define quark_version_v1_PeerLink_failure_ENUMTYPE quark_version_v1_MoveFailure
 
 
 
 
+#define quark_version_v1_MoveEnd_failure_ENUMTYPE quark_version_v1_MoveFailure
 
 
 /* Initializer values for message structs */
-#define quark_version_v1_SlotGroup_init_default  {0, 0, 0, 0, 0, 0, 0, 0}
-#define quark_version_v1_HomeBlock_init_default  {{{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_SlotGroup_init_default  {0, 0, 0, 0, 0, 0, 0, 0, _quark_version_v1_MoveFailure_MIN, 0}
+#define quark_version_v1_PeerLink_init_default   {0, 0, _quark_version_v1_MoveFailure_MIN}
+#define quark_version_v1_HomeBlock_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_HomeClaim_init_default  {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_Home_init_default       {0, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_MoveEnd_init_default    {0, 0, 0}
-#define quark_version_v1_SlotGroup_init_zero     {0, 0, 0, 0, 0, 0, 0, 0}
-#define quark_version_v1_HomeBlock_init_zero     {{{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_MoveEnd_init_default    {0, 0, 0, _quark_version_v1_MoveFailure_MIN}
+#define quark_version_v1_SlotGroup_init_zero     {0, 0, 0, 0, 0, 0, 0, 0, _quark_version_v1_MoveFailure_MIN, 0}
+#define quark_version_v1_PeerLink_init_zero      {0, 0, _quark_version_v1_MoveFailure_MIN}
+#define quark_version_v1_HomeBlock_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_HomeClaim_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_Home_init_zero          {0, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_MoveEnd_init_zero       {0, 0, 0}
+#define quark_version_v1_MoveEnd_init_zero       {0, 0, 0, _quark_version_v1_MoveFailure_MIN}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_SlotGroup_slots_tag     1
@@ -112,7 +159,13 @@ extern "C" {
 #define quark_version_v1_SlotGroup_cancelled_tag 6
 #define quark_version_v1_SlotGroup_pinned_tag    7
 #define quark_version_v1_SlotGroup_overdue_tag   8
+#define quark_version_v1_SlotGroup_failure_tag   9
+#define quark_version_v1_SlotGroup_from_storage_tag 10
+#define quark_version_v1_PeerLink_holder_tag     1
+#define quark_version_v1_PeerLink_target_tag     2
+#define quark_version_v1_PeerLink_failure_tag    3
 #define quark_version_v1_HomeBlock_groups_tag    1
+#define quark_version_v1_HomeBlock_links_tag     2
 #define quark_version_v1_HomeBlock_mod_revision_tag 19
 #define quark_version_v1_HomeBlock_etag_tag      20
 #define quark_version_v1_HomeClaim_actor_type_tag 1
@@ -124,6 +177,7 @@ extern "C" {
 #define quark_version_v1_MoveEnd_slot_tag        1
 #define quark_version_v1_MoveEnd_target_term_tag 2
 #define quark_version_v1_MoveEnd_given_up_tag    3
+#define quark_version_v1_MoveEnd_failure_tag     4
 
 /* Struct field encoding specification for nanopb */
 #define quark_version_v1_SlotGroup_FIELDLIST(X, a) \
@@ -134,17 +188,28 @@ X(a, STATIC,   SINGULAR, UINT64,   target,            4) \
 X(a, STATIC,   SINGULAR, UINT64,   target_term,       5) \
 X(a, STATIC,   SINGULAR, BOOL,     cancelled,         6) \
 X(a, STATIC,   SINGULAR, BOOL,     pinned,            7) \
-X(a, STATIC,   SINGULAR, BOOL,     overdue,           8)
+X(a, STATIC,   SINGULAR, BOOL,     overdue,           8) \
+X(a, STATIC,   SINGULAR, UENUM,    failure,           9) \
+X(a, STATIC,   SINGULAR, BOOL,     from_storage,     10)
 #define quark_version_v1_SlotGroup_CALLBACK NULL
 #define quark_version_v1_SlotGroup_DEFAULT NULL
 
+#define quark_version_v1_PeerLink_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, UINT64,   holder,            1) \
+X(a, STATIC,   SINGULAR, UINT64,   target,            2) \
+X(a, STATIC,   SINGULAR, UENUM,    failure,           3)
+#define quark_version_v1_PeerLink_CALLBACK NULL
+#define quark_version_v1_PeerLink_DEFAULT NULL
+
 #define quark_version_v1_HomeBlock_FIELDLIST(X, a) \
 X(a, CALLBACK, REPEATED, MESSAGE,  groups,            1) \
+X(a, CALLBACK, REPEATED, MESSAGE,  links,             2) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
 X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_HomeBlock_CALLBACK pb_default_field_callback
 #define quark_version_v1_HomeBlock_DEFAULT NULL
 #define quark_version_v1_HomeBlock_groups_MSGTYPE quark_version_v1_SlotGroup
+#define quark_version_v1_HomeBlock_links_MSGTYPE quark_version_v1_PeerLink
 
 #define quark_version_v1_HomeClaim_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   actor_type,        1) \
@@ -164,11 +229,13 @@ X(a, CALLBACK, SINGULAR, STRING,   target_silo_id,    4)
 #define quark_version_v1_MoveEnd_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT32,   slot,              1) \
 X(a, STATIC,   SINGULAR, UINT64,   target_term,       2) \
-X(a, STATIC,   SINGULAR, BOOL,     given_up,          3)
+X(a, STATIC,   SINGULAR, BOOL,     given_up,          3) \
+X(a, STATIC,   SINGULAR, UENUM,    failure,           4)
 #define quark_version_v1_MoveEnd_CALLBACK NULL
 #define quark_version_v1_MoveEnd_DEFAULT NULL
 
 extern const pb_msgdesc_t quark_version_v1_SlotGroup_msg;
+extern const pb_msgdesc_t quark_version_v1_PeerLink_msg;
 extern const pb_msgdesc_t quark_version_v1_HomeBlock_msg;
 extern const pb_msgdesc_t quark_version_v1_HomeClaim_msg;
 extern const pb_msgdesc_t quark_version_v1_Home_msg;
@@ -176,6 +243,7 @@ extern const pb_msgdesc_t quark_version_v1_MoveEnd_msg;
 
 /* Defines for backwards compatibility with code written before nanopb-0.4.0 */
 #define quark_version_v1_SlotGroup_fields &quark_version_v1_SlotGroup_msg
+#define quark_version_v1_PeerLink_fields &quark_version_v1_PeerLink_msg
 #define quark_version_v1_HomeBlock_fields &quark_version_v1_HomeBlock_msg
 #define quark_version_v1_HomeClaim_fields &quark_version_v1_HomeClaim_msg
 #define quark_version_v1_Home_fields &quark_version_v1_Home_msg
@@ -185,8 +253,9 @@ extern const pb_msgdesc_t quark_version_v1_MoveEnd_msg;
 /* quark_version_v1_HomeBlock_size depends on runtime parameters */
 /* quark_version_v1_HomeClaim_size depends on runtime parameters */
 /* quark_version_v1_Home_size depends on runtime parameters */
-#define quark_version_v1_MoveEnd_size            19
-#define quark_version_v1_SlotGroup_size          56
+#define quark_version_v1_MoveEnd_size            21
+#define quark_version_v1_PeerLink_size           24
+#define quark_version_v1_SlotGroup_size          60
 
 #ifdef __cplusplus
 } /* extern "C" */

@@ -303,6 +303,9 @@ PB_BIND(quark_version_v1_SiloSlots, quark_version_v1_SiloSlots, AUTO)
 PB_BIND(quark_version_v1_SlotMove, quark_version_v1_SlotMove, AUTO)
 
 
+PB_BIND(quark_version_v1_BlockedLink, quark_version_v1_BlockedLink, AUTO)
+
+
 PB_BIND(quark_version_v1_GetHomesResponse, quark_version_v1_GetHomesResponse, AUTO)
 
 

@@ -1316,6 +1316,8 @@ typedef struct _quark_version_v1_EndMovesRequest {
     pb_callback_t moves;
     /* Required: the incarnation that holds the slots. */
     uint64_t incarnation;
+    /* Incarnations that have answered the silo on their `peer_port`. The tracker may move slots from the silo to them again. */
+    pb_callback_t reached;
     pb_callback_t who;
 } quark_version_v1_EndMovesRequest;
 
@@ -1351,6 +1353,8 @@ typedef struct _quark_version_v1_SiloSlots {
     bool ended;
     bool has_lease_left;
     google_protobuf_Duration lease_left;
+    /* How many of its slots should have moved, but stayed because an actor could not be saved. */
+    uint32_t unsaved;
 } quark_version_v1_SiloSlots;
 
 /* A slot that is moving. An id is empty if the incarnation is no longer on record. */
@@ -1364,6 +1368,17 @@ typedef struct _quark_version_v1_SlotMove {
     /* An operator asked the holder to give the move up. */
     bool cancelled;
 } quark_version_v1_SlotMove;
+
+/* One silo cannot send actors to another. The tracker moves no slots that way until the holder has reached the target. */
+typedef struct _quark_version_v1_BlockedLink {
+    pb_callback_t from_silo_id;
+    pb_callback_t to_silo_id;
+    /* Where the target takes packets. */
+    pb_callback_t address;
+    uint32_t peer_port;
+    /* UNREACHABLE or NO_PROGRESS. */
+    quark_version_v1_MoveFailure failure;
+} quark_version_v1_BlockedLink;
 
 typedef struct _quark_version_v1_GetHomesResponse {
     bool has_position;
@@ -1383,6 +1398,8 @@ typedef struct _quark_version_v1_GetHomesResponse {
     google_protobuf_Duration hold_left;
     /* For people: what slots without a holder, or slots that should move, wait for. Empty: nothing. */
     pb_callback_t waits_for;
+    /* The oldest first. */
+    pb_callback_t blocked_links;
 } quark_version_v1_GetHomesResponse;
 
 typedef struct _quark_version_v1_MoveActorRequest {
@@ -1396,6 +1413,9 @@ typedef struct _quark_version_v1_MoveActorRequest {
     /* Instead of `actor_id`: the number of the slot. */
     bool has_slot;
     uint32_t slot;
+    /* Instead of all the fields from `actor_id` on: silos that keep slots of the type because a save fails hand these slots over
+ nevertheless. An actor whose save fails again starts from storage, and loses what it has not written. */
+    bool from_storage;
     pb_callback_t request_id;
     pb_callback_t who;
     pb_callback_t why;
@@ -1415,6 +1435,8 @@ typedef struct _quark_version_v1_MoveActorResponse {
     bool pinned;
     /* The holder is asked to give the move up. */
     bool cancelled;
+    /* With `from_storage`, instead of the fields from `home` on: how many slots may move although a save fails. */
+    uint32_t from_storage_slots;
 } quark_version_v1_MoveActorResponse;
 
 typedef struct _quark_version_v1_ListAuditEntriesRequest {
@@ -1692,6 +1714,8 @@ extern "C" {
 
 
 
+#define quark_version_v1_BlockedLink_failure_ENUMTYPE quark_version_v1_MoveFailure
+
 
 
 
@@ -1801,14 +1825,15 @@ extern "C" {
 #define quark_version_v1_GetActorTypeStateResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_ActorTypeState_init_default}
 #define quark_version_v1_SetStateFloorRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SetStateFloorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_ActorTypeState_init_default}
-#define quark_version_v1_EndMovesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_EndMovesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_EndMovesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_GetHomesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
-#define quark_version_v1_SiloSlots_init_default  {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_default}
+#define quark_version_v1_SiloSlots_init_default  {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_SlotMove_init_default   {0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
-#define quark_version_v1_GetHomesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
-#define quark_version_v1_MoveActorRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_MoveActorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Home_init_default, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_BlockedLink_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_MoveFailure_MIN}
+#define quark_version_v1_GetHomesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_MoveActorRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_MoveActorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Home_init_default, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_default {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DemandCount_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0}
@@ -1911,14 +1936,15 @@ extern "C" {
 #define quark_version_v1_GetActorTypeStateResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_ActorTypeState_init_zero}
 #define quark_version_v1_SetStateFloorRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SetStateFloorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_ActorTypeState_init_zero}
-#define quark_version_v1_EndMovesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_EndMovesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_EndMovesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_GetHomesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
-#define quark_version_v1_SiloSlots_init_zero     {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_zero}
+#define quark_version_v1_SiloSlots_init_zero     {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_SlotMove_init_zero      {0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
-#define quark_version_v1_GetHomesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
-#define quark_version_v1_MoveActorRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_MoveActorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Home_init_zero, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_BlockedLink_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_MoveFailure_MIN}
+#define quark_version_v1_GetHomesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_MoveActorRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_MoveActorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Home_init_zero, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_zero {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DemandCount_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0}
@@ -2428,6 +2454,7 @@ extern "C" {
 #define quark_version_v1_EndMovesRequest_actor_type_tag 3
 #define quark_version_v1_EndMovesRequest_moves_tag 4
 #define quark_version_v1_EndMovesRequest_incarnation_tag 5
+#define quark_version_v1_EndMovesRequest_reached_tag 6
 #define quark_version_v1_EndMovesRequest_who_tag 13
 #define quark_version_v1_EndMovesResponse_position_tag 1
 #define quark_version_v1_EndMovesResponse_cache_ttl_tag 2
@@ -2445,12 +2472,18 @@ extern "C" {
 #define quark_version_v1_SiloSlots_pinned_tag    7
 #define quark_version_v1_SiloSlots_ended_tag     8
 #define quark_version_v1_SiloSlots_lease_left_tag 9
+#define quark_version_v1_SiloSlots_unsaved_tag   10
 #define quark_version_v1_SlotMove_slot_tag       1
 #define quark_version_v1_SlotMove_from_silo_id_tag 2
 #define quark_version_v1_SlotMove_to_silo_id_tag 3
 #define quark_version_v1_SlotMove_target_term_tag 4
 #define quark_version_v1_SlotMove_overdue_tag    5
 #define quark_version_v1_SlotMove_cancelled_tag  6
+#define quark_version_v1_BlockedLink_from_silo_id_tag 1
+#define quark_version_v1_BlockedLink_to_silo_id_tag 2
+#define quark_version_v1_BlockedLink_address_tag 3
+#define quark_version_v1_BlockedLink_peer_port_tag 4
+#define quark_version_v1_BlockedLink_failure_tag 5
 #define quark_version_v1_GetHomesResponse_position_tag 1
 #define quark_version_v1_GetHomesResponse_cache_ttl_tag 2
 #define quark_version_v1_GetHomesResponse_age_tag 3
@@ -2459,12 +2492,14 @@ extern "C" {
 #define quark_version_v1_GetHomesResponse_unheld_slots_tag 6
 #define quark_version_v1_GetHomesResponse_hold_left_tag 7
 #define quark_version_v1_GetHomesResponse_waits_for_tag 8
+#define quark_version_v1_GetHomesResponse_blocked_links_tag 9
 #define quark_version_v1_MoveActorRequest_cluster_tag 1
 #define quark_version_v1_MoveActorRequest_actor_type_tag 2
 #define quark_version_v1_MoveActorRequest_actor_id_tag 3
 #define quark_version_v1_MoveActorRequest_to_silo_id_tag 4
 #define quark_version_v1_MoveActorRequest_cancel_tag 5
 #define quark_version_v1_MoveActorRequest_slot_tag 6
+#define quark_version_v1_MoveActorRequest_from_storage_tag 7
 #define quark_version_v1_MoveActorRequest_request_id_tag 12
 #define quark_version_v1_MoveActorRequest_who_tag 13
 #define quark_version_v1_MoveActorRequest_why_tag 14
@@ -2475,6 +2510,7 @@ extern "C" {
 #define quark_version_v1_MoveActorResponse_silo_id_tag 5
 #define quark_version_v1_MoveActorResponse_pinned_tag 6
 #define quark_version_v1_MoveActorResponse_cancelled_tag 7
+#define quark_version_v1_MoveActorResponse_from_storage_slots_tag 8
 #define quark_version_v1_ListAuditEntriesRequest_cluster_tag 1
 #define quark_version_v1_ListAuditEntriesRequest_after_tag 2
 #define quark_version_v1_ListAuditEntriesRequest_actor_type_tag 3
@@ -3600,6 +3636,7 @@ X(a, CALLBACK, SINGULAR, STRING,   silo_id,           2) \
 X(a, CALLBACK, SINGULAR, STRING,   actor_type,        3) \
 X(a, CALLBACK, REPEATED, MESSAGE,  moves,             4) \
 X(a, STATIC,   SINGULAR, UINT64,   incarnation,       5) \
+X(a, CALLBACK, REPEATED, UINT64,   reached,           6) \
 X(a, CALLBACK, SINGULAR, STRING,   who,              13)
 #define quark_version_v1_EndMovesRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_EndMovesRequest_DEFAULT NULL
@@ -3633,7 +3670,8 @@ X(a, STATIC,   SINGULAR, UINT32,   leaving,           5) \
 X(a, STATIC,   SINGULAR, UINT32,   arriving,          6) \
 X(a, STATIC,   SINGULAR, UINT32,   pinned,            7) \
 X(a, STATIC,   SINGULAR, BOOL,     ended,             8) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  lease_left,        9)
+X(a, STATIC,   OPTIONAL, MESSAGE,  lease_left,        9) \
+X(a, STATIC,   SINGULAR, UINT32,   unsaved,          10)
 #define quark_version_v1_SiloSlots_CALLBACK pb_default_field_callback
 #define quark_version_v1_SiloSlots_DEFAULT NULL
 #define quark_version_v1_SiloSlots_lease_left_MSGTYPE google_protobuf_Duration
@@ -3648,6 +3686,15 @@ X(a, STATIC,   SINGULAR, BOOL,     cancelled,         6)
 #define quark_version_v1_SlotMove_CALLBACK pb_default_field_callback
 #define quark_version_v1_SlotMove_DEFAULT NULL
 
+#define quark_version_v1_BlockedLink_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   from_silo_id,      1) \
+X(a, CALLBACK, SINGULAR, STRING,   to_silo_id,        2) \
+X(a, CALLBACK, SINGULAR, STRING,   address,           3) \
+X(a, STATIC,   SINGULAR, UINT32,   peer_port,         4) \
+X(a, STATIC,   SINGULAR, UENUM,    failure,           5)
+#define quark_version_v1_BlockedLink_CALLBACK pb_default_field_callback
+#define quark_version_v1_BlockedLink_DEFAULT NULL
+
 #define quark_version_v1_GetHomesResponse_FIELDLIST(X, a) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
@@ -3656,7 +3703,8 @@ X(a, CALLBACK, REPEATED, MESSAGE,  silos,             4) \
 X(a, CALLBACK, REPEATED, MESSAGE,  moves,             5) \
 X(a, STATIC,   SINGULAR, UINT32,   unheld_slots,      6) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  hold_left,         7) \
-X(a, CALLBACK, SINGULAR, STRING,   waits_for,         8)
+X(a, CALLBACK, SINGULAR, STRING,   waits_for,         8) \
+X(a, CALLBACK, REPEATED, MESSAGE,  blocked_links,     9)
 #define quark_version_v1_GetHomesResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_GetHomesResponse_DEFAULT NULL
 #define quark_version_v1_GetHomesResponse_position_MSGTYPE quark_version_v1_Position
@@ -3665,6 +3713,7 @@ X(a, CALLBACK, SINGULAR, STRING,   waits_for,         8)
 #define quark_version_v1_GetHomesResponse_silos_MSGTYPE quark_version_v1_SiloSlots
 #define quark_version_v1_GetHomesResponse_moves_MSGTYPE quark_version_v1_SlotMove
 #define quark_version_v1_GetHomesResponse_hold_left_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_GetHomesResponse_blocked_links_MSGTYPE quark_version_v1_BlockedLink
 
 #define quark_version_v1_MoveActorRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
@@ -3673,6 +3722,7 @@ X(a, CALLBACK, SINGULAR, STRING,   actor_id,          3) \
 X(a, CALLBACK, SINGULAR, STRING,   to_silo_id,        4) \
 X(a, STATIC,   SINGULAR, BOOL,     cancel,            5) \
 X(a, STATIC,   OPTIONAL, UINT32,   slot,              6) \
+X(a, STATIC,   SINGULAR, BOOL,     from_storage,      7) \
 X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
 X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
 X(a, CALLBACK, SINGULAR, STRING,   why,              14)
@@ -3686,7 +3736,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  home,              4) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           5) \
 X(a, STATIC,   SINGULAR, BOOL,     pinned,            6) \
-X(a, STATIC,   SINGULAR, BOOL,     cancelled,         7)
+X(a, STATIC,   SINGULAR, BOOL,     cancelled,         7) \
+X(a, STATIC,   SINGULAR, UINT32,   from_storage_slots,   8)
 #define quark_version_v1_MoveActorResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_MoveActorResponse_DEFAULT NULL
 #define quark_version_v1_MoveActorResponse_position_MSGTYPE quark_version_v1_Position
@@ -3887,6 +3938,7 @@ extern const pb_msgdesc_t quark_version_v1_EndMovesResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_GetHomesRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_SiloSlots_msg;
 extern const pb_msgdesc_t quark_version_v1_SlotMove_msg;
+extern const pb_msgdesc_t quark_version_v1_BlockedLink_msg;
 extern const pb_msgdesc_t quark_version_v1_GetHomesResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_MoveActorRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_MoveActorResponse_msg;
@@ -3999,6 +4051,7 @@ extern const pb_msgdesc_t quark_version_v1_WatchProgress_msg;
 #define quark_version_v1_GetHomesRequest_fields &quark_version_v1_GetHomesRequest_msg
 #define quark_version_v1_SiloSlots_fields &quark_version_v1_SiloSlots_msg
 #define quark_version_v1_SlotMove_fields &quark_version_v1_SlotMove_msg
+#define quark_version_v1_BlockedLink_fields &quark_version_v1_BlockedLink_msg
 #define quark_version_v1_GetHomesResponse_fields &quark_version_v1_GetHomesResponse_msg
 #define quark_version_v1_MoveActorRequest_fields &quark_version_v1_MoveActorRequest_msg
 #define quark_version_v1_MoveActorResponse_fields &quark_version_v1_MoveActorResponse_msg
@@ -4096,6 +4149,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_GetHomesRequest_size depends on runtime parameters */
 /* quark_version_v1_SiloSlots_size depends on runtime parameters */
 /* quark_version_v1_SlotMove_size depends on runtime parameters */
+/* quark_version_v1_BlockedLink_size depends on runtime parameters */
 /* quark_version_v1_GetHomesResponse_size depends on runtime parameters */
 /* quark_version_v1_MoveActorRequest_size depends on runtime parameters */
 /* quark_version_v1_MoveActorResponse_size depends on runtime parameters */

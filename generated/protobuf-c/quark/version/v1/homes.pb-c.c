@@ -52,6 +52,51 @@ void   quark__version__v1__slot_group__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__slot_group__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__peer_link__init
+                     (Quark__Version__V1__PeerLink         *message)
+{
+  static const Quark__Version__V1__PeerLink init_value = QUARK__VERSION__V1__PEER_LINK__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__peer_link__get_packed_size
+                     (const Quark__Version__V1__PeerLink *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__peer_link__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__peer_link__pack
+                     (const Quark__Version__V1__PeerLink *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__peer_link__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__peer_link__pack_to_buffer
+                     (const Quark__Version__V1__PeerLink *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__peer_link__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__PeerLink *
+       quark__version__v1__peer_link__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__PeerLink *)
+     protobuf_c_message_unpack (&quark__version__v1__peer_link__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__peer_link__free_unpacked
+                     (Quark__Version__V1__PeerLink *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__peer_link__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__home_block__init
                      (Quark__Version__V1__HomeBlock         *message)
 {
@@ -232,7 +277,7 @@ void   quark__version__v1__move_end__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__move_end__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor quark__version__v1__slot_group__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__slot_group__field_descriptors[10] =
 {
   {
     "slots",
@@ -330,9 +375,35 @@ static const ProtobufCFieldDescriptor quark__version__v1__slot_group__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "failure",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotGroup, failure),
+    &quark__version__v1__move_failure__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "from_storage",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotGroup, from_storage),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__slot_group__field_indices_by_name[] = {
   5,   /* field[5] = cancelled */
+  8,   /* field[8] = failure */
+  9,   /* field[9] = from_storage */
   1,   /* field[1] = holder */
   7,   /* field[7] = overdue */
   6,   /* field[6] = pinned */
@@ -344,7 +415,7 @@ static const unsigned quark__version__v1__slot_group__field_indices_by_name[] = 
 static const ProtobufCIntRange quark__version__v1__slot_group__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__slot_group__descriptor =
 {
@@ -354,14 +425,78 @@ const ProtobufCMessageDescriptor quark__version__v1__slot_group__descriptor =
   "Quark__Version__V1__SlotGroup",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SlotGroup),
-  8,
+  10,
   quark__version__v1__slot_group__field_descriptors,
   quark__version__v1__slot_group__field_indices_by_name,
   1,  quark__version__v1__slot_group__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__slot_group__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__home_block__field_descriptors[3] =
+static const ProtobufCFieldDescriptor quark__version__v1__peer_link__field_descriptors[3] =
+{
+  {
+    "holder",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PeerLink, holder),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "target",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PeerLink, target),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "failure",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PeerLink, failure),
+    &quark__version__v1__move_failure__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__peer_link__field_indices_by_name[] = {
+  2,   /* field[2] = failure */
+  0,   /* field[0] = holder */
+  1,   /* field[1] = target */
+};
+static const ProtobufCIntRange quark__version__v1__peer_link__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__peer_link__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.PeerLink",
+  "PeerLink",
+  "Quark__Version__V1__PeerLink",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__PeerLink),
+  3,
+  quark__version__v1__peer_link__field_descriptors,
+  quark__version__v1__peer_link__field_indices_by_name,
+  1,  quark__version__v1__peer_link__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__peer_link__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__home_block__field_descriptors[4] =
 {
   {
     "groups",
@@ -371,6 +506,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__home_block__field_desc
     offsetof(Quark__Version__V1__HomeBlock, n_groups),
     offsetof(Quark__Version__V1__HomeBlock, groups),
     &quark__version__v1__slot_group__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "links",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__HomeBlock, n_links),
+    offsetof(Quark__Version__V1__HomeBlock, links),
+    &quark__version__v1__peer_link__descriptor,
     NULL,
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
@@ -401,15 +548,16 @@ static const ProtobufCFieldDescriptor quark__version__v1__home_block__field_desc
   },
 };
 static const unsigned quark__version__v1__home_block__field_indices_by_name[] = {
-  2,   /* field[2] = etag */
+  3,   /* field[3] = etag */
   0,   /* field[0] = groups */
-  1,   /* field[1] = mod_revision */
+  1,   /* field[1] = links */
+  2,   /* field[2] = mod_revision */
 };
 static const ProtobufCIntRange quark__version__v1__home_block__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 19, 1 },
-  { 0, 3 }
+  { 19, 2 },
+  { 0, 4 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__home_block__descriptor =
 {
@@ -419,7 +567,7 @@ const ProtobufCMessageDescriptor quark__version__v1__home_block__descriptor =
   "Quark__Version__V1__HomeBlock",
   "quark.version.v1",
   sizeof(Quark__Version__V1__HomeBlock),
-  3,
+  4,
   quark__version__v1__home_block__field_descriptors,
   quark__version__v1__home_block__field_indices_by_name,
   2,  quark__version__v1__home_block__number_ranges,
@@ -554,7 +702,7 @@ const ProtobufCMessageDescriptor quark__version__v1__home__descriptor =
   (ProtobufCMessageInit) quark__version__v1__home__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__move_end__field_descriptors[3] =
+static const ProtobufCFieldDescriptor quark__version__v1__move_end__field_descriptors[4] =
 {
   {
     "slot",
@@ -592,8 +740,21 @@ static const ProtobufCFieldDescriptor quark__version__v1__move_end__field_descri
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "failure",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveEnd, failure),
+    &quark__version__v1__move_failure__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__move_end__field_indices_by_name[] = {
+  3,   /* field[3] = failure */
   2,   /* field[2] = given_up */
   0,   /* field[0] = slot */
   1,   /* field[1] = target_term */
@@ -601,7 +762,7 @@ static const unsigned quark__version__v1__move_end__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__move_end__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 3 }
+  { 0, 4 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__move_end__descriptor =
 {
@@ -611,7 +772,7 @@ const ProtobufCMessageDescriptor quark__version__v1__move_end__descriptor =
   "Quark__Version__V1__MoveEnd",
   "quark.version.v1",
   sizeof(Quark__Version__V1__MoveEnd),
-  3,
+  4,
   quark__version__v1__move_end__field_descriptors,
   quark__version__v1__move_end__field_indices_by_name,
   1,  quark__version__v1__move_end__number_ranges,
@@ -646,5 +807,45 @@ const ProtobufCEnumDescriptor quark__version__v1__homed__descriptor =
   quark__version__v1__homed__enum_values_by_name,
   1,
   quark__version__v1__homed__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCEnumValue quark__version__v1__move_failure__enum_values_by_number[8] =
+{
+  { "MOVE_FAILURE_UNSPECIFIED", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED", 0 },
+  { "MOVE_FAILURE_UNREACHABLE", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNREACHABLE", 1 },
+  { "MOVE_FAILURE_NO_PROGRESS", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_NO_PROGRESS", 2 },
+  { "MOVE_FAILURE_SAVE_FAILED", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_SAVE_FAILED", 3 },
+  { "MOVE_FAILURE_CALL_TOO_LONG", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_CALL_TOO_LONG", 4 },
+  { "MOVE_FAILURE_TARGET_ENDING", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_TARGET_ENDING", 5 },
+  { "MOVE_FAILURE_CANCELLED", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_CANCELLED", 6 },
+  { "MOVE_FAILURE_NO_MEMORY", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_NO_MEMORY", 7 },
+};
+static const ProtobufCIntRange quark__version__v1__move_failure__value_ranges[] = {
+{0, 0},{0, 8}
+};
+static const ProtobufCEnumValueIndex quark__version__v1__move_failure__enum_values_by_name[8] =
+{
+  { "MOVE_FAILURE_CALL_TOO_LONG", 4 },
+  { "MOVE_FAILURE_CANCELLED", 6 },
+  { "MOVE_FAILURE_NO_MEMORY", 7 },
+  { "MOVE_FAILURE_NO_PROGRESS", 2 },
+  { "MOVE_FAILURE_SAVE_FAILED", 3 },
+  { "MOVE_FAILURE_TARGET_ENDING", 5 },
+  { "MOVE_FAILURE_UNREACHABLE", 1 },
+  { "MOVE_FAILURE_UNSPECIFIED", 0 },
+};
+const ProtobufCEnumDescriptor quark__version__v1__move_failure__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "quark.version.v1.MoveFailure",
+  "MoveFailure",
+  "Quark__Version__V1__MoveFailure",
+  "quark.version.v1",
+  8,
+  quark__version__v1__move_failure__enum_values_by_number,
+  8,
+  quark__version__v1__move_failure__enum_values_by_name,
+  1,
+  quark__version__v1__move_failure__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };

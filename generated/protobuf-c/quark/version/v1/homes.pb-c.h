@@ -16,6 +16,7 @@ PROTOBUF_C__BEGIN_DECLS
 
 
 typedef struct Quark__Version__V1__SlotGroup Quark__Version__V1__SlotGroup;
+typedef struct Quark__Version__V1__PeerLink Quark__Version__V1__PeerLink;
 typedef struct Quark__Version__V1__HomeBlock Quark__Version__V1__HomeBlock;
 typedef struct Quark__Version__V1__HomeClaim Quark__Version__V1__HomeClaim;
 typedef struct Quark__Version__V1__Home Quark__Version__V1__Home;
@@ -42,6 +43,41 @@ typedef enum _Quark__Version__V1__Homed {
   QUARK__VERSION__V1__HOMED__HOMED_CONTINUE = 2
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__HOMED)
 } Quark__Version__V1__Homed;
+/*
+ * Why a holder gave a move up.
+ */
+typedef enum _Quark__Version__V1__MoveFailure {
+  /*
+   * The holder did not say why.
+   */
+  QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED = 0,
+  /*
+   * The target did not answer on its `peer_port`.
+   */
+  QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNREACHABLE = 1,
+  /*
+   * The target answered, but then took no packets for a long time.
+   */
+  QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_NO_PROGRESS = 2,
+  /*
+   * An actor could not be saved.
+   */
+  QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_SAVE_FAILED = 3,
+  /*
+   * A call or a save took too long, or no thread was free for the saves.
+   */
+  QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_CALL_TOO_LONG = 4,
+  QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_TARGET_ENDING = 5,
+  /*
+   * An operator cancelled the move.
+   */
+  QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_CANCELLED = 6,
+  /*
+   * The holder had no memory for the packets.
+   */
+  QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_NO_MEMORY = 7
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__MOVE_FAILURE)
+} Quark__Version__V1__MoveFailure;
 
 /* --- messages --- */
 
@@ -83,10 +119,40 @@ struct  Quark__Version__V1__SlotGroup
    * The move takes longer than it should.
    */
   protobuf_c_boolean overdue;
+  /*
+   * Why the holder gave the last move up. It stays until the slots have moved, or need not move any more.
+   */
+  Quark__Version__V1__MoveFailure failure;
+  /*
+   * An operator allows the next move to leave out the actors whose save fails. They start from storage.
+   */
+  protobuf_c_boolean from_storage;
 };
 #define QUARK__VERSION__V1__SLOT_GROUP__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__slot_group__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED, 0 }
+
+
+/*
+ * What the tracker knows of the way from one silo to the `peer_port` of another. If a link to a target has a failure, the
+ * tracker moves slots to that target only from silos that have a link to it without a failure.
+ */
+struct  Quark__Version__V1__PeerLink
+{
+  ProtobufCMessage base;
+  /*
+   * Two incarnations.
+   */
+  uint64_t holder;
+  uint64_t target;
+  /*
+   * UNREACHABLE or NO_PROGRESS. UNSPECIFIED: the holder has reached the target.
+   */
+  Quark__Version__V1__MoveFailure failure;
+};
+#define QUARK__VERSION__V1__PEER_LINK__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__peer_link__descriptor) \
+    , 0, 0, QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED }
 
 
 /*
@@ -100,12 +166,17 @@ struct  Quark__Version__V1__HomeBlock
    */
   size_t n_groups;
   Quark__Version__V1__SlotGroup **groups;
+  /*
+   * Only in the first block of a type.
+   */
+  size_t n_links;
+  Quark__Version__V1__PeerLink **links;
   uint64_t mod_revision;
   char *etag;
 };
 #define QUARK__VERSION__V1__HOME_BLOCK__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__home_block__descriptor) \
-    , 0,NULL, 0, (char *)protobuf_c_empty_string }
+    , 0,NULL, 0,NULL, 0, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -163,10 +234,14 @@ struct  Quark__Version__V1__MoveEnd
    * True: the holder keeps the slot. False: the target has all packets, and becomes the holder.
    */
   protobuf_c_boolean given_up;
+  /*
+   * With `given_up`: why.
+   */
+  Quark__Version__V1__MoveFailure failure;
 };
 #define QUARK__VERSION__V1__MOVE_END__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__move_end__descriptor) \
-    , 0, 0, 0 }
+    , 0, 0, 0, QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED }
 
 
 /* Quark__Version__V1__SlotGroup methods */
@@ -187,6 +262,25 @@ Quark__Version__V1__SlotGroup *
                       const uint8_t       *data);
 void   quark__version__v1__slot_group__free_unpacked
                      (Quark__Version__V1__SlotGroup *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__PeerLink methods */
+void   quark__version__v1__peer_link__init
+                     (Quark__Version__V1__PeerLink         *message);
+size_t quark__version__v1__peer_link__get_packed_size
+                     (const Quark__Version__V1__PeerLink   *message);
+size_t quark__version__v1__peer_link__pack
+                     (const Quark__Version__V1__PeerLink   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__peer_link__pack_to_buffer
+                     (const Quark__Version__V1__PeerLink   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__PeerLink *
+       quark__version__v1__peer_link__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__peer_link__free_unpacked
+                     (Quark__Version__V1__PeerLink *message,
                       ProtobufCAllocator *allocator);
 /* Quark__Version__V1__HomeBlock methods */
 void   quark__version__v1__home_block__init
@@ -269,6 +363,9 @@ void   quark__version__v1__move_end__free_unpacked
 typedef void (*Quark__Version__V1__SlotGroup_Closure)
                  (const Quark__Version__V1__SlotGroup *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__PeerLink_Closure)
+                 (const Quark__Version__V1__PeerLink *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__HomeBlock_Closure)
                  (const Quark__Version__V1__HomeBlock *message,
                   void *closure_data);
@@ -288,7 +385,9 @@ typedef void (*Quark__Version__V1__MoveEnd_Closure)
 /* --- descriptors --- */
 
 extern const ProtobufCEnumDescriptor    quark__version__v1__homed__descriptor;
+extern const ProtobufCEnumDescriptor    quark__version__v1__move_failure__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__slot_group__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__peer_link__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__home_block__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__home_claim__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__home__descriptor;

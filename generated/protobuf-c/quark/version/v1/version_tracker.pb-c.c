@@ -4384,6 +4384,51 @@ void   quark__version__v1__slot_move__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__slot_move__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__blocked_link__init
+                     (Quark__Version__V1__BlockedLink         *message)
+{
+  static const Quark__Version__V1__BlockedLink init_value = QUARK__VERSION__V1__BLOCKED_LINK__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__blocked_link__get_packed_size
+                     (const Quark__Version__V1__BlockedLink *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__blocked_link__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__blocked_link__pack
+                     (const Quark__Version__V1__BlockedLink *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__blocked_link__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__blocked_link__pack_to_buffer
+                     (const Quark__Version__V1__BlockedLink *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__blocked_link__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__BlockedLink *
+       quark__version__v1__blocked_link__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__BlockedLink *)
+     protobuf_c_message_unpack (&quark__version__v1__blocked_link__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__blocked_link__free_unpacked
+                     (Quark__Version__V1__BlockedLink *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__blocked_link__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__get_homes_response__init
                      (Quark__Version__V1__GetHomesResponse         *message)
 {
@@ -13693,7 +13738,7 @@ const ProtobufCMessageDescriptor quark__version__v1__set_state_floor_response__d
   (ProtobufCMessageInit) quark__version__v1__set_state_floor_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__end_moves_request__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__end_moves_request__field_descriptors[7] =
 {
   {
     "cluster",
@@ -13756,6 +13801,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__end_moves_request__fie
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "reached",
+    6,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Quark__Version__V1__EndMovesRequest, n_reached),
+    offsetof(Quark__Version__V1__EndMovesRequest, reached),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "who",
     13,
     PROTOBUF_C_LABEL_NONE,
@@ -13773,14 +13830,15 @@ static const unsigned quark__version__v1__end_moves_request__field_indices_by_na
   0,   /* field[0] = cluster */
   4,   /* field[4] = incarnation */
   3,   /* field[3] = moves */
+  5,   /* field[5] = reached */
   1,   /* field[1] = silo_id */
-  5,   /* field[5] = who */
+  6,   /* field[6] = who */
 };
 static const ProtobufCIntRange quark__version__v1__end_moves_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 13, 5 },
-  { 0, 6 }
+  { 13, 6 },
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__end_moves_request__descriptor =
 {
@@ -13790,7 +13848,7 @@ const ProtobufCMessageDescriptor quark__version__v1__end_moves_request__descript
   "Quark__Version__V1__EndMovesRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__EndMovesRequest),
-  6,
+  7,
   quark__version__v1__end_moves_request__field_descriptors,
   quark__version__v1__end_moves_request__field_indices_by_name,
   2,  quark__version__v1__end_moves_request__number_ranges,
@@ -13939,7 +13997,7 @@ const ProtobufCMessageDescriptor quark__version__v1__get_homes_request__descript
   (ProtobufCMessageInit) quark__version__v1__get_homes_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__silo_slots__field_descriptors[9] =
+static const ProtobufCFieldDescriptor quark__version__v1__silo_slots__field_descriptors[10] =
 {
   {
     "silo_id",
@@ -14049,6 +14107,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_slots__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "unsaved",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, unsaved),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__silo_slots__field_indices_by_name[] = {
   5,   /* field[5] = arriving */
@@ -14059,12 +14129,13 @@ static const unsigned quark__version__v1__silo_slots__field_indices_by_name[] = 
   6,   /* field[6] = pinned */
   0,   /* field[0] = silo_id */
   3,   /* field[3] = slots */
+  9,   /* field[9] = unsaved */
   2,   /* field[2] = version */
 };
 static const ProtobufCIntRange quark__version__v1__silo_slots__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__silo_slots__descriptor =
 {
@@ -14074,7 +14145,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_slots__descriptor =
   "Quark__Version__V1__SiloSlots",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SiloSlots),
-  9,
+  10,
   quark__version__v1__silo_slots__field_descriptors,
   quark__version__v1__silo_slots__field_indices_by_name,
   1,  quark__version__v1__silo_slots__number_ranges,
@@ -14184,7 +14255,97 @@ const ProtobufCMessageDescriptor quark__version__v1__slot_move__descriptor =
   (ProtobufCMessageInit) quark__version__v1__slot_move__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__get_homes_response__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__blocked_link__field_descriptors[5] =
+{
+  {
+    "from_silo_id",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BlockedLink, from_silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "to_silo_id",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BlockedLink, to_silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "address",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BlockedLink, address),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "peer_port",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BlockedLink, peer_port),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "failure",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BlockedLink, failure),
+    &quark__version__v1__move_failure__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__blocked_link__field_indices_by_name[] = {
+  2,   /* field[2] = address */
+  4,   /* field[4] = failure */
+  0,   /* field[0] = from_silo_id */
+  3,   /* field[3] = peer_port */
+  1,   /* field[1] = to_silo_id */
+};
+static const ProtobufCIntRange quark__version__v1__blocked_link__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 5 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__blocked_link__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.BlockedLink",
+  "BlockedLink",
+  "Quark__Version__V1__BlockedLink",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__BlockedLink),
+  5,
+  quark__version__v1__blocked_link__field_descriptors,
+  quark__version__v1__blocked_link__field_indices_by_name,
+  1,  quark__version__v1__blocked_link__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__blocked_link__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__get_homes_response__field_descriptors[9] =
 {
   {
     "position",
@@ -14282,9 +14443,22 @@ static const ProtobufCFieldDescriptor quark__version__v1__get_homes_response__fi
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "blocked_links",
+    9,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__GetHomesResponse, n_blocked_links),
+    offsetof(Quark__Version__V1__GetHomesResponse, blocked_links),
+    &quark__version__v1__blocked_link__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__get_homes_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
+  8,   /* field[8] = blocked_links */
   1,   /* field[1] = cache_ttl */
   6,   /* field[6] = hold_left */
   4,   /* field[4] = moves */
@@ -14296,7 +14470,7 @@ static const unsigned quark__version__v1__get_homes_response__field_indices_by_n
 static const ProtobufCIntRange quark__version__v1__get_homes_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__get_homes_response__descriptor =
 {
@@ -14306,14 +14480,14 @@ const ProtobufCMessageDescriptor quark__version__v1__get_homes_response__descrip
   "Quark__Version__V1__GetHomesResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__GetHomesResponse),
-  8,
+  9,
   quark__version__v1__get_homes_response__field_descriptors,
   quark__version__v1__get_homes_response__field_indices_by_name,
   1,  quark__version__v1__get_homes_response__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__get_homes_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__move_actor_request__field_descriptors[9] =
+static const ProtobufCFieldDescriptor quark__version__v1__move_actor_request__field_descriptors[10] =
 {
   {
     "cluster",
@@ -14388,6 +14562,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__move_actor_request__fi
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "from_storage",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorRequest, from_storage),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "request_id",
     12,
     PROTOBUF_C_LABEL_NONE,
@@ -14429,17 +14615,18 @@ static const unsigned quark__version__v1__move_actor_request__field_indices_by_n
   1,   /* field[1] = actor_type */
   4,   /* field[4] = cancel */
   0,   /* field[0] = cluster */
-  6,   /* field[6] = request_id */
+  6,   /* field[6] = from_storage */
+  7,   /* field[7] = request_id */
   5,   /* field[5] = slot */
   3,   /* field[3] = to_silo_id */
-  7,   /* field[7] = who */
-  8,   /* field[8] = why */
+  8,   /* field[8] = who */
+  9,   /* field[9] = why */
 };
 static const ProtobufCIntRange quark__version__v1__move_actor_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 12, 6 },
-  { 0, 9 }
+  { 12, 7 },
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__move_actor_request__descriptor =
 {
@@ -14449,14 +14636,14 @@ const ProtobufCMessageDescriptor quark__version__v1__move_actor_request__descrip
   "Quark__Version__V1__MoveActorRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__MoveActorRequest),
-  9,
+  10,
   quark__version__v1__move_actor_request__field_descriptors,
   quark__version__v1__move_actor_request__field_indices_by_name,
   2,  quark__version__v1__move_actor_request__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__move_actor_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__move_actor_response__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__move_actor_response__field_descriptors[8] =
 {
   {
     "position",
@@ -14542,11 +14729,24 @@ static const ProtobufCFieldDescriptor quark__version__v1__move_actor_response__f
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "from_storage_slots",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__MoveActorResponse, from_storage_slots),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__move_actor_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
   1,   /* field[1] = cache_ttl */
   6,   /* field[6] = cancelled */
+  7,   /* field[7] = from_storage_slots */
   3,   /* field[3] = home */
   5,   /* field[5] = pinned */
   0,   /* field[0] = position */
@@ -14555,7 +14755,7 @@ static const unsigned quark__version__v1__move_actor_response__field_indices_by_
 static const ProtobufCIntRange quark__version__v1__move_actor_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__move_actor_response__descriptor =
 {
@@ -14565,7 +14765,7 @@ const ProtobufCMessageDescriptor quark__version__v1__move_actor_response__descri
   "Quark__Version__V1__MoveActorResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__MoveActorResponse),
-  7,
+  8,
   quark__version__v1__move_actor_response__field_descriptors,
   quark__version__v1__move_actor_response__field_indices_by_name,
   1,  quark__version__v1__move_actor_response__number_ranges,

@@ -122,6 +122,7 @@ typedef struct Quark__Version__V1__EndMovesResponse Quark__Version__V1__EndMoves
 typedef struct Quark__Version__V1__GetHomesRequest Quark__Version__V1__GetHomesRequest;
 typedef struct Quark__Version__V1__SiloSlots Quark__Version__V1__SiloSlots;
 typedef struct Quark__Version__V1__SlotMove Quark__Version__V1__SlotMove;
+typedef struct Quark__Version__V1__BlockedLink Quark__Version__V1__BlockedLink;
 typedef struct Quark__Version__V1__GetHomesResponse Quark__Version__V1__GetHomesResponse;
 typedef struct Quark__Version__V1__MoveActorRequest Quark__Version__V1__MoveActorRequest;
 typedef struct Quark__Version__V1__MoveActorResponse Quark__Version__V1__MoveActorResponse;
@@ -2351,11 +2352,16 @@ struct  Quark__Version__V1__EndMovesRequest
    * Required: the incarnation that holds the slots.
    */
   uint64_t incarnation;
+  /*
+   * Incarnations that have answered the silo on their `peer_port`. The tracker may move slots from the silo to them again.
+   */
+  size_t n_reached;
+  uint64_t *reached;
   char *who;
 };
 #define QUARK__VERSION__V1__END_MOVES_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__end_moves_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__EndMovesResponse
@@ -2407,10 +2413,14 @@ struct  Quark__Version__V1__SiloSlots
    */
   protobuf_c_boolean ended;
   Google__Protobuf__Duration *lease_left;
+  /*
+   * How many of its slots should have moved, but stayed because an actor could not be saved.
+   */
+  uint32_t unsaved;
 };
 #define QUARK__VERSION__V1__SILO_SLOTS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__silo_slots__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, NULL }
+    , (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, NULL, 0 }
 
 
 /*
@@ -2435,6 +2445,29 @@ struct  Quark__Version__V1__SlotMove
 #define QUARK__VERSION__V1__SLOT_MOVE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__slot_move__descriptor) \
     , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0 }
+
+
+/*
+ * One silo cannot send actors to another. The tracker moves no slots that way until the holder has reached the target.
+ */
+struct  Quark__Version__V1__BlockedLink
+{
+  ProtobufCMessage base;
+  char *from_silo_id;
+  char *to_silo_id;
+  /*
+   * Where the target takes packets.
+   */
+  char *address;
+  uint32_t peer_port;
+  /*
+   * UNREACHABLE or NO_PROGRESS.
+   */
+  Quark__Version__V1__MoveFailure failure;
+};
+#define QUARK__VERSION__V1__BLOCKED_LINK__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__blocked_link__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED }
 
 
 struct  Quark__Version__V1__GetHomesResponse
@@ -2465,10 +2498,15 @@ struct  Quark__Version__V1__GetHomesResponse
    * For people: what slots without a holder, or slots that should move, wait for. Empty: nothing.
    */
   char *waits_for;
+  /*
+   * The oldest first.
+   */
+  size_t n_blocked_links;
+  Quark__Version__V1__BlockedLink **blocked_links;
 };
 #define QUARK__VERSION__V1__GET_HOMES_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_homes_response__descriptor) \
-    , NULL, NULL, NULL, 0,NULL, 0,NULL, 0, NULL, (char *)protobuf_c_empty_string }
+    , NULL, NULL, NULL, 0,NULL, 0,NULL, 0, NULL, (char *)protobuf_c_empty_string, 0,NULL }
 
 
 typedef enum {
@@ -2491,6 +2529,11 @@ struct  Quark__Version__V1__MoveActorRequest
    * Removes the pin of the slot. If the slot is moving, asks its holder to give the move up.
    */
   protobuf_c_boolean cancel;
+  /*
+   * Instead of all the fields from `actor_id` on: silos that keep slots of the type because a save fails hand these slots over
+   * nevertheless. An actor whose save fails again starts from storage, and loses what it has not written.
+   */
+  protobuf_c_boolean from_storage;
   char *request_id;
   char *who;
   char *why;
@@ -2504,7 +2547,7 @@ struct  Quark__Version__V1__MoveActorRequest
 };
 #define QUARK__VERSION__V1__MOVE_ACTOR_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__move_actor_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__NOT_SET, {0} }
 
 
 struct  Quark__Version__V1__MoveActorResponse
@@ -2523,10 +2566,14 @@ struct  Quark__Version__V1__MoveActorResponse
    * The holder is asked to give the move up.
    */
   protobuf_c_boolean cancelled;
+  /*
+   * With `from_storage`, instead of the fields from `home` on: how many slots may move although a save fails.
+   */
+  uint32_t from_storage_slots;
 };
 #define QUARK__VERSION__V1__MOVE_ACTOR_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__move_actor_response__descriptor) \
-    , NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, 0, 0 }
+    , NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, 0, 0, 0 }
 
 
 struct  Quark__Version__V1__ListAuditEntriesRequest
@@ -4619,6 +4666,25 @@ Quark__Version__V1__SlotMove *
 void   quark__version__v1__slot_move__free_unpacked
                      (Quark__Version__V1__SlotMove *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__BlockedLink methods */
+void   quark__version__v1__blocked_link__init
+                     (Quark__Version__V1__BlockedLink         *message);
+size_t quark__version__v1__blocked_link__get_packed_size
+                     (const Quark__Version__V1__BlockedLink   *message);
+size_t quark__version__v1__blocked_link__pack
+                     (const Quark__Version__V1__BlockedLink   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__blocked_link__pack_to_buffer
+                     (const Quark__Version__V1__BlockedLink   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__BlockedLink *
+       quark__version__v1__blocked_link__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__blocked_link__free_unpacked
+                     (Quark__Version__V1__BlockedLink *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__GetHomesResponse methods */
 void   quark__version__v1__get_homes_response__init
                      (Quark__Version__V1__GetHomesResponse         *message);
@@ -5127,6 +5193,9 @@ typedef void (*Quark__Version__V1__SiloSlots_Closure)
 typedef void (*Quark__Version__V1__SlotMove_Closure)
                  (const Quark__Version__V1__SlotMove *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__BlockedLink_Closure)
+                 (const Quark__Version__V1__BlockedLink *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__GetHomesResponse_Closure)
                  (const Quark__Version__V1__GetHomesResponse *message,
                   void *closure_data);
@@ -5273,6 +5342,7 @@ extern const ProtobufCMessageDescriptor quark__version__v1__end_moves_response__
 extern const ProtobufCMessageDescriptor quark__version__v1__get_homes_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__silo_slots__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__slot_move__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__blocked_link__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__get_homes_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__move_actor_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__move_actor_response__descriptor;

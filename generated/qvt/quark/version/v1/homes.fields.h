@@ -13,6 +13,17 @@ enum proto_homed {
     HOMED_CONTINUE = 2,
 };
 
+enum proto_move_failure {
+    MOVE_FAILURE_UNSPECIFIED = 0,
+    MOVE_FAILURE_UNREACHABLE = 1,
+    MOVE_FAILURE_NO_PROGRESS = 2,
+    MOVE_FAILURE_SAVE_FAILED = 3,
+    MOVE_FAILURE_CALL_TOO_LONG = 4,
+    MOVE_FAILURE_TARGET_ENDING = 5,
+    MOVE_FAILURE_CANCELLED = 6,
+    MOVE_FAILURE_NO_MEMORY = 7,
+};
+
 /* quark.version.v1.SlotGroup */
 enum {
     SLOT_GROUP_FIELD_SLOTS = 1,
@@ -23,11 +34,21 @@ enum {
     SLOT_GROUP_FIELD_CANCELLED = 6,
     SLOT_GROUP_FIELD_PINNED = 7,
     SLOT_GROUP_FIELD_OVERDUE = 8,
+    SLOT_GROUP_FIELD_FAILURE = 9,
+    SLOT_GROUP_FIELD_FROM_STORAGE = 10,
+};
+
+/* quark.version.v1.PeerLink */
+enum {
+    PEER_LINK_FIELD_HOLDER = 1,
+    PEER_LINK_FIELD_TARGET = 2,
+    PEER_LINK_FIELD_FAILURE = 3,
 };
 
 /* quark.version.v1.HomeBlock */
 enum {
     HOME_BLOCK_FIELD_GROUPS = 1,
+    HOME_BLOCK_FIELD_LINKS = 2,
     HOME_BLOCK_FIELD_MOD_REVISION = 19,
     HOME_BLOCK_FIELD_ETAG = 20,
 };
@@ -51,6 +72,7 @@ enum {
     MOVE_END_FIELD_SLOT = 1,
     MOVE_END_FIELD_TARGET_TERM = 2,
     MOVE_END_FIELD_GIVEN_UP = 3,
+    MOVE_END_FIELD_FAILURE = 4,
 };
 
 #ifdef __cplusplus

@@ -12,12 +12,23 @@ static const struct json_field quark_version_v1_slot_group_fields[] = {
     {"cancelled", ",\"cancelled\":", NULL, NULL},
     {"pinned", ",\"pinned\":", NULL, NULL},
     {"overdue", ",\"overdue\":", NULL, NULL},
+    {"failure", ",\"failure\":", NULL, NULL},
+    {"fromStorage", ",\"fromStorage\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_slot_group_json_type = {
     &quark__version__v1__slot_group__descriptor, quark_version_v1_slot_group_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_peer_link_fields[] = {
+    {"holder", ",\"holder\":", NULL, NULL},
+    {"target", ",\"target\":", NULL, NULL},
+    {"failure", ",\"failure\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_peer_link_json_type = {
+    &quark__version__v1__peer_link__descriptor, quark_version_v1_peer_link_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_home_block_fields[] = {
     {"groups", ",\"groups\":", &quark_version_v1_slot_group_json_type, NULL},
+    {"links", ",\"links\":", &quark_version_v1_peer_link_json_type, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
 };
@@ -44,12 +55,14 @@ static const struct json_field quark_version_v1_move_end_fields[] = {
     {"slot", ",\"slot\":", NULL, NULL},
     {"targetTerm", ",\"targetTerm\":", NULL, NULL},
     {"givenUp", ",\"givenUp\":", NULL, NULL},
+    {"failure", ",\"failure\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_move_end_json_type = {
     &quark__version__v1__move_end__descriptor, quark_version_v1_move_end_fields, false, NULL, NULL};
 
 const struct json_message_type *const quark_version_v1_homes_json_types[] = {
     &quark_version_v1_slot_group_json_type,
+    &quark_version_v1_peer_link_json_type,
     &quark_version_v1_home_block_json_type,
     &quark_version_v1_home_claim_json_type,
     &quark_version_v1_home_json_type,

@@ -10,6 +10,7 @@ extern "C" {
 #endif
 
 extern const struct json_message_type quark_version_v1_slot_group_json_type;
+extern const struct json_message_type quark_version_v1_peer_link_json_type;
 extern const struct json_message_type quark_version_v1_home_block_json_type;
 extern const struct json_message_type quark_version_v1_home_claim_json_type;
 extern const struct json_message_type quark_version_v1_home_json_type;

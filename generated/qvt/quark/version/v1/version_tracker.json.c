@@ -964,6 +964,7 @@ static const struct json_field quark_version_v1_end_moves_request_fields[] = {
     {"actorType", ",\"actorType\":", NULL, NULL},
     {"moves", ",\"moves\":", &quark_version_v1_move_end_json_type, NULL},
     {"incarnation", ",\"incarnation\":", NULL, NULL},
+    {"reached", ",\"reached\":", NULL, NULL},
     {"who", ",\"who\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_end_moves_request_json_type = {
@@ -996,6 +997,7 @@ static const struct json_field quark_version_v1_silo_slots_fields[] = {
     {"pinned", ",\"pinned\":", NULL, NULL},
     {"ended", ",\"ended\":", NULL, NULL},
     {"leaseLeft", ",\"leaseLeft\":", &google_protobuf_duration_json_type, NULL},
+    {"unsaved", ",\"unsaved\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_silo_slots_json_type = {
     &quark__version__v1__silo_slots__descriptor, quark_version_v1_silo_slots_fields, false, NULL, NULL};
@@ -1011,6 +1013,16 @@ static const struct json_field quark_version_v1_slot_move_fields[] = {
 const struct json_message_type quark_version_v1_slot_move_json_type = {
     &quark__version__v1__slot_move__descriptor, quark_version_v1_slot_move_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_blocked_link_fields[] = {
+    {"fromSiloId", ",\"fromSiloId\":", NULL, NULL},
+    {"toSiloId", ",\"toSiloId\":", NULL, NULL},
+    {"address", ",\"address\":", NULL, NULL},
+    {"peerPort", ",\"peerPort\":", NULL, NULL},
+    {"failure", ",\"failure\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_blocked_link_json_type = {
+    &quark__version__v1__blocked_link__descriptor, quark_version_v1_blocked_link_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_get_homes_response_fields[] = {
     {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
     {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
@@ -1020,6 +1032,7 @@ static const struct json_field quark_version_v1_get_homes_response_fields[] = {
     {"unheldSlots", ",\"unheldSlots\":", NULL, NULL},
     {"holdLeft", ",\"holdLeft\":", &google_protobuf_duration_json_type, NULL},
     {"waitsFor", ",\"waitsFor\":", NULL, NULL},
+    {"blockedLinks", ",\"blockedLinks\":", &quark_version_v1_blocked_link_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_get_homes_response_json_type = {
     &quark__version__v1__get_homes_response__descriptor, quark_version_v1_get_homes_response_fields, false, NULL, NULL};
@@ -1031,6 +1044,7 @@ static const struct json_field quark_version_v1_move_actor_request_fields[] = {
     {"toSiloId", ",\"toSiloId\":", NULL, NULL},
     {"cancel", ",\"cancel\":", NULL, NULL},
     {"slot", ",\"slot\":", NULL, NULL},
+    {"fromStorage", ",\"fromStorage\":", NULL, NULL},
     {"requestId", ",\"requestId\":", NULL, NULL},
     {"who", ",\"who\":", NULL, NULL},
     {"why", ",\"why\":", NULL, NULL},
@@ -1046,6 +1060,7 @@ static const struct json_field quark_version_v1_move_actor_response_fields[] = {
     {"siloId", ",\"siloId\":", NULL, NULL},
     {"pinned", ",\"pinned\":", NULL, NULL},
     {"cancelled", ",\"cancelled\":", NULL, NULL},
+    {"fromStorageSlots", ",\"fromStorageSlots\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_move_actor_response_json_type = {
     &quark__version__v1__move_actor_response__descriptor, quark_version_v1_move_actor_response_fields, false, NULL, NULL};
@@ -1228,6 +1243,7 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_get_homes_request_json_type,
     &quark_version_v1_silo_slots_json_type,
     &quark_version_v1_slot_move_json_type,
+    &quark_version_v1_blocked_link_json_type,
     &quark_version_v1_get_homes_response_json_type,
     &quark_version_v1_move_actor_request_json_type,
     &quark_version_v1_move_actor_response_json_type,
