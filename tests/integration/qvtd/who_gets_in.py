@@ -46,6 +46,7 @@ ResumeExpiry            MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 Watch                   MMMM    UUUU  ...C    ...C  ...C      ...C
 GetSnapshot             MMMM    UUUU  ...C    ...C  ...C      ...C
 RestoreSnapshot         MMMM    UUUU  RRRC    RRRC  RRRC      ...C
+CreateCluster           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 DeleteCluster           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 GetRollout              MMMM    UUUU  ...C    ...C  ...C      ...C
 ListRollouts            MMMM    UUUU  ...C    ...C  ...C      ...C

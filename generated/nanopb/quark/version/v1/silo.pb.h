@@ -84,6 +84,14 @@ typedef struct _quark_version_v1_Activity {
     uint32_t streams;
 } quark_version_v1_Activity;
 
+/* An earlier incarnation of a silo with homed types. A later one superseded it while its lease could still hold. */
+typedef struct _quark_version_v1_Predecessor {
+    pb_callback_t instance_id;
+    uint64_t incarnation;
+    /* A later process has proved that this instance has ended. Its slots need not wait. */
+    bool ended;
+} quark_version_v1_Predecessor;
+
 /* One silo of a cluster, with the versions that it serves. */
 typedef struct _quark_version_v1_SiloInfo {
     /* 1 to 128 bytes of printable UTF-8. `:` and `/` are allowed, but not the ids `.` and `..`. */
@@ -143,6 +151,8 @@ typedef struct _quark_version_v1_SiloInfo {
     /* Output only: the name of the credential that registered the silo, if it has the role silo. Silos with the same name here are
  one team, and the tracker keeps teams from harming each other. */
     pb_callback_t team;
+    /* Output only, with homed types: the last few predecessors, the newest first. */
+    pb_callback_t predecessors;
     /* Output only: when the last heartbeat came. Only GetSilo and ListSilos have this field and the next four. */
     bool has_last_heartbeat;
     google_protobuf_Timestamp last_heartbeat;
@@ -189,6 +199,7 @@ extern "C" {
 
 
 
+
 #define quark_version_v1_SiloInfo_status_ENUMTYPE quark_version_v1_SiloStatus
 #define quark_version_v1_SiloInfo_scheduling_ENUMTYPE quark_version_v1_Scheduling
 #define quark_version_v1_SiloInfo_scheduling_after_drain_ENUMTYPE quark_version_v1_Scheduling
@@ -201,14 +212,16 @@ extern "C" {
 #define quark_version_v1_AssemblyVersionInfo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_default, {{NULL}, NULL}, _quark_version_v1_Homed_MIN}
 #define quark_version_v1_Health_init_default     {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_default   {0, 0, 0, 0, 0}
-#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}}
+#define quark_version_v1_Predecessor_init_default {{{NULL}, NULL}, 0, 0}
+#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
 #define quark_version_v1_StateSchema_init_zero   {0, 0, 0}
 #define quark_version_v1_AssemblyVersionInfo_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_zero, {{NULL}, NULL}, _quark_version_v1_Homed_MIN}
 #define quark_version_v1_Health_init_zero        {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_zero      {0, 0, 0, 0, 0}
-#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}}
+#define quark_version_v1_Predecessor_init_zero   {{{NULL}, NULL}, 0, 0}
+#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
 
@@ -232,6 +245,9 @@ extern "C" {
 #define quark_version_v1_Activity_queue_depth_tag 3
 #define quark_version_v1_Activity_calls_in_flight_tag 4
 #define quark_version_v1_Activity_streams_tag    5
+#define quark_version_v1_Predecessor_instance_id_tag 1
+#define quark_version_v1_Predecessor_incarnation_tag 2
+#define quark_version_v1_Predecessor_ended_tag   3
 #define quark_version_v1_SiloInfo_silo_id_tag    1
 #define quark_version_v1_SiloInfo_instance_id_tag 2
 #define quark_version_v1_SiloInfo_incarnation_tag 3
@@ -260,6 +276,7 @@ extern "C" {
 #define quark_version_v1_SiloInfo_peer_certificate_tag 26
 #define quark_version_v1_SiloInfo_lease_over_tag 27
 #define quark_version_v1_SiloInfo_team_tag       28
+#define quark_version_v1_SiloInfo_predecessors_tag 29
 #define quark_version_v1_SiloInfo_last_heartbeat_tag 30
 #define quark_version_v1_SiloInfo_health_tag     31
 #define quark_version_v1_SiloInfo_activity_tag   32
@@ -307,6 +324,13 @@ X(a, STATIC,   SINGULAR, UINT32,   streams,           5)
 #define quark_version_v1_Activity_CALLBACK NULL
 #define quark_version_v1_Activity_DEFAULT NULL
 
+#define quark_version_v1_Predecessor_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, BYTES,    instance_id,       1) \
+X(a, STATIC,   SINGULAR, UINT64,   incarnation,       2) \
+X(a, STATIC,   SINGULAR, BOOL,     ended,             3)
+#define quark_version_v1_Predecessor_CALLBACK pb_default_field_callback
+#define quark_version_v1_Predecessor_DEFAULT NULL
+
 #define quark_version_v1_SiloInfo_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           1) \
 X(a, CALLBACK, SINGULAR, BYTES,    instance_id,       2) \
@@ -336,6 +360,7 @@ X(a, STATIC,   SINGULAR, UINT32,   peer_port,        25) \
 X(a, CALLBACK, SINGULAR, STRING,   peer_certificate,  26) \
 X(a, STATIC,   SINGULAR, BOOL,     lease_over,       27) \
 X(a, CALLBACK, SINGULAR, STRING,   team,             28) \
+X(a, CALLBACK, REPEATED, MESSAGE,  predecessors,     29) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  last_heartbeat,   30) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  health,           31) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  activity,         32) \
@@ -348,6 +373,7 @@ X(a, CALLBACK, SINGULAR, STRING,   shares_address_with,  34)
 #define quark_version_v1_SiloInfo_actor_type_versions_MSGTYPE quark_version_v1_SiloInfo_ActorTypeVersionsEntry
 #define quark_version_v1_SiloInfo_registered_at_MSGTYPE google_protobuf_Timestamp
 #define quark_version_v1_SiloInfo_dead_since_MSGTYPE google_protobuf_Timestamp
+#define quark_version_v1_SiloInfo_predecessors_MSGTYPE quark_version_v1_Predecessor
 #define quark_version_v1_SiloInfo_last_heartbeat_MSGTYPE google_protobuf_Timestamp
 #define quark_version_v1_SiloInfo_health_MSGTYPE quark_version_v1_Health
 #define quark_version_v1_SiloInfo_activity_MSGTYPE quark_version_v1_Activity
@@ -369,6 +395,7 @@ extern const pb_msgdesc_t quark_version_v1_StateSchema_msg;
 extern const pb_msgdesc_t quark_version_v1_AssemblyVersionInfo_msg;
 extern const pb_msgdesc_t quark_version_v1_Health_msg;
 extern const pb_msgdesc_t quark_version_v1_Activity_msg;
+extern const pb_msgdesc_t quark_version_v1_Predecessor_msg;
 extern const pb_msgdesc_t quark_version_v1_SiloInfo_msg;
 extern const pb_msgdesc_t quark_version_v1_SiloInfo_LabelsEntry_msg;
 extern const pb_msgdesc_t quark_version_v1_SiloInfo_ActorTypeVersionsEntry_msg;
@@ -378,12 +405,14 @@ extern const pb_msgdesc_t quark_version_v1_SiloInfo_ActorTypeVersionsEntry_msg;
 #define quark_version_v1_AssemblyVersionInfo_fields &quark_version_v1_AssemblyVersionInfo_msg
 #define quark_version_v1_Health_fields &quark_version_v1_Health_msg
 #define quark_version_v1_Activity_fields &quark_version_v1_Activity_msg
+#define quark_version_v1_Predecessor_fields &quark_version_v1_Predecessor_msg
 #define quark_version_v1_SiloInfo_fields &quark_version_v1_SiloInfo_msg
 #define quark_version_v1_SiloInfo_LabelsEntry_fields &quark_version_v1_SiloInfo_LabelsEntry_msg
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_fields &quark_version_v1_SiloInfo_ActorTypeVersionsEntry_msg
 
 /* Maximum encoded size of messages (where known) */
 /* quark_version_v1_AssemblyVersionInfo_size depends on runtime parameters */
+/* quark_version_v1_Predecessor_size depends on runtime parameters */
 /* quark_version_v1_SiloInfo_size depends on runtime parameters */
 /* quark_version_v1_SiloInfo_LabelsEntry_size depends on runtime parameters */
 /* quark_version_v1_SiloInfo_ActorTypeVersionsEntry_size depends on runtime parameters */

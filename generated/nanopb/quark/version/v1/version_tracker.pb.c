@@ -156,6 +156,12 @@ PB_BIND(quark_version_v1_ClusterInfo, quark_version_v1_ClusterInfo, AUTO)
 PB_BIND(quark_version_v1_ListClustersResponse, quark_version_v1_ListClustersResponse, AUTO)
 
 
+PB_BIND(quark_version_v1_CreateClusterRequest, quark_version_v1_CreateClusterRequest, AUTO)
+
+
+PB_BIND(quark_version_v1_CreateClusterResponse, quark_version_v1_CreateClusterResponse, AUTO)
+
+
 PB_BIND(quark_version_v1_DeleteClusterRequest, quark_version_v1_DeleteClusterRequest, AUTO)
 
 

@@ -160,6 +160,9 @@ typedef struct _quark_version_v1_RegisterSiloRequest {
     quark_version_v1_HeldIncarnation held;
     /* If the silo registers again: one for each of its homed types. */
     pb_callback_t homes;
+    /* The instance ids of earlier processes with this silo id that have ended for certain; at most 16. Their slots need not
+ wait for the end of their leases. The tracker ignores ids that it does not know, and those of another team. */
+    pb_callback_t ended_instances;
     pb_callback_t if_match;
     pb_callback_t request_id;
     pb_callback_t who;
@@ -261,7 +264,8 @@ typedef struct _quark_version_v1_UpdateSiloResponse {
 typedef struct _quark_version_v1_UnregisterSiloRequest {
     pb_callback_t cluster;
     pb_callback_t silo_id;
-    /* The silo has ended its homed actors, so its slots need not wait for the end of its lease. Needs `incarnation`. */
+    /* The silo has ended its homed actors, so its slots need not wait for the end of its lease. Needs `incarnation`.
+ The tracker ignores it if the silo belongs to another team. */
     bool homes_ended;
     /* The silo's incarnation, as the caller knows it. If the record has a newer one, the call gets ABORTED, reason
  SUPERSEDED. Left out: the current one. */
@@ -769,6 +773,24 @@ typedef struct _quark_version_v1_ListClustersResponse {
     /* Empty: this was the last page. */
     pb_callback_t next_page_token;
 } quark_version_v1_ListClustersResponse;
+
+typedef struct _quark_version_v1_CreateClusterRequest {
+    /* Required, also for the cluster `default`. */
+    pb_callback_t cluster;
+    pb_callback_t who;
+    pb_callback_t why;
+} quark_version_v1_CreateClusterRequest;
+
+typedef struct _quark_version_v1_CreateClusterResponse {
+    bool has_position;
+    quark_version_v1_Position position;
+    bool has_cache_ttl;
+    google_protobuf_Duration cache_ttl;
+    bool has_age;
+    google_protobuf_Duration age;
+    /* Nothing has changed, because the cluster exists and waits for nothing. */
+    bool unchanged;
+} quark_version_v1_CreateClusterResponse;
 
 typedef struct _quark_version_v1_DeleteClusterRequest {
     /* Required, also for the cluster `default`. */
@@ -1355,6 +1377,8 @@ typedef struct _quark_version_v1_SiloSlots {
     google_protobuf_Duration lease_left;
     /* How many of its slots should have moved, but stayed because an actor could not be saved. */
     uint32_t unsaved;
+    /* The silo has missed heartbeats. It keeps its slots until its lease is over. */
+    bool suspect;
 } quark_version_v1_SiloSlots;
 
 /* A slot that is moving. An id is empty if the incarnation is no longer on record. */
@@ -1660,6 +1684,8 @@ extern "C" {
 
 
 
+
+
 #define quark_version_v1_RestoredRecord_kind_ENUMTYPE quark_version_v1_RecordKind
 #define quark_version_v1_RestoredRecord_outcome_ENUMTYPE quark_version_v1_RestoreOutcome
 
@@ -1732,7 +1758,7 @@ extern "C" {
 
 /* Initializer values for message structs */
 #define quark_version_v1_HeldIncarnation_init_default {0, {{NULL}, NULL}, 0}
-#define quark_version_v1_RegisterSiloRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_default, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_RegisterSiloRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_default, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_GetSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
@@ -1781,6 +1807,8 @@ extern "C" {
 #define quark_version_v1_ListClustersRequest_init_default {0, {{NULL}, NULL}, 0}
 #define quark_version_v1_ClusterInfo_init_default {{{NULL}, NULL}, false, quark_version_v1_Position_init_default, false, google_protobuf_Timestamp_init_default, 0, 0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ListClustersResponse_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_CreateClusterRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_CreateClusterResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_DeleteClusterRequest_init_default {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DeleteClusterResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_ClusterInfo_init_default}
 #define quark_version_v1_SnapshotRecord_init_default {false, quark_version_v1_Record_init_default, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -1828,7 +1856,7 @@ extern "C" {
 #define quark_version_v1_EndMovesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_EndMovesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_GetHomesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
-#define quark_version_v1_SiloSlots_init_default  {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_default, 0}
+#define quark_version_v1_SiloSlots_init_default  {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_default, 0, 0}
 #define quark_version_v1_SlotMove_init_default   {0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_BlockedLink_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_MoveFailure_MIN}
 #define quark_version_v1_GetHomesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -1843,7 +1871,7 @@ extern "C" {
 #define quark_version_v1_WatchEnd_init_default   {0}
 #define quark_version_v1_WatchProgress_init_default {false, google_protobuf_Duration_init_default}
 #define quark_version_v1_HeldIncarnation_init_zero {0, {{NULL}, NULL}, 0}
-#define quark_version_v1_RegisterSiloRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_zero, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_RegisterSiloRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_zero, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_GetSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
@@ -1892,6 +1920,8 @@ extern "C" {
 #define quark_version_v1_ListClustersRequest_init_zero {0, {{NULL}, NULL}, 0}
 #define quark_version_v1_ClusterInfo_init_zero   {{{NULL}, NULL}, false, quark_version_v1_Position_init_zero, false, google_protobuf_Timestamp_init_zero, 0, 0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ListClustersResponse_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_CreateClusterRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_CreateClusterResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_DeleteClusterRequest_init_zero {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DeleteClusterResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_ClusterInfo_init_zero}
 #define quark_version_v1_SnapshotRecord_init_zero {false, quark_version_v1_Record_init_zero, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -1939,7 +1969,7 @@ extern "C" {
 #define quark_version_v1_EndMovesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_EndMovesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_GetHomesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
-#define quark_version_v1_SiloSlots_init_zero     {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_zero, 0}
+#define quark_version_v1_SiloSlots_init_zero     {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_zero, 0, 0}
 #define quark_version_v1_SlotMove_init_zero      {0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_BlockedLink_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_MoveFailure_MIN}
 #define quark_version_v1_GetHomesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -1963,6 +1993,7 @@ extern "C" {
 #define quark_version_v1_RegisterSiloRequest_instance_id_tag 3
 #define quark_version_v1_RegisterSiloRequest_held_tag 4
 #define quark_version_v1_RegisterSiloRequest_homes_tag 5
+#define quark_version_v1_RegisterSiloRequest_ended_instances_tag 6
 #define quark_version_v1_RegisterSiloRequest_if_match_tag 11
 #define quark_version_v1_RegisterSiloRequest_request_id_tag 12
 #define quark_version_v1_RegisterSiloRequest_who_tag 13
@@ -2224,6 +2255,13 @@ extern "C" {
 #define quark_version_v1_ClusterInfo_changed_ago_tag 8
 #define quark_version_v1_ListClustersResponse_clusters_tag 4
 #define quark_version_v1_ListClustersResponse_next_page_token_tag 5
+#define quark_version_v1_CreateClusterRequest_cluster_tag 1
+#define quark_version_v1_CreateClusterRequest_who_tag 13
+#define quark_version_v1_CreateClusterRequest_why_tag 14
+#define quark_version_v1_CreateClusterResponse_position_tag 1
+#define quark_version_v1_CreateClusterResponse_cache_ttl_tag 2
+#define quark_version_v1_CreateClusterResponse_age_tag 3
+#define quark_version_v1_CreateClusterResponse_unchanged_tag 4
 #define quark_version_v1_DeleteClusterRequest_cluster_tag 1
 #define quark_version_v1_DeleteClusterRequest_force_tag 2
 #define quark_version_v1_DeleteClusterRequest_who_tag 13
@@ -2473,6 +2511,7 @@ extern "C" {
 #define quark_version_v1_SiloSlots_ended_tag     8
 #define quark_version_v1_SiloSlots_lease_left_tag 9
 #define quark_version_v1_SiloSlots_unsaved_tag   10
+#define quark_version_v1_SiloSlots_suspect_tag   11
 #define quark_version_v1_SlotMove_slot_tag       1
 #define quark_version_v1_SlotMove_from_silo_id_tag 2
 #define quark_version_v1_SlotMove_to_silo_id_tag 3
@@ -2568,6 +2607,7 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  silo,              2) \
 X(a, CALLBACK, SINGULAR, BYTES,    instance_id,       3) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  held,              4) \
 X(a, CALLBACK, REPEATED, MESSAGE,  homes,             5) \
+X(a, CALLBACK, REPEATED, BYTES,    ended_instances,   6) \
 X(a, CALLBACK, SINGULAR, STRING,   if_match,         11) \
 X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
 X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
@@ -3132,6 +3172,24 @@ X(a, CALLBACK, SINGULAR, STRING,   next_page_token,   5)
 #define quark_version_v1_ListClustersResponse_DEFAULT NULL
 #define quark_version_v1_ListClustersResponse_clusters_MSGTYPE quark_version_v1_ClusterInfo
 
+#define quark_version_v1_CreateClusterRequest_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
+X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
+X(a, CALLBACK, SINGULAR, STRING,   why,              14)
+#define quark_version_v1_CreateClusterRequest_CALLBACK pb_default_field_callback
+#define quark_version_v1_CreateClusterRequest_DEFAULT NULL
+
+#define quark_version_v1_CreateClusterResponse_FIELDLIST(X, a) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
+X(a, STATIC,   SINGULAR, BOOL,     unchanged,         4)
+#define quark_version_v1_CreateClusterResponse_CALLBACK NULL
+#define quark_version_v1_CreateClusterResponse_DEFAULT NULL
+#define quark_version_v1_CreateClusterResponse_position_MSGTYPE quark_version_v1_Position
+#define quark_version_v1_CreateClusterResponse_cache_ttl_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_CreateClusterResponse_age_MSGTYPE google_protobuf_Duration
+
 #define quark_version_v1_DeleteClusterRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, STATIC,   SINGULAR, BOOL,     force,             2) \
@@ -3671,7 +3729,8 @@ X(a, STATIC,   SINGULAR, UINT32,   arriving,          6) \
 X(a, STATIC,   SINGULAR, UINT32,   pinned,            7) \
 X(a, STATIC,   SINGULAR, BOOL,     ended,             8) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  lease_left,        9) \
-X(a, STATIC,   SINGULAR, UINT32,   unsaved,          10)
+X(a, STATIC,   SINGULAR, UINT32,   unsaved,          10) \
+X(a, STATIC,   SINGULAR, BOOL,     suspect,          11)
 #define quark_version_v1_SiloSlots_CALLBACK pb_default_field_callback
 #define quark_version_v1_SiloSlots_DEFAULT NULL
 #define quark_version_v1_SiloSlots_lease_left_MSGTYPE google_protobuf_Duration
@@ -3889,6 +3948,8 @@ extern const pb_msgdesc_t quark_version_v1_GetClusterStatusResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_ListClustersRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_ClusterInfo_msg;
 extern const pb_msgdesc_t quark_version_v1_ListClustersResponse_msg;
+extern const pb_msgdesc_t quark_version_v1_CreateClusterRequest_msg;
+extern const pb_msgdesc_t quark_version_v1_CreateClusterResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_DeleteClusterRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_DeleteClusterResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_SnapshotRecord_msg;
@@ -4002,6 +4063,8 @@ extern const pb_msgdesc_t quark_version_v1_WatchProgress_msg;
 #define quark_version_v1_ListClustersRequest_fields &quark_version_v1_ListClustersRequest_msg
 #define quark_version_v1_ClusterInfo_fields &quark_version_v1_ClusterInfo_msg
 #define quark_version_v1_ListClustersResponse_fields &quark_version_v1_ListClustersResponse_msg
+#define quark_version_v1_CreateClusterRequest_fields &quark_version_v1_CreateClusterRequest_msg
+#define quark_version_v1_CreateClusterResponse_fields &quark_version_v1_CreateClusterResponse_msg
 #define quark_version_v1_DeleteClusterRequest_fields &quark_version_v1_DeleteClusterRequest_msg
 #define quark_version_v1_DeleteClusterResponse_fields &quark_version_v1_DeleteClusterResponse_msg
 #define quark_version_v1_SnapshotRecord_fields &quark_version_v1_SnapshotRecord_msg
@@ -4107,6 +4170,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_ListClustersRequest_size depends on runtime parameters */
 /* quark_version_v1_ClusterInfo_size depends on runtime parameters */
 /* quark_version_v1_ListClustersResponse_size depends on runtime parameters */
+/* quark_version_v1_CreateClusterRequest_size depends on runtime parameters */
 /* quark_version_v1_DeleteClusterRequest_size depends on runtime parameters */
 /* quark_version_v1_DeleteClusterResponse_size depends on runtime parameters */
 /* quark_version_v1_SnapshotRecord_size depends on runtime parameters */
@@ -4166,6 +4230,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #endif
 #if defined(quark_version_v1_Position_size)
 #define quark_version_v1_CheckSiloReadyResponse_size (54 + quark_version_v1_Position_size)
+#define quark_version_v1_CreateClusterResponse_size (56 + quark_version_v1_Position_size)
 #define quark_version_v1_DeletePolicyResponse_size (54 + quark_version_v1_Position_size)
 #define quark_version_v1_EndMovesResponse_size   (54 + quark_version_v1_Position_size)
 #define quark_version_v1_HeartbeatResponse_size  (97 + quark_version_v1_Position_size)

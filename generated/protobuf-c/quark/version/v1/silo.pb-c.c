@@ -187,6 +187,51 @@ void   quark__version__v1__activity__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__activity__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__predecessor__init
+                     (Quark__Version__V1__Predecessor         *message)
+{
+  static const Quark__Version__V1__Predecessor init_value = QUARK__VERSION__V1__PREDECESSOR__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__predecessor__get_packed_size
+                     (const Quark__Version__V1__Predecessor *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__predecessor__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__predecessor__pack
+                     (const Quark__Version__V1__Predecessor *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__predecessor__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__predecessor__pack_to_buffer
+                     (const Quark__Version__V1__Predecessor *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__predecessor__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__Predecessor *
+       quark__version__v1__predecessor__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__Predecessor *)
+     protobuf_c_message_unpack (&quark__version__v1__predecessor__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__predecessor__free_unpacked
+                     (Quark__Version__V1__Predecessor *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__predecessor__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__silo_info__labels_entry__init
                      (Quark__Version__V1__SiloInfo__LabelsEntry         *message)
 {
@@ -591,6 +636,70 @@ const ProtobufCMessageDescriptor quark__version__v1__activity__descriptor =
   (ProtobufCMessageInit) quark__version__v1__activity__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
+static const ProtobufCFieldDescriptor quark__version__v1__predecessor__field_descriptors[3] =
+{
+  {
+    "instance_id",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Predecessor, instance_id),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "incarnation",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Predecessor, incarnation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "ended",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Predecessor, ended),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__predecessor__field_indices_by_name[] = {
+  2,   /* field[2] = ended */
+  1,   /* field[1] = incarnation */
+  0,   /* field[0] = instance_id */
+};
+static const ProtobufCIntRange quark__version__v1__predecessor__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__predecessor__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.Predecessor",
+  "Predecessor",
+  "Quark__Version__V1__Predecessor",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__Predecessor),
+  3,
+  quark__version__v1__predecessor__field_descriptors,
+  quark__version__v1__predecessor__field_indices_by_name,
+  1,  quark__version__v1__predecessor__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__predecessor__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
 static const ProtobufCFieldDescriptor quark__version__v1__silo_info__labels_entry__field_descriptors[2] =
 {
   {
@@ -693,7 +802,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__actor_type_versi
   (ProtobufCMessageInit) quark__version__v1__silo_info__actor_type_versions_entry__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[33] =
+static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[34] =
 {
   {
     "silo_id",
@@ -1032,6 +1141,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descr
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "predecessors",
+    29,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__SiloInfo, n_predecessors),
+    offsetof(Quark__Version__V1__SiloInfo, predecessors),
+    &quark__version__v1__predecessor__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "last_heartbeat",
     30,
     PROTOBUF_C_LABEL_NONE,
@@ -1093,7 +1214,7 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descr
   },
 };
 static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
-  30,   /* field[30] = activity */
+  31,   /* field[31] = activity */
   14,   /* field[14] = actor_type_versions */
   3,   /* field[3] = address */
   15,   /* field[15] = build_id */
@@ -1101,24 +1222,25 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
   16,   /* field[16] = deploy_epoch */
   22,   /* field[22] = displaced_by */
   19,   /* field[19] = etag */
-  29,   /* field[29] = health */
+  30,   /* field[30] = health */
   2,   /* field[2] = incarnation */
   1,   /* field[1] = instance_id */
   13,   /* field[13] = labels */
-  28,   /* field[28] = last_heartbeat */
+  29,   /* field[29] = last_heartbeat */
   26,   /* field[26] = lease_over */
-  31,   /* field[31] = lease_remaining_ms */
+  32,   /* field[32] = lease_remaining_ms */
   9,   /* field[9] = lease_ttl */
   18,   /* field[18] = mod_revision */
   25,   /* field[25] = peer_certificate */
   24,   /* field[24] = peer_port */
   4,   /* field[4] = port */
+  28,   /* field[28] = predecessors */
   10,   /* field[10] = region_id */
   17,   /* field[17] = registered_at */
   6,   /* field[6] = scheduling */
   21,   /* field[21] = scheduling_after_drain */
   12,   /* field[12] = shard_group_id */
-  32,   /* field[32] = shares_address_with */
+  33,   /* field[33] = shares_address_with */
   0,   /* field[0] = silo_id */
   5,   /* field[5] = status */
   7,   /* field[7] = suspect */
@@ -1127,11 +1249,10 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
   23,   /* field[23] = was_ready */
   11,   /* field[11] = zone_id */
 };
-static const ProtobufCIntRange quark__version__v1__silo_info__number_ranges[2 + 1] =
+static const ProtobufCIntRange quark__version__v1__silo_info__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 30, 28 },
-  { 0, 33 }
+  { 0, 34 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
 {
@@ -1141,10 +1262,10 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
   "Quark__Version__V1__SiloInfo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SiloInfo),
-  33,
+  34,
   quark__version__v1__silo_info__field_descriptors,
   quark__version__v1__silo_info__field_indices_by_name,
-  2,  quark__version__v1__silo_info__number_ranges,
+  1,  quark__version__v1__silo_info__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__silo_info__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -22,6 +22,7 @@ typedef struct Quark__Version__V1__StateSchema Quark__Version__V1__StateSchema;
 typedef struct Quark__Version__V1__AssemblyVersionInfo Quark__Version__V1__AssemblyVersionInfo;
 typedef struct Quark__Version__V1__Health Quark__Version__V1__Health;
 typedef struct Quark__Version__V1__Activity Quark__Version__V1__Activity;
+typedef struct Quark__Version__V1__Predecessor Quark__Version__V1__Predecessor;
 typedef struct Quark__Version__V1__SiloInfo Quark__Version__V1__SiloInfo;
 typedef struct Quark__Version__V1__SiloInfo__LabelsEntry Quark__Version__V1__SiloInfo__LabelsEntry;
 typedef struct Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry;
@@ -167,6 +168,24 @@ struct  Quark__Version__V1__Activity
     , 0, 0, 0, 0, 0 }
 
 
+/*
+ * An earlier incarnation of a silo with homed types. A later one superseded it while its lease could still hold.
+ */
+struct  Quark__Version__V1__Predecessor
+{
+  ProtobufCMessage base;
+  ProtobufCBinaryData instance_id;
+  uint64_t incarnation;
+  /*
+   * A later process has proved that this instance has ended. Its slots need not wait.
+   */
+  protobuf_c_boolean ended;
+};
+#define QUARK__VERSION__V1__PREDECESSOR__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__predecessor__descriptor) \
+    , {0,NULL}, 0, 0 }
+
+
 struct  Quark__Version__V1__SiloInfo__LabelsEntry
 {
   ProtobufCMessage base;
@@ -307,6 +326,11 @@ struct  Quark__Version__V1__SiloInfo
    */
   char *team;
   /*
+   * Output only, with homed types: the last few predecessors, the newest first.
+   */
+  size_t n_predecessors;
+  Quark__Version__V1__Predecessor **predecessors;
+  /*
    * Output only: when the last heartbeat came. Only GetSilo and ListSilos have this field and the next four.
    */
   Google__Protobuf__Timestamp *last_heartbeat;
@@ -336,7 +360,7 @@ struct  Quark__Version__V1__SiloInfo
 };
 #define QUARK__VERSION__V1__SILO_INFO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__silo_info__descriptor) \
-    , (char *)protobuf_c_empty_string, {0,NULL}, 0, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, NULL, NULL, NULL, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID__NOT_SET, {0}, QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, {0,NULL}, 0, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0,NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID__NOT_SET, {0}, QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET, {0} }
 
 
 /* Quark__Version__V1__StateSchema methods */
@@ -415,6 +439,25 @@ Quark__Version__V1__Activity *
 void   quark__version__v1__activity__free_unpacked
                      (Quark__Version__V1__Activity *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__Predecessor methods */
+void   quark__version__v1__predecessor__init
+                     (Quark__Version__V1__Predecessor         *message);
+size_t quark__version__v1__predecessor__get_packed_size
+                     (const Quark__Version__V1__Predecessor   *message);
+size_t quark__version__v1__predecessor__pack
+                     (const Quark__Version__V1__Predecessor   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__predecessor__pack_to_buffer
+                     (const Quark__Version__V1__Predecessor   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__Predecessor *
+       quark__version__v1__predecessor__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__predecessor__free_unpacked
+                     (Quark__Version__V1__Predecessor *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__SiloInfo__LabelsEntry methods */
 void   quark__version__v1__silo_info__labels_entry__init
                      (Quark__Version__V1__SiloInfo__LabelsEntry         *message);
@@ -454,6 +497,9 @@ typedef void (*Quark__Version__V1__Health_Closure)
 typedef void (*Quark__Version__V1__Activity_Closure)
                  (const Quark__Version__V1__Activity *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__Predecessor_Closure)
+                 (const Quark__Version__V1__Predecessor *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__SiloInfo__LabelsEntry_Closure)
                  (const Quark__Version__V1__SiloInfo__LabelsEntry *message,
                   void *closure_data);
@@ -475,6 +521,7 @@ extern const ProtobufCMessageDescriptor quark__version__v1__state_schema__descri
 extern const ProtobufCMessageDescriptor quark__version__v1__assembly_version_info__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__health__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__activity__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__predecessor__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__silo_info__labels_entry__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__silo_info__actor_type_versions_entry__descriptor;

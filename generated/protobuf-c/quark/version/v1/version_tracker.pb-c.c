@@ -2179,6 +2179,96 @@ void   quark__version__v1__list_clusters_response__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__list_clusters_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__create_cluster_request__init
+                     (Quark__Version__V1__CreateClusterRequest         *message)
+{
+  static const Quark__Version__V1__CreateClusterRequest init_value = QUARK__VERSION__V1__CREATE_CLUSTER_REQUEST__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__create_cluster_request__get_packed_size
+                     (const Quark__Version__V1__CreateClusterRequest *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__create_cluster_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__create_cluster_request__pack
+                     (const Quark__Version__V1__CreateClusterRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__create_cluster_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__create_cluster_request__pack_to_buffer
+                     (const Quark__Version__V1__CreateClusterRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__create_cluster_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__CreateClusterRequest *
+       quark__version__v1__create_cluster_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__CreateClusterRequest *)
+     protobuf_c_message_unpack (&quark__version__v1__create_cluster_request__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__create_cluster_request__free_unpacked
+                     (Quark__Version__V1__CreateClusterRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__create_cluster_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__create_cluster_response__init
+                     (Quark__Version__V1__CreateClusterResponse         *message)
+{
+  static const Quark__Version__V1__CreateClusterResponse init_value = QUARK__VERSION__V1__CREATE_CLUSTER_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__create_cluster_response__get_packed_size
+                     (const Quark__Version__V1__CreateClusterResponse *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__create_cluster_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__create_cluster_response__pack
+                     (const Quark__Version__V1__CreateClusterResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__create_cluster_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__create_cluster_response__pack_to_buffer
+                     (const Quark__Version__V1__CreateClusterResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__create_cluster_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__CreateClusterResponse *
+       quark__version__v1__create_cluster_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__CreateClusterResponse *)
+     protobuf_c_message_unpack (&quark__version__v1__create_cluster_response__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__create_cluster_response__free_unpacked
+                     (Quark__Version__V1__CreateClusterResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__create_cluster_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__delete_cluster_request__init
                      (Quark__Version__V1__DeleteClusterRequest         *message)
 {
@@ -4988,7 +5078,7 @@ const ProtobufCMessageDescriptor quark__version__v1__held_incarnation__descripto
   (ProtobufCMessageInit) quark__version__v1__held_incarnation__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__register_silo_request__field_descriptors[9] =
+static const ProtobufCFieldDescriptor quark__version__v1__register_silo_request__field_descriptors[10] =
 {
   {
     "cluster",
@@ -5051,6 +5141,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__register_silo_request_
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "ended_instances",
+    6,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_BYTES,
+    offsetof(Quark__Version__V1__RegisterSiloRequest, n_ended_instances),
+    offsetof(Quark__Version__V1__RegisterSiloRequest, ended_instances),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "if_match",
     11,
     PROTOBUF_C_LABEL_NONE,
@@ -5101,20 +5203,21 @@ static const ProtobufCFieldDescriptor quark__version__v1__register_silo_request_
 };
 static const unsigned quark__version__v1__register_silo_request__field_indices_by_name[] = {
   0,   /* field[0] = cluster */
+  5,   /* field[5] = ended_instances */
   3,   /* field[3] = held */
   4,   /* field[4] = homes */
-  5,   /* field[5] = if_match */
+  6,   /* field[6] = if_match */
   2,   /* field[2] = instance_id */
-  6,   /* field[6] = request_id */
+  7,   /* field[7] = request_id */
   1,   /* field[1] = silo */
-  7,   /* field[7] = who */
-  8,   /* field[8] = why */
+  8,   /* field[8] = who */
+  9,   /* field[9] = why */
 };
 static const ProtobufCIntRange quark__version__v1__register_silo_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 11, 5 },
-  { 0, 9 }
+  { 11, 6 },
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__register_silo_request__descriptor =
 {
@@ -5124,7 +5227,7 @@ const ProtobufCMessageDescriptor quark__version__v1__register_silo_request__desc
   "Quark__Version__V1__RegisterSiloRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RegisterSiloRequest),
-  9,
+  10,
   quark__version__v1__register_silo_request__field_descriptors,
   quark__version__v1__register_silo_request__field_indices_by_name,
   2,  quark__version__v1__register_silo_request__number_ranges,
@@ -9694,6 +9797,148 @@ const ProtobufCMessageDescriptor quark__version__v1__list_clusters_response__des
   (ProtobufCMessageInit) quark__version__v1__list_clusters_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
+static const ProtobufCFieldDescriptor quark__version__v1__create_cluster_request__field_descriptors[3] =
+{
+  {
+    "cluster",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CreateClusterRequest, cluster),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "who",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CreateClusterRequest, who),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "why",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CreateClusterRequest, why),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__create_cluster_request__field_indices_by_name[] = {
+  0,   /* field[0] = cluster */
+  1,   /* field[1] = who */
+  2,   /* field[2] = why */
+};
+static const ProtobufCIntRange quark__version__v1__create_cluster_request__number_ranges[2 + 1] =
+{
+  { 1, 0 },
+  { 13, 1 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__create_cluster_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.CreateClusterRequest",
+  "CreateClusterRequest",
+  "Quark__Version__V1__CreateClusterRequest",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__CreateClusterRequest),
+  3,
+  quark__version__v1__create_cluster_request__field_descriptors,
+  quark__version__v1__create_cluster_request__field_indices_by_name,
+  2,  quark__version__v1__create_cluster_request__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__create_cluster_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__create_cluster_response__field_descriptors[4] =
+{
+  {
+    "position",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CreateClusterResponse, position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cache_ttl",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CreateClusterResponse, cache_ttl),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "age",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CreateClusterResponse, age),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unchanged",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CreateClusterResponse, unchanged),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__create_cluster_response__field_indices_by_name[] = {
+  2,   /* field[2] = age */
+  1,   /* field[1] = cache_ttl */
+  0,   /* field[0] = position */
+  3,   /* field[3] = unchanged */
+};
+static const ProtobufCIntRange quark__version__v1__create_cluster_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__create_cluster_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.CreateClusterResponse",
+  "CreateClusterResponse",
+  "Quark__Version__V1__CreateClusterResponse",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__CreateClusterResponse),
+  4,
+  quark__version__v1__create_cluster_response__field_descriptors,
+  quark__version__v1__create_cluster_response__field_indices_by_name,
+  1,  quark__version__v1__create_cluster_response__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__create_cluster_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
 static const ProtobufCFieldDescriptor quark__version__v1__delete_cluster_request__field_descriptors[4] =
 {
   {
@@ -13997,7 +14242,7 @@ const ProtobufCMessageDescriptor quark__version__v1__get_homes_request__descript
   (ProtobufCMessageInit) quark__version__v1__get_homes_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__silo_slots__field_descriptors[10] =
+static const ProtobufCFieldDescriptor quark__version__v1__silo_slots__field_descriptors[11] =
 {
   {
     "silo_id",
@@ -14119,6 +14364,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_slots__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "suspect",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, suspect),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__silo_slots__field_indices_by_name[] = {
   5,   /* field[5] = arriving */
@@ -14129,13 +14386,14 @@ static const unsigned quark__version__v1__silo_slots__field_indices_by_name[] = 
   6,   /* field[6] = pinned */
   0,   /* field[0] = silo_id */
   3,   /* field[3] = slots */
+  10,   /* field[10] = suspect */
   9,   /* field[9] = unsaved */
   2,   /* field[2] = version */
 };
 static const ProtobufCIntRange quark__version__v1__silo_slots__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 10 }
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__silo_slots__descriptor =
 {
@@ -14145,7 +14403,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_slots__descriptor =
   "Quark__Version__V1__SiloSlots",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SiloSlots),
-  10,
+  11,
   quark__version__v1__silo_slots__field_descriptors,
   quark__version__v1__silo_slots__field_indices_by_name,
   1,  quark__version__v1__silo_slots__number_ranges,

@@ -73,6 +73,8 @@ typedef struct Quark__Version__V1__GetClusterStatusResponse Quark__Version__V1__
 typedef struct Quark__Version__V1__ListClustersRequest Quark__Version__V1__ListClustersRequest;
 typedef struct Quark__Version__V1__ClusterInfo Quark__Version__V1__ClusterInfo;
 typedef struct Quark__Version__V1__ListClustersResponse Quark__Version__V1__ListClustersResponse;
+typedef struct Quark__Version__V1__CreateClusterRequest Quark__Version__V1__CreateClusterRequest;
+typedef struct Quark__Version__V1__CreateClusterResponse Quark__Version__V1__CreateClusterResponse;
 typedef struct Quark__Version__V1__DeleteClusterRequest Quark__Version__V1__DeleteClusterRequest;
 typedef struct Quark__Version__V1__DeleteClusterResponse Quark__Version__V1__DeleteClusterResponse;
 typedef struct Quark__Version__V1__SnapshotRecord Quark__Version__V1__SnapshotRecord;
@@ -377,6 +379,12 @@ struct  Quark__Version__V1__RegisterSiloRequest
    */
   size_t n_homes;
   Quark__Version__V1__HomeClaim **homes;
+  /*
+   * The instance ids of earlier processes with this silo id that have ended for certain; at most 16. Their slots need not
+   * wait for the end of their leases. The tracker ignores ids that it does not know, and those of another team.
+   */
+  size_t n_ended_instances;
+  ProtobufCBinaryData *ended_instances;
   char *if_match;
   char *request_id;
   char *who;
@@ -384,7 +392,7 @@ struct  Quark__Version__V1__RegisterSiloRequest
 };
 #define QUARK__VERSION__V1__REGISTER_SILO_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__register_silo_request__descriptor) \
-    , (char *)protobuf_c_empty_string, NULL, {0,NULL}, NULL, 0,NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, NULL, {0,NULL}, NULL, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__RegisterSiloResponse
@@ -534,6 +542,7 @@ struct  Quark__Version__V1__UnregisterSiloRequest
   char *silo_id;
   /*
    * The silo has ended its homed actors, so its slots need not wait for the end of its lease. Needs `incarnation`.
+   * The tracker ignores it if the silo belongs to another team.
    */
   protobuf_c_boolean homes_ended;
   /*
@@ -1416,6 +1425,37 @@ struct  Quark__Version__V1__ListClustersResponse
 #define QUARK__VERSION__V1__LIST_CLUSTERS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__list_clusters_response__descriptor) \
     , 0,NULL, (char *)protobuf_c_empty_string }
+
+
+struct  Quark__Version__V1__CreateClusterRequest
+{
+  ProtobufCMessage base;
+  /*
+   * Required, also for the cluster `default`.
+   */
+  char *cluster;
+  char *who;
+  char *why;
+};
+#define QUARK__VERSION__V1__CREATE_CLUSTER_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__create_cluster_request__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+
+
+struct  Quark__Version__V1__CreateClusterResponse
+{
+  ProtobufCMessage base;
+  Quark__Version__V1__Position *position;
+  Google__Protobuf__Duration *cache_ttl;
+  Google__Protobuf__Duration *age;
+  /*
+   * Nothing has changed, because the cluster exists and waits for nothing.
+   */
+  protobuf_c_boolean unchanged;
+};
+#define QUARK__VERSION__V1__CREATE_CLUSTER_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__create_cluster_response__descriptor) \
+    , NULL, NULL, NULL, 0 }
 
 
 struct  Quark__Version__V1__DeleteClusterRequest
@@ -2417,10 +2457,14 @@ struct  Quark__Version__V1__SiloSlots
    * How many of its slots should have moved, but stayed because an actor could not be saved.
    */
   uint32_t unsaved;
+  /*
+   * The silo has missed heartbeats. It keeps its slots until its lease is over.
+   */
+  protobuf_c_boolean suspect;
 };
 #define QUARK__VERSION__V1__SILO_SLOTS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__silo_slots__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, NULL, 0 }
+    , (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, NULL, 0, 0 }
 
 
 /*
@@ -3735,6 +3779,44 @@ Quark__Version__V1__ListClustersResponse *
 void   quark__version__v1__list_clusters_response__free_unpacked
                      (Quark__Version__V1__ListClustersResponse *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__CreateClusterRequest methods */
+void   quark__version__v1__create_cluster_request__init
+                     (Quark__Version__V1__CreateClusterRequest         *message);
+size_t quark__version__v1__create_cluster_request__get_packed_size
+                     (const Quark__Version__V1__CreateClusterRequest   *message);
+size_t quark__version__v1__create_cluster_request__pack
+                     (const Quark__Version__V1__CreateClusterRequest   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__create_cluster_request__pack_to_buffer
+                     (const Quark__Version__V1__CreateClusterRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__CreateClusterRequest *
+       quark__version__v1__create_cluster_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__create_cluster_request__free_unpacked
+                     (Quark__Version__V1__CreateClusterRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__CreateClusterResponse methods */
+void   quark__version__v1__create_cluster_response__init
+                     (Quark__Version__V1__CreateClusterResponse         *message);
+size_t quark__version__v1__create_cluster_response__get_packed_size
+                     (const Quark__Version__V1__CreateClusterResponse   *message);
+size_t quark__version__v1__create_cluster_response__pack
+                     (const Quark__Version__V1__CreateClusterResponse   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__create_cluster_response__pack_to_buffer
+                     (const Quark__Version__V1__CreateClusterResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__CreateClusterResponse *
+       quark__version__v1__create_cluster_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__create_cluster_response__free_unpacked
+                     (Quark__Version__V1__CreateClusterResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__DeleteClusterRequest methods */
 void   quark__version__v1__delete_cluster_request__init
                      (Quark__Version__V1__DeleteClusterRequest         *message);
@@ -5046,6 +5128,12 @@ typedef void (*Quark__Version__V1__ClusterInfo_Closure)
 typedef void (*Quark__Version__V1__ListClustersResponse_Closure)
                  (const Quark__Version__V1__ListClustersResponse *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__CreateClusterRequest_Closure)
+                 (const Quark__Version__V1__CreateClusterRequest *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__CreateClusterResponse_Closure)
+                 (const Quark__Version__V1__CreateClusterResponse *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__DeleteClusterRequest_Closure)
                  (const Quark__Version__V1__DeleteClusterRequest *message,
                   void *closure_data);
@@ -5293,6 +5381,8 @@ extern const ProtobufCMessageDescriptor quark__version__v1__get_cluster_status_r
 extern const ProtobufCMessageDescriptor quark__version__v1__list_clusters_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__cluster_info__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__list_clusters_response__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__create_cluster_request__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__create_cluster_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__delete_cluster_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__delete_cluster_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__snapshot_record__descriptor;

@@ -28,6 +28,7 @@ enum {
 /* quark.peer.v1.Packets */
 enum {
     PACKETS_FIELD_PACKETS = 1,
+    PACKETS_FIELD_UNWOKEN = 2,
 };
 
 /* quark.peer.v1.Packet */

@@ -10,6 +10,7 @@ static inline qvt_status put_google_protobuf_duration(struct buf *out, const Goo
 static inline qvt_status put_quark_version_v1_assembly_version_info(struct buf *out, const Quark__Version__V1__AssemblyVersionInfo *message);
 static inline qvt_status put_quark_version_v1_state_schema(struct buf *out, const Quark__Version__V1__StateSchema *message);
 static inline qvt_status put_google_protobuf_timestamp(struct buf *out, const Google__Protobuf__Timestamp *message);
+static inline qvt_status put_quark_version_v1_predecessor(struct buf *out, const Quark__Version__V1__Predecessor *message);
 static inline qvt_status put_quark_version_v1_health(struct buf *out, const Quark__Version__V1__Health *message);
 static inline qvt_status put_quark_version_v1_activity(struct buf *out, const Quark__Version__V1__Activity *message);
 
@@ -192,6 +193,12 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
         at = wire_write_text(at, 28, text_28);
         out->len = (size_t)(at - out->data);
     }
+    for (size_t i = 0; i < message->n_predecessors; i++) {
+        size_t offset = 0;
+        QVT_TRY(wire_open(out, 29, &offset));
+        QVT_TRY(put_quark_version_v1_predecessor(out, message->predecessors[i]));
+        QVT_TRY(wire_close(out, offset));
+    }
     if (message->last_heartbeat != NULL) {
         size_t offset = 0;
         QVT_TRY(wire_open(out, 30, &offset));
@@ -284,6 +291,20 @@ static inline qvt_status put_google_protobuf_timestamp(struct buf *out, const Go
         uint8_t *at = out->data + out->len;
         at = wire_write_uint(at, 1, (uint64_t)message->seconds);
         at = wire_write_uint(at, 2, (uint64_t)message->nanos);
+        out->len = (size_t)(at - out->data);
+    }
+    return QVT_OK;
+}
+
+static inline qvt_status put_quark_version_v1_predecessor(struct buf *out, const Quark__Version__V1__Predecessor *message)
+{
+    {
+        qvt_slice text_1 = qvt_slice_make(message->instance_id.data, message->instance_id.len);
+        QVT_TRY(RESERVE(out, 3 * WIRE_HEAD_MAX + text_1.len));
+        uint8_t *at = out->data + out->len;
+        at = wire_write_text(at, 1, text_1);
+        at = wire_write_uint(at, 2, message->incarnation);
+        at = wire_write_uint(at, 3, message->ended != 0);
         out->len = (size_t)(at - out->data);
     }
     return QVT_OK;

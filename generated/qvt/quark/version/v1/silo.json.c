@@ -42,6 +42,14 @@ static const struct json_field quark_version_v1_activity_fields[] = {
 const struct json_message_type quark_version_v1_activity_json_type = {
     &quark__version__v1__activity__descriptor, quark_version_v1_activity_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_predecessor_fields[] = {
+    {"instanceId", ",\"instanceId\":", NULL, NULL},
+    {"incarnation", ",\"incarnation\":", NULL, NULL},
+    {"ended", ",\"ended\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_predecessor_json_type = {
+    &quark__version__v1__predecessor__descriptor, quark_version_v1_predecessor_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_silo_info_fields[] = {
     {"siloId", ",\"siloId\":", NULL, NULL},
     {"instanceId", ",\"instanceId\":", NULL, NULL},
@@ -71,6 +79,7 @@ static const struct json_field quark_version_v1_silo_info_fields[] = {
     {"peerCertificate", ",\"peerCertificate\":", NULL, NULL},
     {"leaseOver", ",\"leaseOver\":", NULL, NULL},
     {"team", ",\"team\":", NULL, NULL},
+    {"predecessors", ",\"predecessors\":", &quark_version_v1_predecessor_json_type, NULL},
     {"lastHeartbeat", ",\"lastHeartbeat\":", &google_protobuf_timestamp_json_type, NULL},
     {"health", ",\"health\":", &quark_version_v1_health_json_type, NULL},
     {"activity", ",\"activity\":", &quark_version_v1_activity_json_type, NULL},
@@ -85,6 +94,7 @@ const struct json_message_type *const quark_version_v1_silo_json_types[] = {
     &quark_version_v1_assembly_version_info_json_type,
     &quark_version_v1_health_json_type,
     &quark_version_v1_activity_json_type,
+    &quark_version_v1_predecessor_json_type,
     &quark_version_v1_silo_info_json_type,
     NULL,
 };

@@ -22,6 +22,7 @@ static const struct json_field quark_version_v1_register_silo_request_fields[] =
     {"instanceId", ",\"instanceId\":", NULL, NULL},
     {"held", ",\"held\":", &quark_version_v1_held_incarnation_json_type, NULL},
     {"homes", ",\"homes\":", &quark_version_v1_home_claim_json_type, NULL},
+    {"endedInstances", ",\"endedInstances\":", NULL, NULL},
     {"ifMatch", ",\"ifMatch\":", NULL, NULL},
     {"requestId", ",\"requestId\":", NULL, NULL},
     {"who", ",\"who\":", NULL, NULL},
@@ -513,6 +514,23 @@ static const struct json_field quark_version_v1_list_clusters_response_fields[] 
 const struct json_message_type quark_version_v1_list_clusters_response_json_type = {
     &quark__version__v1__list_clusters_response__descriptor, quark_version_v1_list_clusters_response_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_create_cluster_request_fields[] = {
+    {"cluster", ",\"cluster\":", NULL, NULL},
+    {"who", ",\"who\":", NULL, NULL},
+    {"why", ",\"why\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_create_cluster_request_json_type = {
+    &quark__version__v1__create_cluster_request__descriptor, quark_version_v1_create_cluster_request_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_create_cluster_response_fields[] = {
+    {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
+    {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
+    {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
+    {"unchanged", ",\"unchanged\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_create_cluster_response_json_type = {
+    &quark__version__v1__create_cluster_response__descriptor, quark_version_v1_create_cluster_response_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_delete_cluster_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"force", ",\"force\":", NULL, NULL},
@@ -998,6 +1016,7 @@ static const struct json_field quark_version_v1_silo_slots_fields[] = {
     {"ended", ",\"ended\":", NULL, NULL},
     {"leaseLeft", ",\"leaseLeft\":", &google_protobuf_duration_json_type, NULL},
     {"unsaved", ",\"unsaved\":", NULL, NULL},
+    {"suspect", ",\"suspect\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_silo_slots_json_type = {
     &quark__version__v1__silo_slots__descriptor, quark_version_v1_silo_slots_fields, false, NULL, NULL};
@@ -1194,6 +1213,8 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_list_clusters_request_json_type,
     &quark_version_v1_cluster_info_json_type,
     &quark_version_v1_list_clusters_response_json_type,
+    &quark_version_v1_create_cluster_request_json_type,
+    &quark_version_v1_create_cluster_response_json_type,
     &quark_version_v1_delete_cluster_request_json_type,
     &quark_version_v1_delete_cluster_response_json_type,
     &quark_version_v1_snapshot_record_json_type,

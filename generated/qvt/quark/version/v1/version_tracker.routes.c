@@ -128,15 +128,14 @@ static const struct json_segment quark_version_v1_version_tracker_segments_23[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_24[] = {
     {"v1", NULL},
-    {"rollouts", NULL},
-    {NULL, "number"},
+    {"clusters", NULL},
+    {NULL, "cluster"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_25[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
+    {"rollouts", NULL},
+    {NULL, "number"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_26[] = {
@@ -148,16 +147,16 @@ static const struct json_segment quark_version_v1_version_tracker_segments_26[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_27[] = {
     {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
     {"silos", NULL},
-    {NULL, "silo_id"},
-    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_28[] = {
     {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_29[] = {
@@ -169,43 +168,43 @@ static const struct json_segment quark_version_v1_version_tracker_segments_29[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_30[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
     {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_31[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"compatible-silos", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_32[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"policy", NULL},
+    {"compatible-silos", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_33[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"policy", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_34[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"policy", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_35[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_34[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
+    {"policy", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_35[] = {
+    {"v1", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
     {"policy", NULL},
 };
 
@@ -213,20 +212,20 @@ static const struct json_segment quark_version_v1_version_tracker_segments_36[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"policies", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_37[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"policy", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"policies", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_38[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
     {"policy", NULL},
 };
 
@@ -234,21 +233,21 @@ static const struct json_segment quark_version_v1_version_tracker_segments_39[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"policies", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_40[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"status", NULL},
+    {"policies", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_41[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"snapshot", NULL},
+    {"status", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_42[] = {
@@ -262,56 +261,56 @@ static const struct json_segment quark_version_v1_version_tracker_segments_43[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"rollouts", NULL},
+    {"snapshot", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_44[] = {
-    {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"rollout", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_45[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"rollouts", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_46[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_45[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"rollout", NULL},
 };
 
+static const struct json_segment quark_version_v1_version_tracker_segments_46[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"rollouts", NULL},
+};
+
 static const struct json_segment quark_version_v1_version_tracker_segments_47[] = {
+    {"v1", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_48[] = {
     {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"ready", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_48[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_49[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"versions", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_49[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_50[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"stop-check", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_50[] = {
-    {"v1", NULL},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_51[] = {
@@ -323,88 +322,87 @@ static const struct json_segment quark_version_v1_version_tracker_segments_51[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_52[] = {
     {"v1", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_53[] = {
+    {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"drains", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_53[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_54[] = {
     {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"drain", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_54[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_55[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"state", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_55[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_56[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"state-floor", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_56[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_57[] = {
     {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"ended-moves", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_57[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_58[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"homes", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_58[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_59[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"moves", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_59[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_60[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"routes", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_60[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_61[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"audit", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_61[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_62[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"watch", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_62[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_63[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"expiry", NULL},
     {"resume", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_63[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_64[] = {
@@ -425,27 +423,26 @@ static const struct json_segment quark_version_v1_version_tracker_segments_65[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_66[] = {
     {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_67[] = {
+    {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_67[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_68[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"rollouts", NULL},
     {NULL, "number"},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_68[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_69[] = {
@@ -454,7 +451,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_69[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_70[] = {
@@ -470,9 +467,9 @@ static const struct json_segment quark_version_v1_version_tracker_segments_71[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"compatible-silos", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_72[] = {
@@ -481,7 +478,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_72[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"policy", NULL},
+    {"compatible-silos", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_73[] = {
@@ -508,7 +505,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_75[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_76[] = {
@@ -524,9 +521,9 @@ static const struct json_segment quark_version_v1_version_tracker_segments_77[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"ready", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_78[] = {
@@ -535,7 +532,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_78[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"drain", NULL},
+    {"ready", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_79[] = {
@@ -560,9 +557,9 @@ static const struct json_segment quark_version_v1_version_tracker_segments_81[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_82[] = {
@@ -571,10 +568,19 @@ static const struct json_segment quark_version_v1_version_tracker_segments_82[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"state-floor", NULL},
+    {"state", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_83[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"state-floor", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_84[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -583,7 +589,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_83[] 
     {"ended-moves", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_84[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_85[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -592,7 +598,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_84[] 
     {"homes", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_85[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_86[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -601,7 +607,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_85[] 
     {"moves", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_86[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_87[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -610,7 +616,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_86[] 
     {"routes", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_87[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_88[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -642,162 +648,164 @@ static const struct json_route quark_version_v1_version_tracker_route_list[] = {
     {JSON_VERB_GET, "/v1/clusters",
      quark_version_v1_version_tracker_segments_9, 2, 18, NULL},
     {JSON_VERB_GET, "/v1/snapshot",
-     quark_version_v1_version_tracker_segments_10, 2, 20, NULL},
+     quark_version_v1_version_tracker_segments_10, 2, 21, NULL},
     {JSON_VERB_PUT, "/v1/snapshot",
-     quark_version_v1_version_tracker_segments_11, 2, 21, "*"},
+     quark_version_v1_version_tracker_segments_11, 2, 22, "*"},
     {JSON_VERB_POST, "/v1/rollouts",
-     quark_version_v1_version_tracker_segments_12, 2, 23, "*"},
+     quark_version_v1_version_tracker_segments_12, 2, 24, "*"},
     {JSON_VERB_GET, "/v1/rollouts",
-     quark_version_v1_version_tracker_segments_13, 2, 25, NULL},
+     quark_version_v1_version_tracker_segments_13, 2, 26, NULL},
     {JSON_VERB_GET, "/v1/versions",
-     quark_version_v1_version_tracker_segments_14, 2, 28, NULL},
+     quark_version_v1_version_tracker_segments_14, 2, 29, NULL},
     {JSON_VERB_POST, "/v1/stop-check",
-     quark_version_v1_version_tracker_segments_15, 2, 29, "*"},
+     quark_version_v1_version_tracker_segments_15, 2, 30, "*"},
     {JSON_VERB_GET, "/v1/drains",
-     quark_version_v1_version_tracker_segments_16, 2, 32, NULL},
+     quark_version_v1_version_tracker_segments_16, 2, 33, NULL},
     {JSON_VERB_GET, "/v1/audit",
-     quark_version_v1_version_tracker_segments_17, 2, 40, NULL},
+     quark_version_v1_version_tracker_segments_17, 2, 41, NULL},
     {JSON_VERB_GET, "/v1/watch",
-     quark_version_v1_version_tracker_segments_18, 2, 41, NULL},
+     quark_version_v1_version_tracker_segments_18, 2, 42, NULL},
     {JSON_VERB_POST, "/v1/expiry/resume",
-     quark_version_v1_version_tracker_segments_19, 3, 22, "*"},
+     quark_version_v1_version_tracker_segments_19, 3, 23, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}",
      quark_version_v1_version_tracker_segments_20, 3, 1, NULL},
     {JSON_VERB_PATCH, "/v1/silos/{silo_id}",
      quark_version_v1_version_tracker_segments_21, 3, 3, "*"},
     {JSON_VERB_DELETE, "/v1/silos/{silo_id}",
      quark_version_v1_version_tracker_segments_22, 3, 4, NULL},
+    {JSON_VERB_PUT, "/v1/clusters/{cluster}",
+     quark_version_v1_version_tracker_segments_23, 3, 19, "*"},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}",
-     quark_version_v1_version_tracker_segments_23, 3, 19, NULL},
+     quark_version_v1_version_tracker_segments_24, 3, 20, NULL},
     {JSON_VERB_GET, "/v1/rollouts/{number}",
-     quark_version_v1_version_tracker_segments_24, 3, 24, NULL},
+     quark_version_v1_version_tracker_segments_25, 3, 25, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos",
-     quark_version_v1_version_tracker_segments_25, 4, 0, "*"},
+     quark_version_v1_version_tracker_segments_26, 4, 0, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos",
-     quark_version_v1_version_tracker_segments_26, 4, 2, NULL},
+     quark_version_v1_version_tracker_segments_27, 4, 2, NULL},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/heartbeat",
-     quark_version_v1_version_tracker_segments_27, 4, 5, "*"},
+     quark_version_v1_version_tracker_segments_28, 4, 5, "*"},
     {JSON_VERB_PUT, "/v1/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_28, 4, 7, "*"},
+     quark_version_v1_version_tracker_segments_29, 4, 7, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_29, 4, 8, NULL},
+     quark_version_v1_version_tracker_segments_30, 4, 8, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/capabilities",
-     quark_version_v1_version_tracker_segments_30, 4, 9, NULL},
+     quark_version_v1_version_tracker_segments_31, 4, 9, NULL},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/compatible-silos",
-     quark_version_v1_version_tracker_segments_31, 4, 11, NULL},
+     quark_version_v1_version_tracker_segments_32, 4, 11, NULL},
     {JSON_VERB_PUT, "/v1/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_32, 4, 12, "*"},
-    {JSON_VERB_PUT, "/v1/clusters/{cluster}/policy",
      quark_version_v1_version_tracker_segments_33, 4, 12, "*"},
+    {JSON_VERB_PUT, "/v1/clusters/{cluster}/policy",
+     quark_version_v1_version_tracker_segments_34, 4, 12, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_34, 4, 13, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/policy",
      quark_version_v1_version_tracker_segments_35, 4, 13, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/policy",
+     quark_version_v1_version_tracker_segments_36, 4, 13, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/policies",
-     quark_version_v1_version_tracker_segments_36, 4, 14, NULL},
+     quark_version_v1_version_tracker_segments_37, 4, 14, NULL},
     {JSON_VERB_DELETE, "/v1/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_37, 4, 15, NULL},
-    {JSON_VERB_DELETE, "/v1/clusters/{cluster}/policy",
      quark_version_v1_version_tracker_segments_38, 4, 15, NULL},
+    {JSON_VERB_DELETE, "/v1/clusters/{cluster}/policy",
+     quark_version_v1_version_tracker_segments_39, 4, 15, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/policies",
-     quark_version_v1_version_tracker_segments_39, 4, 16, "*"},
+     quark_version_v1_version_tracker_segments_40, 4, 16, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/status",
-     quark_version_v1_version_tracker_segments_40, 4, 17, NULL},
+     quark_version_v1_version_tracker_segments_41, 4, 17, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/snapshot",
-     quark_version_v1_version_tracker_segments_41, 4, 20, NULL},
+     quark_version_v1_version_tracker_segments_42, 4, 21, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/snapshot",
-     quark_version_v1_version_tracker_segments_42, 4, 21, "*"},
+     quark_version_v1_version_tracker_segments_43, 4, 22, "*"},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/rollouts",
-     quark_version_v1_version_tracker_segments_43, 4, 23, "*"},
+     quark_version_v1_version_tracker_segments_44, 4, 24, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_44, 4, 24, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts",
      quark_version_v1_version_tracker_segments_45, 4, 25, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts",
+     quark_version_v1_version_tracker_segments_46, 4, 26, NULL},
     {JSON_VERB_POST, "/v1/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_46, 4, 26, "*"},
+     quark_version_v1_version_tracker_segments_47, 4, 27, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/ready",
-     quark_version_v1_version_tracker_segments_47, 4, 27, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/versions",
      quark_version_v1_version_tracker_segments_48, 4, 28, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/versions",
+     quark_version_v1_version_tracker_segments_49, 4, 29, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/stop-check",
-     quark_version_v1_version_tracker_segments_49, 4, 29, "*"},
-    {JSON_VERB_POST, "/v1/silos/{silo_id}/drain",
      quark_version_v1_version_tracker_segments_50, 4, 30, "*"},
+    {JSON_VERB_POST, "/v1/silos/{silo_id}/drain",
+     quark_version_v1_version_tracker_segments_51, 4, 31, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_51, 4, 31, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/drains",
      quark_version_v1_version_tracker_segments_52, 4, 32, NULL},
-    {JSON_VERB_DELETE, "/v1/silos/{silo_id}/drain",
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/drains",
      quark_version_v1_version_tracker_segments_53, 4, 33, NULL},
-    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/state",
+    {JSON_VERB_DELETE, "/v1/silos/{silo_id}/drain",
      quark_version_v1_version_tracker_segments_54, 4, 34, NULL},
+    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/state",
+     quark_version_v1_version_tracker_segments_55, 4, 35, NULL},
     {JSON_VERB_PUT, "/v1/actor-types/{actor_type}/state-floor",
-     quark_version_v1_version_tracker_segments_55, 4, 35, "*"},
-    {JSON_VERB_POST, "/v1/silos/{silo_id}/ended-moves",
      quark_version_v1_version_tracker_segments_56, 4, 36, "*"},
+    {JSON_VERB_POST, "/v1/silos/{silo_id}/ended-moves",
+     quark_version_v1_version_tracker_segments_57, 4, 37, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/homes",
-     quark_version_v1_version_tracker_segments_57, 4, 37, NULL},
+     quark_version_v1_version_tracker_segments_58, 4, 38, NULL},
     {JSON_VERB_POST, "/v1/actor-types/{actor_type}/moves",
-     quark_version_v1_version_tracker_segments_58, 4, 38, "*"},
+     quark_version_v1_version_tracker_segments_59, 4, 39, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/routes",
-     quark_version_v1_version_tracker_segments_59, 4, 39, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/audit",
      quark_version_v1_version_tracker_segments_60, 4, 40, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/watch",
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/audit",
      quark_version_v1_version_tracker_segments_61, 4, 41, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/watch",
+     quark_version_v1_version_tracker_segments_62, 4, 42, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/expiry/resume",
-     quark_version_v1_version_tracker_segments_62, 5, 22, "*"},
+     quark_version_v1_version_tracker_segments_63, 5, 23, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_63, 5, 1, NULL},
+     quark_version_v1_version_tracker_segments_64, 5, 1, NULL},
     {JSON_VERB_PATCH, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_64, 5, 3, "*"},
+     quark_version_v1_version_tracker_segments_65, 5, 3, "*"},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_65, 5, 4, NULL},
+     quark_version_v1_version_tracker_segments_66, 5, 4, NULL},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_66, 5, 10, NULL},
+     quark_version_v1_version_tracker_segments_67, 5, 10, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts/{number}",
-     quark_version_v1_version_tracker_segments_67, 5, 24, NULL},
+     quark_version_v1_version_tracker_segments_68, 5, 25, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/heartbeat",
-     quark_version_v1_version_tracker_segments_68, 6, 5, "*"},
+     quark_version_v1_version_tracker_segments_69, 6, 5, "*"},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_69, 6, 7, "*"},
+     quark_version_v1_version_tracker_segments_70, 6, 7, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_70, 6, 8, NULL},
+     quark_version_v1_version_tracker_segments_71, 6, 8, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/compatible-silos",
-     quark_version_v1_version_tracker_segments_71, 6, 11, NULL},
+     quark_version_v1_version_tracker_segments_72, 6, 11, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_72, 6, 12, "*"},
+     quark_version_v1_version_tracker_segments_73, 6, 12, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_73, 6, 13, NULL},
+     quark_version_v1_version_tracker_segments_74, 6, 13, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_74, 6, 15, NULL},
+     quark_version_v1_version_tracker_segments_75, 6, 15, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_75, 6, 24, NULL},
+     quark_version_v1_version_tracker_segments_76, 6, 25, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_76, 6, 26, "*"},
+     quark_version_v1_version_tracker_segments_77, 6, 27, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/ready",
-     quark_version_v1_version_tracker_segments_77, 6, 27, NULL},
+     quark_version_v1_version_tracker_segments_78, 6, 28, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_78, 6, 30, "*"},
+     quark_version_v1_version_tracker_segments_79, 6, 31, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_79, 6, 31, NULL},
+     quark_version_v1_version_tracker_segments_80, 6, 32, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_80, 6, 33, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/state",
      quark_version_v1_version_tracker_segments_81, 6, 34, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/state",
+     quark_version_v1_version_tracker_segments_82, 6, 35, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/state-floor",
-     quark_version_v1_version_tracker_segments_82, 6, 35, "*"},
-    {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/ended-moves",
      quark_version_v1_version_tracker_segments_83, 6, 36, "*"},
+    {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/ended-moves",
+     quark_version_v1_version_tracker_segments_84, 6, 37, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/homes",
-     quark_version_v1_version_tracker_segments_84, 6, 37, NULL},
+     quark_version_v1_version_tracker_segments_85, 6, 38, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/moves",
-     quark_version_v1_version_tracker_segments_85, 6, 38, "*"},
+     quark_version_v1_version_tracker_segments_86, 6, 39, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/routes",
-     quark_version_v1_version_tracker_segments_86, 6, 39, NULL},
+     quark_version_v1_version_tracker_segments_87, 6, 40, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_87, 7, 10, NULL},
+     quark_version_v1_version_tracker_segments_88, 7, 10, NULL},
 };
 
-const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 88};
+const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 89};
 

@@ -92,6 +92,10 @@ typedef struct quark_version_v1_version_tracker_handlers {
     void (*get_cluster_status)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__GetClusterStatusRequest *request);
     /* Lists the clusters that the caller may read, in the order of their names, in pages. */
     void (*list_clusters)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ListClustersRequest *request);
+    /* Says that a cluster is new: no silo of an earlier life of it still runs actors. The tracker then gives out the slots of
+     * types with homes at once. If it does so already, nothing changes, and the answer is OK. FAILED_PRECONDITION, reason
+     * CLUSTER_NOT_NEW: the tracker knows of silos that may still hold slots. */
+    void (*create_cluster)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__CreateClusterRequest *request);
     /* Deletes a cluster with all of its silos, policies and settings. Watchers get one last change with every deletion. If
      * the cluster does not exist, nothing changes, and the answer is OK. */
     void (*delete_cluster)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__DeleteClusterRequest *request);
