@@ -9,6 +9,7 @@ qvt_library(qvt_rules
         etag.c
         health.c
         home.c
+        home_links.c
         home_plan.c
         incarnation.c
         placement.c

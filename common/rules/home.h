@@ -3,6 +3,7 @@
 #define QVT_RULES_HOME_H
 
 #include "base/buf.h"
+#include "quark/version/v1/homes.fields.h"
 #include "rules/placement.h"
 #include "rules/rollout.h"
 
@@ -16,9 +17,11 @@ struct home_slot {
     uint64_t term;
     uint64_t target; /* an incarnation; 0: the slot is not moving */
     uint64_t target_term;
+    enum proto_move_failure failure; /* why the holder gave the last move up */
     bool is_cancelled;
     bool is_pinned;
     bool is_overdue;
+    bool is_from_storage; /* the next move leaves out the actors whose save fails */
 };
 
 /* Whether a is a later state of the slot than b. Flags do not count. */

@@ -71,7 +71,7 @@ void home_slot_hand_over(struct home_slot *slot)
 
 void home_slot_stay(struct home_slot *slot)
 {
-    *slot = (struct home_slot){.holder = slot->holder, .term = HOME_TERM_NEW};
+    *slot = (struct home_slot){.holder = slot->holder, .term = HOME_TERM_NEW, .is_from_storage = slot->is_from_storage};
 }
 
 /* ---- the plan ---- */
@@ -151,6 +151,14 @@ static enum home_role role_of(const struct plan *plan, uint32_t silo)
     return silo == NOBODY ? HOME_GONE : plan->scene->silos[silo].role;
 }
 
+/* A holder that is gone sends no packets, so it needs no link. */
+static bool can_reach(const struct plan *plan, uint32_t holder, uint32_t taker)
+{
+    const struct home_scene *scene = plan->scene;
+    return role_of(plan, holder) == HOME_GONE ||
+           !home_links_bar(&scene->links, scene->silos[holder].incarnation, scene->silos[taker].incarnation);
+}
+
 static void end_broken_move(const struct plan *plan, struct home_slot *slot)
 {
     enum home_role holder = role_of(plan, index_of(plan, slot->holder));
@@ -209,7 +217,8 @@ static uint32_t best_taker(const struct plan *plan, uint32_t slot)
         uint32_t taker = plan->takers[i];
         int score =
             cost_of(&silos[taker], plan->wants_target[slot]) * 2 * (int)HOME_SLOTS + (int)plan->tallies[taker].load;
-        if ((best == NOBODY || score < best_score) && can_take(&silos[taker], holder, plan->wants_target[slot])) {
+        if ((best == NOBODY || score < best_score) && can_take(&silos[taker], holder, plan->wants_target[slot]) &&
+            can_reach(plan, plan->holders[slot], taker)) {
             best = taker;
             best_score = score;
         }
@@ -330,7 +339,7 @@ static uint32_t emptiest_peer(const struct plan *plan, uint32_t giver)
     for (uint32_t i = 0; i < plan->taker_count; i++) {
         uint32_t taker = plan->takers[i];
         if (plan->tallies[taker].load < below && silos[taker].rank == silos[giver].rank &&
-            can_take(&silos[taker], &silos[giver], false)) {
+            can_take(&silos[taker], &silos[giver], false) && can_reach(plan, giver, taker)) {
             best = taker;
             below = plan->tallies[taker].load;
         }
@@ -422,6 +431,10 @@ static void step_slot(struct plan *plan, uint32_t index, bool was_moving)
         slot->target = scene->silos[goal].incarnation;
         slot->target_term = HOME_TERM_NEW;
         slot->is_pinned = false;
+    } else if (!was_moving && goal == holder && !scene->rests[index]) {
+        /* The slot need not move any more. */
+        slot->failure = MOVE_FAILURE_UNSPECIFIED;
+        slot->is_from_storage = false;
     }
 }
 

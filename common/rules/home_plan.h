@@ -3,6 +3,7 @@
 #define QVT_RULES_HOME_PLAN_H
 
 #include "rules/home.h"
+#include "rules/home_links.h"
 
 /* Stands for a new term. The change that stores the slot replaces it with a number. */
 #define HOME_TERM_NEW UINT64_MAX
@@ -30,12 +31,13 @@ struct home_silo {
 struct home_scene {
     struct home_silo *silos; /* in ascending order of incarnations; all that the slots name are among them */
     uint32_t silo_count;
-    uint64_t rollout;       /* the number of the open rollout */
-    uint32_t basis_points;  /* its share; 0 if none is open */
-    uint64_t doubtful_term; /* moves up to this term began before the store lost data */
-    uint32_t moves_from;    /* how many slots may move away from one silo at a time */
-    uint32_t moves_to;      /* the same for moves to one silo */
-    bool rests[HOME_SLOTS]; /* the holder gave a move of the slot up a short time ago, so no move of it begins */
+    uint64_t rollout;        /* the number of the open rollout */
+    uint32_t basis_points;   /* its share; 0 if none is open */
+    uint64_t doubtful_term;  /* moves up to this term began before the store lost data */
+    uint32_t moves_from;     /* how many slots may move away from one silo at a time */
+    uint32_t moves_to;       /* the same for moves to one silo */
+    bool rests[HOME_SLOTS];  /* the holder gave a move of the slot up a short time ago, so no move of it begins */
+    struct home_links links; /* no move begins that they bar */
 };
 
 /* Describes a silo for the plan. A DEAD one is HOME_ENDED. state is NULL if the type had no rollout. */

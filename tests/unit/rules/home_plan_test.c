@@ -196,6 +196,31 @@ static void pinned_and_resting_slots_do_not_move_for_balance(void)
     CU_ASSERT(settle() == 512 && slots[1].holder == 1 && !slots[0].is_pinned);
 }
 
+static void no_move_takes_a_barred_link(void)
+{
+    begin_with(2);
+    (void)add_silo(HOME_CURRENT);
+    home_links_put(&scene.links, (struct home_link){1, 3, MOVE_FAILURE_UNREACHABLE});
+    CU_ASSERT(plan() == 0);
+    silos[0].role = HOME_LEAVES;
+    CU_ASSERT(settle() == 512 && held_by(2) == HOME_SLOTS);
+    home_links_put(&scene.links, (struct home_link){2, 3, MOVE_FAILURE_UNSPECIFIED});
+    CU_ASSERT(settle() == 512 && held_by(3) == 512);
+    home_links_put(&scene.links, (struct home_link){2, 3, MOVE_FAILURE_NO_PROGRESS});
+    silos[1].role = HOME_GONE;
+    CU_ASSERT(plan() == 512 && held_by(3) == HOME_SLOTS);
+}
+
+static void a_failure_is_forgotten_when_the_slot_need_not_move(void)
+{
+    begin_with(2);
+    slots[0].failure = MOVE_FAILURE_SAVE_FAILED;
+    slots[0].is_from_storage = scene.rests[0] = true;
+    CU_ASSERT(plan() == 0);
+    scene.rests[0] = false;
+    CU_ASSERT(home_plan(&scene, slots) == QVT_OK && home_slot_equal(&slots[0], &slots[1]));
+}
+
 static void slots_follow_a_rollout_and_its_rollback(void)
 {
     begin_with(3);
@@ -279,7 +304,8 @@ SUITE_MAIN("rules/home_plan", SUITE_CASE(first_holders_get_even_runs_of_slots),
            SUITE_CASE(only_the_share_of_a_silo_moves_when_it_comes_or_goes),
            SUITE_CASE(replacing_one_of_100_silos_changes_few_blocks),
            SUITE_CASE(slots_wait_for_the_leases_of_holder_and_target),
-           SUITE_CASE(pinned_and_resting_slots_do_not_move_for_balance),
+           SUITE_CASE(pinned_and_resting_slots_do_not_move_for_balance), SUITE_CASE(no_move_takes_a_barred_link),
+           SUITE_CASE(a_failure_is_forgotten_when_the_slot_need_not_move),
            SUITE_CASE(slots_follow_a_rollout_and_its_rollback),
            SUITE_CASE(another_version_takes_slots_only_if_it_reads_their_states),
            SUITE_CASE(random_stories_are_safe_and_come_to_an_even_end))
