@@ -173,6 +173,7 @@ static const struct bind_row policy_rows[] = {
     {POLICY_FIELD_RAMP, MESSAGE(ramp_fields), FLAG(qvt_policy, has_ramp)},
     {POLICY_FIELD_MIN_READY, MEMBER(qvt_policy, UINT32, min_ready)},
     {POLICY_FIELD_OTHER_CONTENTS, SKIPPED},
+    {POLICY_FIELD_BALANCE, SKIPPED},
     {POLICY_FIELD_NO_OLDER, MEMBER(qvt_policy, BOOL, no_older), FLAG(qvt_policy, has_no_older)},
     {POLICY_FIELD_MOD_REVISION, MEMBER(qvt_policy, UINT64, mod_revision)},
     {POLICY_FIELD_ETAG, MEMBER(qvt_policy, TEXT, etag)},

@@ -24,6 +24,23 @@ PB_BIND(quark_version_v1_Home, quark_version_v1_Home, AUTO)
 PB_BIND(quark_version_v1_MoveEnd, quark_version_v1_MoveEnd, AUTO)
 
 
+PB_BIND(quark_version_v1_LoadReport, quark_version_v1_LoadReport, AUTO)
 
 
+PB_BIND(quark_version_v1_TypeLoad, quark_version_v1_TypeLoad, AUTO)
+
+
+PB_BIND(quark_version_v1_ActorLoad, quark_version_v1_ActorLoad, AUTO)
+
+
+
+
+
+#ifndef PB_CONVERT_DOUBLE_FLOAT
+/* On some platforms (such as AVR), double is really float.
+ * To be able to encode/decode double on these platforms, you need.
+ * to define PB_CONVERT_DOUBLE_FLOAT in pb.h or compiler command line.
+ */
+PB_STATIC_ASSERT(sizeof(double) == 8, DOUBLE_MUST_BE_8_BYTES)
+#endif
 

@@ -62,6 +62,9 @@ typedef struct _quark_version_v1_SlotGroup {
     quark_version_v1_MoveFailure failure;
     /* An operator allows the next move to leave out the actors whose save fails. They start from storage. */
     bool from_storage;
+    /* The incarnation that gave the slots away because it was too busy or unhealthy. When the tracker evens out the numbers of
+ slots, it counts these for that silo, so it does not move them back. 0: they count for their holder. */
+    uint64_t counts_for;
 } quark_version_v1_SlotGroup;
 
 /* What the tracker knows of the way from one silo to the `peer_port` of another. If a link to a target has a failure, the
@@ -112,6 +115,39 @@ typedef struct _quark_version_v1_MoveEnd {
     quark_version_v1_MoveFailure failure;
 } quark_version_v1_MoveEnd;
 
+/* How busy the homed actors of a silo are, as an average over about the last minute. A load is the time that calls take, in
+ microseconds a second. So 1,000,000 is one thread that is always busy. */
+typedef struct _quark_version_v1_LoadReport {
+    /* The size of the silo: 0.001 to 1000. A silo with twice the weight gets twice the load. 0: 1. */
+    double weight;
+    /* Of all slots of all types. */
+    uint64_t load;
+    uint64_t calls_per_minute;
+    /* The sum of the terms of all slots that the silo holds, modulo 2^64. If the tracker gets another sum, the report is out
+ of date. */
+    uint64_t term_sum;
+    /* The time since the silo last got a slot. */
+    uint32_t measured_ms;
+    /* Each type at most once. All types together list at most 16,384 slots. */
+    pb_callback_t types;
+} quark_version_v1_LoadReport;
+
+/* The load of one actor type on one silo. The tracker ignores the slots that the silo does not hold, and their actors. */
+typedef struct _quark_version_v1_TypeLoad {
+    pb_callback_t actor_type;
+    /* In ascending order. Slots with next to no load are left out. */
+    pb_callback_t slots;
+    /* The load of each of these slots. */
+    pb_callback_t loads;
+    /* The busiest actors, at most 5. */
+    pb_callback_t actors;
+} quark_version_v1_TypeLoad;
+
+typedef struct _quark_version_v1_ActorLoad {
+    pb_callback_t actor_id;
+    uint32_t load;
+} quark_version_v1_ActorLoad;
+
 
 #ifdef __cplusplus
 extern "C" {
@@ -136,19 +172,28 @@ extern "C" {
 #define quark_version_v1_MoveEnd_failure_ENUMTYPE quark_version_v1_MoveFailure
 
 
+
+
+
 /* Initializer values for message structs */
-#define quark_version_v1_SlotGroup_init_default  {0, 0, 0, 0, 0, 0, 0, 0, _quark_version_v1_MoveFailure_MIN, 0}
+#define quark_version_v1_SlotGroup_init_default  {0, 0, 0, 0, 0, 0, 0, 0, _quark_version_v1_MoveFailure_MIN, 0, 0}
 #define quark_version_v1_PeerLink_init_default   {0, 0, _quark_version_v1_MoveFailure_MIN}
 #define quark_version_v1_HomeBlock_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_HomeClaim_init_default  {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_Home_init_default       {0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_MoveEnd_init_default    {0, 0, 0, _quark_version_v1_MoveFailure_MIN}
-#define quark_version_v1_SlotGroup_init_zero     {0, 0, 0, 0, 0, 0, 0, 0, _quark_version_v1_MoveFailure_MIN, 0}
+#define quark_version_v1_LoadReport_init_default {0, 0, 0, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_TypeLoad_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_ActorLoad_init_default  {{{NULL}, NULL}, 0}
+#define quark_version_v1_SlotGroup_init_zero     {0, 0, 0, 0, 0, 0, 0, 0, _quark_version_v1_MoveFailure_MIN, 0, 0}
 #define quark_version_v1_PeerLink_init_zero      {0, 0, _quark_version_v1_MoveFailure_MIN}
 #define quark_version_v1_HomeBlock_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_HomeClaim_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_Home_init_zero          {0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_MoveEnd_init_zero       {0, 0, 0, _quark_version_v1_MoveFailure_MIN}
+#define quark_version_v1_LoadReport_init_zero    {0, 0, 0, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_TypeLoad_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_ActorLoad_init_zero     {{{NULL}, NULL}, 0}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_SlotGroup_slots_tag     1
@@ -161,6 +206,7 @@ extern "C" {
 #define quark_version_v1_SlotGroup_overdue_tag   8
 #define quark_version_v1_SlotGroup_failure_tag   9
 #define quark_version_v1_SlotGroup_from_storage_tag 10
+#define quark_version_v1_SlotGroup_counts_for_tag 11
 #define quark_version_v1_PeerLink_holder_tag     1
 #define quark_version_v1_PeerLink_target_tag     2
 #define quark_version_v1_PeerLink_failure_tag    3
@@ -178,6 +224,18 @@ extern "C" {
 #define quark_version_v1_MoveEnd_target_term_tag 2
 #define quark_version_v1_MoveEnd_given_up_tag    3
 #define quark_version_v1_MoveEnd_failure_tag     4
+#define quark_version_v1_LoadReport_weight_tag   1
+#define quark_version_v1_LoadReport_load_tag     2
+#define quark_version_v1_LoadReport_calls_per_minute_tag 3
+#define quark_version_v1_LoadReport_term_sum_tag 4
+#define quark_version_v1_LoadReport_measured_ms_tag 5
+#define quark_version_v1_LoadReport_types_tag    6
+#define quark_version_v1_TypeLoad_actor_type_tag 1
+#define quark_version_v1_TypeLoad_slots_tag      2
+#define quark_version_v1_TypeLoad_loads_tag      3
+#define quark_version_v1_TypeLoad_actors_tag     4
+#define quark_version_v1_ActorLoad_actor_id_tag  1
+#define quark_version_v1_ActorLoad_load_tag      2
 
 /* Struct field encoding specification for nanopb */
 #define quark_version_v1_SlotGroup_FIELDLIST(X, a) \
@@ -190,7 +248,8 @@ X(a, STATIC,   SINGULAR, BOOL,     cancelled,         6) \
 X(a, STATIC,   SINGULAR, BOOL,     pinned,            7) \
 X(a, STATIC,   SINGULAR, BOOL,     overdue,           8) \
 X(a, STATIC,   SINGULAR, UENUM,    failure,           9) \
-X(a, STATIC,   SINGULAR, BOOL,     from_storage,     10)
+X(a, STATIC,   SINGULAR, BOOL,     from_storage,     10) \
+X(a, STATIC,   SINGULAR, UINT64,   counts_for,       11)
 #define quark_version_v1_SlotGroup_CALLBACK NULL
 #define quark_version_v1_SlotGroup_DEFAULT NULL
 
@@ -234,12 +293,41 @@ X(a, STATIC,   SINGULAR, UENUM,    failure,           4)
 #define quark_version_v1_MoveEnd_CALLBACK NULL
 #define quark_version_v1_MoveEnd_DEFAULT NULL
 
+#define quark_version_v1_LoadReport_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, DOUBLE,   weight,            1) \
+X(a, STATIC,   SINGULAR, UINT64,   load,              2) \
+X(a, STATIC,   SINGULAR, UINT64,   calls_per_minute,   3) \
+X(a, STATIC,   SINGULAR, FIXED64,  term_sum,          4) \
+X(a, STATIC,   SINGULAR, UINT32,   measured_ms,       5) \
+X(a, CALLBACK, REPEATED, MESSAGE,  types,             6)
+#define quark_version_v1_LoadReport_CALLBACK pb_default_field_callback
+#define quark_version_v1_LoadReport_DEFAULT NULL
+#define quark_version_v1_LoadReport_types_MSGTYPE quark_version_v1_TypeLoad
+
+#define quark_version_v1_TypeLoad_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   actor_type,        1) \
+X(a, CALLBACK, REPEATED, UINT32,   slots,             2) \
+X(a, CALLBACK, REPEATED, UINT32,   loads,             3) \
+X(a, CALLBACK, REPEATED, MESSAGE,  actors,            4)
+#define quark_version_v1_TypeLoad_CALLBACK pb_default_field_callback
+#define quark_version_v1_TypeLoad_DEFAULT NULL
+#define quark_version_v1_TypeLoad_actors_MSGTYPE quark_version_v1_ActorLoad
+
+#define quark_version_v1_ActorLoad_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   actor_id,          1) \
+X(a, STATIC,   SINGULAR, UINT32,   load,              2)
+#define quark_version_v1_ActorLoad_CALLBACK pb_default_field_callback
+#define quark_version_v1_ActorLoad_DEFAULT NULL
+
 extern const pb_msgdesc_t quark_version_v1_SlotGroup_msg;
 extern const pb_msgdesc_t quark_version_v1_PeerLink_msg;
 extern const pb_msgdesc_t quark_version_v1_HomeBlock_msg;
 extern const pb_msgdesc_t quark_version_v1_HomeClaim_msg;
 extern const pb_msgdesc_t quark_version_v1_Home_msg;
 extern const pb_msgdesc_t quark_version_v1_MoveEnd_msg;
+extern const pb_msgdesc_t quark_version_v1_LoadReport_msg;
+extern const pb_msgdesc_t quark_version_v1_TypeLoad_msg;
+extern const pb_msgdesc_t quark_version_v1_ActorLoad_msg;
 
 /* Defines for backwards compatibility with code written before nanopb-0.4.0 */
 #define quark_version_v1_SlotGroup_fields &quark_version_v1_SlotGroup_msg
@@ -248,14 +336,20 @@ extern const pb_msgdesc_t quark_version_v1_MoveEnd_msg;
 #define quark_version_v1_HomeClaim_fields &quark_version_v1_HomeClaim_msg
 #define quark_version_v1_Home_fields &quark_version_v1_Home_msg
 #define quark_version_v1_MoveEnd_fields &quark_version_v1_MoveEnd_msg
+#define quark_version_v1_LoadReport_fields &quark_version_v1_LoadReport_msg
+#define quark_version_v1_TypeLoad_fields &quark_version_v1_TypeLoad_msg
+#define quark_version_v1_ActorLoad_fields &quark_version_v1_ActorLoad_msg
 
 /* Maximum encoded size of messages (where known) */
 /* quark_version_v1_HomeBlock_size depends on runtime parameters */
 /* quark_version_v1_HomeClaim_size depends on runtime parameters */
 /* quark_version_v1_Home_size depends on runtime parameters */
+/* quark_version_v1_LoadReport_size depends on runtime parameters */
+/* quark_version_v1_TypeLoad_size depends on runtime parameters */
+/* quark_version_v1_ActorLoad_size depends on runtime parameters */
 #define quark_version_v1_MoveEnd_size            21
 #define quark_version_v1_PeerLink_size           24
-#define quark_version_v1_SlotGroup_size          60
+#define quark_version_v1_SlotGroup_size          71
 
 #ifdef __cplusplus
 } /* extern "C" */

@@ -19,3 +19,4 @@ PB_BIND(quark_version_v1_Policy, quark_version_v1_Policy, AUTO)
 
 
 
+

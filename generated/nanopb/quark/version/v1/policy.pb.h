@@ -54,6 +54,15 @@ typedef enum _quark_version_v1_OtherContents {
     quark_version_v1_OtherContents_OTHER_CONTENTS_REFUSE = 3
 } quark_version_v1_OtherContents;
 
+/* What the tracker evens out between the silos of an actor type with homes. */
+typedef enum _quark_version_v1_Balance {
+    quark_version_v1_Balance_BALANCE_UNSPECIFIED = 0,
+    /* The numbers of slots, and then the time that calls take. Unhealthy silos give slots away. The default. */
+    quark_version_v1_Balance_BALANCE_LOAD = 1,
+    /* Only the numbers of slots. */
+    quark_version_v1_Balance_BALANCE_COUNT = 2
+} quark_version_v1_Balance;
+
 /* Struct definitions */
 /* A new version, and the share of actors that may get it. If the share is above 0, pre-releases with the same numbers
  are offered like releases. An open rollout of the type overrides this. */
@@ -93,6 +102,7 @@ typedef struct _quark_version_v1_Policy {
     /* Never offer a version that is older than the one that the request names. It applies beside the mode. */
     bool has_no_older;
     bool no_older;
+    quark_version_v1_Balance balance;
     /* Output only: the revision of the record's last change. */
     uint64_t mod_revision;
     /* Output only: pass it as `if_match` to write only if nobody changed the record since. */
@@ -117,21 +127,26 @@ extern "C" {
 #define _quark_version_v1_OtherContents_MAX quark_version_v1_OtherContents_OTHER_CONTENTS_REFUSE
 #define _quark_version_v1_OtherContents_ARRAYSIZE ((quark_version_v1_OtherContents)(quark_version_v1_OtherContents_OTHER_CONTENTS_REFUSE+1))
 
+#define _quark_version_v1_Balance_MIN quark_version_v1_Balance_BALANCE_UNSPECIFIED
+#define _quark_version_v1_Balance_MAX quark_version_v1_Balance_BALANCE_COUNT
+#define _quark_version_v1_Balance_ARRAYSIZE ((quark_version_v1_Balance)(quark_version_v1_Balance_BALANCE_COUNT+1))
+
 
 #define quark_version_v1_RolloutPolicy_on_bad_version_ENUMTYPE quark_version_v1_BadVersionAction
 
 #define quark_version_v1_Policy_mode_ENUMTYPE quark_version_v1_CompatibilityMode
 #define quark_version_v1_Policy_selector_ENUMTYPE quark_version_v1_Selector
 #define quark_version_v1_Policy_other_contents_ENUMTYPE quark_version_v1_OtherContents
+#define quark_version_v1_Policy_balance_ENUMTYPE quark_version_v1_Balance
 
 
 /* Initializer values for message structs */
 #define quark_version_v1_Ramp_init_default       {{{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutPolicy_init_default {{{NULL}, NULL}, _quark_version_v1_BadVersionAction_MIN, 0}
-#define quark_version_v1_Policy_init_default     {{{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, false, quark_version_v1_Ramp_init_default, false, 0, _quark_version_v1_OtherContents_MIN, false, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_Policy_init_default     {{{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, false, quark_version_v1_Ramp_init_default, false, 0, _quark_version_v1_OtherContents_MIN, false, 0, _quark_version_v1_Balance_MIN, 0, {{NULL}, NULL}}
 #define quark_version_v1_Ramp_init_zero          {{{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutPolicy_init_zero {{{NULL}, NULL}, _quark_version_v1_BadVersionAction_MIN, 0}
-#define quark_version_v1_Policy_init_zero        {{{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, false, quark_version_v1_Ramp_init_zero, false, 0, _quark_version_v1_OtherContents_MIN, false, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_Policy_init_zero        {{{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, false, quark_version_v1_Ramp_init_zero, false, 0, _quark_version_v1_OtherContents_MIN, false, 0, _quark_version_v1_Balance_MIN, 0, {{NULL}, NULL}}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_Ramp_target_version_tag 1
@@ -148,6 +163,7 @@ extern "C" {
 #define quark_version_v1_Policy_min_ready_tag    6
 #define quark_version_v1_Policy_other_contents_tag 7
 #define quark_version_v1_Policy_no_older_tag     8
+#define quark_version_v1_Policy_balance_tag      10
 #define quark_version_v1_Policy_mod_revision_tag 19
 #define quark_version_v1_Policy_etag_tag         20
 
@@ -176,6 +192,7 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  ramp,              5) \
 X(a, STATIC,   OPTIONAL, UINT32,   min_ready,         6) \
 X(a, STATIC,   SINGULAR, UENUM,    other_contents,    7) \
 X(a, STATIC,   OPTIONAL, BOOL,     no_older,          8) \
+X(a, STATIC,   SINGULAR, UENUM,    balance,          10) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
 X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_Policy_CALLBACK pb_default_field_callback

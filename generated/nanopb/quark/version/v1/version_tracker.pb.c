@@ -312,7 +312,16 @@ PB_BIND(quark_version_v1_SlotMove, quark_version_v1_SlotMove, AUTO)
 PB_BIND(quark_version_v1_BlockedLink, quark_version_v1_BlockedLink, AUTO)
 
 
-PB_BIND(quark_version_v1_GetHomesResponse, quark_version_v1_GetHomesResponse, AUTO)
+PB_BIND(quark_version_v1_HotSlot, quark_version_v1_HotSlot, AUTO)
+
+
+PB_BIND(quark_version_v1_HotActor, quark_version_v1_HotActor, AUTO)
+
+
+PB_BIND(quark_version_v1_PastMove, quark_version_v1_PastMove, AUTO)
+
+
+PB_BIND(quark_version_v1_GetHomesResponse, quark_version_v1_GetHomesResponse, 2)
 
 
 PB_BIND(quark_version_v1_MoveActorRequest, quark_version_v1_MoveActorRequest, AUTO)
@@ -353,4 +362,13 @@ PB_BIND(quark_version_v1_WatchProgress, quark_version_v1_WatchProgress, AUTO)
 
 
 
+
+
+#ifndef PB_CONVERT_DOUBLE_FLOAT
+/* On some platforms (such as AVR), double is really float.
+ * To be able to encode/decode double on these platforms, you need.
+ * to define PB_CONVERT_DOUBLE_FLOAT in pb.h or compiler command line.
+ */
+PB_STATIC_ASSERT(sizeof(double) == 8, DOUBLE_MUST_BE_8_BYTES)
+#endif
 

@@ -137,6 +137,23 @@ typedef enum _quark_version_v1_StopResult {
     quark_version_v1_StopResult_STOP_RESULT_BLOCKED = 3
 } quark_version_v1_StopResult;
 
+/* Why slots moved. */
+typedef enum _quark_version_v1_MoveReason {
+    quark_version_v1_MoveReason_MOVE_REASON_UNSPECIFIED = 0,
+    /* The holder had more slots than the target. */
+    quark_version_v1_MoveReason_MOVE_REASON_COUNT = 1,
+    /* The holder was busier than the target. */
+    quark_version_v1_MoveReason_MOVE_REASON_LOAD = 2,
+    /* The holder was unhealthy. */
+    quark_version_v1_MoveReason_MOVE_REASON_UNHEALTHY = 3,
+    /* The holder was draining or shutting down. */
+    quark_version_v1_MoveReason_MOVE_REASON_LEAVING = 4,
+    /* The slots belong to the target's version, as in a rollout or a rollback. */
+    quark_version_v1_MoveReason_MOVE_REASON_VERSION = 5,
+    /* An operator asked for it. */
+    quark_version_v1_MoveReason_MOVE_REASON_OPERATOR = 6
+} quark_version_v1_MoveReason;
+
 /* Struct definitions */
 /* The incarnation that a silo already has. A tracker that lost its data gives the silo the same one again. */
 typedef struct _quark_version_v1_HeldIncarnation {
@@ -319,6 +336,9 @@ typedef struct _quark_version_v1_HeartbeatRequest {
     /* The number of this report of `calls`. A process counts its reports from 1. If a heartbeat gets no answer, send the same calls
  with the same number again, and the tracker counts them once. Left out: the tracker counts the calls of every heartbeat. */
     uint64_t report;
+    /* Only from a silo with homed types. It replaces the last one. */
+    bool has_load;
+    quark_version_v1_LoadReport load;
 } quark_version_v1_HeartbeatRequest;
 
 typedef struct _quark_version_v1_HeartbeatResponse {
@@ -1379,6 +1399,16 @@ typedef struct _quark_version_v1_SiloSlots {
     uint32_t unsaved;
     /* The silo has missed heartbeats. It keeps its slots until its lease is over. */
     bool suspect;
+    /* How many threads the calls of all its homed types keep busy, over about the last minute. Left out: the tracker has no
+ recent report. Then `weight` and `type_load` are left out too. */
+    bool has_load;
+    double load;
+    /* The part of `load` that belongs to this actor type. */
+    double type_load;
+    double weight;
+    /* `load` divided by `weight`, against the mean of the type's silos. 1: the silo has its share. 0: no silo has load. */
+    double relative_load;
+    bool unhealthy;
 } quark_version_v1_SiloSlots;
 
 /* A slot that is moving. An id is empty if the incarnation is no longer on record. */
@@ -1404,6 +1434,32 @@ typedef struct _quark_version_v1_BlockedLink {
     quark_version_v1_MoveFailure failure;
 } quark_version_v1_BlockedLink;
 
+typedef struct _quark_version_v1_HotSlot {
+    uint32_t slot;
+    pb_callback_t silo_id;
+    /* How many threads its calls keep busy. */
+    double load;
+} quark_version_v1_HotSlot;
+
+typedef struct _quark_version_v1_HotActor {
+    pb_callback_t actor_id;
+    uint32_t slot;
+    pb_callback_t silo_id;
+    /* How much of one thread its calls keep busy. */
+    double load;
+} quark_version_v1_HotActor;
+
+/* Moves that began together, between the same two silos and for the same reason. The holder may have given them up. */
+typedef struct _quark_version_v1_PastMove {
+    bool has_began_at;
+    google_protobuf_Timestamp began_at;
+    pb_callback_t from_silo_id;
+    pb_callback_t to_silo_id;
+    /* How many slots. */
+    uint32_t slots;
+    quark_version_v1_MoveReason reason;
+} quark_version_v1_PastMove;
+
 typedef struct _quark_version_v1_GetHomesResponse {
     bool has_position;
     quark_version_v1_Position position;
@@ -1424,6 +1480,13 @@ typedef struct _quark_version_v1_GetHomesResponse {
     pb_callback_t waits_for;
     /* The oldest first. */
     pb_callback_t blocked_links;
+    /* LOAD or COUNT, as the policy says. */
+    quark_version_v1_Balance balance;
+    /* At most 10 of each, the busiest first. */
+    pb_callback_t hot_slots;
+    pb_callback_t hot_actors;
+    /* The last moves that this tracker saw begin, the newest first. At most 20. */
+    pb_callback_t last_moves;
 } quark_version_v1_GetHomesResponse;
 
 typedef struct _quark_version_v1_MoveActorRequest {
@@ -1617,6 +1680,10 @@ extern "C" {
 #define _quark_version_v1_StopResult_MAX quark_version_v1_StopResult_STOP_RESULT_BLOCKED
 #define _quark_version_v1_StopResult_ARRAYSIZE ((quark_version_v1_StopResult)(quark_version_v1_StopResult_STOP_RESULT_BLOCKED+1))
 
+#define _quark_version_v1_MoveReason_MIN quark_version_v1_MoveReason_MOVE_REASON_UNSPECIFIED
+#define _quark_version_v1_MoveReason_MAX quark_version_v1_MoveReason_MOVE_REASON_OPERATOR
+#define _quark_version_v1_MoveReason_ARRAYSIZE ((quark_version_v1_MoveReason)(quark_version_v1_MoveReason_MOVE_REASON_OPERATOR+1))
+
 
 
 
@@ -1744,6 +1811,11 @@ extern "C" {
 
 
 
+#define quark_version_v1_PastMove_reason_ENUMTYPE quark_version_v1_MoveReason
+
+#define quark_version_v1_GetHomesResponse_balance_ENUMTYPE quark_version_v1_Balance
+
+
 
 
 
@@ -1769,7 +1841,7 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
-#define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_default}
 #define quark_version_v1_HeartbeatResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloVersionsRequest_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
@@ -1856,10 +1928,13 @@ extern "C" {
 #define quark_version_v1_EndMovesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_EndMovesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_GetHomesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
-#define quark_version_v1_SiloSlots_init_default  {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_default, 0, 0}
+#define quark_version_v1_SiloSlots_init_default  {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_default, 0, 0, false, 0, 0, 0, 0, 0}
 #define quark_version_v1_SlotMove_init_default   {0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_BlockedLink_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_MoveFailure_MIN}
-#define quark_version_v1_GetHomesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_HotSlot_init_default    {0, {{NULL}, NULL}, 0}
+#define quark_version_v1_HotActor_init_default   {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_PastMove_init_default   {false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_MoveReason_MIN}
+#define quark_version_v1_GetHomesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_Balance_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_MoveActorRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_MoveActorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Home_init_default, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_default {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
@@ -1882,7 +1957,7 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
-#define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_zero}
 #define quark_version_v1_HeartbeatResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloVersionsRequest_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
@@ -1969,10 +2044,13 @@ extern "C" {
 #define quark_version_v1_EndMovesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_EndMovesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_GetHomesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
-#define quark_version_v1_SiloSlots_init_zero     {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_zero, 0, 0}
+#define quark_version_v1_SiloSlots_init_zero     {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_zero, 0, 0, false, 0, 0, 0, 0, 0}
 #define quark_version_v1_SlotMove_init_zero      {0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_BlockedLink_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_MoveFailure_MIN}
-#define quark_version_v1_GetHomesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_HotSlot_init_zero       {0, {{NULL}, NULL}, 0}
+#define quark_version_v1_HotActor_init_zero      {{{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_PastMove_init_zero      {false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_MoveReason_MIN}
+#define quark_version_v1_GetHomesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_Balance_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_MoveActorRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_MoveActorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Home_init_zero, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_zero {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
@@ -2064,6 +2142,7 @@ extern "C" {
 #define quark_version_v1_HeartbeatRequest_calls_tag 6
 #define quark_version_v1_HeartbeatRequest_empty_tag 7
 #define quark_version_v1_HeartbeatRequest_report_tag 8
+#define quark_version_v1_HeartbeatRequest_load_tag 9
 #define quark_version_v1_HeartbeatResponse_position_tag 1
 #define quark_version_v1_HeartbeatResponse_cache_ttl_tag 2
 #define quark_version_v1_HeartbeatResponse_age_tag 3
@@ -2512,6 +2591,11 @@ extern "C" {
 #define quark_version_v1_SiloSlots_lease_left_tag 9
 #define quark_version_v1_SiloSlots_unsaved_tag   10
 #define quark_version_v1_SiloSlots_suspect_tag   11
+#define quark_version_v1_SiloSlots_load_tag      12
+#define quark_version_v1_SiloSlots_type_load_tag 13
+#define quark_version_v1_SiloSlots_weight_tag    14
+#define quark_version_v1_SiloSlots_relative_load_tag 15
+#define quark_version_v1_SiloSlots_unhealthy_tag 16
 #define quark_version_v1_SlotMove_slot_tag       1
 #define quark_version_v1_SlotMove_from_silo_id_tag 2
 #define quark_version_v1_SlotMove_to_silo_id_tag 3
@@ -2523,6 +2607,18 @@ extern "C" {
 #define quark_version_v1_BlockedLink_address_tag 3
 #define quark_version_v1_BlockedLink_peer_port_tag 4
 #define quark_version_v1_BlockedLink_failure_tag 5
+#define quark_version_v1_HotSlot_slot_tag        1
+#define quark_version_v1_HotSlot_silo_id_tag     2
+#define quark_version_v1_HotSlot_load_tag        3
+#define quark_version_v1_HotActor_actor_id_tag   1
+#define quark_version_v1_HotActor_slot_tag       2
+#define quark_version_v1_HotActor_silo_id_tag    3
+#define quark_version_v1_HotActor_load_tag       4
+#define quark_version_v1_PastMove_began_at_tag   1
+#define quark_version_v1_PastMove_from_silo_id_tag 2
+#define quark_version_v1_PastMove_to_silo_id_tag 3
+#define quark_version_v1_PastMove_slots_tag      4
+#define quark_version_v1_PastMove_reason_tag     5
 #define quark_version_v1_GetHomesResponse_position_tag 1
 #define quark_version_v1_GetHomesResponse_cache_ttl_tag 2
 #define quark_version_v1_GetHomesResponse_age_tag 3
@@ -2532,6 +2628,10 @@ extern "C" {
 #define quark_version_v1_GetHomesResponse_hold_left_tag 7
 #define quark_version_v1_GetHomesResponse_waits_for_tag 8
 #define quark_version_v1_GetHomesResponse_blocked_links_tag 9
+#define quark_version_v1_GetHomesResponse_balance_tag 10
+#define quark_version_v1_GetHomesResponse_hot_slots_tag 11
+#define quark_version_v1_GetHomesResponse_hot_actors_tag 12
+#define quark_version_v1_GetHomesResponse_last_moves_tag 13
 #define quark_version_v1_MoveActorRequest_cluster_tag 1
 #define quark_version_v1_MoveActorRequest_actor_type_tag 2
 #define quark_version_v1_MoveActorRequest_actor_id_tag 3
@@ -2748,12 +2848,14 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  activity,          4) \
 X(a, STATIC,   SINGULAR, UINT64,   incarnation,       5) \
 X(a, CALLBACK, REPEATED, MESSAGE,  calls,             6) \
 X(a, STATIC,   SINGULAR, BOOL,     empty,             7) \
-X(a, STATIC,   SINGULAR, UINT64,   report,            8)
+X(a, STATIC,   SINGULAR, UINT64,   report,            8) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  load,              9)
 #define quark_version_v1_HeartbeatRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_HeartbeatRequest_DEFAULT NULL
 #define quark_version_v1_HeartbeatRequest_health_MSGTYPE quark_version_v1_Health
 #define quark_version_v1_HeartbeatRequest_activity_MSGTYPE quark_version_v1_Activity
 #define quark_version_v1_HeartbeatRequest_calls_MSGTYPE quark_version_v1_CallCount
+#define quark_version_v1_HeartbeatRequest_load_MSGTYPE quark_version_v1_LoadReport
 
 #define quark_version_v1_HeartbeatResponse_FIELDLIST(X, a) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
@@ -3730,7 +3832,12 @@ X(a, STATIC,   SINGULAR, UINT32,   pinned,            7) \
 X(a, STATIC,   SINGULAR, BOOL,     ended,             8) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  lease_left,        9) \
 X(a, STATIC,   SINGULAR, UINT32,   unsaved,          10) \
-X(a, STATIC,   SINGULAR, BOOL,     suspect,          11)
+X(a, STATIC,   SINGULAR, BOOL,     suspect,          11) \
+X(a, STATIC,   OPTIONAL, DOUBLE,   load,             12) \
+X(a, STATIC,   SINGULAR, DOUBLE,   type_load,        13) \
+X(a, STATIC,   SINGULAR, DOUBLE,   weight,           14) \
+X(a, STATIC,   SINGULAR, DOUBLE,   relative_load,    15) \
+X(a, STATIC,   SINGULAR, BOOL,     unhealthy,        16)
 #define quark_version_v1_SiloSlots_CALLBACK pb_default_field_callback
 #define quark_version_v1_SiloSlots_DEFAULT NULL
 #define quark_version_v1_SiloSlots_lease_left_MSGTYPE google_protobuf_Duration
@@ -3754,6 +3861,31 @@ X(a, STATIC,   SINGULAR, UENUM,    failure,           5)
 #define quark_version_v1_BlockedLink_CALLBACK pb_default_field_callback
 #define quark_version_v1_BlockedLink_DEFAULT NULL
 
+#define quark_version_v1_HotSlot_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, UINT32,   slot,              1) \
+X(a, CALLBACK, SINGULAR, STRING,   silo_id,           2) \
+X(a, STATIC,   SINGULAR, DOUBLE,   load,              3)
+#define quark_version_v1_HotSlot_CALLBACK pb_default_field_callback
+#define quark_version_v1_HotSlot_DEFAULT NULL
+
+#define quark_version_v1_HotActor_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   actor_id,          1) \
+X(a, STATIC,   SINGULAR, UINT32,   slot,              2) \
+X(a, CALLBACK, SINGULAR, STRING,   silo_id,           3) \
+X(a, STATIC,   SINGULAR, DOUBLE,   load,              4)
+#define quark_version_v1_HotActor_CALLBACK pb_default_field_callback
+#define quark_version_v1_HotActor_DEFAULT NULL
+
+#define quark_version_v1_PastMove_FIELDLIST(X, a) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  began_at,          1) \
+X(a, CALLBACK, SINGULAR, STRING,   from_silo_id,      2) \
+X(a, CALLBACK, SINGULAR, STRING,   to_silo_id,        3) \
+X(a, STATIC,   SINGULAR, UINT32,   slots,             4) \
+X(a, STATIC,   SINGULAR, UENUM,    reason,            5)
+#define quark_version_v1_PastMove_CALLBACK pb_default_field_callback
+#define quark_version_v1_PastMove_DEFAULT NULL
+#define quark_version_v1_PastMove_began_at_MSGTYPE google_protobuf_Timestamp
+
 #define quark_version_v1_GetHomesResponse_FIELDLIST(X, a) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
@@ -3763,7 +3895,11 @@ X(a, CALLBACK, REPEATED, MESSAGE,  moves,             5) \
 X(a, STATIC,   SINGULAR, UINT32,   unheld_slots,      6) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  hold_left,         7) \
 X(a, CALLBACK, SINGULAR, STRING,   waits_for,         8) \
-X(a, CALLBACK, REPEATED, MESSAGE,  blocked_links,     9)
+X(a, CALLBACK, REPEATED, MESSAGE,  blocked_links,     9) \
+X(a, STATIC,   SINGULAR, UENUM,    balance,          10) \
+X(a, CALLBACK, REPEATED, MESSAGE,  hot_slots,        11) \
+X(a, CALLBACK, REPEATED, MESSAGE,  hot_actors,       12) \
+X(a, CALLBACK, REPEATED, MESSAGE,  last_moves,       13)
 #define quark_version_v1_GetHomesResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_GetHomesResponse_DEFAULT NULL
 #define quark_version_v1_GetHomesResponse_position_MSGTYPE quark_version_v1_Position
@@ -3773,6 +3909,9 @@ X(a, CALLBACK, REPEATED, MESSAGE,  blocked_links,     9)
 #define quark_version_v1_GetHomesResponse_moves_MSGTYPE quark_version_v1_SlotMove
 #define quark_version_v1_GetHomesResponse_hold_left_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_GetHomesResponse_blocked_links_MSGTYPE quark_version_v1_BlockedLink
+#define quark_version_v1_GetHomesResponse_hot_slots_MSGTYPE quark_version_v1_HotSlot
+#define quark_version_v1_GetHomesResponse_hot_actors_MSGTYPE quark_version_v1_HotActor
+#define quark_version_v1_GetHomesResponse_last_moves_MSGTYPE quark_version_v1_PastMove
 
 #define quark_version_v1_MoveActorRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
@@ -4000,6 +4139,9 @@ extern const pb_msgdesc_t quark_version_v1_GetHomesRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_SiloSlots_msg;
 extern const pb_msgdesc_t quark_version_v1_SlotMove_msg;
 extern const pb_msgdesc_t quark_version_v1_BlockedLink_msg;
+extern const pb_msgdesc_t quark_version_v1_HotSlot_msg;
+extern const pb_msgdesc_t quark_version_v1_HotActor_msg;
+extern const pb_msgdesc_t quark_version_v1_PastMove_msg;
 extern const pb_msgdesc_t quark_version_v1_GetHomesResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_MoveActorRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_MoveActorResponse_msg;
@@ -4115,6 +4257,9 @@ extern const pb_msgdesc_t quark_version_v1_WatchProgress_msg;
 #define quark_version_v1_SiloSlots_fields &quark_version_v1_SiloSlots_msg
 #define quark_version_v1_SlotMove_fields &quark_version_v1_SlotMove_msg
 #define quark_version_v1_BlockedLink_fields &quark_version_v1_BlockedLink_msg
+#define quark_version_v1_HotSlot_fields &quark_version_v1_HotSlot_msg
+#define quark_version_v1_HotActor_fields &quark_version_v1_HotActor_msg
+#define quark_version_v1_PastMove_fields &quark_version_v1_PastMove_msg
 #define quark_version_v1_GetHomesResponse_fields &quark_version_v1_GetHomesResponse_msg
 #define quark_version_v1_MoveActorRequest_fields &quark_version_v1_MoveActorRequest_msg
 #define quark_version_v1_MoveActorResponse_fields &quark_version_v1_MoveActorResponse_msg
@@ -4214,6 +4359,9 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_SiloSlots_size depends on runtime parameters */
 /* quark_version_v1_SlotMove_size depends on runtime parameters */
 /* quark_version_v1_BlockedLink_size depends on runtime parameters */
+/* quark_version_v1_HotSlot_size depends on runtime parameters */
+/* quark_version_v1_HotActor_size depends on runtime parameters */
+/* quark_version_v1_PastMove_size depends on runtime parameters */
 /* quark_version_v1_GetHomesResponse_size depends on runtime parameters */
 /* quark_version_v1_MoveActorRequest_size depends on runtime parameters */
 /* quark_version_v1_MoveActorResponse_size depends on runtime parameters */

@@ -277,7 +277,142 @@ void   quark__version__v1__move_end__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__move_end__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor quark__version__v1__slot_group__field_descriptors[10] =
+void   quark__version__v1__load_report__init
+                     (Quark__Version__V1__LoadReport         *message)
+{
+  static const Quark__Version__V1__LoadReport init_value = QUARK__VERSION__V1__LOAD_REPORT__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__load_report__get_packed_size
+                     (const Quark__Version__V1__LoadReport *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__load_report__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__load_report__pack
+                     (const Quark__Version__V1__LoadReport *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__load_report__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__load_report__pack_to_buffer
+                     (const Quark__Version__V1__LoadReport *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__load_report__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__LoadReport *
+       quark__version__v1__load_report__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__LoadReport *)
+     protobuf_c_message_unpack (&quark__version__v1__load_report__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__load_report__free_unpacked
+                     (Quark__Version__V1__LoadReport *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__load_report__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__type_load__init
+                     (Quark__Version__V1__TypeLoad         *message)
+{
+  static const Quark__Version__V1__TypeLoad init_value = QUARK__VERSION__V1__TYPE_LOAD__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__type_load__get_packed_size
+                     (const Quark__Version__V1__TypeLoad *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__type_load__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__type_load__pack
+                     (const Quark__Version__V1__TypeLoad *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__type_load__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__type_load__pack_to_buffer
+                     (const Quark__Version__V1__TypeLoad *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__type_load__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__TypeLoad *
+       quark__version__v1__type_load__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__TypeLoad *)
+     protobuf_c_message_unpack (&quark__version__v1__type_load__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__type_load__free_unpacked
+                     (Quark__Version__V1__TypeLoad *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__type_load__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__actor_load__init
+                     (Quark__Version__V1__ActorLoad         *message)
+{
+  static const Quark__Version__V1__ActorLoad init_value = QUARK__VERSION__V1__ACTOR_LOAD__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__actor_load__get_packed_size
+                     (const Quark__Version__V1__ActorLoad *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__actor_load__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__actor_load__pack
+                     (const Quark__Version__V1__ActorLoad *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__actor_load__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__actor_load__pack_to_buffer
+                     (const Quark__Version__V1__ActorLoad *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__actor_load__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__ActorLoad *
+       quark__version__v1__actor_load__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__ActorLoad *)
+     protobuf_c_message_unpack (&quark__version__v1__actor_load__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__actor_load__free_unpacked
+                     (Quark__Version__V1__ActorLoad *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__actor_load__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+static const ProtobufCFieldDescriptor quark__version__v1__slot_group__field_descriptors[11] =
 {
   {
     "slots",
@@ -399,9 +534,22 @@ static const ProtobufCFieldDescriptor quark__version__v1__slot_group__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "counts_for",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotGroup, counts_for),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__slot_group__field_indices_by_name[] = {
   5,   /* field[5] = cancelled */
+  10,   /* field[10] = counts_for */
   8,   /* field[8] = failure */
   9,   /* field[9] = from_storage */
   1,   /* field[1] = holder */
@@ -415,7 +563,7 @@ static const unsigned quark__version__v1__slot_group__field_indices_by_name[] = 
 static const ProtobufCIntRange quark__version__v1__slot_group__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 10 }
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__slot_group__descriptor =
 {
@@ -425,7 +573,7 @@ const ProtobufCMessageDescriptor quark__version__v1__slot_group__descriptor =
   "Quark__Version__V1__SlotGroup",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SlotGroup),
-  10,
+  11,
   quark__version__v1__slot_group__field_descriptors,
   quark__version__v1__slot_group__field_indices_by_name,
   1,  quark__version__v1__slot_group__number_ranges,
@@ -777,6 +925,237 @@ const ProtobufCMessageDescriptor quark__version__v1__move_end__descriptor =
   quark__version__v1__move_end__field_indices_by_name,
   1,  quark__version__v1__move_end__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__move_end__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__load_report__field_descriptors[6] =
+{
+  {
+    "weight",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_DOUBLE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__LoadReport, weight),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "load",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__LoadReport, load),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "calls_per_minute",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__LoadReport, calls_per_minute),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "term_sum",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__LoadReport, term_sum),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "measured_ms",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__LoadReport, measured_ms),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "types",
+    6,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__LoadReport, n_types),
+    offsetof(Quark__Version__V1__LoadReport, types),
+    &quark__version__v1__type_load__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__load_report__field_indices_by_name[] = {
+  2,   /* field[2] = calls_per_minute */
+  1,   /* field[1] = load */
+  4,   /* field[4] = measured_ms */
+  3,   /* field[3] = term_sum */
+  5,   /* field[5] = types */
+  0,   /* field[0] = weight */
+};
+static const ProtobufCIntRange quark__version__v1__load_report__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 6 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__load_report__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.LoadReport",
+  "LoadReport",
+  "Quark__Version__V1__LoadReport",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__LoadReport),
+  6,
+  quark__version__v1__load_report__field_descriptors,
+  quark__version__v1__load_report__field_indices_by_name,
+  1,  quark__version__v1__load_report__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__load_report__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__type_load__field_descriptors[4] =
+{
+  {
+    "actor_type",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__TypeLoad, actor_type),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "slots",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT32,
+    offsetof(Quark__Version__V1__TypeLoad, n_slots),
+    offsetof(Quark__Version__V1__TypeLoad, slots),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "loads",
+    3,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT32,
+    offsetof(Quark__Version__V1__TypeLoad, n_loads),
+    offsetof(Quark__Version__V1__TypeLoad, loads),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "actors",
+    4,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__TypeLoad, n_actors),
+    offsetof(Quark__Version__V1__TypeLoad, actors),
+    &quark__version__v1__actor_load__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__type_load__field_indices_by_name[] = {
+  0,   /* field[0] = actor_type */
+  3,   /* field[3] = actors */
+  2,   /* field[2] = loads */
+  1,   /* field[1] = slots */
+};
+static const ProtobufCIntRange quark__version__v1__type_load__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__type_load__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.TypeLoad",
+  "TypeLoad",
+  "Quark__Version__V1__TypeLoad",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__TypeLoad),
+  4,
+  quark__version__v1__type_load__field_descriptors,
+  quark__version__v1__type_load__field_indices_by_name,
+  1,  quark__version__v1__type_load__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__type_load__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__actor_load__field_descriptors[2] =
+{
+  {
+    "actor_id",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ActorLoad, actor_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "load",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ActorLoad, load),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__actor_load__field_indices_by_name[] = {
+  0,   /* field[0] = actor_id */
+  1,   /* field[1] = load */
+};
+static const ProtobufCIntRange quark__version__v1__actor_load__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__actor_load__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.ActorLoad",
+  "ActorLoad",
+  "Quark__Version__V1__ActorLoad",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__ActorLoad),
+  2,
+  quark__version__v1__actor_load__field_descriptors,
+  quark__version__v1__actor_load__field_indices_by_name,
+  1,  quark__version__v1__actor_load__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__actor_load__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCEnumValue quark__version__v1__homed__enum_values_by_number[3] =

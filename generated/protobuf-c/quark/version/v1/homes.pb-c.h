@@ -21,6 +21,9 @@ typedef struct Quark__Version__V1__HomeBlock Quark__Version__V1__HomeBlock;
 typedef struct Quark__Version__V1__HomeClaim Quark__Version__V1__HomeClaim;
 typedef struct Quark__Version__V1__Home Quark__Version__V1__Home;
 typedef struct Quark__Version__V1__MoveEnd Quark__Version__V1__MoveEnd;
+typedef struct Quark__Version__V1__LoadReport Quark__Version__V1__LoadReport;
+typedef struct Quark__Version__V1__TypeLoad Quark__Version__V1__TypeLoad;
+typedef struct Quark__Version__V1__ActorLoad Quark__Version__V1__ActorLoad;
 
 
 /* --- enums --- */
@@ -127,10 +130,15 @@ struct  Quark__Version__V1__SlotGroup
    * An operator allows the next move to leave out the actors whose save fails. They start from storage.
    */
   protobuf_c_boolean from_storage;
+  /*
+   * The incarnation that gave the slots away because it was too busy or unhealthy. When the tracker evens out the numbers of
+   * slots, it counts these for that silo, so it does not move them back. 0: they count for their holder.
+   */
+  uint64_t counts_for;
 };
 #define QUARK__VERSION__V1__SLOT_GROUP__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__slot_group__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED, 0, 0 }
 
 
 /*
@@ -242,6 +250,81 @@ struct  Quark__Version__V1__MoveEnd
 #define QUARK__VERSION__V1__MOVE_END__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__move_end__descriptor) \
     , 0, 0, 0, QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED }
+
+
+/*
+ * How busy the homed actors of a silo are, as an average over about the last minute. A load is the time that calls take, in
+ * microseconds a second. So 1,000,000 is one thread that is always busy.
+ */
+struct  Quark__Version__V1__LoadReport
+{
+  ProtobufCMessage base;
+  /*
+   * The size of the silo: 0.001 to 1000. A silo with twice the weight gets twice the load. 0: 1.
+   */
+  double weight;
+  /*
+   * Of all slots of all types.
+   */
+  uint64_t load;
+  uint64_t calls_per_minute;
+  /*
+   * The sum of the terms of all slots that the silo holds, modulo 2^64. If the tracker gets another sum, the report is out
+   * of date.
+   */
+  uint64_t term_sum;
+  /*
+   * The time since the silo last got a slot.
+   */
+  uint32_t measured_ms;
+  /*
+   * Each type at most once. All types together list at most 16,384 slots.
+   */
+  size_t n_types;
+  Quark__Version__V1__TypeLoad **types;
+};
+#define QUARK__VERSION__V1__LOAD_REPORT__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__load_report__descriptor) \
+    , 0, 0, 0, 0, 0, 0,NULL }
+
+
+/*
+ * The load of one actor type on one silo. The tracker ignores the slots that the silo does not hold, and their actors.
+ */
+struct  Quark__Version__V1__TypeLoad
+{
+  ProtobufCMessage base;
+  char *actor_type;
+  /*
+   * In ascending order. Slots with next to no load are left out.
+   */
+  size_t n_slots;
+  uint32_t *slots;
+  /*
+   * The load of each of these slots.
+   */
+  size_t n_loads;
+  uint32_t *loads;
+  /*
+   * The busiest actors, at most 5.
+   */
+  size_t n_actors;
+  Quark__Version__V1__ActorLoad **actors;
+};
+#define QUARK__VERSION__V1__TYPE_LOAD__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__type_load__descriptor) \
+    , (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0,NULL }
+
+
+struct  Quark__Version__V1__ActorLoad
+{
+  ProtobufCMessage base;
+  char *actor_id;
+  uint32_t load;
+};
+#define QUARK__VERSION__V1__ACTOR_LOAD__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__actor_load__descriptor) \
+    , (char *)protobuf_c_empty_string, 0 }
 
 
 /* Quark__Version__V1__SlotGroup methods */
@@ -358,6 +441,63 @@ Quark__Version__V1__MoveEnd *
 void   quark__version__v1__move_end__free_unpacked
                      (Quark__Version__V1__MoveEnd *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__LoadReport methods */
+void   quark__version__v1__load_report__init
+                     (Quark__Version__V1__LoadReport         *message);
+size_t quark__version__v1__load_report__get_packed_size
+                     (const Quark__Version__V1__LoadReport   *message);
+size_t quark__version__v1__load_report__pack
+                     (const Quark__Version__V1__LoadReport   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__load_report__pack_to_buffer
+                     (const Quark__Version__V1__LoadReport   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__LoadReport *
+       quark__version__v1__load_report__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__load_report__free_unpacked
+                     (Quark__Version__V1__LoadReport *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__TypeLoad methods */
+void   quark__version__v1__type_load__init
+                     (Quark__Version__V1__TypeLoad         *message);
+size_t quark__version__v1__type_load__get_packed_size
+                     (const Quark__Version__V1__TypeLoad   *message);
+size_t quark__version__v1__type_load__pack
+                     (const Quark__Version__V1__TypeLoad   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__type_load__pack_to_buffer
+                     (const Quark__Version__V1__TypeLoad   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__TypeLoad *
+       quark__version__v1__type_load__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__type_load__free_unpacked
+                     (Quark__Version__V1__TypeLoad *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__ActorLoad methods */
+void   quark__version__v1__actor_load__init
+                     (Quark__Version__V1__ActorLoad         *message);
+size_t quark__version__v1__actor_load__get_packed_size
+                     (const Quark__Version__V1__ActorLoad   *message);
+size_t quark__version__v1__actor_load__pack
+                     (const Quark__Version__V1__ActorLoad   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__actor_load__pack_to_buffer
+                     (const Quark__Version__V1__ActorLoad   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__ActorLoad *
+       quark__version__v1__actor_load__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__actor_load__free_unpacked
+                     (Quark__Version__V1__ActorLoad *message,
+                      ProtobufCAllocator *allocator);
 /* --- per-message closures --- */
 
 typedef void (*Quark__Version__V1__SlotGroup_Closure)
@@ -378,6 +518,15 @@ typedef void (*Quark__Version__V1__Home_Closure)
 typedef void (*Quark__Version__V1__MoveEnd_Closure)
                  (const Quark__Version__V1__MoveEnd *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__LoadReport_Closure)
+                 (const Quark__Version__V1__LoadReport *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__TypeLoad_Closure)
+                 (const Quark__Version__V1__TypeLoad *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__ActorLoad_Closure)
+                 (const Quark__Version__V1__ActorLoad *message,
+                  void *closure_data);
 
 /* --- services --- */
 
@@ -392,6 +541,9 @@ extern const ProtobufCMessageDescriptor quark__version__v1__home_block__descript
 extern const ProtobufCMessageDescriptor quark__version__v1__home_claim__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__home__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__move_end__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__load_report__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__type_load__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__actor_load__descriptor;
 
 PROTOBUF_C__END_DECLS
 

@@ -270,7 +270,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_policy__descriptor 
   (ProtobufCMessageInit) quark__version__v1__rollout_policy__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__policy__field_descriptors[11] =
+static const ProtobufCFieldDescriptor quark__version__v1__policy__field_descriptors[12] =
 {
   {
     "actor_type",
@@ -381,6 +381,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__policy__field_descript
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "balance",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Policy, balance),
+    &quark__version__v1__balance__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "mod_revision",
     19,
     PROTOBUF_C_LABEL_NONE,
@@ -407,9 +419,10 @@ static const ProtobufCFieldDescriptor quark__version__v1__policy__field_descript
 };
 static const unsigned quark__version__v1__policy__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
-  10,   /* field[10] = etag */
+  9,   /* field[9] = balance */
+  11,   /* field[11] = etag */
   5,   /* field[5] = min_ready */
-  9,   /* field[9] = mod_revision */
+  10,   /* field[10] = mod_revision */
   1,   /* field[1] = mode */
   7,   /* field[7] = no_older */
   6,   /* field[6] = other_contents */
@@ -421,8 +434,8 @@ static const unsigned quark__version__v1__policy__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__policy__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 19, 9 },
-  { 0, 11 }
+  { 19, 10 },
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__policy__descriptor =
 {
@@ -432,7 +445,7 @@ const ProtobufCMessageDescriptor quark__version__v1__policy__descriptor =
   "Quark__Version__V1__Policy",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Policy),
-  11,
+  12,
   quark__version__v1__policy__field_descriptors,
   quark__version__v1__policy__field_indices_by_name,
   2,  quark__version__v1__policy__number_ranges,
@@ -543,5 +556,35 @@ const ProtobufCEnumDescriptor quark__version__v1__other_contents__descriptor =
   quark__version__v1__other_contents__enum_values_by_name,
   1,
   quark__version__v1__other_contents__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCEnumValue quark__version__v1__balance__enum_values_by_number[3] =
+{
+  { "BALANCE_UNSPECIFIED", "QUARK__VERSION__V1__BALANCE__BALANCE_UNSPECIFIED", 0 },
+  { "BALANCE_LOAD", "QUARK__VERSION__V1__BALANCE__BALANCE_LOAD", 1 },
+  { "BALANCE_COUNT", "QUARK__VERSION__V1__BALANCE__BALANCE_COUNT", 2 },
+};
+static const ProtobufCIntRange quark__version__v1__balance__value_ranges[] = {
+{0, 0},{0, 3}
+};
+static const ProtobufCEnumValueIndex quark__version__v1__balance__enum_values_by_name[3] =
+{
+  { "BALANCE_COUNT", 2 },
+  { "BALANCE_LOAD", 1 },
+  { "BALANCE_UNSPECIFIED", 0 },
+};
+const ProtobufCEnumDescriptor quark__version__v1__balance__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "quark.version.v1.Balance",
+  "Balance",
+  "Quark__Version__V1__Balance",
+  "quark.version.v1",
+  3,
+  quark__version__v1__balance__enum_values_by_number,
+  3,
+  quark__version__v1__balance__enum_values_by_name,
+  1,
+  quark__version__v1__balance__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };

@@ -100,6 +100,21 @@ typedef enum _Quark__Version__V1__OtherContents {
   QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_REFUSE = 3
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__OTHER_CONTENTS)
 } Quark__Version__V1__OtherContents;
+/*
+ * What the tracker evens out between the silos of an actor type with homes.
+ */
+typedef enum _Quark__Version__V1__Balance {
+  QUARK__VERSION__V1__BALANCE__BALANCE_UNSPECIFIED = 0,
+  /*
+   * The numbers of slots, and then the time that calls take. Unhealthy silos give slots away. The default.
+   */
+  QUARK__VERSION__V1__BALANCE__BALANCE_LOAD = 1,
+  /*
+   * Only the numbers of slots.
+   */
+  QUARK__VERSION__V1__BALANCE__BALANCE_COUNT = 2
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__BALANCE)
+} Quark__Version__V1__Balance;
 
 /* --- messages --- */
 
@@ -182,6 +197,7 @@ struct  Quark__Version__V1__Policy
   Quark__Version__V1__Ramp *ramp;
   Quark__Version__V1__OtherContents other_contents;
   Quark__Version__V1__RolloutPolicy *rollout;
+  Quark__Version__V1__Balance balance;
   /*
    * Output only: the revision of the record's last change.
    */
@@ -207,7 +223,7 @@ struct  Quark__Version__V1__Policy
 };
 #define QUARK__VERSION__V1__POLICY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__policy__descriptor) \
-    , (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, QUARK__VERSION__V1__SELECTOR__SELECTOR_UNSPECIFIED, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_UNSPECIFIED, NULL, 0, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__POLICY___MIN_READY__NOT_SET, {0}, QUARK__VERSION__V1__POLICY___NO_OLDER__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, QUARK__VERSION__V1__SELECTOR__SELECTOR_UNSPECIFIED, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_UNSPECIFIED, NULL, QUARK__VERSION__V1__BALANCE__BALANCE_UNSPECIFIED, 0, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__POLICY___MIN_READY__NOT_SET, {0}, QUARK__VERSION__V1__POLICY___NO_OLDER__NOT_SET, {0} }
 
 
 /* Quark__Version__V1__Ramp methods */
@@ -287,6 +303,7 @@ typedef void (*Quark__Version__V1__Policy_Closure)
 extern const ProtobufCEnumDescriptor    quark__version__v1__compatibility_mode__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__selector__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__other_contents__descriptor;
+extern const ProtobufCEnumDescriptor    quark__version__v1__balance__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__ramp__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__rollout_policy__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__policy__descriptor;

@@ -4519,6 +4519,141 @@ void   quark__version__v1__blocked_link__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__blocked_link__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__hot_slot__init
+                     (Quark__Version__V1__HotSlot         *message)
+{
+  static const Quark__Version__V1__HotSlot init_value = QUARK__VERSION__V1__HOT_SLOT__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__hot_slot__get_packed_size
+                     (const Quark__Version__V1__HotSlot *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__hot_slot__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__hot_slot__pack
+                     (const Quark__Version__V1__HotSlot *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__hot_slot__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__hot_slot__pack_to_buffer
+                     (const Quark__Version__V1__HotSlot *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__hot_slot__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__HotSlot *
+       quark__version__v1__hot_slot__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__HotSlot *)
+     protobuf_c_message_unpack (&quark__version__v1__hot_slot__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__hot_slot__free_unpacked
+                     (Quark__Version__V1__HotSlot *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__hot_slot__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__hot_actor__init
+                     (Quark__Version__V1__HotActor         *message)
+{
+  static const Quark__Version__V1__HotActor init_value = QUARK__VERSION__V1__HOT_ACTOR__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__hot_actor__get_packed_size
+                     (const Quark__Version__V1__HotActor *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__hot_actor__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__hot_actor__pack
+                     (const Quark__Version__V1__HotActor *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__hot_actor__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__hot_actor__pack_to_buffer
+                     (const Quark__Version__V1__HotActor *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__hot_actor__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__HotActor *
+       quark__version__v1__hot_actor__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__HotActor *)
+     protobuf_c_message_unpack (&quark__version__v1__hot_actor__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__hot_actor__free_unpacked
+                     (Quark__Version__V1__HotActor *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__hot_actor__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__past_move__init
+                     (Quark__Version__V1__PastMove         *message)
+{
+  static const Quark__Version__V1__PastMove init_value = QUARK__VERSION__V1__PAST_MOVE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__past_move__get_packed_size
+                     (const Quark__Version__V1__PastMove *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__past_move__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__past_move__pack
+                     (const Quark__Version__V1__PastMove *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__past_move__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__past_move__pack_to_buffer
+                     (const Quark__Version__V1__PastMove *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__past_move__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__PastMove *
+       quark__version__v1__past_move__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__PastMove *)
+     protobuf_c_message_unpack (&quark__version__v1__past_move__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__past_move__free_unpacked
+                     (Quark__Version__V1__PastMove *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__past_move__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__get_homes_response__init
                      (Quark__Version__V1__GetHomesResponse         *message)
 {
@@ -6243,7 +6378,7 @@ const ProtobufCMessageDescriptor quark__version__v1__call_count__descriptor =
   (ProtobufCMessageInit) quark__version__v1__call_count__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_request__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_request__field_descriptors[9] =
 {
   {
     "cluster",
@@ -6341,6 +6476,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_request__fie
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "load",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HeartbeatRequest, load),
+    &quark__version__v1__load_report__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__heartbeat_request__field_indices_by_name[] = {
   3,   /* field[3] = activity */
@@ -6349,13 +6496,14 @@ static const unsigned quark__version__v1__heartbeat_request__field_indices_by_na
   6,   /* field[6] = empty */
   2,   /* field[2] = health */
   4,   /* field[4] = incarnation */
+  8,   /* field[8] = load */
   7,   /* field[7] = report */
   1,   /* field[1] = silo_id */
 };
 static const ProtobufCIntRange quark__version__v1__heartbeat_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__heartbeat_request__descriptor =
 {
@@ -6365,7 +6513,7 @@ const ProtobufCMessageDescriptor quark__version__v1__heartbeat_request__descript
   "Quark__Version__V1__HeartbeatRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__HeartbeatRequest),
-  8,
+  9,
   quark__version__v1__heartbeat_request__field_descriptors,
   quark__version__v1__heartbeat_request__field_indices_by_name,
   1,  quark__version__v1__heartbeat_request__number_ranges,
@@ -14242,7 +14390,7 @@ const ProtobufCMessageDescriptor quark__version__v1__get_homes_request__descript
   (ProtobufCMessageInit) quark__version__v1__get_homes_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__silo_slots__field_descriptors[11] =
+static const ProtobufCFieldDescriptor quark__version__v1__silo_slots__field_descriptors[16] =
 {
   {
     "silo_id",
@@ -14376,6 +14524,66 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_slots__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "load",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_DOUBLE,
+    offsetof(Quark__Version__V1__SiloSlots, _load_case),
+    offsetof(Quark__Version__V1__SiloSlots, load),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "type_load",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_DOUBLE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, type_load),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "weight",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_DOUBLE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, weight),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "relative_load",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_DOUBLE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, relative_load),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unhealthy",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloSlots, unhealthy),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__silo_slots__field_indices_by_name[] = {
   5,   /* field[5] = arriving */
@@ -14383,17 +14591,22 @@ static const unsigned quark__version__v1__silo_slots__field_indices_by_name[] = 
   1,   /* field[1] = incarnation */
   8,   /* field[8] = lease_left */
   4,   /* field[4] = leaving */
+  11,   /* field[11] = load */
   6,   /* field[6] = pinned */
+  14,   /* field[14] = relative_load */
   0,   /* field[0] = silo_id */
   3,   /* field[3] = slots */
   10,   /* field[10] = suspect */
+  12,   /* field[12] = type_load */
+  15,   /* field[15] = unhealthy */
   9,   /* field[9] = unsaved */
   2,   /* field[2] = version */
+  13,   /* field[13] = weight */
 };
 static const ProtobufCIntRange quark__version__v1__silo_slots__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 16 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__silo_slots__descriptor =
 {
@@ -14403,7 +14616,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_slots__descriptor =
   "Quark__Version__V1__SiloSlots",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SiloSlots),
-  11,
+  16,
   quark__version__v1__silo_slots__field_descriptors,
   quark__version__v1__silo_slots__field_indices_by_name,
   1,  quark__version__v1__silo_slots__number_ranges,
@@ -14603,7 +14816,238 @@ const ProtobufCMessageDescriptor quark__version__v1__blocked_link__descriptor =
   (ProtobufCMessageInit) quark__version__v1__blocked_link__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__get_homes_response__field_descriptors[9] =
+static const ProtobufCFieldDescriptor quark__version__v1__hot_slot__field_descriptors[3] =
+{
+  {
+    "slot",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HotSlot, slot),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "silo_id",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HotSlot, silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "load",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_DOUBLE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HotSlot, load),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__hot_slot__field_indices_by_name[] = {
+  2,   /* field[2] = load */
+  1,   /* field[1] = silo_id */
+  0,   /* field[0] = slot */
+};
+static const ProtobufCIntRange quark__version__v1__hot_slot__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__hot_slot__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.HotSlot",
+  "HotSlot",
+  "Quark__Version__V1__HotSlot",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__HotSlot),
+  3,
+  quark__version__v1__hot_slot__field_descriptors,
+  quark__version__v1__hot_slot__field_indices_by_name,
+  1,  quark__version__v1__hot_slot__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__hot_slot__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__hot_actor__field_descriptors[4] =
+{
+  {
+    "actor_id",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HotActor, actor_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "slot",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HotActor, slot),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "silo_id",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HotActor, silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "load",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_DOUBLE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HotActor, load),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__hot_actor__field_indices_by_name[] = {
+  0,   /* field[0] = actor_id */
+  3,   /* field[3] = load */
+  2,   /* field[2] = silo_id */
+  1,   /* field[1] = slot */
+};
+static const ProtobufCIntRange quark__version__v1__hot_actor__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__hot_actor__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.HotActor",
+  "HotActor",
+  "Quark__Version__V1__HotActor",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__HotActor),
+  4,
+  quark__version__v1__hot_actor__field_descriptors,
+  quark__version__v1__hot_actor__field_indices_by_name,
+  1,  quark__version__v1__hot_actor__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__hot_actor__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__past_move__field_descriptors[5] =
+{
+  {
+    "began_at",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PastMove, began_at),
+    &google__protobuf__timestamp__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "from_silo_id",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PastMove, from_silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "to_silo_id",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PastMove, to_silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "slots",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PastMove, slots),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "reason",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PastMove, reason),
+    &quark__version__v1__move_reason__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__past_move__field_indices_by_name[] = {
+  0,   /* field[0] = began_at */
+  1,   /* field[1] = from_silo_id */
+  4,   /* field[4] = reason */
+  3,   /* field[3] = slots */
+  2,   /* field[2] = to_silo_id */
+};
+static const ProtobufCIntRange quark__version__v1__past_move__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 5 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__past_move__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.PastMove",
+  "PastMove",
+  "Quark__Version__V1__PastMove",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__PastMove),
+  5,
+  quark__version__v1__past_move__field_descriptors,
+  quark__version__v1__past_move__field_indices_by_name,
+  1,  quark__version__v1__past_move__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__past_move__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__get_homes_response__field_descriptors[13] =
 {
   {
     "position",
@@ -14713,12 +15157,64 @@ static const ProtobufCFieldDescriptor quark__version__v1__get_homes_response__fi
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "balance",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetHomesResponse, balance),
+    &quark__version__v1__balance__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "hot_slots",
+    11,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__GetHomesResponse, n_hot_slots),
+    offsetof(Quark__Version__V1__GetHomesResponse, hot_slots),
+    &quark__version__v1__hot_slot__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "hot_actors",
+    12,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__GetHomesResponse, n_hot_actors),
+    offsetof(Quark__Version__V1__GetHomesResponse, hot_actors),
+    &quark__version__v1__hot_actor__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "last_moves",
+    13,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__GetHomesResponse, n_last_moves),
+    offsetof(Quark__Version__V1__GetHomesResponse, last_moves),
+    &quark__version__v1__past_move__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__get_homes_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
+  9,   /* field[9] = balance */
   8,   /* field[8] = blocked_links */
   1,   /* field[1] = cache_ttl */
   6,   /* field[6] = hold_left */
+  11,   /* field[11] = hot_actors */
+  10,   /* field[10] = hot_slots */
+  12,   /* field[12] = last_moves */
   4,   /* field[4] = moves */
   0,   /* field[0] = position */
   3,   /* field[3] = silos */
@@ -14728,7 +15224,7 @@ static const unsigned quark__version__v1__get_homes_response__field_indices_by_n
 static const ProtobufCIntRange quark__version__v1__get_homes_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__get_homes_response__descriptor =
 {
@@ -14738,7 +15234,7 @@ const ProtobufCMessageDescriptor quark__version__v1__get_homes_response__descrip
   "Quark__Version__V1__GetHomesResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__GetHomesResponse),
-  9,
+  13,
   quark__version__v1__get_homes_response__field_descriptors,
   quark__version__v1__get_homes_response__field_indices_by_name,
   1,  quark__version__v1__get_homes_response__number_ranges,
@@ -16068,5 +16564,43 @@ const ProtobufCEnumDescriptor quark__version__v1__stop_result__descriptor =
   quark__version__v1__stop_result__enum_values_by_name,
   1,
   quark__version__v1__stop_result__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCEnumValue quark__version__v1__move_reason__enum_values_by_number[7] =
+{
+  { "MOVE_REASON_UNSPECIFIED", "QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_UNSPECIFIED", 0 },
+  { "MOVE_REASON_COUNT", "QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_COUNT", 1 },
+  { "MOVE_REASON_LOAD", "QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_LOAD", 2 },
+  { "MOVE_REASON_UNHEALTHY", "QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_UNHEALTHY", 3 },
+  { "MOVE_REASON_LEAVING", "QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_LEAVING", 4 },
+  { "MOVE_REASON_VERSION", "QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_VERSION", 5 },
+  { "MOVE_REASON_OPERATOR", "QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_OPERATOR", 6 },
+};
+static const ProtobufCIntRange quark__version__v1__move_reason__value_ranges[] = {
+{0, 0},{0, 7}
+};
+static const ProtobufCEnumValueIndex quark__version__v1__move_reason__enum_values_by_name[7] =
+{
+  { "MOVE_REASON_COUNT", 1 },
+  { "MOVE_REASON_LEAVING", 4 },
+  { "MOVE_REASON_LOAD", 2 },
+  { "MOVE_REASON_OPERATOR", 6 },
+  { "MOVE_REASON_UNHEALTHY", 3 },
+  { "MOVE_REASON_UNSPECIFIED", 0 },
+  { "MOVE_REASON_VERSION", 5 },
+};
+const ProtobufCEnumDescriptor quark__version__v1__move_reason__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "quark.version.v1.MoveReason",
+  "MoveReason",
+  "Quark__Version__V1__MoveReason",
+  "quark.version.v1",
+  7,
+  quark__version__v1__move_reason__enum_values_by_number,
+  7,
+  quark__version__v1__move_reason__enum_values_by_name,
+  1,
+  quark__version__v1__move_reason__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };

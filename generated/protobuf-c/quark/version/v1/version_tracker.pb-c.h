@@ -125,6 +125,9 @@ typedef struct Quark__Version__V1__GetHomesRequest Quark__Version__V1__GetHomesR
 typedef struct Quark__Version__V1__SiloSlots Quark__Version__V1__SiloSlots;
 typedef struct Quark__Version__V1__SlotMove Quark__Version__V1__SlotMove;
 typedef struct Quark__Version__V1__BlockedLink Quark__Version__V1__BlockedLink;
+typedef struct Quark__Version__V1__HotSlot Quark__Version__V1__HotSlot;
+typedef struct Quark__Version__V1__HotActor Quark__Version__V1__HotActor;
+typedef struct Quark__Version__V1__PastMove Quark__Version__V1__PastMove;
 typedef struct Quark__Version__V1__GetHomesResponse Quark__Version__V1__GetHomesResponse;
 typedef struct Quark__Version__V1__MoveActorRequest Quark__Version__V1__MoveActorRequest;
 typedef struct Quark__Version__V1__MoveActorResponse Quark__Version__V1__MoveActorResponse;
@@ -333,6 +336,37 @@ typedef enum _Quark__Version__V1__StopResult {
   QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_BLOCKED = 3
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__STOP_RESULT)
 } Quark__Version__V1__StopResult;
+/*
+ * Why slots moved.
+ */
+typedef enum _Quark__Version__V1__MoveReason {
+  QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_UNSPECIFIED = 0,
+  /*
+   * The holder had more slots than the target.
+   */
+  QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_COUNT = 1,
+  /*
+   * The holder was busier than the target.
+   */
+  QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_LOAD = 2,
+  /*
+   * The holder was unhealthy.
+   */
+  QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_UNHEALTHY = 3,
+  /*
+   * The holder was draining or shutting down.
+   */
+  QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_LEAVING = 4,
+  /*
+   * The slots belong to the target's version, as in a rollout or a rollback.
+   */
+  QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_VERSION = 5,
+  /*
+   * An operator asked for it.
+   */
+  QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_OPERATOR = 6
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__MOVE_REASON)
+} Quark__Version__V1__MoveReason;
 
 /* --- messages --- */
 
@@ -631,10 +665,14 @@ struct  Quark__Version__V1__HeartbeatRequest
    * with the same number again, and the tracker counts them once. Left out: the tracker counts the calls of every heartbeat.
    */
   uint64_t report;
+  /*
+   * Only from a silo with homed types. It replaces the last one.
+   */
+  Quark__Version__V1__LoadReport *load;
 };
 #define QUARK__VERSION__V1__HEARTBEAT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__heartbeat_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0,NULL, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0,NULL, 0, 0, NULL }
 
 
 struct  Quark__Version__V1__HeartbeatResponse
@@ -2429,6 +2467,12 @@ struct  Quark__Version__V1__GetHomesRequest
     , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, 0 }
 
 
+typedef enum {
+  QUARK__VERSION__V1__SILO_SLOTS___LOAD__NOT_SET = 0,
+  QUARK__VERSION__V1__SILO_SLOTS___LOAD_LOAD = 12
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__SILO_SLOTS___LOAD__CASE)
+} Quark__Version__V1__SiloSlots__LoadCase;
+
 /*
  * The slots of one actor type on one incarnation of a silo.
  */
@@ -2461,10 +2505,28 @@ struct  Quark__Version__V1__SiloSlots
    * The silo has missed heartbeats. It keeps its slots until its lease is over.
    */
   protobuf_c_boolean suspect;
+  /*
+   * The part of `load` that belongs to this actor type.
+   */
+  double type_load;
+  double weight;
+  /*
+   * `load` divided by `weight`, against the mean of the type's silos. 1: the silo has its share. 0: no silo has load.
+   */
+  double relative_load;
+  protobuf_c_boolean unhealthy;
+  Quark__Version__V1__SiloSlots__LoadCase _load_case;
+  union {
+    /*
+     * How many threads the calls of all its homed types keep busy, over about the last minute. Left out: the tracker has no
+     * recent report. Then `weight` and `type_load` are left out too.
+     */
+    double load;
+  };
 };
 #define QUARK__VERSION__V1__SILO_SLOTS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__silo_slots__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, NULL, 0, 0 }
+    , (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, NULL, 0, 0, 0, 0, 0, 0, QUARK__VERSION__V1__SILO_SLOTS___LOAD__NOT_SET, {0} }
 
 
 /*
@@ -2514,6 +2576,57 @@ struct  Quark__Version__V1__BlockedLink
     , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED }
 
 
+struct  Quark__Version__V1__HotSlot
+{
+  ProtobufCMessage base;
+  uint32_t slot;
+  char *silo_id;
+  /*
+   * How many threads its calls keep busy.
+   */
+  double load;
+};
+#define QUARK__VERSION__V1__HOT_SLOT__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__hot_slot__descriptor) \
+    , 0, (char *)protobuf_c_empty_string, 0 }
+
+
+struct  Quark__Version__V1__HotActor
+{
+  ProtobufCMessage base;
+  char *actor_id;
+  uint32_t slot;
+  char *silo_id;
+  /*
+   * How much of one thread its calls keep busy.
+   */
+  double load;
+};
+#define QUARK__VERSION__V1__HOT_ACTOR__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__hot_actor__descriptor) \
+    , (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0 }
+
+
+/*
+ * Moves that began together, between the same two silos and for the same reason. The holder may have given them up.
+ */
+struct  Quark__Version__V1__PastMove
+{
+  ProtobufCMessage base;
+  Google__Protobuf__Timestamp *began_at;
+  char *from_silo_id;
+  char *to_silo_id;
+  /*
+   * How many slots.
+   */
+  uint32_t slots;
+  Quark__Version__V1__MoveReason reason;
+};
+#define QUARK__VERSION__V1__PAST_MOVE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__past_move__descriptor) \
+    , NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__MOVE_REASON__MOVE_REASON_UNSPECIFIED }
+
+
 struct  Quark__Version__V1__GetHomesResponse
 {
   ProtobufCMessage base;
@@ -2547,10 +2660,26 @@ struct  Quark__Version__V1__GetHomesResponse
    */
   size_t n_blocked_links;
   Quark__Version__V1__BlockedLink **blocked_links;
+  /*
+   * LOAD or COUNT, as the policy says.
+   */
+  Quark__Version__V1__Balance balance;
+  /*
+   * At most 10 of each, the busiest first.
+   */
+  size_t n_hot_slots;
+  Quark__Version__V1__HotSlot **hot_slots;
+  size_t n_hot_actors;
+  Quark__Version__V1__HotActor **hot_actors;
+  /*
+   * The last moves that this tracker saw begin, the newest first. At most 20.
+   */
+  size_t n_last_moves;
+  Quark__Version__V1__PastMove **last_moves;
 };
 #define QUARK__VERSION__V1__GET_HOMES_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_homes_response__descriptor) \
-    , NULL, NULL, NULL, 0,NULL, 0,NULL, 0, NULL, (char *)protobuf_c_empty_string, 0,NULL }
+    , NULL, NULL, NULL, 0,NULL, 0,NULL, 0, NULL, (char *)protobuf_c_empty_string, 0,NULL, QUARK__VERSION__V1__BALANCE__BALANCE_UNSPECIFIED, 0,NULL, 0,NULL, 0,NULL }
 
 
 typedef enum {
@@ -4767,6 +4896,63 @@ Quark__Version__V1__BlockedLink *
 void   quark__version__v1__blocked_link__free_unpacked
                      (Quark__Version__V1__BlockedLink *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__HotSlot methods */
+void   quark__version__v1__hot_slot__init
+                     (Quark__Version__V1__HotSlot         *message);
+size_t quark__version__v1__hot_slot__get_packed_size
+                     (const Quark__Version__V1__HotSlot   *message);
+size_t quark__version__v1__hot_slot__pack
+                     (const Quark__Version__V1__HotSlot   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__hot_slot__pack_to_buffer
+                     (const Quark__Version__V1__HotSlot   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__HotSlot *
+       quark__version__v1__hot_slot__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__hot_slot__free_unpacked
+                     (Quark__Version__V1__HotSlot *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__HotActor methods */
+void   quark__version__v1__hot_actor__init
+                     (Quark__Version__V1__HotActor         *message);
+size_t quark__version__v1__hot_actor__get_packed_size
+                     (const Quark__Version__V1__HotActor   *message);
+size_t quark__version__v1__hot_actor__pack
+                     (const Quark__Version__V1__HotActor   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__hot_actor__pack_to_buffer
+                     (const Quark__Version__V1__HotActor   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__HotActor *
+       quark__version__v1__hot_actor__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__hot_actor__free_unpacked
+                     (Quark__Version__V1__HotActor *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__PastMove methods */
+void   quark__version__v1__past_move__init
+                     (Quark__Version__V1__PastMove         *message);
+size_t quark__version__v1__past_move__get_packed_size
+                     (const Quark__Version__V1__PastMove   *message);
+size_t quark__version__v1__past_move__pack
+                     (const Quark__Version__V1__PastMove   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__past_move__pack_to_buffer
+                     (const Quark__Version__V1__PastMove   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__PastMove *
+       quark__version__v1__past_move__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__past_move__free_unpacked
+                     (Quark__Version__V1__PastMove *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__GetHomesResponse methods */
 void   quark__version__v1__get_homes_response__init
                      (Quark__Version__V1__GetHomesResponse         *message);
@@ -5284,6 +5470,15 @@ typedef void (*Quark__Version__V1__SlotMove_Closure)
 typedef void (*Quark__Version__V1__BlockedLink_Closure)
                  (const Quark__Version__V1__BlockedLink *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__HotSlot_Closure)
+                 (const Quark__Version__V1__HotSlot *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__HotActor_Closure)
+                 (const Quark__Version__V1__HotActor *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__PastMove_Closure)
+                 (const Quark__Version__V1__PastMove *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__GetHomesResponse_Closure)
                  (const Quark__Version__V1__GetHomesResponse *message,
                   void *closure_data);
@@ -5331,6 +5526,7 @@ extern const ProtobufCEnumDescriptor    quark__version__v1__restore_outcome__des
 extern const ProtobufCEnumDescriptor    quark__version__v1__rollout_action__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__version_state__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__stop_result__descriptor;
+extern const ProtobufCEnumDescriptor    quark__version__v1__move_reason__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__held_incarnation__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__register_silo_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__register_silo_response__descriptor;
@@ -5433,6 +5629,9 @@ extern const ProtobufCMessageDescriptor quark__version__v1__get_homes_request__d
 extern const ProtobufCMessageDescriptor quark__version__v1__silo_slots__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__slot_move__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__blocked_link__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__hot_slot__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__hot_actor__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__past_move__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__get_homes_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__move_actor_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__move_actor_response__descriptor;

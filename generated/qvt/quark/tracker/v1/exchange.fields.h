@@ -117,6 +117,19 @@ enum {
     QUESTION_CALLER_FIELD_WINDOW_MS = 4,
 };
 
+/* quark.tracker.v1.Loads */
+enum {
+    LOADS_FIELD_SILOS = 1,
+};
+
+/* quark.tracker.v1.HeardLoad */
+enum {
+    HEARD_LOAD_FIELD_INCARNATION = 1,
+    HEARD_LOAD_FIELD_NUMBER = 2,
+    HEARD_LOAD_FIELD_AGE_US = 3,
+    HEARD_LOAD_FIELD_REPORT = 4,
+};
+
 #ifdef __cplusplus
 }
 #endif

@@ -36,6 +36,7 @@ enum {
     SLOT_GROUP_FIELD_OVERDUE = 8,
     SLOT_GROUP_FIELD_FAILURE = 9,
     SLOT_GROUP_FIELD_FROM_STORAGE = 10,
+    SLOT_GROUP_FIELD_COUNTS_FOR = 11,
 };
 
 /* quark.version.v1.PeerLink */
@@ -73,6 +74,30 @@ enum {
     MOVE_END_FIELD_TARGET_TERM = 2,
     MOVE_END_FIELD_GIVEN_UP = 3,
     MOVE_END_FIELD_FAILURE = 4,
+};
+
+/* quark.version.v1.LoadReport */
+enum {
+    LOAD_REPORT_FIELD_WEIGHT = 1,
+    LOAD_REPORT_FIELD_LOAD = 2,
+    LOAD_REPORT_FIELD_CALLS_PER_MINUTE = 3,
+    LOAD_REPORT_FIELD_TERM_SUM = 4,
+    LOAD_REPORT_FIELD_MEASURED_MS = 5,
+    LOAD_REPORT_FIELD_TYPES = 6,
+};
+
+/* quark.version.v1.TypeLoad */
+enum {
+    TYPE_LOAD_FIELD_ACTOR_TYPE = 1,
+    TYPE_LOAD_FIELD_SLOTS = 2,
+    TYPE_LOAD_FIELD_LOADS = 3,
+    TYPE_LOAD_FIELD_ACTORS = 4,
+};
+
+/* quark.version.v1.ActorLoad */
+enum {
+    ACTOR_LOAD_FIELD_ACTOR_ID = 1,
+    ACTOR_LOAD_FIELD_LOAD = 2,
 };
 
 #ifdef __cplusplus

@@ -14,6 +14,7 @@ static const struct json_field quark_version_v1_slot_group_fields[] = {
     {"overdue", ",\"overdue\":", NULL, NULL},
     {"failure", ",\"failure\":", NULL, NULL},
     {"fromStorage", ",\"fromStorage\":", NULL, NULL},
+    {"countsFor", ",\"countsFor\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_slot_group_json_type = {
     &quark__version__v1__slot_group__descriptor, quark_version_v1_slot_group_fields, false, NULL, NULL};
@@ -60,6 +61,33 @@ static const struct json_field quark_version_v1_move_end_fields[] = {
 const struct json_message_type quark_version_v1_move_end_json_type = {
     &quark__version__v1__move_end__descriptor, quark_version_v1_move_end_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_load_report_fields[] = {
+    {"weight", ",\"weight\":", NULL, NULL},
+    {"load", ",\"load\":", NULL, NULL},
+    {"callsPerMinute", ",\"callsPerMinute\":", NULL, NULL},
+    {"termSum", ",\"termSum\":", NULL, NULL},
+    {"measuredMs", ",\"measuredMs\":", NULL, NULL},
+    {"types", ",\"types\":", &quark_version_v1_type_load_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_load_report_json_type = {
+    &quark__version__v1__load_report__descriptor, quark_version_v1_load_report_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_type_load_fields[] = {
+    {"actorType", ",\"actorType\":", NULL, NULL},
+    {"slots", ",\"slots\":", NULL, NULL},
+    {"loads", ",\"loads\":", NULL, NULL},
+    {"actors", ",\"actors\":", &quark_version_v1_actor_load_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_type_load_json_type = {
+    &quark__version__v1__type_load__descriptor, quark_version_v1_type_load_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_actor_load_fields[] = {
+    {"actorId", ",\"actorId\":", NULL, NULL},
+    {"load", ",\"load\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_actor_load_json_type = {
+    &quark__version__v1__actor_load__descriptor, quark_version_v1_actor_load_fields, false, NULL, NULL};
+
 const struct json_message_type *const quark_version_v1_homes_json_types[] = {
     &quark_version_v1_slot_group_json_type,
     &quark_version_v1_peer_link_json_type,
@@ -67,5 +95,8 @@ const struct json_message_type *const quark_version_v1_homes_json_types[] = {
     &quark_version_v1_home_claim_json_type,
     &quark_version_v1_home_json_type,
     &quark_version_v1_move_end_json_type,
+    &quark_version_v1_load_report_json_type,
+    &quark_version_v1_type_load_json_type,
+    &quark_version_v1_actor_load_json_type,
     NULL,
 };

@@ -15,6 +15,9 @@ extern const struct json_message_type quark_version_v1_home_block_json_type;
 extern const struct json_message_type quark_version_v1_home_claim_json_type;
 extern const struct json_message_type quark_version_v1_home_json_type;
 extern const struct json_message_type quark_version_v1_move_end_json_type;
+extern const struct json_message_type quark_version_v1_load_report_json_type;
+extern const struct json_message_type quark_version_v1_type_load_json_type;
+extern const struct json_message_type quark_version_v1_actor_load_json_type;
 
 /* Every message of the file, for json_type_find; ends with NULL. */
 extern const struct json_message_type *const quark_version_v1_homes_json_types[];

@@ -33,6 +33,12 @@ enum proto_other_contents {
     OTHER_CONTENTS_REFUSE = 3,
 };
 
+enum proto_balance {
+    BALANCE_UNSPECIFIED = 0,
+    BALANCE_LOAD = 1,
+    BALANCE_COUNT = 2,
+};
+
 /* quark.version.v1.Ramp */
 enum {
     RAMP_FIELD_TARGET_VERSION = 1,
@@ -58,6 +64,7 @@ enum {
     POLICY_FIELD_OTHER_CONTENTS = 7,
     POLICY_FIELD_NO_OLDER = 8,
     POLICY_FIELD_ROLLOUT = 9,
+    POLICY_FIELD_BALANCE = 10,
     POLICY_FIELD_MOD_REVISION = 19,
     POLICY_FIELD_ETAG = 20,
 };

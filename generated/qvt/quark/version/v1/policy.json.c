@@ -30,6 +30,7 @@ static const struct json_field quark_version_v1_policy_fields[] = {
     {"otherContents", ",\"otherContents\":", NULL, NULL},
     {"noOlder", ",\"noOlder\":", NULL, NULL},
     {"rollout", ",\"rollout\":", &quark_version_v1_rollout_policy_json_type, NULL},
+    {"balance", ",\"balance\":", NULL, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
 };

@@ -86,6 +86,16 @@ enum proto_stop_result {
     STOP_RESULT_BLOCKED = 3,
 };
 
+enum proto_move_reason {
+    MOVE_REASON_UNSPECIFIED = 0,
+    MOVE_REASON_COUNT = 1,
+    MOVE_REASON_LOAD = 2,
+    MOVE_REASON_UNHEALTHY = 3,
+    MOVE_REASON_LEAVING = 4,
+    MOVE_REASON_VERSION = 5,
+    MOVE_REASON_OPERATOR = 6,
+};
+
 /* quark.version.v1.HeldIncarnation */
 enum {
     HELD_INCARNATION_FIELD_INCARNATION = 1,
@@ -215,6 +225,7 @@ enum {
     HEARTBEAT_REQUEST_FIELD_CALLS = 6,
     HEARTBEAT_REQUEST_FIELD_EMPTY = 7,
     HEARTBEAT_REQUEST_FIELD_REPORT = 8,
+    HEARTBEAT_REQUEST_FIELD_LOAD = 9,
 };
 
 /* quark.version.v1.HeartbeatResponse */
@@ -999,6 +1010,11 @@ enum {
     SILO_SLOTS_FIELD_LEASE_LEFT = 9,
     SILO_SLOTS_FIELD_UNSAVED = 10,
     SILO_SLOTS_FIELD_SUSPECT = 11,
+    SILO_SLOTS_FIELD_LOAD = 12,
+    SILO_SLOTS_FIELD_TYPE_LOAD = 13,
+    SILO_SLOTS_FIELD_WEIGHT = 14,
+    SILO_SLOTS_FIELD_RELATIVE_LOAD = 15,
+    SILO_SLOTS_FIELD_UNHEALTHY = 16,
 };
 
 /* quark.version.v1.SlotMove */
@@ -1020,6 +1036,30 @@ enum {
     BLOCKED_LINK_FIELD_FAILURE = 5,
 };
 
+/* quark.version.v1.HotSlot */
+enum {
+    HOT_SLOT_FIELD_SLOT = 1,
+    HOT_SLOT_FIELD_SILO_ID = 2,
+    HOT_SLOT_FIELD_LOAD = 3,
+};
+
+/* quark.version.v1.HotActor */
+enum {
+    HOT_ACTOR_FIELD_ACTOR_ID = 1,
+    HOT_ACTOR_FIELD_SLOT = 2,
+    HOT_ACTOR_FIELD_SILO_ID = 3,
+    HOT_ACTOR_FIELD_LOAD = 4,
+};
+
+/* quark.version.v1.PastMove */
+enum {
+    PAST_MOVE_FIELD_BEGAN_AT = 1,
+    PAST_MOVE_FIELD_FROM_SILO_ID = 2,
+    PAST_MOVE_FIELD_TO_SILO_ID = 3,
+    PAST_MOVE_FIELD_SLOTS = 4,
+    PAST_MOVE_FIELD_REASON = 5,
+};
+
 /* quark.version.v1.GetHomesResponse */
 enum {
     GET_HOMES_RESPONSE_FIELD_POSITION = 1,
@@ -1031,6 +1071,10 @@ enum {
     GET_HOMES_RESPONSE_FIELD_HOLD_LEFT = 7,
     GET_HOMES_RESPONSE_FIELD_WAITS_FOR = 8,
     GET_HOMES_RESPONSE_FIELD_BLOCKED_LINKS = 9,
+    GET_HOMES_RESPONSE_FIELD_BALANCE = 10,
+    GET_HOMES_RESPONSE_FIELD_HOT_SLOTS = 11,
+    GET_HOMES_RESPONSE_FIELD_HOT_ACTORS = 12,
+    GET_HOMES_RESPONSE_FIELD_LAST_MOVES = 13,
 };
 
 /* quark.version.v1.MoveActorRequest */

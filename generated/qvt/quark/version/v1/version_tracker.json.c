@@ -148,6 +148,7 @@ static const struct json_field quark_version_v1_heartbeat_request_fields[] = {
     {"calls", ",\"calls\":", &quark_version_v1_call_count_json_type, NULL},
     {"empty", ",\"empty\":", NULL, NULL},
     {"report", ",\"report\":", NULL, NULL},
+    {"load", ",\"load\":", &quark_version_v1_load_report_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_heartbeat_request_json_type = {
     &quark__version__v1__heartbeat_request__descriptor, quark_version_v1_heartbeat_request_fields, false, NULL, NULL};
@@ -1017,6 +1018,11 @@ static const struct json_field quark_version_v1_silo_slots_fields[] = {
     {"leaseLeft", ",\"leaseLeft\":", &google_protobuf_duration_json_type, NULL},
     {"unsaved", ",\"unsaved\":", NULL, NULL},
     {"suspect", ",\"suspect\":", NULL, NULL},
+    {"load", ",\"load\":", NULL, NULL},
+    {"typeLoad", ",\"typeLoad\":", NULL, NULL},
+    {"weight", ",\"weight\":", NULL, NULL},
+    {"relativeLoad", ",\"relativeLoad\":", NULL, NULL},
+    {"unhealthy", ",\"unhealthy\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_silo_slots_json_type = {
     &quark__version__v1__silo_slots__descriptor, quark_version_v1_silo_slots_fields, false, NULL, NULL};
@@ -1042,6 +1048,33 @@ static const struct json_field quark_version_v1_blocked_link_fields[] = {
 const struct json_message_type quark_version_v1_blocked_link_json_type = {
     &quark__version__v1__blocked_link__descriptor, quark_version_v1_blocked_link_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_hot_slot_fields[] = {
+    {"slot", ",\"slot\":", NULL, NULL},
+    {"siloId", ",\"siloId\":", NULL, NULL},
+    {"load", ",\"load\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_hot_slot_json_type = {
+    &quark__version__v1__hot_slot__descriptor, quark_version_v1_hot_slot_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_hot_actor_fields[] = {
+    {"actorId", ",\"actorId\":", NULL, NULL},
+    {"slot", ",\"slot\":", NULL, NULL},
+    {"siloId", ",\"siloId\":", NULL, NULL},
+    {"load", ",\"load\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_hot_actor_json_type = {
+    &quark__version__v1__hot_actor__descriptor, quark_version_v1_hot_actor_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_past_move_fields[] = {
+    {"beganAt", ",\"beganAt\":", &google_protobuf_timestamp_json_type, NULL},
+    {"fromSiloId", ",\"fromSiloId\":", NULL, NULL},
+    {"toSiloId", ",\"toSiloId\":", NULL, NULL},
+    {"slots", ",\"slots\":", NULL, NULL},
+    {"reason", ",\"reason\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_past_move_json_type = {
+    &quark__version__v1__past_move__descriptor, quark_version_v1_past_move_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_get_homes_response_fields[] = {
     {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
     {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
@@ -1052,6 +1085,10 @@ static const struct json_field quark_version_v1_get_homes_response_fields[] = {
     {"holdLeft", ",\"holdLeft\":", &google_protobuf_duration_json_type, NULL},
     {"waitsFor", ",\"waitsFor\":", NULL, NULL},
     {"blockedLinks", ",\"blockedLinks\":", &quark_version_v1_blocked_link_json_type, NULL},
+    {"balance", ",\"balance\":", NULL, NULL},
+    {"hotSlots", ",\"hotSlots\":", &quark_version_v1_hot_slot_json_type, NULL},
+    {"hotActors", ",\"hotActors\":", &quark_version_v1_hot_actor_json_type, NULL},
+    {"lastMoves", ",\"lastMoves\":", &quark_version_v1_past_move_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_get_homes_response_json_type = {
     &quark__version__v1__get_homes_response__descriptor, quark_version_v1_get_homes_response_fields, false, NULL, NULL};
@@ -1265,6 +1302,9 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_silo_slots_json_type,
     &quark_version_v1_slot_move_json_type,
     &quark_version_v1_blocked_link_json_type,
+    &quark_version_v1_hot_slot_json_type,
+    &quark_version_v1_hot_actor_json_type,
+    &quark_version_v1_past_move_json_type,
     &quark_version_v1_get_homes_response_json_type,
     &quark_version_v1_move_actor_request_json_type,
     &quark_version_v1_move_actor_response_json_type,
