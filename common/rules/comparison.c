@@ -51,7 +51,8 @@ static uint64_t gain(uint64_t now, uint64_t before)
     return now > before ? now - before : 0;
 }
 
-static struct comparison_calls calls_since(const struct comparison_calls *sum, const struct comparison_calls *before)
+struct comparison_calls comparison_calls_since(const struct comparison_calls *sum,
+                                               const struct comparison_calls *before)
 {
     struct comparison_calls calls = {.ok = gain(sum->ok, before->ok), .failed = gain(sum->failed, before->failed)};
     for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
@@ -62,8 +63,8 @@ static struct comparison_calls calls_since(const struct comparison_calls *sum, c
 
 struct comparison_sides comparison_since(const struct comparison_sides *sum, const struct comparison_sides *before)
 {
-    return (struct comparison_sides){calls_since(&sum->target, &before->target),
-                                     calls_since(&sum->current, &before->current)};
+    return (struct comparison_sides){comparison_calls_since(&sum->target, &before->target),
+                                     comparison_calls_since(&sum->current, &before->current)};
 }
 
 /* A sum above the number of calls shows that they are counted in all later buckets too. */
@@ -289,7 +290,7 @@ bool comparison_is_troubled(const struct comparison_calls *current, const struct
 
 static bool is_outage(const struct comparison_calls *part, const struct comparison_calls *sum)
 {
-    const struct comparison_past rest = {.baseline = calls_since(sum, part)};
+    const struct comparison_past rest = {.baseline = comparison_calls_since(sum, part)};
     return comparison_is_troubled(part, &rest, COMPARISON_FAILS_MORE, COMPARISON_EVIDENCE) ||
            comparison_is_troubled(part, &rest, COMPARISON_SLOWER, COMPARISON_EVIDENCE);
 }

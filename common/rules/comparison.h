@@ -92,6 +92,8 @@ void comparison_join(struct comparison_calls *sum, const struct comparison_calls
 void comparison_join_sides(struct comparison_sides *sum, const struct comparison_sides *sides);
 
 /* What a sum has gained since it was `before`. No number falls below 0. */
+struct comparison_calls comparison_calls_since(const struct comparison_calls *sum,
+                                               const struct comparison_calls *before);
 struct comparison_sides comparison_since(const struct comparison_sides *sum, const struct comparison_sides *before);
 
 /* Adds calls that a silo reported by the contract's CallCount. Each call is in one bucket, or in its bucket and all later

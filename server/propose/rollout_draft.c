@@ -646,6 +646,20 @@ static qvt_status find_rollout(struct draft *draft, struct crashed_rollout **lis
     return QVT_OK;
 }
 
+enum { LAST_CRASHES_MAX = 10 };
+
+/* Lists the newest of the earlier crashes, and then the new one. before NULL: there were none. Returns their number. */
+static size_t list_crashes(Quark__Version__V1__Crash *out[LAST_CRASHES_MAX], const crashes_message *before,
+                           Quark__Version__V1__Crash *crash)
+{
+    size_t count = 0, earlier = before == NULL ? 0 : before->n_last;
+    for (size_t i = earlier < LAST_CRASHES_MAX ? 0 : earlier - LAST_CRASHES_MAX + 1; i < earlier; i++) {
+        out[count++] = before->last[i];
+    }
+    out[count] = crash;
+    return count + 1;
+}
+
 static qvt_status add_crash(struct draft *draft, crashes_message **kept, const struct registry_silo *silo,
                             uint32_t silos, bool has_expired)
 {
@@ -660,6 +674,13 @@ static qvt_status add_crash(struct draft *draft, crashes_message **kept, const s
     message.accepted = crashes.accepted;
     message.same_until = crashes.same_until_us == 0 ? NULL : &same_until;
     message.silo_id = draft_text(draft, silo->id);
+    Google__Protobuf__Timestamp now = timestamp_of(draft->now_us);
+    Quark__Version__V1__Crash crash, *last[LAST_CRASHES_MAX];
+    quark__version__v1__crash__init(&crash);
+    crash.silo_id = message.silo_id;
+    crash.time = &now;
+    message.n_last = list_crashes(last, *kept, &crash);
+    message.last = last;
     *kept = message.silo_id == NULL ? NULL : message_clone(&draft->batch->memory, &message.base);
     return *kept == NULL ? QVT_NO_MEMORY : QVT_OK;
 }

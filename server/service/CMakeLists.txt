@@ -29,6 +29,7 @@ qvt_library(qvt_service
         methods/silo.c
         methods/snapshot.c
         methods/stop_check.c
+        methods/traffic.c
         methods/trouble.c
         watch/filter.c
         watch/grpc.c

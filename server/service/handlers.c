@@ -93,6 +93,7 @@ const quark_version_v1_version_tracker_handlers *service_handlers(void)
         .check_stop = handle_check_stop,
         .start_rollout = handle_start_rollout,
         .get_rollout = handle_get_rollout,
+        .get_traffic = handle_get_traffic,
         .list_rollouts = handle_list_rollouts,
         .control_rollout = handle_control_rollout,
         .check_silo_ready = handle_check_silo_ready,

@@ -11,8 +11,11 @@ qvt_library(qvt_upgrade
         drain.c
         exchange.c
         questions.c
+        recordings.c
         rollout.c
+        series.c
         stop_check.c
+        traffic.c
         type_silos.c
         upgrade.c
         versions.c

@@ -34,7 +34,7 @@ struct baseline_version {
     struct rollout_baseline others;
 };
 
-static uint64_t key_of(qvt_slice actor_type, const struct semver *version)
+uint64_t baseline_key(qvt_slice actor_type, const struct semver *version)
 {
     uint64_t hash = table_hash(actor_type, table_hash(version->prerelease, 0));
     for (size_t i = 0; i < sizeof version->part / sizeof version->part[0]; i++) {
@@ -98,7 +98,7 @@ void baseline_note(struct baseline *baseline, qvt_slice actor_type, const struct
 {
     int64_t now_us = report->ended_us;
     sweep(baseline, now_us);
-    struct baseline_version *kept = find_version(baseline, key_of(actor_type, version));
+    struct baseline_version *kept = find_version(baseline, baseline_key(actor_type, version));
     if (kept == NULL) {
         return;
     }
@@ -149,7 +149,7 @@ static void add_tracker(struct rollout_baseline *sum, int64_t time_us, uint64_t 
 struct rollout_baseline baseline_read(const struct baseline *baseline, qvt_slice actor_type,
                                       const struct semver *version)
 {
-    uint64_t key = key_of(actor_type, version);
+    uint64_t key = baseline_key(actor_type, version);
     const struct baseline_version *kept = table_find(&baseline->versions, key, has_key, &key);
     if (kept == NULL) {
         return (struct rollout_baseline){.time_us = 0};

@@ -28,6 +28,9 @@ int64_t baseline_deadline_us(const struct baseline *baseline);
 /* The history of the cluster has ended, and its calls with it. */
 void baseline_forget(struct baseline *baseline);
 
+/* A hash of both. Versions that compare as equal have the same one. */
+uint64_t baseline_key(qvt_slice actor_type, const struct semver *version);
+
 /* Counts what one silo reported. actors: how many of its actors were called. */
 void baseline_note(struct baseline *baseline, qvt_slice actor_type, const struct semver *version,
                    const struct verdict_report *report, uint32_t actors);

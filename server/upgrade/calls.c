@@ -1,6 +1,6 @@
 /* Counts the calls that silos report with their heartbeats.
  *
- * The calls go into the baseline, and into the step of an open rollout if they are of its target or its current
+ * The calls go into the baseline and the traffic, and into the step of an open rollout if they are of its target or its current
  * version. The trackers exchange the counts of steps each second.
  *
  * A silo repeats a report if its heartbeat got no answer, perhaps at another tracker. So the trackers remember and
@@ -318,6 +318,7 @@ void calls_init(struct calls *calls, struct replica *replica, struct store *stor
 {
     *calls = (struct calls){.reports = {.store = store}};
     baseline_init(&calls->baseline, replica, store, tracker);
+    traffic_init(&calls->traffic, replica, store, tracker);
     exchange_init(&calls->exchange, &SUBJECT, calls, replica, store, tracker);
 }
 
@@ -325,12 +326,14 @@ void calls_deinit(struct calls *calls)
 {
     reports_deinit(&calls->reports);
     baseline_deinit(&calls->baseline);
+    traffic_deinit(&calls->traffic);
     table_deinit(&calls->types);
 }
 
 void calls_turn(struct calls *calls, int64_t now_us)
 {
     baseline_turn(&calls->baseline, now_us);
+    traffic_turn(&calls->traffic, now_us);
     if (calls->types.count > 0) {
         exchange_turn(&calls->exchange, now_us, TELL_EVERY_US);
     }
@@ -339,8 +342,7 @@ void calls_turn(struct calls *calls, int64_t now_us)
 int64_t calls_deadline_us(const struct calls *calls)
 {
     int64_t due_us = calls->types.count > 0 ? exchange_deadline_us(&calls->exchange) : INT64_MAX;
-    int64_t baseline_us = baseline_deadline_us(&calls->baseline);
-    return baseline_us < due_us ? baseline_us : due_us;
+    return shorter(due_us, shorter(baseline_deadline_us(&calls->baseline), traffic_deadline_us(&calls->traffic)));
 }
 
 /* ---- counting ---- */
@@ -382,6 +384,7 @@ void calls_note(struct calls *calls, const struct registry_silo *silo,
             .began_us = facts.began_us, .ended_us = facts.ended_us, .interval_us = facts.interval_us};
         comparison_add(&report.calls, count->ok, count->failed, count->latency_buckets, count->n_latency_buckets);
         baseline_note(&calls->baseline, actor_type, &version, &report, count_actors(count, heartbeat->activity));
+        traffic_note(&calls->traffic, actor_type, qvt_slice_text(count->version), &version, &report);
         count_for_rollout(calls, actor_type, &version, &report);
     }
 }

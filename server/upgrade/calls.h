@@ -1,4 +1,4 @@
-/* Counts the calls that silos report with their heartbeats: for the baseline, and for the steps of open rollouts. On a store that
+/* Counts the calls that silos report with their heartbeats: for the baseline, for charts, and for the steps of open rollouts. On a store that
  * trackers share, each of them also knows what the others were told. */
 #ifndef QVT_SERVER_UPGRADE_CALLS_H
 #define QVT_SERVER_UPGRADE_CALLS_H
@@ -7,6 +7,7 @@
 #include "server/record/table.h"
 #include "server/store/store.h"
 #include "server/upgrade/baseline.h"
+#include "server/upgrade/traffic.h"
 
 /* When each process of a silo sent heartbeats to this tracker, and which of its reports were counted. Times:
  * store_monotonic_us. */
@@ -41,6 +42,7 @@ struct calls {
     struct table types; /* struct calls_of_type */
     struct reports reports;
     struct baseline baseline;
+    struct traffic traffic;
     struct exchange exchange;
     bool has_news; /* calls of an open rollout were counted; the one who judges them clears it */
 };

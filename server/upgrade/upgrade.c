@@ -11,6 +11,7 @@ struct upgrade {
     struct demand demand;
     struct calls calls;
     struct rollouts rollouts;
+    struct recordings recordings;
     struct builds builds;
     struct drains drains;
     struct actor_types types;
@@ -27,6 +28,7 @@ qvt_status upgrade_new(struct upgrade **out, const struct upgrade_options *optio
     demand_init(&upgrade->demand, options->replica, options->store, options->tracker);
     calls_init(&upgrade->calls, options->replica, options->store, options->tracker);
     rollouts_init(&upgrade->rollouts, options->replica, options->store, &upgrade->calls, &upgrade->demand);
+    recordings_init(&upgrade->recordings, &upgrade->calls.traffic);
     builds_init(&upgrade->builds, options->replica, options->store, &upgrade->rollouts.witness);
     drains_init(&upgrade->drains, &options->callers, &options->gate, options->replica, options->store,
                 options->tracker);
@@ -40,6 +42,7 @@ void upgrade_free(struct upgrade *upgrade)
     if (upgrade != NULL) {
         demand_deinit(&upgrade->demand);
         rollouts_deinit(&upgrade->rollouts);
+        recordings_clear(&upgrade->recordings);
         calls_deinit(&upgrade->calls);
         actor_types_deinit(&upgrade->types);
         drains_deinit(&upgrade->drains);
@@ -62,6 +65,11 @@ struct rollouts *upgrade_rollouts(struct upgrade *upgrade)
     return &upgrade->rollouts;
 }
 
+const struct recordings *upgrade_recordings(const struct upgrade *upgrade)
+{
+    return &upgrade->recordings;
+}
+
 struct drains *upgrade_drains(struct upgrade *upgrade)
 {
     return &upgrade->drains;
@@ -74,6 +82,8 @@ static void note_history(struct upgrade *upgrade, const struct change *change)
     bool is_another = upgrade->store_id[0] != '\0' && strcmp(upgrade->store_id, store_id) != 0;
     if (is_another || (change != NULL && change->event == CHANGE_EVENT_CLUSTER_DELETED)) {
         baseline_forget(&upgrade->calls.baseline);
+        traffic_forget(&upgrade->calls.traffic);
+        recordings_clear(&upgrade->recordings);
     }
     memcpy(upgrade->store_id, store_id, sizeof upgrade->store_id);
 }
@@ -83,6 +93,7 @@ void upgrade_note(struct upgrade *upgrade, const struct change *change)
     if (upgrade != NULL) {
         note_history(upgrade, change);
         rollouts_note(&upgrade->rollouts, change);
+        recordings_note(&upgrade->recordings, change);
         builds_note(&upgrade->builds, change);
         actor_types_note(&upgrade->types, change);
         drains_note(&upgrade->drains, change);
@@ -94,6 +105,7 @@ void upgrade_turn(struct upgrade *upgrade, int64_t now_us)
     demand_turn(&upgrade->demand, now_us);
     calls_turn(&upgrade->calls, now_us);
     rollouts_turn(&upgrade->rollouts, now_us);
+    recordings_turn(&upgrade->recordings, now_us);
     builds_turn(&upgrade->builds, now_us);
     actor_types_turn(&upgrade->types, now_us);
     drains_turn(&upgrade->drains, now_us);
@@ -108,6 +120,7 @@ int64_t upgrade_deadline_us(const struct upgrade *upgrade)
 {
     int64_t deadline_us = earlier(demand_deadline_us(&upgrade->demand), calls_deadline_us(&upgrade->calls));
     deadline_us = earlier(deadline_us, rollouts_deadline_us(&upgrade->rollouts));
+    deadline_us = earlier(deadline_us, recordings_deadline_us(&upgrade->recordings));
     deadline_us = earlier(deadline_us, builds_deadline_us(&upgrade->builds));
     deadline_us = earlier(deadline_us, actor_types_deadline_us(&upgrade->types));
     return earlier(deadline_us, drains_deadline_us(&upgrade->drains));

@@ -7,6 +7,7 @@
 #include "server/upgrade/calls.h"
 #include "server/upgrade/demand.h"
 #include "server/upgrade/drain.h"
+#include "server/upgrade/recordings.h"
 #include "server/upgrade/rollout.h"
 
 struct upgrade;
@@ -43,5 +44,8 @@ int64_t upgrade_deadline_us(const struct upgrade *upgrade);
 
 /* What takes the steps of rollouts. Borrowed. */
 struct rollouts *upgrade_rollouts(struct upgrade *upgrade);
+
+/* The traffic of rollouts. Borrowed. */
+const struct recordings *upgrade_recordings(const struct upgrade *upgrade);
 
 #endif

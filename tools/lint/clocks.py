@@ -25,6 +25,7 @@ KEPT = "a record or a change keeps this time"
 AGE = "only the wall clock knows how old a record from before this start is; a clock that was set back makes it 0"
 WINDOWS = "trackers number their windows by it; if it is set, counting begins anew"
 TOLD = "trackers tell each other this time; after a step of the clock, a drain waits longer or shorter for callers once"
+CHARTED = "trackers tell each other this time; after a step of the clock, a chart shows some calls at another time"
 CERTIFICATE = "certificates are valid between two wall times"
 
 ALLOWED = {
@@ -64,6 +65,11 @@ ALLOWED = {
     ("server/upgrade/demand.c", "demand_now_us"): WINDOWS,
     ("server/upgrade/baseline.c", "tell"): TOLD,
     ("server/upgrade/baseline.c", "baseline_forget"): TOLD,
+    ("server/upgrade/traffic.c", "traffic_to_wall_us"): CLOCK,
+    ("server/upgrade/traffic.c", "tell"): CHARTED,
+    ("server/upgrade/traffic.c", "read_time_us"): CHARTED,
+    ("server/upgrade/recordings.c", "find_rollout"): AGE,
+    ("server/service/methods/traffic.c", "encode_period"): SHOWN,
     ("server/upgrade/rollout.c", "join_late"): AGE,
     ("server/upgrade/calls.c", "guess_span_us"): AGE,
     ("server/upgrade/actor_type.c", "orphaned_left_us"): AGE,

@@ -46,6 +46,7 @@ REQUESTS = [
     ("ResumeExpiry", "POST", "/v1/expiry/resume", {}),
     ("StartRollout", "POST", "/v1/rollouts", {"rollout": {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Order"}]}}),
     ("GetRollout", "GET", "/v1/actor-types/Order/rollout", None),
+    ("GetTraffic", "GET", "/v1/rollouts/1/traffic", None),
     ("ListRollouts", "GET", "/v1/rollouts", None),
     ("ControlRollout", "POST", "/v1/actor-types/Order/rollout", {"action": "ROLL_BACK"}),
     ("CheckSiloReady", "GET", "/v1/silos/s1/ready", None),

@@ -49,6 +49,7 @@ RestoreSnapshot         MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 CreateCluster           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 DeleteCluster           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 GetRollout              MMMM    UUUU  ...C    ...C  ...C      ...C
+GetTraffic              MMMM    UUUU  ...C    ...C  ...C      ...C
 ListRollouts            MMMM    UUUU  ...C    ...C  ...C      ...C
 CheckSiloReady          MMMM    UUUU  ...C    ...C  ...C      ...C
 ListVersions            MMMM    UUUU  ...C    ...C  ...C      ...C

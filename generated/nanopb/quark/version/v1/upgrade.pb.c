@@ -30,6 +30,9 @@ PB_BIND(quark_version_v1_ComparedCalls, quark_version_v1_ComparedCalls, AUTO)
 PB_BIND(quark_version_v1_Comparison, quark_version_v1_Comparison, AUTO)
 
 
+PB_BIND(quark_version_v1_Crash, quark_version_v1_Crash, AUTO)
+
+
 PB_BIND(quark_version_v1_Crashes, quark_version_v1_Crashes, AUTO)
 
 

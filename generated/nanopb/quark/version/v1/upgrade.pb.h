@@ -175,6 +175,14 @@ typedef struct _quark_version_v1_RolloutType {
     pb_callback_t target_version;
 } quark_version_v1_RolloutType;
 
+/* One process of a silo that ended without leaving in order. */
+typedef struct _quark_version_v1_Crash {
+    pb_callback_t silo_id;
+    /* When its lease expired, or when another process took its id. */
+    bool has_time;
+    google_protobuf_Timestamp time;
+} quark_version_v1_Crash;
+
 /* The silos of one version that ended without leaving in order, while a rollout was open. */
 typedef struct _quark_version_v1_Crashes {
     /* Leases that expire within one lease time count as one crash, because one machine may have died. */
@@ -190,6 +198,8 @@ typedef struct _quark_version_v1_Crashes {
     google_protobuf_Timestamp same_until;
     /* An operator accepted so many crashes. Only a further one stops the rollout again. */
     uint32_t accepted;
+    /* The last 10 processes that ended, the oldest first. */
+    pb_callback_t last;
 } quark_version_v1_Crashes;
 
 /* How far the step of a rollout is. */
@@ -347,6 +357,7 @@ extern "C" {
 
 
 
+
 #define quark_version_v1_Rollout_state_ENUMTYPE quark_version_v1_RolloutState
 #define quark_version_v1_Rollout_on_bad_version_ENUMTYPE quark_version_v1_BadVersionAction
 
@@ -362,7 +373,8 @@ extern "C" {
 #define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_default, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_default, {{NULL}, NULL}}
 #define quark_version_v1_ComparedCalls_init_default {0, 0, 0}
 #define quark_version_v1_Comparison_init_default {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_default, false, quark_version_v1_ComparedCalls_init_default, 0, 0}
-#define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0}
+#define quark_version_v1_Crash_init_default      {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
+#define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0}
@@ -374,7 +386,8 @@ extern "C" {
 #define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_zero, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_ComparedCalls_init_zero {0, 0, 0}
 #define quark_version_v1_Comparison_init_zero    {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_zero, false, quark_version_v1_ComparedCalls_init_zero, 0, 0}
-#define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0}
+#define quark_version_v1_Crash_init_zero         {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
+#define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0}
@@ -418,12 +431,15 @@ extern "C" {
 #define quark_version_v1_RolloutType_steps_tag   5
 #define quark_version_v1_RolloutType_suspicion_tag 6
 #define quark_version_v1_RolloutType_target_version_tag 7
+#define quark_version_v1_Crash_silo_id_tag       1
+#define quark_version_v1_Crash_time_tag          2
 #define quark_version_v1_Crashes_count_tag       1
 #define quark_version_v1_Crashes_processes_tag   2
 #define quark_version_v1_Crashes_silos_tag       3
 #define quark_version_v1_Crashes_silo_id_tag     4
 #define quark_version_v1_Crashes_same_until_tag  5
 #define quark_version_v1_Crashes_accepted_tag    6
+#define quark_version_v1_Crashes_last_tag        7
 #define quark_version_v1_StepState_step_tag      1
 #define quark_version_v1_StepState_time_tag      2
 #define quark_version_v1_StepState_passed_tag    3
@@ -555,16 +571,25 @@ X(a, STATIC,   SINGULAR, UINT64,   revision,          6)
 #define quark_version_v1_Comparison_target_MSGTYPE quark_version_v1_ComparedCalls
 #define quark_version_v1_Comparison_current_MSGTYPE quark_version_v1_ComparedCalls
 
+#define quark_version_v1_Crash_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   silo_id,           1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  time,              2)
+#define quark_version_v1_Crash_CALLBACK pb_default_field_callback
+#define quark_version_v1_Crash_DEFAULT NULL
+#define quark_version_v1_Crash_time_MSGTYPE google_protobuf_Timestamp
+
 #define quark_version_v1_Crashes_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT32,   count,             1) \
 X(a, STATIC,   SINGULAR, UINT32,   processes,         2) \
 X(a, STATIC,   SINGULAR, UINT32,   silos,             3) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           4) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  same_until,        5) \
-X(a, STATIC,   SINGULAR, UINT32,   accepted,          6)
+X(a, STATIC,   SINGULAR, UINT32,   accepted,          6) \
+X(a, CALLBACK, REPEATED, MESSAGE,  last,              7)
 #define quark_version_v1_Crashes_CALLBACK pb_default_field_callback
 #define quark_version_v1_Crashes_DEFAULT NULL
 #define quark_version_v1_Crashes_same_until_MSGTYPE google_protobuf_Timestamp
+#define quark_version_v1_Crashes_last_MSGTYPE quark_version_v1_Crash
 
 #define quark_version_v1_StepState_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT32,   step,              1) \
@@ -651,6 +676,7 @@ extern const pb_msgdesc_t quark_version_v1_Baseline_msg;
 extern const pb_msgdesc_t quark_version_v1_RolloutType_msg;
 extern const pb_msgdesc_t quark_version_v1_ComparedCalls_msg;
 extern const pb_msgdesc_t quark_version_v1_Comparison_msg;
+extern const pb_msgdesc_t quark_version_v1_Crash_msg;
 extern const pb_msgdesc_t quark_version_v1_Crashes_msg;
 extern const pb_msgdesc_t quark_version_v1_StepState_msg;
 extern const pb_msgdesc_t quark_version_v1_Rollout_msg;
@@ -665,6 +691,7 @@ extern const pb_msgdesc_t quark_version_v1_Drain_msg;
 #define quark_version_v1_RolloutType_fields &quark_version_v1_RolloutType_msg
 #define quark_version_v1_ComparedCalls_fields &quark_version_v1_ComparedCalls_msg
 #define quark_version_v1_Comparison_fields &quark_version_v1_Comparison_msg
+#define quark_version_v1_Crash_fields &quark_version_v1_Crash_msg
 #define quark_version_v1_Crashes_fields &quark_version_v1_Crashes_msg
 #define quark_version_v1_StepState_fields &quark_version_v1_StepState_msg
 #define quark_version_v1_Rollout_fields &quark_version_v1_Rollout_msg
@@ -677,6 +704,7 @@ extern const pb_msgdesc_t quark_version_v1_Drain_msg;
 /* quark_version_v1_Baseline_size depends on runtime parameters */
 /* quark_version_v1_RolloutType_size depends on runtime parameters */
 /* quark_version_v1_Comparison_size depends on runtime parameters */
+/* quark_version_v1_Crash_size depends on runtime parameters */
 /* quark_version_v1_Crashes_size depends on runtime parameters */
 /* quark_version_v1_StepState_size depends on runtime parameters */
 /* quark_version_v1_Rollout_size depends on runtime parameters */

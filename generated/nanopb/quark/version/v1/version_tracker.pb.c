@@ -216,6 +216,18 @@ PB_BIND(quark_version_v1_GetRolloutRequest, quark_version_v1_GetRolloutRequest, 
 PB_BIND(quark_version_v1_GetRolloutResponse, quark_version_v1_GetRolloutResponse, 2)
 
 
+PB_BIND(quark_version_v1_GetTrafficRequest, quark_version_v1_GetTrafficRequest, AUTO)
+
+
+PB_BIND(quark_version_v1_TrafficPoint, quark_version_v1_TrafficPoint, AUTO)
+
+
+PB_BIND(quark_version_v1_TrafficSeries, quark_version_v1_TrafficSeries, AUTO)
+
+
+PB_BIND(quark_version_v1_GetTrafficResponse, quark_version_v1_GetTrafficResponse, AUTO)
+
+
 PB_BIND(quark_version_v1_ListRolloutsRequest, quark_version_v1_ListRolloutsRequest, AUTO)
 
 
@@ -352,6 +364,7 @@ PB_BIND(quark_version_v1_WatchEnd, quark_version_v1_WatchEnd, AUTO)
 
 
 PB_BIND(quark_version_v1_WatchProgress, quark_version_v1_WatchProgress, AUTO)
+
 
 
 

@@ -95,6 +95,15 @@ typedef enum _quark_version_v1_RestoreOutcome {
     quark_version_v1_RestoreOutcome_RESTORE_OUTCOME_NOT_REGISTERED = 5
 } quark_version_v1_RestoreOutcome;
 
+typedef enum _quark_version_v1_TrafficPeriod {
+    /* Of a rollout: from a minute before its start to a minute after its end. Otherwise RECENT. */
+    quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_UNSPECIFIED = 0,
+    /* The last 10 minutes. */
+    quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_RECENT = 1,
+    /* From 4 minutes before a rollout was last stopped to a minute after that. A freeze or a rollback stops it. */
+    quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_STOP = 2
+} quark_version_v1_TrafficPeriod;
+
 typedef enum _quark_version_v1_RolloutAction {
     quark_version_v1_RolloutAction_ROLLOUT_ACTION_UNSPECIFIED = 0,
     quark_version_v1_RolloutAction_ROLLOUT_ACTION_PAUSE = 1,
@@ -1018,6 +1027,59 @@ typedef struct _quark_version_v1_GetRolloutResponse {
     pb_callback_t timeline;
 } quark_version_v1_GetRolloutResponse;
 
+typedef struct _quark_version_v1_GetTrafficRequest {
+    pb_callback_t cluster;
+    /* May be left out if `rollout` is given. The answer then sums up all types of the rollout. */
+    pb_callback_t actor_type;
+    /* The number of a rollout. */
+    uint64_t rollout;
+    quark_version_v1_TrafficPeriod period;
+    bool has_min_position;
+    quark_version_v1_Position min_position;
+    bool linearizable;
+} quark_version_v1_GetTrafficRequest;
+
+/* The calls of one version in one interval. Without calls, all numbers are 0. */
+typedef struct _quark_version_v1_TrafficPoint {
+    double calls_per_second;
+    /* 0 to 100. */
+    double failed_percent;
+    /* Half of the calls took less. It is estimated from the buckets that silos report. 0: they reported none. */
+    double median_ms;
+    /* The same for 99 % of the calls. */
+    double p99_ms;
+} quark_version_v1_TrafficPoint;
+
+typedef struct _quark_version_v1_TrafficSeries {
+    /* Of a rollout's old version: empty if the type is new, or if the types had different versions. */
+    pb_callback_t version;
+    /* At most 120, the oldest first. The last one may be shorter than `interval`. */
+    pb_callback_t points;
+} quark_version_v1_TrafficSeries;
+
+typedef struct _quark_version_v1_GetTrafficResponse {
+    bool has_position;
+    quark_version_v1_Position position;
+    bool has_cache_ttl;
+    google_protobuf_Duration cache_ttl;
+    bool has_age;
+    google_protobuf_Duration age;
+    /* Of an actor type: the versions that had calls, the highest first, and at most 20. Of a rollout: its target, and then the
+ version before. Empty if the tracker has not kept this period of the rollout. */
+    pb_callback_t series;
+    /* When the first point begins. This is never before the tracker started. */
+    bool has_start;
+    google_protobuf_Timestamp start;
+    /* When the last point ends. This is some seconds ago, because the reports of silos take time. */
+    bool has_end;
+    google_protobuf_Timestamp end;
+    /* The length of a point: 5 s, doubled as often as the period needs. */
+    bool has_interval;
+    google_protobuf_Duration interval;
+    /* The tracker had no room for some calls or versions. */
+    bool incomplete;
+} quark_version_v1_GetTrafficResponse;
+
 typedef struct _quark_version_v1_ListRolloutsRequest {
     pb_callback_t cluster;
     /* Only rollouts that are RUNNING, PAUSED or FROZEN. */
@@ -1668,6 +1730,10 @@ extern "C" {
 #define _quark_version_v1_RestoreOutcome_MAX quark_version_v1_RestoreOutcome_RESTORE_OUTCOME_NOT_REGISTERED
 #define _quark_version_v1_RestoreOutcome_ARRAYSIZE ((quark_version_v1_RestoreOutcome)(quark_version_v1_RestoreOutcome_RESTORE_OUTCOME_NOT_REGISTERED+1))
 
+#define _quark_version_v1_TrafficPeriod_MIN quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_UNSPECIFIED
+#define _quark_version_v1_TrafficPeriod_MAX quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_STOP
+#define _quark_version_v1_TrafficPeriod_ARRAYSIZE ((quark_version_v1_TrafficPeriod)(quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_STOP+1))
+
 #define _quark_version_v1_RolloutAction_MIN quark_version_v1_RolloutAction_ROLLOUT_ACTION_UNSPECIFIED
 #define _quark_version_v1_RolloutAction_MAX quark_version_v1_RolloutAction_ROLLOUT_ACTION_FREEZE
 #define _quark_version_v1_RolloutAction_ARRAYSIZE ((quark_version_v1_RolloutAction)(quark_version_v1_RolloutAction_ROLLOUT_ACTION_FREEZE+1))
@@ -1764,6 +1830,11 @@ extern "C" {
 
 
 
+
+
+
+
+#define quark_version_v1_GetTrafficRequest_period_ENUMTYPE quark_version_v1_TrafficPeriod
 
 
 
@@ -1899,6 +1970,10 @@ extern "C" {
 #define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, false, 0}
 #define quark_version_v1_GetRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, false, quark_version_v1_RolloutProgress_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_GetTrafficRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_TrafficPeriod_MIN, false, quark_version_v1_Position_init_default, 0}
+#define quark_version_v1_TrafficPoint_init_default {0, 0, 0, 0}
+#define quark_version_v1_TrafficSeries_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_GetTrafficResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_ListRolloutsRequest_init_default {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListRolloutsResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ControlRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2015,6 +2090,10 @@ extern "C" {
 #define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, false, 0}
 #define quark_version_v1_GetRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, false, quark_version_v1_RolloutProgress_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_GetTrafficRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_TrafficPeriod_MIN, false, quark_version_v1_Position_init_zero, 0}
+#define quark_version_v1_TrafficPoint_init_zero  {0, 0, 0, 0}
+#define quark_version_v1_TrafficSeries_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_GetTrafficResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_ListRolloutsRequest_init_zero {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListRolloutsResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ControlRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2420,6 +2499,26 @@ extern "C" {
 #define quark_version_v1_GetRolloutResponse_progress_tag 5
 #define quark_version_v1_GetRolloutResponse_warnings_tag 6
 #define quark_version_v1_GetRolloutResponse_timeline_tag 7
+#define quark_version_v1_GetTrafficRequest_cluster_tag 1
+#define quark_version_v1_GetTrafficRequest_actor_type_tag 2
+#define quark_version_v1_GetTrafficRequest_rollout_tag 3
+#define quark_version_v1_GetTrafficRequest_period_tag 4
+#define quark_version_v1_GetTrafficRequest_min_position_tag 15
+#define quark_version_v1_GetTrafficRequest_linearizable_tag 16
+#define quark_version_v1_TrafficPoint_calls_per_second_tag 1
+#define quark_version_v1_TrafficPoint_failed_percent_tag 2
+#define quark_version_v1_TrafficPoint_median_ms_tag 3
+#define quark_version_v1_TrafficPoint_p99_ms_tag 4
+#define quark_version_v1_TrafficSeries_version_tag 1
+#define quark_version_v1_TrafficSeries_points_tag 2
+#define quark_version_v1_GetTrafficResponse_position_tag 1
+#define quark_version_v1_GetTrafficResponse_cache_ttl_tag 2
+#define quark_version_v1_GetTrafficResponse_age_tag 3
+#define quark_version_v1_GetTrafficResponse_series_tag 4
+#define quark_version_v1_GetTrafficResponse_start_tag 5
+#define quark_version_v1_GetTrafficResponse_end_tag 6
+#define quark_version_v1_GetTrafficResponse_interval_tag 7
+#define quark_version_v1_GetTrafficResponse_incomplete_tag 8
 #define quark_version_v1_ListRolloutsRequest_cluster_tag 1
 #define quark_version_v1_ListRolloutsRequest_open_only_tag 2
 #define quark_version_v1_ListRolloutsRequest_page_size_tag 7
@@ -3481,6 +3580,51 @@ X(a, CALLBACK, REPEATED, MESSAGE,  timeline,          7)
 #define quark_version_v1_GetRolloutResponse_progress_MSGTYPE quark_version_v1_RolloutProgress
 #define quark_version_v1_GetRolloutResponse_timeline_MSGTYPE quark_version_v1_AuditEntry
 
+#define quark_version_v1_GetTrafficRequest_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
+X(a, CALLBACK, SINGULAR, STRING,   actor_type,        2) \
+X(a, STATIC,   SINGULAR, UINT64,   rollout,           3) \
+X(a, STATIC,   SINGULAR, UENUM,    period,            4) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  min_position,     15) \
+X(a, STATIC,   SINGULAR, BOOL,     linearizable,     16)
+#define quark_version_v1_GetTrafficRequest_CALLBACK pb_default_field_callback
+#define quark_version_v1_GetTrafficRequest_DEFAULT NULL
+#define quark_version_v1_GetTrafficRequest_min_position_MSGTYPE quark_version_v1_Position
+
+#define quark_version_v1_TrafficPoint_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, DOUBLE,   calls_per_second,   1) \
+X(a, STATIC,   SINGULAR, DOUBLE,   failed_percent,    2) \
+X(a, STATIC,   SINGULAR, DOUBLE,   median_ms,         3) \
+X(a, STATIC,   SINGULAR, DOUBLE,   p99_ms,            4)
+#define quark_version_v1_TrafficPoint_CALLBACK NULL
+#define quark_version_v1_TrafficPoint_DEFAULT NULL
+
+#define quark_version_v1_TrafficSeries_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   version,           1) \
+X(a, CALLBACK, REPEATED, MESSAGE,  points,            2)
+#define quark_version_v1_TrafficSeries_CALLBACK pb_default_field_callback
+#define quark_version_v1_TrafficSeries_DEFAULT NULL
+#define quark_version_v1_TrafficSeries_points_MSGTYPE quark_version_v1_TrafficPoint
+
+#define quark_version_v1_GetTrafficResponse_FIELDLIST(X, a) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
+X(a, CALLBACK, REPEATED, MESSAGE,  series,            4) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  start,             5) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  end,               6) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  interval,          7) \
+X(a, STATIC,   SINGULAR, BOOL,     incomplete,        8)
+#define quark_version_v1_GetTrafficResponse_CALLBACK pb_default_field_callback
+#define quark_version_v1_GetTrafficResponse_DEFAULT NULL
+#define quark_version_v1_GetTrafficResponse_position_MSGTYPE quark_version_v1_Position
+#define quark_version_v1_GetTrafficResponse_cache_ttl_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_GetTrafficResponse_age_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_GetTrafficResponse_series_MSGTYPE quark_version_v1_TrafficSeries
+#define quark_version_v1_GetTrafficResponse_start_MSGTYPE google_protobuf_Timestamp
+#define quark_version_v1_GetTrafficResponse_end_MSGTYPE google_protobuf_Timestamp
+#define quark_version_v1_GetTrafficResponse_interval_MSGTYPE google_protobuf_Duration
+
 #define quark_version_v1_ListRolloutsRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, STATIC,   SINGULAR, BOOL,     open_only,         2) \
@@ -4107,6 +4251,10 @@ extern const pb_msgdesc_t quark_version_v1_StartRolloutResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_RolloutProgress_msg;
 extern const pb_msgdesc_t quark_version_v1_GetRolloutRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_GetRolloutResponse_msg;
+extern const pb_msgdesc_t quark_version_v1_GetTrafficRequest_msg;
+extern const pb_msgdesc_t quark_version_v1_TrafficPoint_msg;
+extern const pb_msgdesc_t quark_version_v1_TrafficSeries_msg;
+extern const pb_msgdesc_t quark_version_v1_GetTrafficResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_ListRolloutsRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_ListRolloutsResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_ControlRolloutRequest_msg;
@@ -4225,6 +4373,10 @@ extern const pb_msgdesc_t quark_version_v1_WatchProgress_msg;
 #define quark_version_v1_RolloutProgress_fields &quark_version_v1_RolloutProgress_msg
 #define quark_version_v1_GetRolloutRequest_fields &quark_version_v1_GetRolloutRequest_msg
 #define quark_version_v1_GetRolloutResponse_fields &quark_version_v1_GetRolloutResponse_msg
+#define quark_version_v1_GetTrafficRequest_fields &quark_version_v1_GetTrafficRequest_msg
+#define quark_version_v1_TrafficPoint_fields &quark_version_v1_TrafficPoint_msg
+#define quark_version_v1_TrafficSeries_fields &quark_version_v1_TrafficSeries_msg
+#define quark_version_v1_GetTrafficResponse_fields &quark_version_v1_GetTrafficResponse_msg
 #define quark_version_v1_ListRolloutsRequest_fields &quark_version_v1_ListRolloutsRequest_msg
 #define quark_version_v1_ListRolloutsResponse_fields &quark_version_v1_ListRolloutsResponse_msg
 #define quark_version_v1_ControlRolloutRequest_fields &quark_version_v1_ControlRolloutRequest_msg
@@ -4333,6 +4485,9 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_RolloutProgress_size depends on runtime parameters */
 /* quark_version_v1_GetRolloutRequest_size depends on runtime parameters */
 /* quark_version_v1_GetRolloutResponse_size depends on runtime parameters */
+/* quark_version_v1_GetTrafficRequest_size depends on runtime parameters */
+/* quark_version_v1_TrafficSeries_size depends on runtime parameters */
+/* quark_version_v1_GetTrafficResponse_size depends on runtime parameters */
 /* quark_version_v1_ListRolloutsRequest_size depends on runtime parameters */
 /* quark_version_v1_ListRolloutsResponse_size depends on runtime parameters */
 /* quark_version_v1_ControlRolloutRequest_size depends on runtime parameters */
@@ -4393,6 +4548,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_SetPolicyResponse_size  (60 + quark_version_v1_Position_size + quark_version_v1_Policy_size)
 #endif
 #define quark_version_v1_StatusCount_size        8
+#define quark_version_v1_TrafficPoint_size       36
 #define quark_version_v1_WatchEnd_size           0
 #define quark_version_v1_WatchProgress_size      24
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_Drain_size)

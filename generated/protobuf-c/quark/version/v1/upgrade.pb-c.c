@@ -367,6 +367,51 @@ void   quark__version__v1__comparison__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__comparison__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__crash__init
+                     (Quark__Version__V1__Crash         *message)
+{
+  static const Quark__Version__V1__Crash init_value = QUARK__VERSION__V1__CRASH__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__crash__get_packed_size
+                     (const Quark__Version__V1__Crash *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__crash__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__crash__pack
+                     (const Quark__Version__V1__Crash *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__crash__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__crash__pack_to_buffer
+                     (const Quark__Version__V1__Crash *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__crash__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__Crash *
+       quark__version__v1__crash__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__Crash *)
+     protobuf_c_message_unpack (&quark__version__v1__crash__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__crash__free_unpacked
+                     (Quark__Version__V1__Crash *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__crash__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__crashes__init
                      (Quark__Version__V1__Crashes         *message)
 {
@@ -1242,7 +1287,58 @@ const ProtobufCMessageDescriptor quark__version__v1__comparison__descriptor =
   (ProtobufCMessageInit) quark__version__v1__comparison__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__crashes__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__crash__field_descriptors[2] =
+{
+  {
+    "silo_id",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Crash, silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "time",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Crash, time),
+    &google__protobuf__timestamp__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__crash__field_indices_by_name[] = {
+  0,   /* field[0] = silo_id */
+  1,   /* field[1] = time */
+};
+static const ProtobufCIntRange quark__version__v1__crash__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__crash__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.Crash",
+  "Crash",
+  "Quark__Version__V1__Crash",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__Crash),
+  2,
+  quark__version__v1__crash__field_descriptors,
+  quark__version__v1__crash__field_indices_by_name,
+  1,  quark__version__v1__crash__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__crash__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__crashes__field_descriptors[7] =
 {
   {
     "count",
@@ -1316,10 +1412,23 @@ static const ProtobufCFieldDescriptor quark__version__v1__crashes__field_descrip
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "last",
+    7,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__Crashes, n_last),
+    offsetof(Quark__Version__V1__Crashes, last),
+    &quark__version__v1__crash__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__crashes__field_indices_by_name[] = {
   5,   /* field[5] = accepted */
   0,   /* field[0] = count */
+  6,   /* field[6] = last */
   1,   /* field[1] = processes */
   4,   /* field[4] = same_until */
   3,   /* field[3] = silo_id */
@@ -1328,7 +1437,7 @@ static const unsigned quark__version__v1__crashes__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__crashes__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__crashes__descriptor =
 {
@@ -1338,7 +1447,7 @@ const ProtobufCMessageDescriptor quark__version__v1__crashes__descriptor =
   "Quark__Version__V1__Crashes",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Crashes),
-  6,
+  7,
   quark__version__v1__crashes__field_descriptors,
   quark__version__v1__crashes__field_indices_by_name,
   1,  quark__version__v1__crashes__number_ranges,

@@ -25,6 +25,7 @@ typedef struct Quark__Version__V1__Baseline Quark__Version__V1__Baseline;
 typedef struct Quark__Version__V1__RolloutType Quark__Version__V1__RolloutType;
 typedef struct Quark__Version__V1__ComparedCalls Quark__Version__V1__ComparedCalls;
 typedef struct Quark__Version__V1__Comparison Quark__Version__V1__Comparison;
+typedef struct Quark__Version__V1__Crash Quark__Version__V1__Crash;
 typedef struct Quark__Version__V1__Crashes Quark__Version__V1__Crashes;
 typedef struct Quark__Version__V1__StepState Quark__Version__V1__StepState;
 typedef struct Quark__Version__V1__Rollout Quark__Version__V1__Rollout;
@@ -343,6 +344,23 @@ struct  Quark__Version__V1__Comparison
 
 
 /*
+ * One process of a silo that ended without leaving in order.
+ */
+struct  Quark__Version__V1__Crash
+{
+  ProtobufCMessage base;
+  char *silo_id;
+  /*
+   * When its lease expired, or when another process took its id.
+   */
+  Google__Protobuf__Timestamp *time;
+};
+#define QUARK__VERSION__V1__CRASH__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__crash__descriptor) \
+    , (char *)protobuf_c_empty_string, NULL }
+
+
+/*
  * The silos of one version that ended without leaving in order, while a rollout was open.
  */
 struct  Quark__Version__V1__Crashes
@@ -372,10 +390,15 @@ struct  Quark__Version__V1__Crashes
    * An operator accepted so many crashes. Only a further one stops the rollout again.
    */
   uint32_t accepted;
+  /*
+   * The last 10 processes that ended, the oldest first.
+   */
+  size_t n_last;
+  Quark__Version__V1__Crash **last;
 };
 #define QUARK__VERSION__V1__CRASHES__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__crashes__descriptor) \
-    , 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0 }
+    , 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0, 0,NULL }
 
 
 /*
@@ -750,6 +773,25 @@ Quark__Version__V1__Comparison *
 void   quark__version__v1__comparison__free_unpacked
                      (Quark__Version__V1__Comparison *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__Crash methods */
+void   quark__version__v1__crash__init
+                     (Quark__Version__V1__Crash         *message);
+size_t quark__version__v1__crash__get_packed_size
+                     (const Quark__Version__V1__Crash   *message);
+size_t quark__version__v1__crash__pack
+                     (const Quark__Version__V1__Crash   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__crash__pack_to_buffer
+                     (const Quark__Version__V1__Crash   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__Crash *
+       quark__version__v1__crash__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__crash__free_unpacked
+                     (Quark__Version__V1__Crash *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__Crashes methods */
 void   quark__version__v1__crashes__init
                      (Quark__Version__V1__Crashes         *message);
@@ -852,6 +894,9 @@ typedef void (*Quark__Version__V1__ComparedCalls_Closure)
 typedef void (*Quark__Version__V1__Comparison_Closure)
                  (const Quark__Version__V1__Comparison *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__Crash_Closure)
+                 (const Quark__Version__V1__Crash *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__Crashes_Closure)
                  (const Quark__Version__V1__Crashes *message,
                   void *closure_data);
@@ -882,6 +927,7 @@ extern const ProtobufCMessageDescriptor quark__version__v1__baseline__descriptor
 extern const ProtobufCMessageDescriptor quark__version__v1__rollout_type__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__compared_calls__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__comparison__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__crash__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__crashes__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__step_state__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor;

@@ -3079,6 +3079,186 @@ void   quark__version__v1__get_rollout_response__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__get_rollout_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__get_traffic_request__init
+                     (Quark__Version__V1__GetTrafficRequest         *message)
+{
+  static const Quark__Version__V1__GetTrafficRequest init_value = QUARK__VERSION__V1__GET_TRAFFIC_REQUEST__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__get_traffic_request__get_packed_size
+                     (const Quark__Version__V1__GetTrafficRequest *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_traffic_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__get_traffic_request__pack
+                     (const Quark__Version__V1__GetTrafficRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_traffic_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__get_traffic_request__pack_to_buffer
+                     (const Quark__Version__V1__GetTrafficRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_traffic_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__GetTrafficRequest *
+       quark__version__v1__get_traffic_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__GetTrafficRequest *)
+     protobuf_c_message_unpack (&quark__version__v1__get_traffic_request__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__get_traffic_request__free_unpacked
+                     (Quark__Version__V1__GetTrafficRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__get_traffic_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__traffic_point__init
+                     (Quark__Version__V1__TrafficPoint         *message)
+{
+  static const Quark__Version__V1__TrafficPoint init_value = QUARK__VERSION__V1__TRAFFIC_POINT__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__traffic_point__get_packed_size
+                     (const Quark__Version__V1__TrafficPoint *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__traffic_point__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__traffic_point__pack
+                     (const Quark__Version__V1__TrafficPoint *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__traffic_point__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__traffic_point__pack_to_buffer
+                     (const Quark__Version__V1__TrafficPoint *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__traffic_point__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__TrafficPoint *
+       quark__version__v1__traffic_point__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__TrafficPoint *)
+     protobuf_c_message_unpack (&quark__version__v1__traffic_point__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__traffic_point__free_unpacked
+                     (Quark__Version__V1__TrafficPoint *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__traffic_point__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__traffic_series__init
+                     (Quark__Version__V1__TrafficSeries         *message)
+{
+  static const Quark__Version__V1__TrafficSeries init_value = QUARK__VERSION__V1__TRAFFIC_SERIES__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__traffic_series__get_packed_size
+                     (const Quark__Version__V1__TrafficSeries *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__traffic_series__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__traffic_series__pack
+                     (const Quark__Version__V1__TrafficSeries *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__traffic_series__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__traffic_series__pack_to_buffer
+                     (const Quark__Version__V1__TrafficSeries *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__traffic_series__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__TrafficSeries *
+       quark__version__v1__traffic_series__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__TrafficSeries *)
+     protobuf_c_message_unpack (&quark__version__v1__traffic_series__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__traffic_series__free_unpacked
+                     (Quark__Version__V1__TrafficSeries *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__traffic_series__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__get_traffic_response__init
+                     (Quark__Version__V1__GetTrafficResponse         *message)
+{
+  static const Quark__Version__V1__GetTrafficResponse init_value = QUARK__VERSION__V1__GET_TRAFFIC_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__get_traffic_response__get_packed_size
+                     (const Quark__Version__V1__GetTrafficResponse *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_traffic_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__get_traffic_response__pack
+                     (const Quark__Version__V1__GetTrafficResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_traffic_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__get_traffic_response__pack_to_buffer
+                     (const Quark__Version__V1__GetTrafficResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__get_traffic_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__GetTrafficResponse *
+       quark__version__v1__get_traffic_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__GetTrafficResponse *)
+     protobuf_c_message_unpack (&quark__version__v1__get_traffic_response__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__get_traffic_response__free_unpacked
+                     (Quark__Version__V1__GetTrafficResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__get_traffic_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__list_rollouts_request__init
                      (Quark__Version__V1__ListRolloutsRequest         *message)
 {
@@ -11570,6 +11750,367 @@ const ProtobufCMessageDescriptor quark__version__v1__get_rollout_response__descr
   (ProtobufCMessageInit) quark__version__v1__get_rollout_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
+static const ProtobufCFieldDescriptor quark__version__v1__get_traffic_request__field_descriptors[6] =
+{
+  {
+    "cluster",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficRequest, cluster),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "actor_type",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficRequest, actor_type),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "rollout",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficRequest, rollout),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "period",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficRequest, period),
+    &quark__version__v1__traffic_period__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "min_position",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficRequest, min_position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "linearizable",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficRequest, linearizable),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__get_traffic_request__field_indices_by_name[] = {
+  1,   /* field[1] = actor_type */
+  0,   /* field[0] = cluster */
+  5,   /* field[5] = linearizable */
+  4,   /* field[4] = min_position */
+  3,   /* field[3] = period */
+  2,   /* field[2] = rollout */
+};
+static const ProtobufCIntRange quark__version__v1__get_traffic_request__number_ranges[2 + 1] =
+{
+  { 1, 0 },
+  { 15, 4 },
+  { 0, 6 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__get_traffic_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.GetTrafficRequest",
+  "GetTrafficRequest",
+  "Quark__Version__V1__GetTrafficRequest",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__GetTrafficRequest),
+  6,
+  quark__version__v1__get_traffic_request__field_descriptors,
+  quark__version__v1__get_traffic_request__field_indices_by_name,
+  2,  quark__version__v1__get_traffic_request__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__get_traffic_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__traffic_point__field_descriptors[4] =
+{
+  {
+    "calls_per_second",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_DOUBLE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__TrafficPoint, calls_per_second),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "failed_percent",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_DOUBLE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__TrafficPoint, failed_percent),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "median_ms",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_DOUBLE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__TrafficPoint, median_ms),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "p99_ms",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_DOUBLE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__TrafficPoint, p99_ms),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__traffic_point__field_indices_by_name[] = {
+  0,   /* field[0] = calls_per_second */
+  1,   /* field[1] = failed_percent */
+  2,   /* field[2] = median_ms */
+  3,   /* field[3] = p99_ms */
+};
+static const ProtobufCIntRange quark__version__v1__traffic_point__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__traffic_point__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.TrafficPoint",
+  "TrafficPoint",
+  "Quark__Version__V1__TrafficPoint",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__TrafficPoint),
+  4,
+  quark__version__v1__traffic_point__field_descriptors,
+  quark__version__v1__traffic_point__field_indices_by_name,
+  1,  quark__version__v1__traffic_point__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__traffic_point__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__traffic_series__field_descriptors[2] =
+{
+  {
+    "version",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__TrafficSeries, version),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "points",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__TrafficSeries, n_points),
+    offsetof(Quark__Version__V1__TrafficSeries, points),
+    &quark__version__v1__traffic_point__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__traffic_series__field_indices_by_name[] = {
+  1,   /* field[1] = points */
+  0,   /* field[0] = version */
+};
+static const ProtobufCIntRange quark__version__v1__traffic_series__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__traffic_series__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.TrafficSeries",
+  "TrafficSeries",
+  "Quark__Version__V1__TrafficSeries",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__TrafficSeries),
+  2,
+  quark__version__v1__traffic_series__field_descriptors,
+  quark__version__v1__traffic_series__field_indices_by_name,
+  1,  quark__version__v1__traffic_series__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__traffic_series__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__get_traffic_response__field_descriptors[8] =
+{
+  {
+    "position",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficResponse, position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cache_ttl",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficResponse, cache_ttl),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "age",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficResponse, age),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "series",
+    4,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__GetTrafficResponse, n_series),
+    offsetof(Quark__Version__V1__GetTrafficResponse, series),
+    &quark__version__v1__traffic_series__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "start",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficResponse, start),
+    &google__protobuf__timestamp__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "end",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficResponse, end),
+    &google__protobuf__timestamp__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "interval",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficResponse, interval),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "incomplete",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__GetTrafficResponse, incomplete),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__get_traffic_response__field_indices_by_name[] = {
+  2,   /* field[2] = age */
+  1,   /* field[1] = cache_ttl */
+  5,   /* field[5] = end */
+  7,   /* field[7] = incomplete */
+  6,   /* field[6] = interval */
+  0,   /* field[0] = position */
+  3,   /* field[3] = series */
+  4,   /* field[4] = start */
+};
+static const ProtobufCIntRange quark__version__v1__get_traffic_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 8 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__get_traffic_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.GetTrafficResponse",
+  "GetTrafficResponse",
+  "Quark__Version__V1__GetTrafficResponse",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__GetTrafficResponse),
+  8,
+  quark__version__v1__get_traffic_response__field_descriptors,
+  quark__version__v1__get_traffic_response__field_indices_by_name,
+  1,  quark__version__v1__get_traffic_response__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__get_traffic_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
 static const ProtobufCFieldDescriptor quark__version__v1__list_rollouts_request__field_descriptors[6] =
 {
   {
@@ -16458,6 +16999,36 @@ const ProtobufCEnumDescriptor quark__version__v1__restore_outcome__descriptor =
   quark__version__v1__restore_outcome__enum_values_by_name,
   1,
   quark__version__v1__restore_outcome__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCEnumValue quark__version__v1__traffic_period__enum_values_by_number[3] =
+{
+  { "TRAFFIC_PERIOD_UNSPECIFIED", "QUARK__VERSION__V1__TRAFFIC_PERIOD__TRAFFIC_PERIOD_UNSPECIFIED", 0 },
+  { "TRAFFIC_PERIOD_RECENT", "QUARK__VERSION__V1__TRAFFIC_PERIOD__TRAFFIC_PERIOD_RECENT", 1 },
+  { "TRAFFIC_PERIOD_STOP", "QUARK__VERSION__V1__TRAFFIC_PERIOD__TRAFFIC_PERIOD_STOP", 2 },
+};
+static const ProtobufCIntRange quark__version__v1__traffic_period__value_ranges[] = {
+{0, 0},{0, 3}
+};
+static const ProtobufCEnumValueIndex quark__version__v1__traffic_period__enum_values_by_name[3] =
+{
+  { "TRAFFIC_PERIOD_RECENT", 1 },
+  { "TRAFFIC_PERIOD_STOP", 2 },
+  { "TRAFFIC_PERIOD_UNSPECIFIED", 0 },
+};
+const ProtobufCEnumDescriptor quark__version__v1__traffic_period__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "quark.version.v1.TrafficPeriod",
+  "TrafficPeriod",
+  "Quark__Version__V1__TrafficPeriod",
+  "quark.version.v1",
+  3,
+  quark__version__v1__traffic_period__enum_values_by_number,
+  3,
+  quark__version__v1__traffic_period__enum_values_by_name,
+  1,
+  quark__version__v1__traffic_period__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
 static const ProtobufCEnumValue quark__version__v1__rollout_action__enum_values_by_number[7] =

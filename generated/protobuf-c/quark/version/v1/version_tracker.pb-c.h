@@ -93,6 +93,10 @@ typedef struct Quark__Version__V1__StartRolloutResponse Quark__Version__V1__Star
 typedef struct Quark__Version__V1__RolloutProgress Quark__Version__V1__RolloutProgress;
 typedef struct Quark__Version__V1__GetRolloutRequest Quark__Version__V1__GetRolloutRequest;
 typedef struct Quark__Version__V1__GetRolloutResponse Quark__Version__V1__GetRolloutResponse;
+typedef struct Quark__Version__V1__GetTrafficRequest Quark__Version__V1__GetTrafficRequest;
+typedef struct Quark__Version__V1__TrafficPoint Quark__Version__V1__TrafficPoint;
+typedef struct Quark__Version__V1__TrafficSeries Quark__Version__V1__TrafficSeries;
+typedef struct Quark__Version__V1__GetTrafficResponse Quark__Version__V1__GetTrafficResponse;
 typedef struct Quark__Version__V1__ListRolloutsRequest Quark__Version__V1__ListRolloutsRequest;
 typedef struct Quark__Version__V1__ListRolloutsResponse Quark__Version__V1__ListRolloutsResponse;
 typedef struct Quark__Version__V1__ControlRolloutRequest Quark__Version__V1__ControlRolloutRequest;
@@ -268,6 +272,21 @@ typedef enum _Quark__Version__V1__RestoreOutcome {
   QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_NOT_REGISTERED = 5
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__RESTORE_OUTCOME)
 } Quark__Version__V1__RestoreOutcome;
+typedef enum _Quark__Version__V1__TrafficPeriod {
+  /*
+   * Of a rollout: from a minute before its start to a minute after its end. Otherwise RECENT.
+   */
+  QUARK__VERSION__V1__TRAFFIC_PERIOD__TRAFFIC_PERIOD_UNSPECIFIED = 0,
+  /*
+   * The last 10 minutes.
+   */
+  QUARK__VERSION__V1__TRAFFIC_PERIOD__TRAFFIC_PERIOD_RECENT = 1,
+  /*
+   * From 4 minutes before a rollout was last stopped to a minute after that. A freeze or a rollback stops it.
+   */
+  QUARK__VERSION__V1__TRAFFIC_PERIOD__TRAFFIC_PERIOD_STOP = 2
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__TRAFFIC_PERIOD)
+} Quark__Version__V1__TrafficPeriod;
 typedef enum _Quark__Version__V1__RolloutAction {
   QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_UNSPECIFIED = 0,
   QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_PAUSE = 1,
@@ -1856,6 +1875,104 @@ struct  Quark__Version__V1__GetRolloutResponse
 #define QUARK__VERSION__V1__GET_ROLLOUT_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_rollout_response__descriptor) \
     , NULL, NULL, NULL, NULL, NULL, 0,NULL, 0,NULL }
+
+
+struct  Quark__Version__V1__GetTrafficRequest
+{
+  ProtobufCMessage base;
+  char *cluster;
+  /*
+   * May be left out if `rollout` is given. The answer then sums up all types of the rollout.
+   */
+  char *actor_type;
+  /*
+   * The number of a rollout.
+   */
+  uint64_t rollout;
+  Quark__Version__V1__TrafficPeriod period;
+  Quark__Version__V1__Position *min_position;
+  protobuf_c_boolean linearizable;
+};
+#define QUARK__VERSION__V1__GET_TRAFFIC_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_traffic_request__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__TRAFFIC_PERIOD__TRAFFIC_PERIOD_UNSPECIFIED, NULL, 0 }
+
+
+/*
+ * The calls of one version in one interval. Without calls, all numbers are 0.
+ */
+struct  Quark__Version__V1__TrafficPoint
+{
+  ProtobufCMessage base;
+  double calls_per_second;
+  /*
+   * 0 to 100.
+   */
+  double failed_percent;
+  /*
+   * Half of the calls took less. It is estimated from the buckets that silos report. 0: they reported none.
+   */
+  double median_ms;
+  /*
+   * The same for 99 % of the calls.
+   */
+  double p99_ms;
+};
+#define QUARK__VERSION__V1__TRAFFIC_POINT__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__traffic_point__descriptor) \
+    , 0, 0, 0, 0 }
+
+
+struct  Quark__Version__V1__TrafficSeries
+{
+  ProtobufCMessage base;
+  /*
+   * Of a rollout's old version: empty if the type is new, or if the types had different versions.
+   */
+  char *version;
+  /*
+   * At most 120, the oldest first. The last one may be shorter than `interval`.
+   */
+  size_t n_points;
+  Quark__Version__V1__TrafficPoint **points;
+};
+#define QUARK__VERSION__V1__TRAFFIC_SERIES__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__traffic_series__descriptor) \
+    , (char *)protobuf_c_empty_string, 0,NULL }
+
+
+struct  Quark__Version__V1__GetTrafficResponse
+{
+  ProtobufCMessage base;
+  Quark__Version__V1__Position *position;
+  Google__Protobuf__Duration *cache_ttl;
+  Google__Protobuf__Duration *age;
+  /*
+   * Of an actor type: the versions that had calls, the highest first, and at most 20. Of a rollout: its target, and then the
+   * version before. Empty if the tracker has not kept this period of the rollout.
+   */
+  size_t n_series;
+  Quark__Version__V1__TrafficSeries **series;
+  /*
+   * When the first point begins. This is never before the tracker started.
+   */
+  Google__Protobuf__Timestamp *start;
+  /*
+   * When the last point ends. This is some seconds ago, because the reports of silos take time.
+   */
+  Google__Protobuf__Timestamp *end;
+  /*
+   * The length of a point: 5 s, doubled as often as the period needs.
+   */
+  Google__Protobuf__Duration *interval;
+  /*
+   * The tracker had no room for some calls or versions.
+   */
+  protobuf_c_boolean incomplete;
+};
+#define QUARK__VERSION__V1__GET_TRAFFIC_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_traffic_response__descriptor) \
+    , NULL, NULL, NULL, 0,NULL, NULL, NULL, NULL, 0 }
 
 
 struct  Quark__Version__V1__ListRolloutsRequest
@@ -4288,6 +4405,82 @@ Quark__Version__V1__GetRolloutResponse *
 void   quark__version__v1__get_rollout_response__free_unpacked
                      (Quark__Version__V1__GetRolloutResponse *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__GetTrafficRequest methods */
+void   quark__version__v1__get_traffic_request__init
+                     (Quark__Version__V1__GetTrafficRequest         *message);
+size_t quark__version__v1__get_traffic_request__get_packed_size
+                     (const Quark__Version__V1__GetTrafficRequest   *message);
+size_t quark__version__v1__get_traffic_request__pack
+                     (const Quark__Version__V1__GetTrafficRequest   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__get_traffic_request__pack_to_buffer
+                     (const Quark__Version__V1__GetTrafficRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__GetTrafficRequest *
+       quark__version__v1__get_traffic_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__get_traffic_request__free_unpacked
+                     (Quark__Version__V1__GetTrafficRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__TrafficPoint methods */
+void   quark__version__v1__traffic_point__init
+                     (Quark__Version__V1__TrafficPoint         *message);
+size_t quark__version__v1__traffic_point__get_packed_size
+                     (const Quark__Version__V1__TrafficPoint   *message);
+size_t quark__version__v1__traffic_point__pack
+                     (const Quark__Version__V1__TrafficPoint   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__traffic_point__pack_to_buffer
+                     (const Quark__Version__V1__TrafficPoint   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__TrafficPoint *
+       quark__version__v1__traffic_point__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__traffic_point__free_unpacked
+                     (Quark__Version__V1__TrafficPoint *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__TrafficSeries methods */
+void   quark__version__v1__traffic_series__init
+                     (Quark__Version__V1__TrafficSeries         *message);
+size_t quark__version__v1__traffic_series__get_packed_size
+                     (const Quark__Version__V1__TrafficSeries   *message);
+size_t quark__version__v1__traffic_series__pack
+                     (const Quark__Version__V1__TrafficSeries   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__traffic_series__pack_to_buffer
+                     (const Quark__Version__V1__TrafficSeries   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__TrafficSeries *
+       quark__version__v1__traffic_series__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__traffic_series__free_unpacked
+                     (Quark__Version__V1__TrafficSeries *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__GetTrafficResponse methods */
+void   quark__version__v1__get_traffic_response__init
+                     (Quark__Version__V1__GetTrafficResponse         *message);
+size_t quark__version__v1__get_traffic_response__get_packed_size
+                     (const Quark__Version__V1__GetTrafficResponse   *message);
+size_t quark__version__v1__get_traffic_response__pack
+                     (const Quark__Version__V1__GetTrafficResponse   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__get_traffic_response__pack_to_buffer
+                     (const Quark__Version__V1__GetTrafficResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__GetTrafficResponse *
+       quark__version__v1__get_traffic_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__get_traffic_response__free_unpacked
+                     (Quark__Version__V1__GetTrafficResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__ListRolloutsRequest methods */
 void   quark__version__v1__list_rollouts_request__init
                      (Quark__Version__V1__ListRolloutsRequest         *message);
@@ -5374,6 +5567,18 @@ typedef void (*Quark__Version__V1__GetRolloutRequest_Closure)
 typedef void (*Quark__Version__V1__GetRolloutResponse_Closure)
                  (const Quark__Version__V1__GetRolloutResponse *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__GetTrafficRequest_Closure)
+                 (const Quark__Version__V1__GetTrafficRequest *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__TrafficPoint_Closure)
+                 (const Quark__Version__V1__TrafficPoint *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__TrafficSeries_Closure)
+                 (const Quark__Version__V1__TrafficSeries *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__GetTrafficResponse_Closure)
+                 (const Quark__Version__V1__GetTrafficResponse *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__ListRolloutsRequest_Closure)
                  (const Quark__Version__V1__ListRolloutsRequest *message,
                   void *closure_data);
@@ -5523,6 +5728,7 @@ extern const ProtobufCEnumDescriptor    quark__version__v1__drop_reason__descrip
 extern const ProtobufCEnumDescriptor    quark__version__v1__apply_outcome__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__expiry_pause__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__restore_outcome__descriptor;
+extern const ProtobufCEnumDescriptor    quark__version__v1__traffic_period__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__rollout_action__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__version_state__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__stop_result__descriptor;
@@ -5597,6 +5803,10 @@ extern const ProtobufCMessageDescriptor quark__version__v1__start_rollout_respon
 extern const ProtobufCMessageDescriptor quark__version__v1__rollout_progress__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__get_rollout_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__get_rollout_response__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__get_traffic_request__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__traffic_point__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__traffic_series__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__get_traffic_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__list_rollouts_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__list_rollouts_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__control_rollout_request__descriptor;

@@ -130,6 +130,22 @@ enum {
     HEARD_LOAD_FIELD_REPORT = 4,
 };
 
+/* quark.tracker.v1.Traffic */
+enum {
+    TRAFFIC_FIELD_VERSIONS = 1,
+};
+
+/* quark.tracker.v1.TrafficVersion */
+enum {
+    TRAFFIC_VERSION_FIELD_ACTOR_TYPE = 1,
+    TRAFFIC_VERSION_FIELD_VERSION = 2,
+    TRAFFIC_VERSION_FIELD_COUNT = 3,
+    TRAFFIC_VERSION_FIELD_CALLS = 4,
+    TRAFFIC_VERSION_FIELD_SINCE_US = 5,
+    TRAFFIC_VERSION_FIELD_UNTIL_US = 6,
+    TRAFFIC_VERSION_FIELD_SPAN_US = 7,
+};
+
 #ifdef __cplusplus
 }
 #endif

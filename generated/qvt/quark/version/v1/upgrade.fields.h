@@ -114,6 +114,12 @@ enum {
     COMPARISON_FIELD_REVISION = 6,
 };
 
+/* quark.version.v1.Crash */
+enum {
+    CRASH_FIELD_SILO_ID = 1,
+    CRASH_FIELD_TIME = 2,
+};
+
 /* quark.version.v1.Crashes */
 enum {
     CRASHES_FIELD_COUNT = 1,
@@ -122,6 +128,7 @@ enum {
     CRASHES_FIELD_SILO_ID = 4,
     CRASHES_FIELD_SAME_UNTIL = 5,
     CRASHES_FIELD_ACCEPTED = 6,
+    CRASHES_FIELD_LAST = 7,
 };
 
 /* quark.version.v1.StepState */

@@ -81,6 +81,13 @@ static const struct json_field quark_version_v1_comparison_fields[] = {
 const struct json_message_type quark_version_v1_comparison_json_type = {
     &quark__version__v1__comparison__descriptor, quark_version_v1_comparison_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_crash_fields[] = {
+    {"siloId", ",\"siloId\":", NULL, NULL},
+    {"time", ",\"time\":", &google_protobuf_timestamp_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_crash_json_type = {
+    &quark__version__v1__crash__descriptor, quark_version_v1_crash_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_crashes_fields[] = {
     {"count", ",\"count\":", NULL, NULL},
     {"processes", ",\"processes\":", NULL, NULL},
@@ -88,6 +95,7 @@ static const struct json_field quark_version_v1_crashes_fields[] = {
     {"siloId", ",\"siloId\":", NULL, NULL},
     {"sameUntil", ",\"sameUntil\":", &google_protobuf_timestamp_json_type, NULL},
     {"accepted", ",\"accepted\":", NULL, NULL},
+    {"last", ",\"last\":", &quark_version_v1_crash_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_crashes_json_type = {
     &quark__version__v1__crashes__descriptor, quark_version_v1_crashes_fields, false, NULL, NULL};
@@ -165,6 +173,7 @@ const struct json_message_type *const quark_version_v1_upgrade_json_types[] = {
     &quark_version_v1_rollout_type_json_type,
     &quark_version_v1_compared_calls_json_type,
     &quark_version_v1_comparison_json_type,
+    &quark_version_v1_crash_json_type,
     &quark_version_v1_crashes_json_type,
     &quark_version_v1_step_state_json_type,
     &quark_version_v1_rollout_json_type,

@@ -701,6 +701,46 @@ static const struct json_field quark_version_v1_get_rollout_response_fields[] = 
 const struct json_message_type quark_version_v1_get_rollout_response_json_type = {
     &quark__version__v1__get_rollout_response__descriptor, quark_version_v1_get_rollout_response_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_get_traffic_request_fields[] = {
+    {"cluster", ",\"cluster\":", NULL, NULL},
+    {"actorType", ",\"actorType\":", NULL, NULL},
+    {"rollout", ",\"rollout\":", NULL, NULL},
+    {"period", ",\"period\":", NULL, NULL},
+    {"minPosition", ",\"minPosition\":", &quark_version_v1_position_json_type, NULL},
+    {"linearizable", ",\"linearizable\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_get_traffic_request_json_type = {
+    &quark__version__v1__get_traffic_request__descriptor, quark_version_v1_get_traffic_request_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_traffic_point_fields[] = {
+    {"callsPerSecond", ",\"callsPerSecond\":", NULL, NULL},
+    {"failedPercent", ",\"failedPercent\":", NULL, NULL},
+    {"medianMs", ",\"medianMs\":", NULL, NULL},
+    {"p99Ms", ",\"p99Ms\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_traffic_point_json_type = {
+    &quark__version__v1__traffic_point__descriptor, quark_version_v1_traffic_point_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_traffic_series_fields[] = {
+    {"version", ",\"version\":", NULL, NULL},
+    {"points", ",\"points\":", &quark_version_v1_traffic_point_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_traffic_series_json_type = {
+    &quark__version__v1__traffic_series__descriptor, quark_version_v1_traffic_series_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_get_traffic_response_fields[] = {
+    {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
+    {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
+    {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
+    {"series", ",\"series\":", &quark_version_v1_traffic_series_json_type, NULL},
+    {"start", ",\"start\":", &google_protobuf_timestamp_json_type, NULL},
+    {"end", ",\"end\":", &google_protobuf_timestamp_json_type, NULL},
+    {"interval", ",\"interval\":", &google_protobuf_duration_json_type, NULL},
+    {"incomplete", ",\"incomplete\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_get_traffic_response_json_type = {
+    &quark__version__v1__get_traffic_response__descriptor, quark_version_v1_get_traffic_response_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_list_rollouts_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"openOnly", ",\"openOnly\":", NULL, NULL},
@@ -1270,6 +1310,10 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_rollout_progress_json_type,
     &quark_version_v1_get_rollout_request_json_type,
     &quark_version_v1_get_rollout_response_json_type,
+    &quark_version_v1_get_traffic_request_json_type,
+    &quark_version_v1_traffic_point_json_type,
+    &quark_version_v1_traffic_series_json_type,
+    &quark_version_v1_get_traffic_response_json_type,
     &quark_version_v1_list_rollouts_request_json_type,
     &quark_version_v1_list_rollouts_response_json_type,
     &quark_version_v1_control_rollout_request_json_type,

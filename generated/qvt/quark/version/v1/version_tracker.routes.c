@@ -280,58 +280,58 @@ static const struct json_segment quark_version_v1_version_tracker_segments_45[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_46[] = {
     {"v1", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"traffic", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_47[] = {
+    {"v1", NULL},
+    {"rollouts", NULL},
+    {NULL, "rollout"},
+    {"traffic", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_48[] = {
+    {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"rollouts", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_47[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_49[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"rollout", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_48[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_50[] = {
     {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"ready", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_49[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_51[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"versions", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_50[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_52[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"stop-check", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_51[] = {
-    {"v1", NULL},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_52[] = {
-    {"v1", NULL},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
-};
-
 static const struct json_segment quark_version_v1_version_tracker_segments_53[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"drains", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_54[] = {
@@ -343,82 +343,80 @@ static const struct json_segment quark_version_v1_version_tracker_segments_54[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_55[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"drains", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_56[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state-floor", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_57[] = {
     {"v1", NULL},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"ended-moves", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"state", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_58[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"homes", NULL},
+    {"state-floor", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_59[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"moves", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"ended-moves", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_60[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"routes", NULL},
+    {"homes", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_61[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"audit", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"moves", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_62[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"watch", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"routes", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_63[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"expiry", NULL},
-    {"resume", NULL},
+    {"audit", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_64[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
+    {"watch", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_65[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
+    {"expiry", NULL},
+    {"resume", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_66[] = {
@@ -431,36 +429,34 @@ static const struct json_segment quark_version_v1_version_tracker_segments_66[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_67[] = {
     {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_68[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"rollouts", NULL},
-    {NULL, "number"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_69[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"heartbeat", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_70[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"rollouts", NULL},
+    {NULL, "number"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_71[] = {
@@ -469,25 +465,25 @@ static const struct json_segment quark_version_v1_version_tracker_segments_71[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_72[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"compatible-silos", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_73[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"policy", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_74[] = {
@@ -496,7 +492,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_74[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"policy", NULL},
+    {"compatible-silos", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_75[] = {
@@ -514,7 +510,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_76[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_77[] = {
@@ -523,10 +519,46 @@ static const struct json_segment quark_version_v1_version_tracker_segments_77[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_78[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_79[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"traffic", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_80[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"rollouts", NULL},
+    {NULL, "rollout"},
+    {"traffic", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_81[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_82[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -535,49 +567,13 @@ static const struct json_segment quark_version_v1_version_tracker_segments_78[] 
     {"ready", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_79[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_80[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_81[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_82[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state", NULL},
-};
-
 static const struct json_segment quark_version_v1_version_tracker_segments_83[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state-floor", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_84[] = {
@@ -586,16 +582,16 @@ static const struct json_segment quark_version_v1_version_tracker_segments_84[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"ended-moves", NULL},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_85[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"homes", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_86[] = {
@@ -604,7 +600,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_86[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"moves", NULL},
+    {"state", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_87[] = {
@@ -613,10 +609,46 @@ static const struct json_segment quark_version_v1_version_tracker_segments_87[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"routes", NULL},
+    {"state-floor", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_88[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"ended-moves", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_89[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"homes", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_90[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"moves", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_91[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"routes", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_92[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -654,17 +686,17 @@ static const struct json_route quark_version_v1_version_tracker_route_list[] = {
     {JSON_VERB_POST, "/v1/rollouts",
      quark_version_v1_version_tracker_segments_12, 2, 24, "*"},
     {JSON_VERB_GET, "/v1/rollouts",
-     quark_version_v1_version_tracker_segments_13, 2, 26, NULL},
+     quark_version_v1_version_tracker_segments_13, 2, 27, NULL},
     {JSON_VERB_GET, "/v1/versions",
-     quark_version_v1_version_tracker_segments_14, 2, 29, NULL},
+     quark_version_v1_version_tracker_segments_14, 2, 30, NULL},
     {JSON_VERB_POST, "/v1/stop-check",
-     quark_version_v1_version_tracker_segments_15, 2, 30, "*"},
+     quark_version_v1_version_tracker_segments_15, 2, 31, "*"},
     {JSON_VERB_GET, "/v1/drains",
-     quark_version_v1_version_tracker_segments_16, 2, 33, NULL},
+     quark_version_v1_version_tracker_segments_16, 2, 34, NULL},
     {JSON_VERB_GET, "/v1/audit",
-     quark_version_v1_version_tracker_segments_17, 2, 41, NULL},
+     quark_version_v1_version_tracker_segments_17, 2, 42, NULL},
     {JSON_VERB_GET, "/v1/watch",
-     quark_version_v1_version_tracker_segments_18, 2, 42, NULL},
+     quark_version_v1_version_tracker_segments_18, 2, 43, NULL},
     {JSON_VERB_POST, "/v1/expiry/resume",
      quark_version_v1_version_tracker_segments_19, 3, 23, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}",
@@ -719,93 +751,101 @@ static const struct json_route quark_version_v1_version_tracker_route_list[] = {
      quark_version_v1_version_tracker_segments_44, 4, 24, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/rollout",
      quark_version_v1_version_tracker_segments_45, 4, 25, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts",
+    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/traffic",
      quark_version_v1_version_tracker_segments_46, 4, 26, NULL},
+    {JSON_VERB_GET, "/v1/rollouts/{rollout}/traffic",
+     quark_version_v1_version_tracker_segments_47, 4, 26, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts",
+     quark_version_v1_version_tracker_segments_48, 4, 27, NULL},
     {JSON_VERB_POST, "/v1/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_47, 4, 27, "*"},
+     quark_version_v1_version_tracker_segments_49, 4, 28, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/ready",
-     quark_version_v1_version_tracker_segments_48, 4, 28, NULL},
+     quark_version_v1_version_tracker_segments_50, 4, 29, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/versions",
-     quark_version_v1_version_tracker_segments_49, 4, 29, NULL},
+     quark_version_v1_version_tracker_segments_51, 4, 30, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/stop-check",
-     quark_version_v1_version_tracker_segments_50, 4, 30, "*"},
+     quark_version_v1_version_tracker_segments_52, 4, 31, "*"},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_51, 4, 31, "*"},
+     quark_version_v1_version_tracker_segments_53, 4, 32, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_52, 4, 32, NULL},
+     quark_version_v1_version_tracker_segments_54, 4, 33, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/drains",
-     quark_version_v1_version_tracker_segments_53, 4, 33, NULL},
+     quark_version_v1_version_tracker_segments_55, 4, 34, NULL},
     {JSON_VERB_DELETE, "/v1/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_54, 4, 34, NULL},
+     quark_version_v1_version_tracker_segments_56, 4, 35, NULL},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/state",
-     quark_version_v1_version_tracker_segments_55, 4, 35, NULL},
+     quark_version_v1_version_tracker_segments_57, 4, 36, NULL},
     {JSON_VERB_PUT, "/v1/actor-types/{actor_type}/state-floor",
-     quark_version_v1_version_tracker_segments_56, 4, 36, "*"},
+     quark_version_v1_version_tracker_segments_58, 4, 37, "*"},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/ended-moves",
-     quark_version_v1_version_tracker_segments_57, 4, 37, "*"},
+     quark_version_v1_version_tracker_segments_59, 4, 38, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/homes",
-     quark_version_v1_version_tracker_segments_58, 4, 38, NULL},
+     quark_version_v1_version_tracker_segments_60, 4, 39, NULL},
     {JSON_VERB_POST, "/v1/actor-types/{actor_type}/moves",
-     quark_version_v1_version_tracker_segments_59, 4, 39, "*"},
+     quark_version_v1_version_tracker_segments_61, 4, 40, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/routes",
-     quark_version_v1_version_tracker_segments_60, 4, 40, NULL},
+     quark_version_v1_version_tracker_segments_62, 4, 41, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/audit",
-     quark_version_v1_version_tracker_segments_61, 4, 41, NULL},
+     quark_version_v1_version_tracker_segments_63, 4, 42, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/watch",
-     quark_version_v1_version_tracker_segments_62, 4, 42, NULL},
+     quark_version_v1_version_tracker_segments_64, 4, 43, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/expiry/resume",
-     quark_version_v1_version_tracker_segments_63, 5, 23, "*"},
+     quark_version_v1_version_tracker_segments_65, 5, 23, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_64, 5, 1, NULL},
+     quark_version_v1_version_tracker_segments_66, 5, 1, NULL},
     {JSON_VERB_PATCH, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_65, 5, 3, "*"},
+     quark_version_v1_version_tracker_segments_67, 5, 3, "*"},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_66, 5, 4, NULL},
+     quark_version_v1_version_tracker_segments_68, 5, 4, NULL},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_67, 5, 10, NULL},
+     quark_version_v1_version_tracker_segments_69, 5, 10, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts/{number}",
-     quark_version_v1_version_tracker_segments_68, 5, 25, NULL},
+     quark_version_v1_version_tracker_segments_70, 5, 25, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/heartbeat",
-     quark_version_v1_version_tracker_segments_69, 6, 5, "*"},
+     quark_version_v1_version_tracker_segments_71, 6, 5, "*"},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_70, 6, 7, "*"},
+     quark_version_v1_version_tracker_segments_72, 6, 7, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_71, 6, 8, NULL},
+     quark_version_v1_version_tracker_segments_73, 6, 8, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/compatible-silos",
-     quark_version_v1_version_tracker_segments_72, 6, 11, NULL},
+     quark_version_v1_version_tracker_segments_74, 6, 11, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_73, 6, 12, "*"},
+     quark_version_v1_version_tracker_segments_75, 6, 12, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_74, 6, 13, NULL},
+     quark_version_v1_version_tracker_segments_76, 6, 13, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_75, 6, 15, NULL},
+     quark_version_v1_version_tracker_segments_77, 6, 15, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_76, 6, 25, NULL},
+     quark_version_v1_version_tracker_segments_78, 6, 25, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/traffic",
+     quark_version_v1_version_tracker_segments_79, 6, 26, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts/{rollout}/traffic",
+     quark_version_v1_version_tracker_segments_80, 6, 26, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_77, 6, 27, "*"},
+     quark_version_v1_version_tracker_segments_81, 6, 28, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/ready",
-     quark_version_v1_version_tracker_segments_78, 6, 28, NULL},
+     quark_version_v1_version_tracker_segments_82, 6, 29, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_79, 6, 31, "*"},
+     quark_version_v1_version_tracker_segments_83, 6, 32, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_80, 6, 32, NULL},
+     quark_version_v1_version_tracker_segments_84, 6, 33, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_81, 6, 34, NULL},
+     quark_version_v1_version_tracker_segments_85, 6, 35, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/state",
-     quark_version_v1_version_tracker_segments_82, 6, 35, NULL},
+     quark_version_v1_version_tracker_segments_86, 6, 36, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/state-floor",
-     quark_version_v1_version_tracker_segments_83, 6, 36, "*"},
+     quark_version_v1_version_tracker_segments_87, 6, 37, "*"},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/ended-moves",
-     quark_version_v1_version_tracker_segments_84, 6, 37, "*"},
+     quark_version_v1_version_tracker_segments_88, 6, 38, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/homes",
-     quark_version_v1_version_tracker_segments_85, 6, 38, NULL},
+     quark_version_v1_version_tracker_segments_89, 6, 39, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/moves",
-     quark_version_v1_version_tracker_segments_86, 6, 39, "*"},
+     quark_version_v1_version_tracker_segments_90, 6, 40, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/routes",
-     quark_version_v1_version_tracker_segments_87, 6, 40, NULL},
+     quark_version_v1_version_tracker_segments_91, 6, 41, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_88, 7, 10, NULL},
+     quark_version_v1_version_tracker_segments_92, 7, 10, NULL},
 };
 
-const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 89};
+const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 93};
 

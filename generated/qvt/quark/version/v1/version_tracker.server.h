@@ -112,6 +112,9 @@ typedef struct quark_version_v1_version_tracker_handlers {
     void (*start_rollout)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__StartRolloutRequest *request);
     /* Returns the last rollout of an actor type, and what its step waits for. */
     void (*get_rollout)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__GetRolloutRequest *request);
+    /* Returns calls, failures and latency over time: of each version of an actor type, or of both versions of a rollout.
+     * A tracker keeps them in memory, and knows only the calls since its own start. */
+    void (*get_traffic)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__GetTrafficRequest *request);
     /* Lists the rollouts of the cluster in pages, the oldest first. */
     void (*list_rollouts)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ListRolloutsRequest *request);
     /* Pauses, resumes, advances, approves, freezes or rolls back the open rollout of an actor type.
