@@ -293,6 +293,8 @@ typedef struct _quark_version_v1_UnregisterSiloRequest {
     /* The silo has ended its homed actors, so its slots need not wait for the end of its lease. Needs `incarnation`.
  The tracker ignores it if the silo belongs to another team. */
     bool homes_ended;
+    /* The silo's program has died, and its supervisor says so. An open rollout counts a crash, as if the lease had expired. */
+    bool crashed;
     /* The silo's incarnation, as the caller knows it. If the record has a newer one, the call gets ABORTED, reason
  SUPERSEDED. Left out: the current one. */
     uint64_t incarnation;
@@ -1909,7 +1911,7 @@ extern "C" {
 #define quark_version_v1_ListSilosResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UpdateSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_default, false, google_protobuf_FieldMask_init_default, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UpdateSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
-#define quark_version_v1_UnregisterSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_UnregisterSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_default}
@@ -2029,7 +2031,7 @@ extern "C" {
 #define quark_version_v1_ListSilosResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UpdateSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_zero, false, google_protobuf_FieldMask_init_zero, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UpdateSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
-#define quark_version_v1_UnregisterSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_UnregisterSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_zero}
@@ -2198,6 +2200,7 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloRequest_cluster_tag 1
 #define quark_version_v1_UnregisterSiloRequest_silo_id_tag 2
 #define quark_version_v1_UnregisterSiloRequest_homes_ended_tag 3
+#define quark_version_v1_UnregisterSiloRequest_crashed_tag 4
 #define quark_version_v1_UnregisterSiloRequest_incarnation_tag 5
 #define quark_version_v1_UnregisterSiloRequest_if_match_tag 11
 #define quark_version_v1_UnregisterSiloRequest_request_id_tag 12
@@ -2909,6 +2912,7 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  silo,              4)
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           2) \
 X(a, STATIC,   SINGULAR, BOOL,     homes_ended,       3) \
+X(a, STATIC,   SINGULAR, BOOL,     crashed,           4) \
 X(a, STATIC,   SINGULAR, UINT64,   incarnation,       5) \
 X(a, CALLBACK, SINGULAR, STRING,   if_match,         11) \
 X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \

@@ -6247,7 +6247,7 @@ const ProtobufCMessageDescriptor quark__version__v1__update_silo_response__descr
   (ProtobufCMessageInit) quark__version__v1__update_silo_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__unregister_silo_request__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__unregister_silo_request__field_descriptors[9] =
 {
   {
     "cluster",
@@ -6280,6 +6280,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__unregister_silo_reques
     PROTOBUF_C_TYPE_BOOL,
     0,   /* quantifier_offset */
     offsetof(Quark__Version__V1__UnregisterSiloRequest, homes_ended),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "crashed",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__UnregisterSiloRequest, crashed),
     NULL,
     NULL,
     0,             /* flags */
@@ -6348,20 +6360,20 @@ static const ProtobufCFieldDescriptor quark__version__v1__unregister_silo_reques
 };
 static const unsigned quark__version__v1__unregister_silo_request__field_indices_by_name[] = {
   0,   /* field[0] = cluster */
+  3,   /* field[3] = crashed */
   2,   /* field[2] = homes_ended */
-  4,   /* field[4] = if_match */
-  3,   /* field[3] = incarnation */
-  5,   /* field[5] = request_id */
+  5,   /* field[5] = if_match */
+  4,   /* field[4] = incarnation */
+  6,   /* field[6] = request_id */
   1,   /* field[1] = silo_id */
-  6,   /* field[6] = who */
-  7,   /* field[7] = why */
+  7,   /* field[7] = who */
+  8,   /* field[8] = why */
 };
-static const ProtobufCIntRange quark__version__v1__unregister_silo_request__number_ranges[3 + 1] =
+static const ProtobufCIntRange quark__version__v1__unregister_silo_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 5, 3 },
-  { 11, 4 },
-  { 0, 8 }
+  { 11, 5 },
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__unregister_silo_request__descriptor =
 {
@@ -6371,10 +6383,10 @@ const ProtobufCMessageDescriptor quark__version__v1__unregister_silo_request__de
   "Quark__Version__V1__UnregisterSiloRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__UnregisterSiloRequest),
-  8,
+  9,
   quark__version__v1__unregister_silo_request__field_descriptors,
   quark__version__v1__unregister_silo_request__field_indices_by_name,
-  3,  quark__version__v1__unregister_silo_request__number_ranges,
+  2,  quark__version__v1__unregister_silo_request__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__unregister_silo_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

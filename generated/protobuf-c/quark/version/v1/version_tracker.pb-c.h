@@ -599,6 +599,10 @@ struct  Quark__Version__V1__UnregisterSiloRequest
    */
   protobuf_c_boolean homes_ended;
   /*
+   * The silo's program has died, and its supervisor says so. An open rollout counts a crash, as if the lease had expired.
+   */
+  protobuf_c_boolean crashed;
+  /*
    * The silo's incarnation, as the caller knows it. If the record has a newer one, the call gets ABORTED, reason
    * SUPERSEDED. Left out: the current one.
    */
@@ -610,7 +614,7 @@ struct  Quark__Version__V1__UnregisterSiloRequest
 };
 #define QUARK__VERSION__V1__UNREGISTER_SILO_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__unregister_silo_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__UnregisterSiloResponse

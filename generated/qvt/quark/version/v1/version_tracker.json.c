@@ -110,6 +110,7 @@ static const struct json_field quark_version_v1_unregister_silo_request_fields[]
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"siloId", ",\"siloId\":", NULL, NULL},
     {"homesEnded", ",\"homesEnded\":", NULL, NULL},
+    {"crashed", ",\"crashed\":", NULL, NULL},
     {"incarnation", ",\"incarnation\":", NULL, NULL},
     {"ifMatch", ",\"ifMatch\":", NULL, NULL},
     {"requestId", ",\"requestId\":", NULL, NULL},
