@@ -114,6 +114,7 @@ qvt_status silo_encode_unregister(struct buf *out, const struct silo_name *name)
     request.silo_id = encode_text(name->silo_id);
     request.incarnation = name->incarnation;
     request.homes_ended = name->homes.has_ended;
+    request.crashed = name->has_crashed;
     return encode_message(out, quark_version_v1_UnregisterSiloRequest_fields, &request);
 }
 

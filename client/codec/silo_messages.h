@@ -36,6 +36,7 @@ struct silo_name {
     const char *silo_id;
     uint64_t incarnation;
     struct silo_homes homes;
+    bool has_crashed; /* for unregistering */
 };
 
 /* The process that has a silo id. */

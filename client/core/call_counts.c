@@ -147,6 +147,15 @@ void call_counts_note(struct call_counts *counts, const char *actor_type, uint64
     }
 }
 
+void call_counts_note_many(struct call_counts *counts, const char *actor_type, uint64_t ok, uint64_t failed)
+{
+    struct call_type *type = call_counts_type(counts, actor_type);
+    if (type != NULL) {
+        atomic_fetch_add(&type->stripes[0].ok[bucket_of(CALL_LATENCY_UNKNOWN)], ok);
+        atomic_fetch_add(&type->stripes[0].failed[bucket_of(CALL_LATENCY_UNKNOWN)], failed);
+    }
+}
+
 static void begin_window(struct caller *caller, int64_t now_ms)
 {
     caller->shift = 0;

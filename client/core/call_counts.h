@@ -83,6 +83,9 @@ void call_type_note(struct call_type *type, uint64_t latency_us, bool failed);
 /* As call_type_note, by the name of the type. The call is lost if memory is out. */
 void call_counts_note(struct call_counts *counts, const char *actor_type, uint64_t latency_us, bool failed);
 
+/* The same for many calls of unknown latency. */
+void call_counts_note_many(struct call_counts *counts, const char *actor_type, uint64_t ok, uint64_t failed);
+
 /* The moment at which a call begins, for call_clock_latency_us. 0: its latency is not measured. Reading the clock costs more
  * than counting. So a thread that begins many calls measures some of them, chosen at random. now_ms: coarse_now_ms. */
 int64_t call_clock_begin(int64_t now_ms);

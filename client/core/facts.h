@@ -36,8 +36,9 @@ struct facts {
     const char *silo_id;                /* NULL if versions is NULL */
     qvt_health health;                  /* to report; while has_health */
     bool has_health;
-    atomic_bool is_empty; /* to report: the silo drains and has no actors left */
-    struct list saves;    /* running_save.node, the oldest first */
+    atomic_bool is_empty;    /* to report: the silo drains and has no actors left */
+    atomic_bool has_crashed; /* to report when the silo unregisters */
+    struct list saves;       /* running_save.node, the oldest first */
     qvt_error last_error;
 };
 

@@ -52,6 +52,20 @@ void lease_hurry(struct lease *lease)
     }
 }
 
+static void on_hurry(struct job *job)
+{
+    struct lease *lease = LIST_ENTRY(job, struct lease, hurry);
+    atomic_store(&lease->is_hurry_posted, false);
+    lease_hurry(lease);
+}
+
+void lease_post_hurry(struct lease *lease)
+{
+    if (!atomic_exchange(&lease->is_hurry_posted, true)) {
+        loop_post(&client_of(lease)->loop, &lease->hurry);
+    }
+}
+
 void lease_follow_channel(struct lease *lease)
 {
     if (stream_is_open(&lease->stream)) {
@@ -312,6 +326,7 @@ void lease_init(struct lease *lease, struct registration *registration)
     lease->registration = registration;
     lease->stream.on_message = on_answer;
     lease->stream.on_end = on_end;
+    lease->hurry.run = on_hurry;
     uv_timer_init(&registration->client->loop.uv, &lease->timer);
     uv_timer_init(&registration->client->loop.uv, &lease->expiry);
     lease->timer.data = lease;

@@ -21,6 +21,7 @@
 #include "qvt/record.h"
 #include "base/buf.h"
 #include "client/core/link.h"
+#include "client/core/loop.h"
 
 struct registration;
 
@@ -37,6 +38,8 @@ struct lease {
     bool is_held;
     int64_t held_until_us;
     _Atomic(int64_t) lapses_us; /* held_until_us as other threads see it; 0: there is no lease */
+    struct job hurry;
+    atomic_bool is_hurry_posted;
 };
 
 void lease_init(struct lease *lease, struct registration *registration);
@@ -49,6 +52,9 @@ void lease_retry(struct lease *lease);
 
 /* The next heartbeat is due now. */
 void lease_hurry(struct lease *lease);
+
+/* Has the loop thread call lease_hurry. Any thread. */
+void lease_post_hurry(struct lease *lease);
 
 /* The channel has gone to another tracker. If heartbeats still go to the one before, the next one goes to the new one
  * now. */

@@ -74,7 +74,10 @@ static qvt_status encode_write(struct registration *registration, const struct w
         *method = METHOD(REGISTER_SILO_VERSIONS);
         return silo_encode_versions(out, &name, write->versions);
     case WRITE_PHASE: *method = METHOD(UPDATE_SILO); return silo_encode_phase(out, &name, write->phase);
-    case WRITE_UNREGISTER: *method = METHOD(UNREGISTER_SILO); return silo_encode_unregister(out, &name);
+    case WRITE_UNREGISTER:
+        *method = METHOD(UNREGISTER_SILO);
+        name.has_crashed = atomic_load(&registration->client->facts.has_crashed);
+        return silo_encode_unregister(out, &name);
     case WRITE_REGISTER: break;
     }
     *method = METHOD(REGISTER_SILO);

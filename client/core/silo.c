@@ -182,6 +182,20 @@ void qvt_client_note_call(qvt_client *client, const char *actor_type, uint64_t l
     }
 }
 
+void qvt_client_note_calls(qvt_client *client, const char *actor_type, uint64_t succeeded, uint64_t failed)
+{
+    if (actor_type != NULL && !client_is_foreign(client)) {
+        call_counts_note_many(&client->facts.counts, actor_type, succeeded, failed);
+    }
+}
+
+void qvt_client_heartbeat(qvt_client *client)
+{
+    if (!client_is_foreign(client)) {
+        lease_post_hurry(&client->registration.lease);
+    }
+}
+
 void qvt_client_set_health(qvt_client *client, const qvt_health *health)
 {
     if (!client_is_foreign(client)) {

@@ -27,6 +27,12 @@ void qvt_silo_stop(qvt_silo *silo)
     sem_post(&silo->wake);
 }
 
+void qvt_silo_crash(qvt_silo *silo)
+{
+    atomic_store(&silo->client->facts.has_crashed, true);
+    qvt_silo_stop(silo);
+}
+
 void life_signal(struct qvt_silo *silo)
 {
     if (atomic_exchange(&silo->is_signalled, true)) {

@@ -314,10 +314,16 @@ static void log_no_types(qvt_client *client)
               log_text("message", "nobody will find this silo: no QVT_ACTOR_TYPE is linked into the program"));
 }
 
+static bool has_crashed(const qvt_silo *silo)
+{
+    return atomic_load(&silo->client->facts.has_crashed);
+}
+
+/* Even a silo that is stopped at once makes one attempt. Otherwise the tracker would not hear of a crash at the start. */
 static bool join_cluster(qvt_silo *silo)
 {
     const struct version_set *versions = silo->copy->versions;
-    while (!is_over(silo)) {
+    do {
         qvt_error error;
         if (look_for_predecessor(silo, ATTEMPT_MS, &error) == QVT_OK &&
             register_with(silo, versions->versions, versions->count, &error) == QVT_OK) {
@@ -333,7 +339,7 @@ static bool join_cluster(qvt_silo *silo)
             return false;
         }
         rest(silo, "silo not registered", &error);
-    }
+    } while (!is_over(silo));
     return false;
 }
 
@@ -523,7 +529,8 @@ static void leave(qvt_silo *silo)
         enter_phase(silo, QVT_PHASE_DRAINING);
     }
     const bool was_hurried = atomic_load(&silo->is_hurried);
-    const bool is_announced = !atomic_load(&silo->is_superseded) && announce(silo, QVT_PHASE_DRAINING);
+    const bool is_announced =
+        !atomic_load(&silo->is_superseded) && !has_crashed(silo) && announce(silo, QVT_PHASE_DRAINING);
     /* Half of the time is kept for saving the actors that cannot move. */
     close_homes(silo, is_announced ? (silo->stopped_us + silo->deadline_us) / 2 : 0);
     if (!await_answer(silo, was_hurried) && is_announced && is_unanswered(atomic_load(&silo->answered))) {
@@ -536,7 +543,7 @@ static void leave(qvt_silo *silo)
     }
     if (!atomic_load(&silo->is_superseded)) {
         enter_phase(silo, QVT_PHASE_SHUTTING_DOWN);
-        if (is_empty) {
+        if (is_empty && !has_crashed(silo)) {
             (void)tell_tracker(silo, QVT_PHASE_SHUTTING_DOWN);
         }
         is_unregistered = tell_tracker(silo, QVT_PHASE_ENDED) && !atomic_load(&silo->is_superseded);

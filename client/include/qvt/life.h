@@ -11,7 +11,7 @@
  *   ACTIVE --drained--> DRAINING --the drain is cancelled--> ACTIVE
  *
  * The callbacks run one after the other on a thread of the silo's own. deactivate may block, but then the silo
- * deactivates only one actor at a time.
+ * deactivates only one actor at a time. A silo that drains does not say that it is empty while on_progress blocks.
  *
  * The silo does not wait for a deactivate or on_warm_up that is unfinished at the deadline. on_end is then called on
  * another thread, and qvt_silo_wait and qvt_silo_free return, while the callback goes on. Its arguments, the silo and its
@@ -129,6 +129,10 @@ QVT_API bool qvt_silo_may_activate(const qvt_silo *silo);
 
 /* Tells the silo to end, as SIGTERM does, and does not wait. Any thread, callback and signal handler. */
 QVT_API void qvt_silo_stop(qvt_silo *silo);
+
+/* As qvt_silo_stop, for a silo that stands for a program that has died. The silo unregisters without a drain, and a rollout
+ * counts a crash. Any thread, callback and signal handler. */
+QVT_API void qvt_silo_crash(qvt_silo *silo);
 
 /* Waits until the silo has ended. report may be NULL. Not from its callbacks. In a process that was forked after the
  * start, the silo does not run: there the function returns at once, and the counts of the report are 0. */

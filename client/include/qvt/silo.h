@@ -137,6 +137,12 @@ QVT_API void qvt_client_set_empty(qvt_client *client, bool is_empty);
  * already. Takes no lock and makes no system call, except for the first call of a type, which allocates memory. Any thread. */
 QVT_API void qvt_client_note_call(qvt_client *client, const char *actor_type, uint64_t latency_us, bool failed);
 
+/* Counts many calls at once whose latency is not known, as qvt_client_note_call counts one. Any thread. */
+QVT_API void qvt_client_note_calls(qvt_client *client, const char *actor_type, uint64_t succeeded, uint64_t failed);
+
+/* Sends the next heartbeat now, unless one is under way. Its answer tells of a drain. Does not wait. Any thread. */
+QVT_API void qvt_client_heartbeat(qvt_client *client);
+
 /* Writes the version at which this process serves an actor type, as registered. Does not use the network. Writes at
  * most size bytes with the NUL; QVT_VERSION_MAX + 1 are always enough.
  *   NOT_FOUND if the silo is not registered or has no such type, INVALID_ARGUMENT if the version does not fit,
