@@ -143,7 +143,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} slots of {{ $labels.cluster }} take too long to move, and their actors wait"
-          description: qvtctl homes TYPE names the silos. Check the link between them, or cancel the moves.
+          description: qvtctl homes TYPE names the silos. Their logs say what the moves wait for.
+      - alert: QvtPeerLinkBlocked
+        expr: max by (cluster, from, to, port) (qvt_peer_link_blocked) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "silo {{ $labels.from }} of {{ $labels.cluster }} cannot send actors to port {{ $labels.port }} of silo {{ $labels.to }}"
+          description: Open that port, or correct peer_port. The actors stay where they are until then.
+      - alert: QvtSlotsUnsaved
+        expr: max by (cluster) (qvt_slots_unsaved) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} slots of {{ $labels.cluster }} cannot move, because saves fail"
+          description: qvtctl homes TYPE names the silos. Mend the storage, or run qvtctl actor move TYPE --from-storage.
       - alert: QvtSlotsUnheld
         expr: max by (cluster) (qvt_slots{state="UNHELD"}) > 0
         for: 2m

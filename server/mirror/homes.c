@@ -26,7 +26,7 @@ const struct registry_silo *registry_silo_with(const struct registry *registry, 
     return record == NULL ? NULL : &record->silo->view;
 }
 
-static bool lives(const struct registry *registry, uint64_t incarnation)
+static bool lives(const void *registry, uint64_t incarnation)
 {
     const struct registry_silo *silo = registry_silo_with(registry, incarnation);
     return silo_lives(silo);
@@ -69,8 +69,8 @@ bool registry_next_homed_type(const struct registry *registry, const struct imag
            home_key_read(image_key(*cursor), actor_type, &block) && block == 0;
 }
 
-static qvt_status read_block(const struct registry *registry, qvt_slice actor_type, uint32_t block,
-                             struct home_slot slots[HOME_BLOCK_SLOTS])
+static qvt_status find_block(const struct registry *registry, qvt_slice actor_type, uint32_t block,
+                             const struct image **out)
 {
     struct buf key = BUF_INIT;
     qvt_status status = registry_has_homes(registry) ? home_key_write(&key, actor_type, block) : QVT_NOT_FOUND;
@@ -79,8 +79,25 @@ static qvt_status read_block(const struct registry *registry, qvt_slice actor_ty
     if (record == NULL) {
         return status == QVT_OK ? QVT_NOT_FOUND : status;
     }
-    image_homes(record->image, slots);
+    *out = record->image;
     return QVT_OK;
+}
+
+static qvt_status read_block(const struct registry *registry, qvt_slice actor_type, uint32_t block,
+                             struct home_slot slots[HOME_BLOCK_SLOTS])
+{
+    const struct image *image = NULL;
+    QVT_TRY(find_block(registry, actor_type, block, &image));
+    image_homes(image, slots);
+    return QVT_OK;
+}
+
+bool registry_home_links(const struct registry *registry, const struct image *first_block, struct home_links *out)
+{
+    home_links_read(image_value(first_block), out);
+    const uint32_t stored = out->count;
+    home_links_prune(out, lives, registry);
+    return out->count < stored;
 }
 
 qvt_status registry_home(const struct registry *registry, qvt_slice actor_type, uint32_t slot, struct home_slot *out)
@@ -134,6 +151,9 @@ static qvt_status read_homes(struct registry_homes *homes, const struct registry
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
     const struct registry_type_state *state = registry_type_state(registry, actor_type);
     struct home_scene *scene = &homes->scene;
+    const struct image *first_block = NULL;
+    QVT_TRY(find_block(registry, actor_type, 0, &first_block));
+    homes->has_stale_links = registry_home_links(registry, first_block, &scene->links);
     for (uint32_t first = 0; first < HOME_SLOTS; first += HOME_BLOCK_SLOTS) {
         QVT_TRY(read_block(registry, actor_type, first / HOME_BLOCK_SLOTS, &homes->slots[first]));
     }
@@ -206,6 +226,7 @@ static void count_slots(const struct registry_homes *homes, struct registry_home
         counts->moving += is_held && slot->target != 0;
         counts->unheld += !is_held;
         counts->overdue += slot->is_overdue;
+        counts->unsaved += is_held && slot->failure == MOVE_FAILURE_SAVE_FAILED;
     }
 }
 

@@ -29,8 +29,8 @@ bool homes_are_on_hold(const struct image *setting, const struct position *head)
  * it. */
 bool registry_is_end_of_hold(const struct image *record);
 
-/* The next type with homes, in order of names; false: no more. Start with *cursor NULL. Borrowed until the next
- * apply. */
+/* The next type with homes, in order of names; false: no more. Start with *cursor NULL; it becomes the first block of
+ * the type. Borrowed until the next apply. */
 bool registry_next_homed_type(const struct registry *registry, const struct image **cursor, qvt_slice *actor_type);
 
 /* Also true if there is no memory to find out. */
@@ -40,10 +40,14 @@ bool registry_type_has_homes(const struct registry *registry, qvt_slice actor_ty
 QVT_MUST_CHECK qvt_status registry_home(const struct registry *registry, qvt_slice actor_type, uint32_t slot,
                                         struct home_slot *out);
 
+/* Reads the links between the living silos of a type. Returns whether its record has others too. */
+bool registry_home_links(const struct registry *registry, const struct image *first_block, struct home_links *out);
+
 /* The slots of a type, with the silos that hold them or may take them. */
 struct registry_homes {
     struct home_slot slots[HOME_SLOTS];
     struct home_scene scene; /* the records do not tell when leases end, so no silo is HOME_GONE */
+    bool has_stale_links;    /* the record has links of silos that have ended; the scene leaves them out */
 };
 
 /* Reads them into a copy. NOT_FOUND: the type has no homes. NO_MEMORY, DATA_LOSS. */
@@ -61,6 +65,7 @@ struct registry_home_counts {
     uint32_t moving; /* away from a living silo */
     uint32_t unheld; /* all others, if a living silo has the type */
     uint32_t overdue;
+    uint32_t unsaved; /* should have moved, but a save failed */
 };
 
 struct registry_home_counts registry_count_homes(const struct registry *registry);

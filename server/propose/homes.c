@@ -2,7 +2,7 @@
  *
  * Each write reads all slots of a type into an edit, changes some, and puts the blocks that differ. Slots change by
  * the tracker's plan, when a holder ends moves, when an operator orders or cancels a move, and by the claims of a
- * silo that registers during the hold.
+ * silo that registers during the hold. The first block also has the links between silos (rules/home_links.h).
  *
  * A silo is refused with HOMES_MIXED or HOMES_HELD if an actor could get two owners. A move is refused with
  * CANNOT_MOVE during the hold, or if the target may not take the slot. An outdated plan is skipped without an error. */
@@ -28,6 +28,7 @@ struct home_edit {
     qvt_slice actor_type;
     struct image *blocks[HOME_BLOCKS]; /* as the batch leaves them; NULL: the type has no homes */
     struct home_slot slots[HOME_SLOTS];
+    struct home_links links;
     uint64_t last_term; /* no slot of the type ever had a higher one */
 };
 
@@ -61,6 +62,11 @@ static qvt_status batch_home_key(struct batch *batch, qvt_slice actor_type, uint
     return QVT_OK;
 }
 
+static void read_links(const struct home_edit *edit, struct home_links *links)
+{
+    home_links_read(edit->blocks[0] == NULL ? qvt_slice_make(NULL, 0) : image_value(edit->blocks[0]), links);
+}
+
 /* Reads the slots; all zero if the type has no homes. The edit is valid until the next one begins. NO_MEMORY,
  * DATA_LOSS. */
 static qvt_status home_edit_begin(struct home_edit **out, struct draft *draft, qvt_slice actor_type)
@@ -85,6 +91,7 @@ static qvt_status home_edit_begin(struct home_edit **out, struct draft *draft, q
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         edit->last_term = higher(edit->last_term, higher(edit->slots[i].term, edit->slots[i].target_term));
     }
+    read_links(edit, &edit->links);
     *out = edit;
     return QVT_OK;
 }
@@ -100,16 +107,34 @@ static bool has_slots(const struct image *image, const struct home_slot slots[HO
     return is_equal;
 }
 
+static bool has_new_links(const struct home_edit *edit)
+{
+    struct home_links stored;
+    read_links(edit, &stored);
+    return !home_links_equal(&stored, &edit->links);
+}
+
+/* A silo is in the registry before any move or link names it. */
+static bool incarnation_lives(const void *batch, uint64_t incarnation)
+{
+    const struct registry_silo *known = registry_silo_with(((const struct batch *)batch)->registry, incarnation);
+    const struct registry_silo *silo = known == NULL ? NULL : batch_silo(batch, known->id);
+    return silo_lives(silo) && silo->incarnation == incarnation;
+}
+
 static qvt_status put_block(struct home_edit *edit, uint32_t block)
 {
     const struct home_slot *slots = &edit->slots[(size_t)block * HOME_BLOCK_SLOTS];
     struct draft *draft = edit->draft;
     qvt_slice key;
-    if (has_slots(edit->blocks[block], slots)) {
+    if (has_slots(edit->blocks[block], slots) && (block > 0 || !has_new_links(edit))) {
         return QVT_OK;
     }
     struct buf *value = draft_value(draft);
     QVT_TRY(home_block_write(value, slots));
+    if (block == 0) {
+        QVT_TRY(home_links_write(value, &edit->links));
+    }
     QVT_TRY(wire_put_uint(value, RECORD_MOD_REVISION, draft->change.position.revision));
     QVT_TRY(wire_put_text(value, RECORD_ETAG, qvt_slice_text(draft->etag)));
     QVT_TRY(batch_home_key(draft->batch, edit->actor_type, block, &key));
@@ -455,6 +480,7 @@ qvt_status propose_plan(struct draft *draft, const struct command *command, stru
         QVT_TRY(draft_keep_terms(draft));
     } else {
         memcpy(edit->slots, planned->slots, sizeof edit->slots);
+        home_links_prune(&edit->links, incarnation_lives, draft->batch);
         QVT_TRY(home_edit_put(edit));
     }
     return draft_commit(draft, planned->reports_overdue ? CHANGE_EVENT_MOVE_OVERDUE : CHANGE_EVENT_HOMES_CHANGED, out);
@@ -503,12 +529,14 @@ static qvt_status validate_ends_of_moves(const end_request *request, qvt_error *
     return QVT_OK;
 }
 
-/* A target is in the registry before any move names it. */
-static bool target_lives(const struct batch *batch, uint64_t incarnation)
+static void keep_slot(struct home_edit *edit, struct home_slot *slot, enum proto_move_failure failure)
 {
-    const struct registry_silo *known = registry_silo_with(batch->registry, incarnation);
-    const struct registry_silo *silo = known == NULL ? NULL : batch_silo(batch, known->id);
-    return silo != NULL && silo->incarnation == incarnation && silo->status != SILO_STATUS_DEAD;
+    if (move_failure_is_of_link(failure)) {
+        home_links_put(&edit->links, (struct home_link){slot->holder, slot->target, failure});
+    }
+    home_slot_stay(slot);
+    /* A newer library may know more causes. */
+    slot->failure = (uint32_t)failure <= MOVE_FAILURE_NO_MEMORY ? failure : MOVE_FAILURE_UNSPECIFIED;
 }
 
 static void end_move(struct home_edit *edit, uint64_t holder, const Quark__Version__V1__MoveEnd *end)
@@ -518,8 +546,8 @@ static void end_move(struct home_edit *edit, uint64_t holder, const Quark__Versi
         return;
     }
     if (end->given_up) {
-        home_slot_stay(slot);
-    } else if (target_lives(edit->draft->batch, slot->target)) {
+        keep_slot(edit, slot, (enum proto_move_failure)end->failure);
+    } else if (incarnation_lives(edit->draft->batch, slot->target)) {
         home_slot_hand_over(slot);
     }
 }
@@ -528,11 +556,16 @@ static qvt_status commit_ends(struct home_edit *edit, const end_request *request
 {
     char why[WHY_MAX];
     uint32_t kept = 0;
+    enum proto_move_failure failure = MOVE_FAILURE_UNSPECIFIED;
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        kept += edit->slots[i].term == HOME_TERM_NEW;
+        if (edit->slots[i].term == HOME_TERM_NEW) {
+            kept++;
+            failure = edit->slots[i].failure;
+        }
     }
-    (void)utf8_format(why, sizeof why, "silo \"%s\" keeps %" PRIu32 " of its moving slots; its log says why",
-                      request->silo_id, kept);
+    (void)utf8_format(why, sizeof why, "silo \"%s\" keeps %" PRIu32 " of its moving slots: %s", request->silo_id, kept,
+                      move_failure_text(failure));
+    home_links_prune(&edit->links, incarnation_lives, edit->draft->batch);
     edit->draft->change.why = qvt_slice_text(kept > 0 ? why : "");
     QVT_TRY(home_edit_put(edit));
     return draft_commit(edit->draft, kept > 0 ? CHANGE_EVENT_MOVE_GIVEN_UP : CHANGE_EVENT_HOMES_CHANGED, out);
@@ -552,6 +585,12 @@ qvt_status propose_end_moves(struct draft *draft, const struct command *command,
     if (edit->blocks[0] == NULL) {
         return registry_homes_error(QVT_NOT_FOUND, request->actor_type, draft->error);
     }
+    for (size_t i = 0; i < request->n_reached; i++) {
+        if (home_links_bar(&edit->links, request->incarnation, request->reached[i])) {
+            home_links_put(&edit->links,
+                           (struct home_link){request->incarnation, request->reached[i], MOVE_FAILURE_UNSPECIFIED});
+        }
+    }
     if (!batch_homes_are_on_hold(draft->batch)) {
         for (size_t i = 0; i < request->n_moves; i++) {
             end_move(edit, request->incarnation, request->moves[i]);
@@ -566,8 +605,15 @@ static qvt_status validate_move(const move_request *request, qvt_error *error)
 {
     QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
     QVT_TRY(validate_actor_id(qvt_slice_text(request->actor_id), "actor_id", error));
-    if ((request->actor_id[0] == '\0') ==
-        (request->_slot_case == QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__NOT_SET)) {
+    const bool has_id = request->actor_id[0] != '\0';
+    const bool has_slot = request->_slot_case != QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__NOT_SET;
+    if (request->from_storage) {
+        return has_id || has_slot || request->to_silo_id[0] != '\0' || request->cancel
+                   ? qvt_error_field(error, "from_storage",
+                                     "it is for a whole type: leave out actor_id, slot, to_silo_id and cancel")
+                   : QVT_OK;
+    }
+    if (has_id == has_slot) {
         return qvt_error_field(error, "actor_id", "give either actor_id or slot");
     }
     QVT_TRY(validate_slot(command_moved_slot(request), "slot", error));
@@ -610,6 +656,9 @@ static const char *find_obstacle(const struct registry_homes *homes, uint32_t in
     if (taker->role != HOME_TAKES) {
         return explain_role(silo);
     }
+    if (home_links_bar(&homes->scene.links, slot->holder, target)) {
+        return "the holder has not reached the silo's peer port; `qvtctl homes` names the port";
+    }
     if (!home_plan_allows(&homes->scene, index, NULL, taker)) {
         return "the slot belongs to another version";
     }
@@ -642,6 +691,25 @@ static qvt_status order_move(struct home_edit *edit, const move_request *request
     return QVT_OK;
 }
 
+/* Marks all slots of the holders, because the saves of those that were not tried yet will probably fail too. The plan takes
+ * the mark from the slots that need not move. */
+static qvt_status allow_failed_saves(struct home_edit *edit)
+{
+    uint64_t marked = 0;
+    for (const struct home_slot *failed = edit->slots; failed < edit->slots + HOME_SLOTS; failed++) {
+        if (failed->failure == MOVE_FAILURE_SAVE_FAILED && failed->holder != marked) {
+            marked = failed->holder;
+            for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+                edit->slots[i].is_from_storage |= edit->slots[i].holder == marked;
+            }
+        }
+    }
+    return marked != 0 ? QVT_OK
+                       : qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_MOVE",
+                                       "no silo has reported that a failed save keeps a slot of \"%s\" from moving",
+                                       UTF8_SHORT(edit->actor_type));
+}
+
 static qvt_status change_slot(struct home_edit *edit, const move_request *request, uint32_t index)
 {
     if (edit->blocks[0] == NULL) {
@@ -650,6 +718,9 @@ static qvt_status change_slot(struct home_edit *edit, const move_request *reques
     if (batch_homes_are_on_hold(edit->draft->batch)) {
         return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_MOVE",
                              "the cluster is new or its store lost data, so no slot moves for one --home-lease");
+    }
+    if (request->from_storage) {
+        return allow_failed_saves(edit);
     }
     if (!request->cancel) {
         return order_move(edit, request, index);
@@ -681,8 +752,13 @@ qvt_status propose_move_actor(struct draft *draft, const struct command *command
         return QVT_OK;
     }
     char why[WHY_MAX];
-    (void)utf8_format(why, sizeof why, "%s%s(slot %" PRIu32 " %s%s)", request->why, request->why[0] == '\0' ? "" : " ",
-                      index, request->cancel ? "cancelled" : "to ", request->to_silo_id);
+    const char *space = request->why[0] == '\0' ? "" : " ";
+    if (request->from_storage) {
+        (void)utf8_format(why, sizeof why, "%s%s(actors whose save fails start from storage)", request->why, space);
+    } else {
+        (void)utf8_format(why, sizeof why, "%s%s(slot %" PRIu32 " %s%s)", request->why, space, index,
+                          request->cancel ? "cancelled" : "to ", request->to_silo_id);
+    }
     draft->change.why = qvt_slice_text(why);
     draft->audit = AUDIT_FIRST;
     return draft_commit(draft, CHANGE_EVENT_MOVE_ORDERED, out);

@@ -41,7 +41,9 @@ static void move_times_deinit(struct move_times *times)
 static int64_t next_rest_us(const struct move_time *timed, const struct home_scene *scene)
 {
     const struct home_silo *target = home_scene_find(scene, timed->seen.target);
-    if (target == NULL || target->role >= HOME_ENDED) {
+    /* The slot may go to another silo at once if this one has ended, or if the links keep it from there. */
+    if (target == NULL || target->role >= HOME_ENDED ||
+        home_links_bar(&scene->links, timed->seen.holder, timed->seen.target)) {
         return 0;
     }
     if (timed->seen.is_cancelled || timed->rest_us == REST_LONGEST_US) {
@@ -53,7 +55,7 @@ static int64_t next_rest_us(const struct move_time *timed, const struct home_sce
 static void note_slot(struct move_time *timed, const struct home_slot *slot, const struct home_scene *scene,
                       int64_t now_us)
 {
-    if (slot->holder != timed->seen.holder) {
+    if (slot->holder != timed->seen.holder || (slot->is_from_storage && !timed->seen.is_from_storage)) {
         timed->rest_us = 0;
     } else if (slot->term != timed->seen.term) {
         timed->rest_us = next_rest_us(timed, scene);
@@ -391,7 +393,7 @@ static qvt_status submit_plan(struct planned_type *type, struct registry_homes *
                               &type->due_us));
     QVT_TRY(home_plan(&(*homes)->scene, slots));
     bool is_unused = (*homes)->scene.silo_count == 0;
-    bool changes = is_unused;
+    bool changes = is_unused || (*homes)->has_stale_links;
     type->has_rests = false;
     struct planned_homes planned = {name_of(type), is_unused ? NULL : slots, &type->is_outdated, false};
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {

@@ -163,6 +163,31 @@ void service_cluster_at(const struct service *service, size_t index, struct serv
     out->ready = replica_ready(cluster->replica, &out->fault) == QVT_OK;
 }
 
+void blocked_link_metrics_each(const struct service *service,
+                               void (*visit)(void *data, const struct blocked_link_metrics *link), void *data)
+{
+    for (size_t i = 0; i < service_cluster_count(service); i++) {
+        const struct registry *registry = replica_registry(service->clusters[i]->replica);
+        struct blocked_link_metrics shown = {.cluster = service->clusters[i]->name};
+        const struct image *first_block = NULL;
+        struct home_links links;
+        qvt_slice actor_type;
+        while (registry_next_homed_type(registry, &first_block, &actor_type)) {
+            shown.actor_type = (const char *)actor_type.data;
+            (void)registry_home_links(registry, first_block, &links);
+            for (const struct home_link *link = links.list; link < links.list + links.count; link++) {
+                const struct registry_silo *target = registry_silo_with(registry, link->target);
+                shown.from_silo_id = (const char *)image_key(registry_silo_with(registry, link->holder)->image).data;
+                shown.to_silo_id = (const char *)image_key(target->image).data;
+                shown.peer_port = target->peer_port;
+                if (link->failure != MOVE_FAILURE_UNSPECIFIED) {
+                    visit(data, &shown);
+                }
+            }
+        }
+    }
+}
+
 const struct service_metrics *service_metrics(const struct service *service)
 {
     return &service->metrics;

@@ -42,6 +42,21 @@ struct service;
 /* Of the cluster with this index, as for service_cluster_at. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status caller_metrics_read(struct caller_troubles *out, const struct service *service, size_t index);
 
+/* ---- links between silos ---- */
+
+/* A silo that cannot send the actors of a type to another one. */
+struct blocked_link_metrics {
+    const char *cluster;
+    const char *actor_type;
+    const char *from_silo_id;
+    const char *to_silo_id;
+    uint32_t peer_port;
+};
+
+/* Calls the function for each such link in all clusters. */
+void blocked_link_metrics_each(const struct service *service,
+                               void (*visit)(void *data, const struct blocked_link_metrics *link), void *data);
+
 /* ---- rollouts and current versions ---- */
 
 enum rollout_side { ROLLOUT_SIDE_TARGET, ROLLOUT_SIDE_CURRENT, ROLLOUT_SIDES };

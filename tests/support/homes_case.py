@@ -105,9 +105,10 @@ class Silo:
         request = pb.UnregisterSiloRequest(silo_id=self.id, incarnation=self.incarnation, **request)
         return self.server.stub().UnregisterSilo(request)
 
-    def end_moves(self, moves, given_up=False):
-        ends = [pb.MoveEnd(slot=move.slot, target_term=move.target_term, given_up=given_up) for move in moves]
-        request = pb.EndMovesRequest(silo_id=self.id, incarnation=self.incarnation, actor_type=TYPE, moves=ends)
+    def end_moves(self, moves, given_up=False, failure=None, reached=()):
+        ends = [pb.MoveEnd(slot=move.slot, target_term=move.target_term, given_up=given_up, failure=failure) for move in moves]
+        request = pb.EndMovesRequest(silo_id=self.id, incarnation=self.incarnation, actor_type=TYPE, moves=ends,
+                                     reached=[silo.incarnation for silo in reached])
         self.server.stub().EndMoves(request)
 
 

@@ -15,6 +15,7 @@
 #include "client/cli/request.h"
 #include "client/cli/flags.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
+#include "rules/home_links.h"
 
 /* ---- homes ---- */
 
@@ -65,6 +66,26 @@ static void print_moves(const homes_response *answer)
     table_print(&table, output());
 }
 
+static void add_obstacles(struct table *table, const homes_response *answer)
+{
+    char address[SHOW_ADDRESS_MAX];
+    for (size_t i = 0; i < answer->n_blocked_links; i++) {
+        const Quark__Version__V1__BlockedLink *link = answer->blocked_links[i];
+        table_add(table, "blocked");
+        table_add_styled(table, STYLE_WARNING, "from %s to %s at %s: %s", link->from_silo_id, link->to_silo_id,
+                         show_address(link->address, link->peer_port, address),
+                         move_failure_text((enum proto_move_failure)link->failure));
+    }
+    for (size_t i = 0; i < answer->n_silos; i++) {
+        if (answer->silos[i]->unsaved > 0) {
+            table_add(table, "saves fail");
+            table_add_styled(table, STYLE_WARNING,
+                             "%s keeps %" PRIu32 " slots; see `qvtctl actor move TYPE --from-storage`",
+                             answer->silos[i]->silo_id, answer->silos[i]->unsaved);
+        }
+    }
+}
+
 static void print_waiting(const homes_response *answer)
 {
     struct table table = TABLE_INIT(2);
@@ -73,6 +94,7 @@ static void print_waiting(const homes_response *answer)
         table_add(&table, "without holder");
         table_add_styled(&table, STYLE_WARNING, "%" PRIu32 " slots", answer->unheld_slots);
     }
+    add_obstacles(&table, answer);
     table_add_pair(&table, "waits for", answer->waits_for);
     table_add_pair(&table, "hold ends in", answer->hold_left == NULL ? "" : show_duration(answer->hold_left, left));
     table_print(&table, output());
@@ -92,7 +114,9 @@ const struct command command_homes = {
     .words = "homes",
     .argument = "TYPE",
     .summary = "Show which silos hold the 1,024 slots of an actor type with homes",
-    .details = "Also lists the moves that are overdue or cancelled. `--output wide` lists all moves.\n",
+    .details =
+        "Also lists the moves that are overdue or cancelled, the silos that cannot reach each other, and those whose\n"
+        "saves fail. `--output wide` lists all moves.\n",
     .question = {QUESTION(GET_HOMES, get_homes), "silos", show_homes},
     .argument_field = "actor_type",
 };
@@ -177,10 +201,13 @@ static enum exit_code show_moved(const void *message)
 {
     const Quark__Version__V1__MoveActorResponse *answer = message;
     struct table table = TABLE_INIT(2);
-    table_add_pair(&table, "silo", answer->silo_id);
-    if (answer->home != NULL) {
-        add_home(&table, answer->home);
+    if (answer->home == NULL) {
+        table_add(&table, "from storage");
+        table_add_format(&table, "%" PRIu32 " slots may move although a save fails", answer->from_storage_slots);
+        return table_show(&table);
     }
+    table_add_pair(&table, "silo", answer->silo_id);
+    add_home(&table, answer->home);
     table_add_pair(&table, "pinned", answer->pinned ? "yes" : "no");
     table_add_pair(&table, "cancelled", answer->cancelled ? "the holder is asked to give the move up" : "");
     return table_show(&table);
@@ -226,8 +253,11 @@ static enum exit_code move(const struct invocation *invocation)
     const struct options *options = invocation->options;
     struct session session;
     bool has_slot = request->_slot_case != QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__NOT_SET;
-    if ((request->to_silo_id[0] != '\0') == (request->cancel != 0)) {
-        return report(EXIT_USAGE, "actor move: give either --to or --cancel");
+    if ((request->to_silo_id[0] != '\0') + (request->cancel != 0) + (request->from_storage != 0) != 1) {
+        return report(EXIT_USAGE, "actor move: give one of --to, --cancel and --from-storage");
+    }
+    if (request->from_storage && (has_slot || options->wait || invocation->argument_count != 1)) {
+        return report(EXIT_USAGE, "actor move: with --from-storage, give only the actor type");
     }
     if (has_slot && invocation->argument_count > 1) {
         return report(EXIT_USAGE, "actor move: give either the id of an actor or --slot");
@@ -235,7 +265,7 @@ static enum exit_code move(const struct invocation *invocation)
     if (options->wait && (has_slot || request->cancel)) {
         return report(EXIT_USAGE, "actor move: with --wait, give the id of an actor and --to");
     }
-    enum exit_code code = has_slot ? EXIT_DONE : read_actor_id(invocation);
+    enum exit_code code = has_slot || request->from_storage ? EXIT_DONE : read_actor_id(invocation);
     code = code != EXIT_DONE ? code : session_open(&session, invocation->settings);
     if (code == EXIT_DONE) {
         code = options->wait ? move_and_wait(&session, request)
@@ -251,6 +281,7 @@ static const struct flag move_flags[] = {
      OPTION(BOOL, struct options, wait)},
     {"--cancel", NULL, "remove the pin; if the slot is moving, ask its holder to give the move up", .field = "cancel"},
     {"--slot", "N", "the slot as `qvtctl homes` shows it, instead of ID", .field = "slot"},
+    {"--from-storage", NULL, "without ID: let the slots move that stay because a save fails", .field = "from_storage"},
     WHO_FLAGS,
     REQUEST_ID_FLAG,
     {.name = NULL},
@@ -263,6 +294,7 @@ const struct command command_actor_move = {
     .summary = "Move an actor to another silo, together with all actors of its slot",
     .details = "Without --wait, the command ends when the move has begun. The holder may still give it up.\n"
                "The slot is pinned, so only a drain or a rollout moves it again.\n"
+               "With --from-storage, an actor whose save fails again loses what it has not written to its storage.\n"
                "example: qvtctl actor move Cart alice --to silo-2\n",
     .flags = move_flags,
     .options_size = sizeof(struct options),

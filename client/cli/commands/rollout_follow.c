@@ -39,6 +39,75 @@ static enum exit_code show(const struct session *session, const rollout_answer *
     return session->settings->json ? json_output(GET.answer, &answer->base) : rollout_show_status(answer, actor_type);
 }
 
+static bool is_version(const char *text, const struct semver *wanted)
+{
+    struct semver version;
+    const char *why;
+    return semver_parse(&version, qvt_slice_text(text), &why) == QVT_OK && semver_compare(&version, wanted) == 0;
+}
+
+/* ---- slots that a rollback has left behind ---- */
+
+/* A later rollout may have given the version its slots again. */
+static bool is_last_rollout(struct session *session, const rollout_message *rollout, char *actor_type)
+{
+    get_request request;
+    const rollout_answer *last;
+    qvt_error error;
+    quark__version__v1__get_rollout_request__init(&request);
+    request.cluster = session->settings->cluster;
+    request.actor_type = actor_type;
+    return get(session, &request, &last, &error) == QVT_OK && last->rollout->number == rollout->number;
+}
+
+/* Adds nothing if GetHomes fails, as it does for a type without homes. */
+static void add_left_behind(struct table *table, struct session *session, const rollout_message *rollout,
+                            const rollout_type_message *type)
+{
+    const char *version = rollout_target(rollout, type), *why;
+    Quark__Version__V1__GetHomesRequest request;
+    ProtobufCMessage *answer;
+    struct semver target;
+    qvt_error error;
+    quark__version__v1__get_homes_request__init(&request);
+    request.cluster = session->settings->cluster;
+    request.actor_type = type->actor_type;
+    if (semver_parse(&target, qvt_slice_text(version), &why) != QVT_OK ||
+        session_call(session, METHOD(GET_HOMES), &request.base, &quark__version__v1__get_homes_response__descriptor,
+                     &answer, &error) != QVT_OK) {
+        return;
+    }
+    const Quark__Version__V1__GetHomesResponse *homes = (const Quark__Version__V1__GetHomesResponse *)answer;
+    uint32_t slots = 0, unsaved = 0;
+    for (size_t i = 0; i < homes->n_silos; i++) {
+        if (!homes->silos[i]->ended && is_version(homes->silos[i]->version, &target)) {
+            slots += homes->silos[i]->slots;
+            unsaved += homes->silos[i]->unsaved;
+        }
+    }
+    if (slots == 0 || !is_last_rollout(session, rollout, type->actor_type)) {
+        return;
+    }
+    table_add(table, "left behind");
+    table_add_styled(table, STYLE_WARNING, "%" PRIu32 " slots of %s still run %s; see `qvtctl homes %s`", slots,
+                     type->actor_type, version, type->actor_type);
+    if (unsaved > 0) {
+        table_add(table, "saves fail");
+        table_add_styled(table, STYLE_WARNING,
+                         "in %" PRIu32 " of them; `qvtctl actor move %s --from-storage` moves them unsaved", unsaved,
+                         type->actor_type);
+    }
+}
+
+static void print_left_behind(struct session *session, const rollout_message *rollout)
+{
+    struct table table = TABLE_INIT(2);
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        add_left_behind(&table, session, rollout, rollout->actor_types[i]);
+    }
+    table_print(&table, output());
+}
+
 /* ---- status ---- */
 
 struct status_options {
@@ -135,6 +204,9 @@ static enum exit_code show_followed(struct session *session, const struct follow
         view->has_open = view->has_open || rollout_is_open(answer->rollout);
         view->has_failed = view->has_failed || (was_open && rollout_has_failed(answer->rollout));
         code = show(session, answer, request->actor_type);
+        if (answer->rollout->state == STATE(ROLLED_BACK) && !session->settings->json && !table_has_names_only()) {
+            print_left_behind(session, answer->rollout);
+        }
     }
     return code;
 }
@@ -232,10 +304,7 @@ struct sighting {
 
 static bool is_awaited(const struct waiting *waiting, const char *text)
 {
-    struct semver version;
-    const char *why;
-    return semver_parse(&version, qvt_slice_text(text), &why) == QVT_OK &&
-           semver_compare(&version, &waiting->version) == 0;
+    return is_version(text, &waiting->version);
 }
 
 /* The awaited type in the rollout. NULL: it has another target, as in the answer of an older tracker. */

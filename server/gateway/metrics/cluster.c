@@ -1,5 +1,7 @@
 /* The metrics of each cluster. */
+#include <inttypes.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "server/gateway/metrics/metrics.h"
@@ -27,6 +29,7 @@ READ(watchers_of, cluster->watchers)
 READ(revision_of, cluster->head->revision)
 READ(changes_of, cluster->history_changes)
 READ(bytes_of, cluster->history_bytes)
+READ(unsaved_of, cluster->slots.unsaved)
 READ(ready_of, cluster->ready ? 1 : 0)
 
 static const struct gauge GAUGES[] = {
@@ -37,6 +40,7 @@ static const struct gauge GAUGES[] = {
     {"qvt_expiry_paused", "1 while self-preservation keeps lapsed silos from expiring.", paused_of},
     {"qvt_actor_types", "Actor types that silos have.", actor_types_of},
     {"qvt_policies", "Policies that are set.", policies_of},
+    {"qvt_slots_unsaved", "Slots that should move, but stay because an actor cannot be saved.", unsaved_of},
     {"qvt_watchers", "Open watches.", watchers_of},
     {"qvt_revision", "The revision of the last change.", revision_of},
     {"qvt_history_changes", "Changes that watchers can catch up on.", changes_of},
@@ -144,6 +148,16 @@ static void write_slots(struct prometheus *prometheus, const struct service_clus
     }
 }
 
+static void write_blocked_link(void *prometheus, const struct blocked_link_metrics *link)
+{
+    char port[sizeof "4294967295"];
+    (void)snprintf(port, sizeof port, "%" PRIu32, link->peer_port);
+    prometheus_uint(prometheus,
+                    PROMETHEUS_LABELS({"cluster", link->cluster}, {"actor_type", link->actor_type},
+                                      {"from", link->from_silo_id}, {"to", link->to_silo_id}, {"port", port}),
+                    1);
+}
+
 static void write_troubles(struct prometheus *prometheus, const struct service_cluster *clusters,
                            const struct caller_troubles *troubles, size_t count)
 {
@@ -212,5 +226,8 @@ void metrics_clusters_write(struct prometheus *prometheus, const struct service 
     }
     write_all(prometheus, clusters, count);
     write_callers(prometheus, service, clusters, count);
+    prometheus_family(prometheus, "qvt_peer_link_blocked", PROMETHEUS_GAUGE,
+                      "1 for each silo that cannot send actors to the peer port of another one.");
+    blocked_link_metrics_each(service, write_blocked_link, prometheus);
     free(clusters);
 }

@@ -12,7 +12,7 @@
 
 /* How many slots a silo has. */
 struct share {
-    uint32_t held, leaving, arriving, pinned;
+    uint32_t held, leaving, arriving, pinned, unsaved;
 };
 
 static struct share share_of(const struct registry_homes *homes, uint64_t incarnation)
@@ -24,6 +24,7 @@ static struct share share_of(const struct registry_homes *homes, uint64_t incarn
         share.leaving += holds && slot->target != 0;
         share.arriving += slot->target == incarnation;
         share.pinned += holds && slot->target == 0 && slot->is_pinned;
+        share.unsaved += holds && slot->failure == MOVE_FAILURE_SAVE_FAILED;
     }
     return share;
 }
@@ -46,6 +47,7 @@ static void encode_silo(struct read *read, qvt_slice actor_type, const struct ho
     encode_uint(encoder, SILO_SLOTS_FIELD_LEAVING, share->leaving);
     encode_uint(encoder, SILO_SLOTS_FIELD_ARRIVING, share->arriving);
     encode_uint(encoder, SILO_SLOTS_FIELD_PINNED, share->pinned);
+    encode_uint(encoder, SILO_SLOTS_FIELD_UNSAVED, share->unsaved);
     if (planned->role == HOME_ENDED) {
         encode_uint(encoder, SILO_SLOTS_FIELD_ENDED, true);
         encode_time_us(encoder, SILO_SLOTS_FIELD_LEASE_LEFT,
@@ -67,13 +69,34 @@ static void encode_move(struct read *read, uint32_t index, const struct home_slo
     encode_end(encoder, GET_HOMES_RESPONSE_FIELD_MOVES, offset);
 }
 
+/* The scene has only links between living silos. */
+static void encode_blocked_links(struct read *read, const struct home_links *links)
+{
+    struct encoder *encoder = &read->encoder;
+    for (const struct home_link *link = links->list; link < links->list + links->count; link++) {
+        if (link->failure == MOVE_FAILURE_UNSPECIFIED) {
+            continue;
+        }
+        const struct registry_silo *target = registry_silo_with(read->registry, link->target);
+        size_t offset = encode_begin(encoder);
+        find_encode_silo_id(encoder, BLOCKED_LINK_FIELD_FROM_SILO_ID, read->registry, link->holder);
+        encode_bytes(encoder, BLOCKED_LINK_FIELD_TO_SILO_ID, target->id);
+        encode_bytes(encoder, BLOCKED_LINK_FIELD_ADDRESS, target->address);
+        encode_uint(encoder, BLOCKED_LINK_FIELD_PEER_PORT, target->peer_port);
+        encode_uint(encoder, BLOCKED_LINK_FIELD_FAILURE, link->failure);
+        encode_end(encoder, GET_HOMES_RESPONSE_FIELD_BLOCKED_LINKS, offset);
+    }
+}
+
 static void encode_homes(struct read *read, qvt_slice actor_type, const struct registry_homes *homes)
 {
     static const char *const NO_TAKER = "a silo that can take the slots: it must be ACTIVE, SCHEDULABLE, not suspect, "
                                         "and able to read the saved states";
     uint32_t unheld = share_of(homes, 0).held;
     const char *waits_for = unheld > 0 ? NO_TAKER : "";
-    if (unheld == 0 && replica_has_resting_slots(read->cluster->replica, actor_type)) {
+    if (unheld == 0 && homes->scene.links.count > 0) {
+        waits_for = "a way to the peer port of a silo; no slot moves there until its holder has reached it";
+    } else if (unheld == 0 && replica_has_resting_slots(read->cluster->replica, actor_type)) {
         waits_for = "the end of a pause, because a holder gave a move up; the log of that silo says why";
     }
     for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
@@ -95,6 +118,7 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct r
             encode_move(read, i, &homes->slots[i]);
         }
     }
+    encode_blocked_links(read, &homes->scene.links);
     encode_uint(&read->encoder, GET_HOMES_RESPONSE_FIELD_UNHELD_SLOTS, unheld);
     if (registry_homes_are_on_hold(replica_registry(read->cluster->replica))) {
         encode_time_us(&read->encoder, GET_HOMES_RESPONSE_FIELD_HOLD_LEFT,
@@ -147,6 +171,19 @@ SERVICE_HANDLER(handle_end_moves, EndMoves)
     write_serve(self, unary, &plan);
 }
 
+static uint32_t count_from_storage(const struct registry *registry, const char *actor_type)
+{
+    struct registry_homes *homes = NULL;
+    uint32_t count = 0;
+    if (registry_homes_new(&homes, registry, qvt_slice_text(actor_type)) == QVT_OK) {
+        for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+            count += homes->slots[i].is_from_storage;
+        }
+    }
+    registry_homes_free(homes);
+    return count;
+}
+
 /* block: the record with the actor's slot. */
 static void answer_move(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
                         const struct image *block)
@@ -154,7 +191,10 @@ static void answer_move(struct encoder *encoder, const struct cluster *cluster, 
     const struct registry *registry = replica_registry(cluster->replica);
     uint32_t index = command_moved_slot(command->move_actor);
     struct home_slot slots[HOME_BLOCK_SLOTS];
-    if (block != NULL) {
+    if (command->move_actor->from_storage) {
+        encode_uint(encoder, MOVE_ACTOR_RESPONSE_FIELD_FROM_STORAGE_SLOTS,
+                    count_from_storage(registry, command->move_actor->actor_type));
+    } else if (block != NULL) {
         image_homes(block, slots);
         const struct home_slot *slot = &slots[index % HOME_BLOCK_SLOTS];
         find_encode_home(encoder, MOVE_ACTOR_RESPONSE_FIELD_HOME, registry, index, slot);

@@ -318,6 +318,28 @@ tests:
           - {labels: 'ALERTS{alertname="QvtMovesOverdue", alertstate="firing", cluster="default", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="QvtSlotsUnheld", alertstate="firing", cluster="blue", severity="critical"}', value: 1}
 
+  - name: a peer port is closed for two types, and saves fail
+    interval: 10s
+    input_series:
+      - series: up{job="qvt", instance="a"}
+        values: 1x60
+      - series: qvt_peer_link_blocked{instance="a", cluster="default", actor_type="Cart", from="s1", to="s2", port="9100"}
+        values: 1x60
+      - series: qvt_peer_link_blocked{instance="a", cluster="default", actor_type="Order", from="s1", to="s2", port="9100"}
+        values: 1x60
+      - series: qvt_slots_unsaved{instance="a", cluster="default"}
+        values: 7x60
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30s
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - labels: 'ALERTS{alertname="QvtPeerLinkBlocked", alertstate="firing", cluster="default", from="s1", to="s2", port="9100", severity="warning"}'
+            value: 1
+          - {labels: 'ALERTS{alertname="QvtSlotsUnsaved", alertstate="firing", cluster="default", severity="warning"}', value: 1}
+
   - name: one write fails
     interval: 10s
     input_series:

@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from test_qvtctl import DONE, NOT_FOUND, REFUSED, USAGE, harness, qvtctl
 
-from homes_case import HomesCase, find, homes
+from homes_case import HomesCase, claim, find, homes, pb
 
 
 class TestHomes(HomesCase):
@@ -69,6 +69,46 @@ class TestHomes(HomesCase):
         self.ends(DONE, "rollout rollback Cart")
         self.settle([a, b, c], a=512, b=512)
         self.assertIn("another version", self.ends(REFUSED, "actor move Cart alice --to c"))
+
+    def test_a_blocked_link_is_named_and_avoided_until_the_holder_has_reached_the_target(self):
+        self.server, a, b = self.pair("--moves-to-silo=1024", "--moves-from-silo=1024")
+        c = self.silo(self.server, "c")
+        moves = harness.until(lambda: homes(self.server).moves)
+        b.end_moves(moves, given_up=True, failure=pb.MOVE_FAILURE_UNREACHABLE)
+        a.end_moves(moves, given_up=True, failure=pb.MOVE_FAILURE_UNREACHABLE)
+        self.assertRegex(self.ends(DONE, "homes Cart"), "blocked +from a to c at c.test:2: the target does not answer")
+        self.assertIn('qvt_peer_link_blocked{cluster="default",actor_type="Cart",from="a",to="c",port="2"} 1',
+                      self.server.curl("GET", "/metrics").body)
+        a.schedule(pb.SCHEDULING_DRAINING)
+        self.settle([a, b], b=1024)
+        self.assertIn("peer port", self.ends(REFUSED, "actor move Cart alice --to c"))
+        b.end_moves([], reached=[c])
+        self.settle([b], b=512, c=512)
+        self.assertEqual(["a"], [link.from_silo_id for link in homes(self.server).blocked_links])
+        a.unregister()
+        self.assertNotIn("blocked", self.ends(DONE, "homes Cart"))
+        harness.until(lambda: not claim(self.server).blocks[0].links)
+
+    def test_a_rollback_tells_of_slots_that_failed_saves_keep_behind(self):
+        def fail_saves():
+            new.end_moves(homes(self.server).moves, given_up=True, failure=pb.MOVE_FAILURE_SAVE_FAILED)
+            return sum(silo.unsaved for silo in homes(self.server).silos) == 128
+
+        self.server, *old = self.pair()
+        self.ends(DONE, "rollout start Cart 1.1.0 --steps 12.5%:1h,100%")
+        new = self.silo(self.server, "new", version="1.1.0")
+        self.settle([*old, new], a=448, b=448, new=128)
+        self.assertIn("no silo has reported", self.ends(REFUSED, "actor move Cart --from-storage"))
+        self.ends(DONE, "rollout rollback Cart")
+        harness.until(fail_saves)
+        self.assertRegex(self.ends(DONE, "rollout status Cart"), "left behind +128 slots of Cart still run 1.1.0.*\n.*--from-storage")
+        self.assertRegex(self.ends(DONE, "homes Cart"), "saves fail +new keeps 128 slots")
+        self.assertIn("only the actor type", self.ends(USAGE, "actor move Cart alice --from-storage"))
+        self.assertIn("128 slots may move", self.ends(DONE, "actor move Cart --from-storage --why bug"))
+        self.assertIn("bug (actors whose save fails start from storage)", self.ends(DONE, "audit"))
+        self.settle([*old, new], a=512, b=512)
+        self.assertNotIn("slots", self.ends(DONE, "rollout status Cart"))
+        self.assertFalse([group for block in claim(self.server).blocks for group in block.groups if group.from_storage])
 
 
 if __name__ == "__main__":

@@ -27,6 +27,15 @@ class TestHomes(redis_harness.TestCase, HomesCase, OnEveryStore, OnDurableStores
         self.until_gone(one, b)
         self.assertEqual({"a": 1024}, shares(two))
 
+    def test_every_replica_knows_a_blocked_link(self):
+        one, two = self.tracker(), self.tracker()
+        a = self.silo(one, "a")
+        self.settle([a], a=1024)
+        self.silo(two, "b")
+        a.end_moves(until(lambda: homes(one).moves), given_up=True, failure=pb.MOVE_FAILURE_NO_PROGRESS)
+        blocked = pb.BlockedLink(from_silo_id="a", to_silo_id="b", address="b.test", peer_port=2, failure=pb.MOVE_FAILURE_NO_PROGRESS)
+        self.assertEqual([blocked], list(homes(two).blocked_links))
+
     def test_slots_wait_for_a_renewal_that_a_fail_over_may_have_lost(self):
         def has_expired():
             """Lets the lease end early. The tracker only looks for ends that it saw coming, so a late end is set again."""
