@@ -100,6 +100,11 @@ rules() {
     needed DOUBTFUL_TERM "moves=1 give_ups=1 crashes=1 empty_stores=1" "$lost"
     needed RENEWALS_NEED_CLAIMS "moves=1 older_copies=1" "$twice"
     needed DEAF_WHILE_REGISTERING "moves=1 crashes=1 empty_stores=1" "$twice"
+    needed PROOF_NEEDS_LOCK "twins=1" "$twice"
+    needed PROOF_NAMES_INSTANCE "twins=1 restarts=1" "$twice"
+    needed AGE_RESTARTS "crashes=1 empty_stores=1" "$twice"
+    needed DELETION_IS_REMEMBERED "crashes=1 deletions=1" "$twice"
+    needed CREATE_SPARES_HOLDERS "crashes=1 deletions=1 creations=1" "$twice"
 
     # These rules only bring the cluster to rest. The last three do so after a loss that no tracker has noticed.
     needed NEW_TERM_TO_STAY "moves=1 give_ups=1" "a silo registers again and again" all
@@ -117,6 +122,7 @@ small() {
     holds 2 "pauses=1 repeats=1 empty_stores=1"
     holds 2 "moves=1 give_ups=1 older_copies=1"
     holds 2 "moves=1 unnoticed_copies=1"
+    holds 2 "twins=1 restarts=1 deletions=1 creations=1"
     holds 3 "moves=1 crashes=1"
 }
 
@@ -137,6 +143,8 @@ large() {
     holds 2 "drains=1 older_copies=1"
     holds 2 "moves=1 give_ups=1 pauses=1 unnoticed_copies=1"
     holds 2 "moves=1 crashes=1 unnoticed_copies=1"
+    holds 2 "moves=1 give_ups=1 twins=1 restarts=2"
+    holds 2 "moves=1 restarts=1 deletions=1 empty_stores=1 creations=1"
     holds 3 "moves=1 crashes=1 pauses=1"
     holds 3 "moves=2 give_ups=1 crashes=1"
     holds 3 "drains=1 crashes=1"

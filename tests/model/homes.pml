@@ -11,7 +11,8 @@ mtype = {
     DROP_WITH_INCARNATION, HOLDER_STOPS, TARGET_WAITS, TERM_IN_PACKETS, TERM_IN_RELEASE, NEW_TERM_TO_STAY,
     PACKETS_NEED_THEIR_TERM, PACKETS_NEED_LEASE, RELEASE_IS_FINAL, DROP_AFTER_RELEASE, MARK_TRAVELLED, HOLD,
     HOLD_STOPS_RELEASES, HOLD_STOPS_GIVING_UP, CLAIMS, CLAIMS_FOR_OTHERS, HIGHEST_TERM_WINS, DOUBTFUL_TERM,
-    RENEWALS_NEED_CLAIMS, DEAF_WHILE_REGISTERING, TOO_LATE, KNOWS_MORE, FORGET_RECORD
+    RENEWALS_NEED_CLAIMS, DEAF_WHILE_REGISTERING, TOO_LATE, KNOWS_MORE, FORGET_RECORD,
+    PROOF_NEEDS_LOCK, PROOF_NAMES_INSTANCE, AGE_RESTARTS, DELETION_IS_REMEMBERED, CREATE_SPARES_HOLDERS
 };
 #ifndef WITHOUT
 #define WITHOUT NO_RULE
@@ -26,6 +27,7 @@ mtype = {
 /* How often each event may still happen. WORLD sets the numbers. */
 byte moves, give_ups, drains, crashes, pauses, unregistrations, lost_renewals, repeats;
 byte empty_stores, older_copies, unnoticed_copies;
+byte restarts, twins, deletions, creations;
 bool is_calm;    /* these events have ceased, and so have calls */
 bool is_excused; /* the store lost data and no tracker noticed, so only the state after the calm is checked */
 #define MAY(events) (!is_calm && events > 0)
@@ -55,6 +57,9 @@ History histories[HISTORIES];
 byte store_id = 1; /* grows when the tracker notices a loss of data */
 Entry entries[SILOS];
 bool is_on_hold;
+bool is_store_old = true; /* it has lost nothing for one lease time */
+bool remembers_holders;   /* the tracker saw holders before the cluster was deleted, and their leases may hold */
+byte proven[SILOS];       /* the predecessor of the silo that has ended for certain */
 byte doubtful_term; /* moves up to this term began before the last loss */
 
 /* The clock gives terms and incarnations, so they go on growing after a loss. */
@@ -90,8 +95,13 @@ typedef Silo {
     Record claim;      /* ASKING: the request */
     byte granted;      /* ANSWERED: the incarnation in the answer */
     byte granted_from; /* ANSWERED: the store id in the answer */
+    byte proof;        /* the incarnation of the instance that its lock file named at the start */
 };
 Silo silos[SILOS];
+
+/* A process that still lives after its twin has started with the same silo id. It hears nothing of the tracker any
+ * more, and has this incarnation until its lease lapses. */
+byte ghost; bool ghost_runs;
 
 /* What was sent for the move with a term. It stays here, so it may arrive late, or again. */
 typedef Sent {
@@ -248,15 +258,23 @@ end: do
 
 /* The model has no clock. Where the tracker waits for one lease time, the model waits until that lease has lapsed.
  * A lease also counts while the answer that grants it is under way. An old lease is from before the last loss. */
-#define IS_LEASED(number) (silos[SILO_OF(number)].granted == number || \
+#define IS_LEASED(number) (ghost == number || silos[SILO_OF(number)].granted == number || \
     (silos[SILO_OF(number)].incarnation == number && HAS_LEASE(SILO_OF(number))))
-#define HAS_NEW_LEASE(s) ((silos[s].granted == entries[s].incarnation && silos[s].granted_from == store_id) || \
+#define HAS_NEW_LEASE(s) (ghost == entries[s].incarnation || \
+    (silos[s].granted == entries[s].incarnation && silos[s].granted_from == store_id) || \
     (silos[s].incarnation == entries[s].incarnation && silos[s].lease_from == store_id))
 #define HAS_OLD_LEASE(s) (s < SILOS && \
     ((HAS_LEASE(s) && silos[s].lease_from != store_id) || (silos[s].granted && silos[s].granted_from != store_id)))
 
-/* An incarnation is gone when it has ended and its last lease is over. */
+#define HAS_OLD_LEASES (HAS_OLD_LEASE(0) || HAS_OLD_LEASE(1) || HAS_OLD_LEASE(2) || ghost != NOBODY)
+
+/* A proof counts for the instance that it names, and not for earlier ones with the same silo id. */
+#define IS_PROVEN(number) \
+    (proven[SILO_OF(number)] == number || (proven[SILO_OF(number)] > number && !RULE(PROOF_NAMES_INSTANCE)))
+
+/* An incarnation is gone when it has ended, and its last lease is over or its process has ended. */
 #define IS_GONE(number) (HAS_ENDED(number) && (number == NOBODY || !IS_LEASED(number) || !RULE(LAST_LEASE) || \
+    IS_PROVEN(number) || \
     (entries[SILO_OF(number)].incarnation == number && entries[SILO_OF(number)].is_lease_over)))
 #define TAKES_SLOTS(s) (!HAS_ENDED(entries[s].incarnation) && !entries[s].is_draining)
 
@@ -295,6 +313,7 @@ inline register_silo() {
         set_entry(entries[s], last_incarnation[s], false, false, false)
     fi;
     printf("tracker: silo %d is incarnation %d\n", s, entries[s].incarnation);
+    proven[s] = ME.proof;
     /* home_claims.c. Claims count during the hold, and the highest term wins. */
     if :: is_on_hold && (IS_NEWER(ME.claim, SLOT) || (ME.claim.term != 0 && !RULE(HIGHEST_TERM_WINS))) ->
         commit(ME.claim.holder, ME.claim.term, ME.claim.target, ME.claim.target_term) :: else fi;
@@ -322,6 +341,12 @@ end: do
     od
 }
 
+#define KNOWS_HOLDERS (SLOT.holder != NOBODY || remembers_holders)
+
+inline end_hold() {
+    printf("tracker: the hold ends\n"); is_on_hold = false; doubtful_term = (IS_MOVING -> SLOT.target_term : SLOT.term)
+}
+
 proctype tracker() {
 end: do
     /* propose_homes.c. Only a living holder ends a move, and it names the move's term. The hold stops it too. */
@@ -339,9 +364,14 @@ end: do
            :: else -> hand_over() fi }
 
     /* The hold lasts one lease time. Then each silo has sent its claim, or has no lease. */
-    :: d_step { is_on_hold && !HAS_OLD_LEASE(0) && !HAS_OLD_LEASE(1) && !HAS_OLD_LEASE(2) ->
-        printf("tracker: the hold ends\n");
-        is_on_hold = false; doubtful_term = (IS_MOVING -> SLOT.target_term : SLOT.term) }
+    :: d_step { is_on_hold && !HAS_OLD_LEASES -> is_store_old = true; remembers_holders = false; end_hold() }
+
+    /* server/replica/hold.c. If the tracker knows of no holder, that time counts from when the store began. */
+    :: d_step { is_on_hold && !KNOWS_HOLDERS && is_store_old -> end_hold() }
+
+    /* An operator says that the cluster is new. The model trusts this word unless the tracker knows better. */
+    :: d_step { MAY(creations) && is_on_hold && (KNOWS_HOLDERS -> !RULE(CREATE_SPARES_HOLDERS) : !HAS_OLD_LEASES) ->
+        printf("an operator CREATES the cluster\n"); creations--; end_hold() }
     od
 }
 
@@ -350,13 +380,19 @@ end: do
 inline start_new_process() {
     ME.incarnation = NOBODY; ME.has_given_up = false; ME.lease_from = 0; ME.claims_at = 0; clear(ME.record);
     ME.phase = ELSEWHERE; ME.state = ABSENT; ME.mailbox = EMPTY; ME.packet = 0;
-    ME.stage = UNREGISTERED; clear(ME.claim); ME.granted = NOBODY; ME.granted_from = 0
+    ME.stage = UNREGISTERED; clear(ME.claim); ME.granted = NOBODY; ME.granted_from = 0; ME.proof = NOBODY
+}
+
+/* lock_file.c. Only a process that gets the lock may say that the instance in the file has ended. */
+inline start_with_lock_file(may_prove) {
+    look = (may_prove -> ME.incarnation : NOBODY); start_new_process(); ME.proof = look; look = 0
 }
 
 /* The actor handles the waiting message and a call. It writes its storage, and then acknowledges the call. */
 inline call() {
     printf("silo %d handles a call\n", s);
     for (i : 0 .. SILOS - 1) { promise(i == s || !RUNS(i), "BROKEN: two silos run the actor\n") }
+    promise(!ghost_runs, "BROKEN: two silos run the actor\n");
     promise(ME.state != STALE, "BROKEN: an acknowledged effect is lost\n");
     if :: ME.mailbox != EMPTY -> ME.mailbox = EMPTY; deliver() :: else fi;
     for (i : 0 .. SILOS - 1) { silos[i].state = (silos[i].state == ABSENT -> ABSENT : STALE) }
@@ -370,6 +406,13 @@ end: do
     :: d_step { ME.phase == STOPPING && ME.state == CURRENT && ME.mailbox == EMPTY ->
         printf("silo %d has retired the actor before the move\n", s); ME.state = ABSENT }
     :: d_step { MAY(crashes) -> printf("silo %d CRASHES\n", s); crashes--; start_new_process() }
+    :: d_step { MAY(restarts) ->
+        printf("silo %d CRASHES, and its successor gets the lock\n", s); restarts--; start_with_lock_file(true) }
+    :: d_step { MAY(twins) && ghost == NOBODY && HAS_LEASE(s) ->
+        printf("a TWIN of silo %d starts\n", s); twins--; ghost = ME.incarnation; ghost_runs = RUNS(s);
+        start_with_lock_file(!RULE(PROOF_NEEDS_LOCK)) }
+    :: d_step { ghost != NOBODY && SILO_OF(ghost) == s ->
+        printf("the lease of incarnation %d lapses\n", ghost); ghost = NOBODY; ghost_runs = false }
     :: d_step { MAY(pauses) && HAS_LEASE(s) ->
         printf("silo %d PAUSES past its lease\n", s); pauses--; ME.lease_from = 0 }
 
@@ -407,9 +450,12 @@ end: do
     :: d_step { MAY(older_copies + unnoticed_copies) && !has_copy ->
         printf("the store is copied\n"); has_copy = true; copy_newest = HISTORY(store_id).newest;
         for (i : 0 .. SILOS - 1) { copy_entry(copy_entries[i], entries[i]) } }
-    :: d_step { MAY(empty_stores) && !has_copy -> printf("the store is EMPTIED\n"); empty_stores--; begin_history() }
+    :: d_step { MAY(empty_stores) && !has_copy ->
+        printf("the store is EMPTIED\n"); empty_stores--; is_store_old = !RULE(AGE_RESTARTS); begin_history() }
+    :: d_step { MAY(deletions) && !has_copy -> printf("the cluster is DELETED\n"); deletions--;
+        remembers_holders = KNOWS_HOLDERS && RULE(DELETION_IS_REMEMBERED); begin_history() }
     :: d_step { MAY(older_copies) && has_copy -> printf("the store GOES BACK to the copy\n"); older_copies--;
-        copy(NEWEST_OF(store_id + 1), HISTORY(store_id).records[copy_newest]); begin_history() }
+        is_store_old = false; copy(NEWEST_OF(store_id + 1), HISTORY(store_id).records[copy_newest]); begin_history() }
 
     /* The store keeps its id, so no hold begins. */
     :: d_step { MAY(unnoticed_copies) && has_copy -> printf("the store GOES BACK UNNOTICED\n"); unnoticed_copies--;
