@@ -300,6 +300,9 @@ bool flags_parse(struct flag_parse *parse, int argc, char **argv)
         taken = 1;
         if (only_arguments || word[0] != '-' || word[1] == '\0') {
             parse->arguments[parse->argument_count++] = word;
+        } else if (strcmp(word, "--") == 0 && parse->takes_program) {
+            parse->program = &argv[i + 1];
+            break;
         } else if (strcmp(word, "--") == 0) {
             only_arguments = true;
         } else if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0) {

@@ -43,6 +43,8 @@ struct flag_parse {
     struct flag_table tables[FLAG_TABLES]; /* searched in order */
     char **arguments;                      /* what is no flag, in order; room for argc of them; the caller's */
     size_t argument_count;
+    bool takes_program;       /* the words behind -- are no arguments */
+    char **program;           /* these words, in argv; NULL: there was no -- */
     struct flag_given *given; /* those so far that may be given once */
     bool wants_help;          /* --help or -h was among them */
     char error[512];          /* why it failed, one line */

@@ -63,8 +63,8 @@ bool help_group(const char *word)
 
 void help_one(const struct command *command)
 {
-    printf("usage: " PROGRAM " %s%s%s [FLAG...]\n\n%s\n%s", command->words, command->argument[0] != '\0' ? " " : "",
-           command->argument, command->summary, command->details);
+    printf("usage: " PROGRAM " %s%s%s [FLAG...]%s\n\n%s\n%s", command->words, command->argument[0] != '\0' ? " " : "",
+           command->argument, command->takes_program ? " -- PROGRAM [ARG...]" : "", command->summary, command->details);
     if (command->flags != NULL) {
         puts("\nFlags:");
         flags_help(command->flags, stdout);

@@ -130,6 +130,10 @@ static const char *find_fault(struct invocation *invocation, struct flag_parse *
         (void)flags_fail(parse, "an argument is missing: %s", command->argument);
         return parse->error;
     }
+    invocation->program = parse->program;
+    if (command->takes_program && (parse->program == NULL || parse->program[0] == NULL)) {
+        return "write -- and then the program, behind all flags";
+    }
     invocation->arguments = parse->arguments + taken;
     invocation->argument_count = parse->argument_count - taken;
     if (!command->takes_more && invocation->argument_count > (command->argument[0] != '\0' ? 1 : 0)) {
@@ -172,6 +176,7 @@ static enum exit_code run_command(const struct command *command, struct settings
                    {command_is_list(command) ? command_list_flags : NULL, settings},
                    {command_shared_flags, settings}},
         .arguments = command_alloc(memory, (size_t)argc * sizeof(char *)),
+        .takes_program = command->takes_program,
     };
     struct table_view view;
     const char *fault = find_fault(&invocation, &parse, argc, argv);

@@ -113,6 +113,7 @@ struct draft {
     bool repeats;           /* the same write was made before */
     enum audit_scope audit; /* set it if the change is administrative */
     bool forced;            /* the caller overrode a warning: the audit entry says so */
+    bool is_crash;          /* the silo that leaves says that its program has died */
     char etag[POSITION_TEXT_MAX];
 };
 

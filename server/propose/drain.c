@@ -64,10 +64,10 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
 
 /* How the open drain of the silo goes on. */
 static enum proto_drain_phase phase_after(const struct registry_drain *drain, const struct registry_silo *now,
-                                          uint32_t event)
+                                          bool has_left)
 {
     if (now->status == SILO_STATUS_DEAD || now->incarnation != drain->incarnation) {
-        return event == CHANGE_EVENT_SILO_LEFT ? DRAIN_PHASE_EMPTY : DRAIN_PHASE_LOST;
+        return has_left ? DRAIN_PHASE_EMPTY : DRAIN_PHASE_LOST;
     }
     bool drains = registry_silo_drains(now);
     if (drain->phase == DRAIN_PHASE_QUEUED) {
@@ -111,7 +111,8 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *n
     } else if (goes_on ? registry_silo_drains(before) == drains : before == NULL && !drains) {
         return QVT_OK;
     }
-    enum proto_drain_phase phase = drain_is_open(drain.phase) ? phase_after(&drain, now, event) : drain.phase;
+    bool has_left = event == CHANGE_EVENT_SILO_LEFT && !draft->is_crash;
+    enum proto_drain_phase phase = drain_is_open(drain.phase) ? phase_after(&drain, now, has_left) : drain.phase;
     if (drains && !drain_runs(phase)) {
         drain = (struct registry_drain){
             .silo_id = now->id,

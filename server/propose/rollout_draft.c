@@ -731,7 +731,7 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
 qvt_status draft_follow_crashes(struct draft *draft, uint32_t event)
 {
     struct crashed_rollout *list = NULL;
-    if ((event != CHANGE_EVENT_SILO_EXPIRED && event != CHANGE_EVENT_SILO_REGISTERED) ||
+    if ((event != CHANGE_EVENT_SILO_EXPIRED && event != CHANGE_EVENT_SILO_REGISTERED && !draft->is_crash) ||
         draft->batch->registry->type_states == 0) {
         return QVT_OK;
     }

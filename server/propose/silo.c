@@ -477,6 +477,7 @@ qvt_status propose_unregister(struct draft *draft, const struct command *command
         patch.fields |= SILO_PATCH_STATUS;
     }
     draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, true);
+    draft->is_crash = request->crashed;
     return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_EVENT_SILO_LEFT, out);
 }
 

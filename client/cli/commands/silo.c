@@ -50,8 +50,7 @@ static bool host_port_read(struct host_port *out, const char *text)
     return colon[1 + strspn(colon + 1, "0123456789")] == '\0' && errno == 0 && port >= 1 && port <= 65535;
 }
 
-/* If --address has a port, moves it into the silo's port. Any result but EXIT_DONE was reported. */
-static enum exit_code host_port_split(const struct invocation *invocation, const Quark__Version__V1__SiloInfo *silo)
+enum exit_code silo_split_address(const struct invocation *invocation, const Quark__Version__V1__SiloInfo *silo)
 {
     struct host_port typed;
     const qvt_slice address = qvt_slice_text(silo->address);
@@ -271,17 +270,7 @@ const struct command command_silo_list = {
 /* ---- silo register ---- */
 
 static const struct flag register_flags[] = {
-    {"--type", "TYPE=VERSION", "an actor type and its version; may be repeated", .field = "silo.actor_type_versions",
-     .takes_types = true},
-    {"--address", "ADDR[:PORT]", "where callers reach the silo", .field = "silo.address"},
-    {"--port", "PORT", "the port, if --address has none", .field = "silo.port", .max = 65535},
-    {"--ttl", "DURATION",
-     "the lease time: how long the silo lives without a heartbeat (15s); qvtd --max-lease-ttl limits it",
-     .field = "silo.lease_ttl"},
-    {"--label", "KEY=VALUE", "a label; may be repeated", .field = "silo.labels"},
-    {"--region", "REGION", "the silo's region", .field = "silo.region_id"},
-    {"--zone", "ZONE", "the silo's zone", .field = "silo.zone_id"},
-    {"--build", "ID", "the silo's build", .field = "silo.build_id"},
+    SILO_FLAGS,
     AUDIT_FLAGS,
     {.name = NULL},
 };
@@ -300,7 +289,7 @@ static enum exit_code show_registered(const void *message)
 static enum exit_code run_register(const struct invocation *invocation)
 {
     const Quark__Version__V1__RegisterSiloRequest *request = (const void *)invocation->request;
-    enum exit_code code = host_port_split(invocation, request->silo);
+    enum exit_code code = silo_split_address(invocation, request->silo);
     return code == EXIT_DONE ? ask(invocation->settings, &invocation->command->question, invocation->request) : code;
 }
 
@@ -431,7 +420,7 @@ static enum exit_code update(const struct invocation *invocation)
     if (((const update_request *)invocation->request)->silo == NULL) {
         return report(EXIT_USAGE, "nothing to update: give --scheduling, --status, --label, --address or --port");
     }
-    enum exit_code code = host_port_split(invocation, ((const update_request *)invocation->request)->silo);
+    enum exit_code code = silo_split_address(invocation, ((const update_request *)invocation->request)->silo);
     code = code == EXIT_DONE ? session_open(&session, invocation->settings) : code;
     if (code == EXIT_DONE) {
         code = update_on(&session, invocation);

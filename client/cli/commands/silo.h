@@ -5,6 +5,25 @@
 #include "client/cli/commands/selection.h"
 #include "protobuf-c/quark/version/v1/silo.pb-c.h"
 
+/* The flags that describe a silo in a RegisterSiloRequest, as rows of a table. */
+/* clang-format off */
+#define SILO_FLAGS \
+    {"--type", "TYPE=VERSION", "an actor type and its version; may be repeated", .field = "silo.actor_type_versions", \
+     .takes_types = true}, \
+    {"--address", "ADDR[:PORT]", "where callers reach the silo", .field = "silo.address"}, \
+    {"--port", "PORT", "the port, if --address has none", .field = "silo.port", .max = 65535}, \
+    {"--ttl", "DURATION", \
+     "the lease time: how long the silo lives without a heartbeat (15s); qvtd --max-lease-ttl limits it", \
+     .field = "silo.lease_ttl"}, \
+    {"--label", "KEY=VALUE", "a label; may be repeated", .field = "silo.labels"}, \
+    {"--region", "REGION", "the silo's region", .field = "silo.region_id"}, \
+    {"--zone", "ZONE", "the silo's zone", .field = "silo.zone_id"}, \
+    {"--build", "ID", "the silo's build", .field = "silo.build_id"}
+/* clang-format on */
+
+/* If --address has a port, moves it into the silo's port. Any result but EXIT_DONE was reported. */
+enum exit_code silo_split_address(const struct invocation *invocation, const Quark__Version__V1__SiloInfo *silo);
+
 /* Prints names and values; NULL: nothing, EXIT_NOT_FOUND. */
 enum exit_code silo_show(const Quark__Version__V1__SiloInfo *silo);
 
