@@ -20,6 +20,7 @@ qvt_library(qvt_rules
         range.c
         range_parse.c
         rollout.c
+        routes.c
         scan.c
         semver.c
         slot_hash.c

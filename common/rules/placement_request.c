@@ -46,14 +46,21 @@ static void read_policy(struct placement_asked *out, struct placement_policy *po
     }
 }
 
+const struct semver *placement_home_of_slot(const struct placement_state *state, uint32_t slot)
+{
+    if (state == NULL) {
+        return NULL;
+    }
+    bool is_taken = state->target != NULL && rollout_takes(state->rollout, state->basis_points, slot);
+    return is_taken ? state->target : state->current;
+}
+
 const struct semver *placement_home(const struct placement_state *state, qvt_slice actor_type, qvt_slice actor_id)
 {
     if (state == NULL || actor_id.len == 0) {
         return NULL;
     }
-    bool is_taken =
-        state->target != NULL && rollout_takes(state->rollout, state->basis_points, rollout_slot(actor_type, actor_id));
-    return is_taken ? state->target : state->current;
+    return state->target == NULL ? state->current : placement_home_of_slot(state, rollout_slot(actor_type, actor_id));
 }
 
 /* An open rollout decides which pre-releases are offered, whatever ramp the policy has. */

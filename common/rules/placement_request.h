@@ -40,4 +40,7 @@ QVT_MUST_CHECK qvt_status placement_request_read(struct placement_asked *out, co
 /* The version that the actor belongs to; NULL: it may be placed on any. state may be NULL, actor_id empty. Pure. */
 const struct semver *placement_home(const struct placement_state *state, qvt_slice actor_type, qvt_slice actor_id);
 
+/* The same for all actors of a slot. */
+const struct semver *placement_home_of_slot(const struct placement_state *state, uint32_t slot);
+
 #endif

@@ -16,6 +16,7 @@ qvt_library(qvt_service
         find/find.c
         find/many_silos.c
         find/response.c
+        find/routes.c
         methods/actor_type.c
         methods/audit.c
         methods/capabilities.c

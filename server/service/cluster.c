@@ -77,6 +77,7 @@ static void note_news(void *data)
     struct cluster *cluster = data;
     cluster->generation++;
     cluster->has_news = !replica_is_putting_back(cluster->replica);
+    route_waits_note(&cluster->service->route_waits, cluster->name);
     cluster_wake(cluster);
 }
 

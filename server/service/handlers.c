@@ -75,6 +75,7 @@ const quark_version_v1_version_tracker_handlers *service_handlers(void)
         .list_silo_capabilities = handle_list_silo_capabilities,
         .get_actor_type_version = handle_get_actor_type_version,
         .find_compatible_silos = handle_find_compatible_silos,
+        .get_routes = handle_get_routes,
         .set_policy = handle_set_policy,
         .get_policy = handle_get_policy,
         .list_policies = handle_list_policies,

@@ -23,6 +23,7 @@ SERVICE_HANDLER(handle_get_silo_capabilities, GetSiloCapabilities);
 SERVICE_HANDLER(handle_list_silo_capabilities, ListSiloCapabilities);
 SERVICE_HANDLER(handle_get_actor_type_version, GetActorTypeVersion);
 SERVICE_HANDLER(handle_find_compatible_silos, FindCompatibleSilos);
+SERVICE_HANDLER(handle_get_routes, GetRoutes);
 SERVICE_HANDLER(handle_set_policy, SetPolicy);
 SERVICE_HANDLER(handle_get_policy, GetPolicy);
 SERVICE_HANDLER(handle_list_policies, ListPolicies);

@@ -16,6 +16,7 @@ struct read_plan {
     bool linearizable;                          /* shows every write that was committed before the call */
     read_answer answer;
     const void *request; /* lives as long as the unary */
+    void *data;          /* for a method that must note what it has read; lives as long as the unary */
     uint64_t caller;     /* who asks, for the demand; only finds need it */
     qvt_slice wire;      /* the request's bytes, if its answer may be kept for them; valid until read_serve returns */
 };

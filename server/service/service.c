@@ -290,7 +290,7 @@ static void check_waiting(struct cluster *cluster, int64_t now_us)
 int64_t service_found_us(struct service *service)
 {
     uint64_t finds = service->finds_placed + service->metrics.finds_from_cache;
-    if (service->finds_seen != finds) {
+    if (service->finds_seen != finds || service->route_waits.count > 0) {
         service->finds_seen = finds;
         service->found_us = store_monotonic_us(service->options.store);
     }
@@ -327,6 +327,7 @@ void service_turn(struct service *service)
     }
     cluster_lists_settle(service, NULL);
     watch_turn(service, now_us);
+    route_waits_turn(service, now_us);
     clusters_end_turn(service, now_us);
     slow_reads_turn(service);
     if (!service->ready) {
@@ -344,6 +345,7 @@ int64_t service_deadline_us(const struct service *service)
     int64_t deadline_us = earlier(watch_deadline_us(service), service->listing ? INT64_MAX : service->list_us);
     int64_t refuses_us = refuses_until_us(service);
     deadline_us = earlier(deadline_us, finds_deadline_us(service));
+    deadline_us = earlier(deadline_us, route_waits_deadline_us(&service->route_waits));
     deadline_us = refuses_us > 0 ? earlier(deadline_us, refuses_us) : deadline_us;
     return earlier(deadline_us, clusters_deadline_us(service));
 }
@@ -373,6 +375,7 @@ qvt_status service_new(struct service **out, const struct service_options *optio
     list_init(&service->ticking);
     list_init(&service->slow_reads);
     list_init(&service->late_reads);
+    route_waits_init(&service->route_waits);
     service->silos_a_turn = SILOS_A_TURN;
     list_init(&service->touched);
     list_init(&service->turning);

@@ -65,7 +65,7 @@ QVT_MUST_CHECK qvt_status service_new(struct service **out, const struct service
  * on_closed, maybe at once. No call may come after this. */
 void service_close(struct service *service, void (*on_closed)(void *data), void *data);
 
-/* Ends every watch with UNAVAILABLE, so that a server can drain; new ones are refused. */
+/* Ends every watch and every wait for routes with UNAVAILABLE, so that a server can drain; new ones are refused. */
 void service_drain(struct service *service);
 
 /* What callers get once the tracker stops: UNAVAILABLE, reason SHUTTING_DOWN. It advises no delay, because other trackers

@@ -8,6 +8,7 @@
 #include "server/propose/request_check.h"
 #include "server/replica/replica.h"
 #include "server/service/find/answer_cache.h"
+#include "server/service/find/routes.h"
 #include "server/service/change_log.h"
 #include "server/service/encode.h"
 #include "server/service/service.h"
@@ -110,6 +111,8 @@ struct service {
     struct list slow_reads;             /* struct slow_read: reads that need more turns */
     struct list late_reads;             /* struct slow_read: they wait until one of slow_reads has ended */
     size_t slow_read_count;             /* in slow_reads */
+
+    struct route_waits route_waits;
 
     struct list ticking; /* struct watcher.in_service */
     struct list filters; /* struct watch_filter */
@@ -216,7 +219,8 @@ void service_closed_one(struct service *service);
 void service_note_store(struct service *service);
 
 /* When a find was last answered, store_monotonic_us; INT64_MIN: never. Finds do not read the clock, so this is the
- * time of the first turn or call after the find. */
+ * time of the first turn or call after the find. A caller who waits for other routes still uses the old ones, and so
+ * counts as finding now. */
 int64_t service_found_us(struct service *service);
 
 /* How old the list of clusters is; 0 while the store answers. */

@@ -7,13 +7,14 @@
  *
  * A find that no silo can serve succeeds, and says why. The call fails if the request is malformed, if the caller is
  * not admitted, or for the reasons of any read (read.h). */
+#include "server/service/find/find.h"
+
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "quark/version/v1/version_tracker.methods.h"
 #include "qvt/rpc/message.h"
-#include "rules/placement_request.h"
 #include "server/identity/authorizer.h"
 #include "server/mirror/homes.h"
 #include "server/mirror/many.h"
@@ -21,7 +22,6 @@
 #include "server/service/find/many_silos.h"
 #include "server/service/find/response.h"
 #include "server/service/handlers.h"
-#include "server/service/read.h"
 
 typedef Quark__Version__V1__FindCompatibleSilosRequest find_request;
 
@@ -56,8 +56,8 @@ static qvt_status make_room(struct choice *choice, struct buf *memory)
     return QVT_OK;
 }
 
-static qvt_status read_question(const struct read *read, const find_request *request, struct placement_asked *out,
-                                qvt_error *error)
+qvt_status find_read_question(const struct read *read, const find_request *request, struct placement_asked *out,
+                              qvt_error *error)
 {
     struct placement_rules rules;
     const struct placement_request question = {
@@ -202,7 +202,7 @@ static qvt_status find(struct read *read, const void *message, qvt_error *error)
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     struct placement_asked asked;
     struct choice choice = {.count = registry_candidate_count(read->registry, actor_type)};
-    QVT_TRY(read_question(read, request, &asked, error));
+    QVT_TRY(find_read_question(read, request, &asked, error));
     qvt_status status = find_home(read, request, &asked.question);
     if (status != QVT_NOT_FOUND) {
         QVT_TRY(status == QVT_OK ? QVT_OK : registry_homes_error(status, request->actor_type, error));

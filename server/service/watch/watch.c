@@ -483,6 +483,7 @@ void service_recheck(struct service *service)
 void service_drain(struct service *service)
 {
     service->draining = true;
+    route_waits_refuse(&service->route_waits);
     service_recheck(service);
 }
 

@@ -38,6 +38,7 @@ REQUESTS = [
     ("GetActorTypeVersion", "GET", "/v1/silos/s1/actor-types/Order", None),
     ("FindCompatibleSilos", "GET", "/v1/actor-types/Order/compatible-silos", None),
     ("FindCompatibleSilos", "GET", "/v1/actor-types/None/compatible-silos?explain=true", None),
+    ("GetRoutes", "GET", "/v1/actor-types/None/routes", None),
     ("SetPolicy", "PUT", "/v1/actor-types/Order/policy", {"policy": {"mode": "MAJOR"}}),
     ("GetPolicy", "GET", "/v1/policy", None),
     ("ListPolicies", "GET", "/v1/policies", None),

@@ -1,0 +1,43 @@
+/* The routes of an actor type: for each slot, the silos that a find lists for the actors of that slot. The server and
+ * the library share this.
+ *
+ * A find lists equally good silos in the order of their ids. If routes did so too, one silo would get all calls. So each
+ * slot has an order of its own for equally good silos. That order depends only on their ids. If a silo comes or goes, the
+ * others keep their order, so only the slots of that silo get another first silo. */
+#ifndef QVT_RULES_ROUTES_H
+#define QVT_RULES_ROUTES_H
+
+#include "rules/placement.h"
+#include "rules/rollout.h"
+
+#define ROUTE_SILOS_MAX 8u
+
+/* Where the actors of one slot are served. */
+struct route {
+    uint16_t silos[ROUTE_SILOS_MAX]; /* indexes into routes.silos, best first */
+    uint8_t count;
+    bool is_moving;
+    enum proto_empty_reason empty;
+};
+
+struct routes {
+    struct route slots[ROLLOUT_SLOTS];
+    uint32_t silo_count;
+    /* Indexes of candidates, in the order in which the slots first name them. The current version and the target of a
+     * rollout each have at most one silo for each slot. */
+    uint32_t silos[2 * ROLLOUT_SLOTS];
+};
+
+/* A slot of a type with homes. */
+struct route_home {
+    uint32_t holder; /* the index of a candidate; any higher number if no silo on record holds the slot */
+    bool is_moving;
+};
+
+/* Answers a question without an actor id for each slot. homes has ROLLOUT_SLOTS entries, or is NULL if the type has no
+ * homes. The result does not depend on the order of the candidates. The caller frees *out with free. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status routes_new(struct routes **out, const struct placement_question *question,
+                                     const struct placement_candidate *candidates, uint32_t count,
+                                     const struct route_home *homes);
+
+#endif
