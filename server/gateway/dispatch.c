@@ -23,6 +23,7 @@
 #include "quark/version/v1/version_tracker.routes.h"
 #include "server/gateway/browser.h"
 #include "server/gateway/message_json.h"
+#include "server/gateway/metrics/targets.h"
 #include "server/gateway/pages.h"
 #include "server/gateway/precondition.h"
 #include "server/gateway/request.h"
@@ -45,6 +46,10 @@ void dispatch_on_turn(struct work_item *item)
 {
     struct request *request = LIST_ENTRY(item, struct request, answer_item);
     struct buf body = BUF_INIT;
+    if (request->targets != NULL) {
+        targets_go_on(request->targets);
+        return;
+    }
     if (!long_json_write(request->long_answer)) {
         work_queue_add(&request->gateway->long_answers, item, WORK_QUEUE_BYTES_A_TURN);
         return;
@@ -334,6 +339,7 @@ void request_dispatch(struct request *request)
     if (query != NULL) {
         *query++ = '\0';
     }
+    request->query = query;
     if (!pages_are_open(request) && browser_host_is_foreign(request)) {
         request_refuse(request, 0, QVT_PERMISSION_DENIED, "HOST_NOT_ALLOWED",
                        "the Host \"%s\" is neither localhost, nor a loopback address, nor named by --http-host",

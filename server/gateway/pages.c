@@ -1,8 +1,8 @@
-/* The paths that are no methods of the service: /healthz, /readyz, /readyz/writes, /whoami, /openapi.json, /metrics
- * and the console.
+/* The paths that are no methods of the service: /healthz, /readyz, /readyz/writes, /whoami, /openapi.json, /metrics,
+ * /prometheus/targets and the console.
  *
  * The table at the end says for each page whether it needs a credential. intake.c asks it when the headers have
- * come, and dispatch.c lets it serve the request. A page answers at once, from what the service knows.
+ * come, and dispatch.c lets it serve the request. All pages but the targets answer at once.
  *
  * A verb other than GET or HEAD gets 405. /metrics is refused to callers who may not read every cluster. */
 #include "server/gateway/pages.h"
@@ -13,6 +13,7 @@
 #include "rules/validate.h"
 #include "server/gateway/console.h"
 #include "server/gateway/metrics/metrics.h"
+#include "server/gateway/metrics/targets.h"
 #include "server/identity/authorizer.h"
 
 /* ---- /readyz and /readyz/writes ---- */
@@ -269,6 +270,7 @@ static const struct page {
              {"/readyz", ACCESS_OPEN, serve_readiness},
              {"/readyz/writes", ACCESS_OPEN, serve_write_readiness},
              {"/metrics", ACCESS_GUARDED, serve_metrics},
+             {"/prometheus/targets", ACCESS_GUARDED, targets_serve},
              {"/openapi.json", ACCESS_OPEN, serve_openapi},
              {"/whoami", ACCESS_OPEN_WITHOUT_TOKEN, serve_whoami}};
 

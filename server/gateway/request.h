@@ -33,6 +33,7 @@ struct gateway_counters {
 };
 
 struct event_stream;
+struct targets;
 
 struct gateway {
     struct gateway_options options;
@@ -83,10 +84,12 @@ struct request {
     struct gateway *gateway;
     struct MHD_Connection *connection; /* NULL: the headers have not come */
     char *target;                      /* path and query as in the request line, still percent-encoded */
+    const char *query;                 /* request_dispatch cuts it off the target; NULL: none */
     const char *method;
     struct buf body;
     struct work_item body_item;    /* in gateway->large_requests */
     struct long_json *long_answer; /* that is being written; NULL: none */
+    struct targets *targets;       /* the same for the targets of Prometheus */
     struct work_item answer_item;  /* in gateway->long_answers meanwhile */
     struct arena memory;           /* of the decoded request and what the handler allocates */
     const struct json_binding *binding;

@@ -1,0 +1,267 @@
+/* Calls ListSilos for one page in each turn, and writes a group of targets for each silo. Prometheus replaces its whole
+ * list with the answer, so an error on any page fails the request. */
+#include "server/gateway/metrics/targets.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "base/wire.h"
+#include "json/writer.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "quark/version/v1/version_tracker.methods.h"
+#include "rules/address.h"
+#include "rules/error_field.h"
+#include "rules/validate.h"
+#include "server/record/silo_view.h"
+
+/* Lives in the request's memory. */
+struct targets {
+    qvt_rpc_unary unary; /* of the calls of ListSilos; first */
+    struct request *request;
+    Quark__Version__V1__ListSilosRequest list;
+    uint32_t port; /* 0: that of each silo */
+    qvt_error error;
+    struct buf body;
+    struct json_writer writer;
+    struct buf text; /* the last result of as_text */
+};
+
+/* What the targets need of a SiloInfo. */
+struct listed_silo {
+    qvt_slice id, address, zone, displaced_by;
+    uint64_t port;
+};
+
+/* ---- one silo ---- */
+
+/* Returns a copy with a NUL, which is valid until the next call. */
+static char *as_text(struct targets *targets, const char *prefix, qvt_slice text)
+{
+    static char empty[] = "";
+    buf_clear(&targets->text);
+    if (buf_printf(&targets->text, "%s%.*s%c", prefix, (int)text.len, text.len > 0 ? (const char *)text.data : "",
+                   '\0') != QVT_OK) {
+        json_writer_fail(&targets->writer, QVT_NO_MEMORY);
+        return empty;
+    }
+    return (char *)targets->text.data;
+}
+
+/* Prometheus allows only letters, digits and `_` in the name of a label. */
+static void write_label(struct targets *targets, const char *prefix, qvt_slice name, qvt_slice value)
+{
+    if (value.len == 0) {
+        return;
+    }
+    char *key = as_text(targets, prefix, name);
+    for (char *at = key; *at != '\0'; at++) {
+        *at = (char)(isalnum((unsigned char)*at) ? *at : '_');
+    }
+    json_writer_key_string(&targets->writer, key);
+    json_writer_string(&targets->writer, as_text(targets, "", value));
+}
+
+/* The version of the type that the request names. Without one, the version that all types of the silo have, or none. */
+static qvt_slice find_version(qvt_slice info, qvt_slice actor_type)
+{
+    qvt_slice found = qvt_slice_make(NULL, 0);
+    struct silo_view_version version;
+    while (silo_view_next_version(&info, &version)) {
+        if (actor_type.len > 0 && !qvt_slice_equal(actor_type, version.actor_type)) {
+            continue;
+        }
+        if (found.len > 0 && !qvt_slice_equal(found, version.text)) {
+            return qvt_slice_make(NULL, 0);
+        }
+        found = version.text;
+    }
+    return found;
+}
+
+static void write_labels(struct targets *targets, const struct listed_silo *silo, qvt_slice info)
+{
+    struct wire_field field;
+    json_writer_begin_object(&targets->writer);
+    write_label(targets, "", qvt_slice_text("silo"), silo->id);
+    write_label(targets, "", qvt_slice_text("zone"), silo->zone);
+    write_label(targets, "", qvt_slice_text("version"), find_version(info, qvt_slice_text(targets->list.actor_type)));
+    while (wire_next(&info, &field)) {
+        if (field.number == SILO_INFO_FIELD_LABELS) {
+            qvt_slice name, value;
+            silo_view_entry(field.bytes, &name, &value);
+            write_label(targets, "__meta_qvt_label_", name, value);
+        }
+    }
+    json_writer_end_object(&targets->writer);
+}
+
+static struct listed_silo read_silo(qvt_slice info)
+{
+    struct listed_silo silo = {.port = 0};
+    struct wire_field field;
+    while (wire_next(&info, &field)) {
+        switch (field.number) {
+        case SILO_INFO_FIELD_SILO_ID: silo.id = field.bytes; break;
+        case SILO_INFO_FIELD_ADDRESS: silo.address = field.bytes; break;
+        case SILO_INFO_FIELD_PORT: silo.port = field.value; break;
+        case SILO_INFO_FIELD_ZONE_ID: silo.zone = field.bytes; break;
+        case SILO_INFO_FIELD_DISPLACED_BY: silo.displaced_by = field.bytes; break;
+        default: break;
+        }
+    }
+    return silo;
+}
+
+/* A restored silo has no address until it registers. Another silo answers at the address of a displaced one. */
+static void write_silo(struct targets *targets, qvt_slice info)
+{
+    struct json_writer *writer = &targets->writer;
+    const struct listed_silo silo = read_silo(info);
+    char host[ADDRESS_TEXT_MAX + 1], target[sizeof host + sizeof "[]:4294967295"];
+    host[address_normalize(silo.address, host)] = '\0';
+    if (host[0] == '\0' || silo.displaced_by.len > 0) {
+        return;
+    }
+    snprintf(target, sizeof target, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
+             targets->port != 0 ? targets->port : (uint32_t)silo.port);
+    json_writer_begin_object(writer);
+    json_writer_name(writer, "\"targets\"");
+    json_writer_begin_array(writer);
+    json_writer_string(writer, target);
+    json_writer_end_array(writer);
+    json_writer_name(writer, "\"labels\"");
+    write_labels(targets, &silo, info);
+    json_writer_end_object(writer);
+}
+
+/* ---- the pages ---- */
+
+static void *alloc(qvt_rpc_unary *unary, size_t size)
+{
+    return arena_alloc(&((struct targets *)unary)->request->memory, size);
+}
+
+static qvt_status keep_text(struct targets *targets, qvt_slice text, char **out)
+{
+    char *copy = alloc(&targets->unary, text.len + 1);
+    if (copy == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    copy[text.len] = '\0';
+    *out = memcpy(copy, text.data, text.len);
+    return QVT_OK;
+}
+
+static void on_failed(qvt_rpc_unary *unary, const qvt_error *error)
+{
+    struct targets *targets = (struct targets *)unary;
+    buf_deinit(&targets->body);
+    buf_deinit(&targets->text);
+    request_fail(targets->request, error);
+}
+
+/* The service sends its answer in parts only over gRPC. */
+static void on_page(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_count)
+{
+    struct targets *targets = (struct targets *)unary;
+    struct request *request = targets->request;
+    qvt_slice rest = parts[0], token = qvt_slice_make(NULL, 0);
+    struct wire_field field;
+    QVT_ASSERT(part_count == 1);
+    while (wire_next(&rest, &field)) {
+        if (field.number == LIST_SILOS_RESPONSE_FIELD_SILOS) {
+            write_silo(targets, field.bytes);
+        } else if (field.number == LIST_SILOS_RESPONSE_FIELD_NEXT_PAGE_TOKEN) {
+            token = field.bytes;
+        }
+    }
+    if (token.len > 0 && keep_text(targets, token, &targets->list.page_token) != QVT_OK) {
+        json_writer_fail(&targets->writer, QVT_NO_MEMORY);
+    }
+    if (token.len > 0 && targets->writer.status == QVT_OK) {
+        work_queue_add(&request->gateway->long_answers, &request->answer_item, WORK_QUEUE_BYTES_A_TURN);
+        return;
+    }
+    json_writer_end_array(&targets->writer);
+    buf_deinit(&targets->text);
+    request_answer(request, targets->writer.status, MHD_HTTP_OK, "application/json", &targets->body);
+}
+
+void targets_go_on(struct targets *targets)
+{
+    const struct gateway *gateway = targets->request->gateway;
+    const qvt_rpc_method *method =
+        &quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_LIST_SILOS];
+    struct service *service = gateway->options.service;
+    const qvt_status status = gateway->refusing ? service_refuse_stopping(&targets->error)
+                                                : service_handlers()->admit(service, &targets->unary, method,
+                                                                            &targets->list.base, &targets->error);
+    if (status == QVT_OK) {
+        service_handlers()->list_silos(service, &targets->unary, &targets->list);
+    } else {
+        on_failed(&targets->unary, &targets->error);
+    }
+}
+
+/* ---- the request ---- */
+
+static qvt_status read_port(struct targets *targets, const char *text)
+{
+    const size_t digits = strspn(text, "0123456789");
+    if (digits == 0 || digits > 5 || text[digits] != '\0') {
+        return qvt_error_field(&targets->error, "port", "port \"%s\": a port is 1 to 65535", UTF8_SHORT_TEXT(text));
+    }
+    targets->port = (uint32_t)strtoul(text, NULL, 10);
+    return validate_port(targets->port, "port", &targets->error);
+}
+
+static qvt_status set_parameter(const char *name, const char *value, void *data)
+{
+    struct targets *targets = data;
+    if (strcmp(name, "port") == 0) {
+        return read_port(targets, value);
+    }
+    if (strcmp(name, "cluster") == 0) {
+        return keep_text(targets, qvt_slice_text(value), &targets->list.cluster);
+    }
+    if (strcmp(name, "actorType") == 0 || strcmp(name, "actor_type") == 0) {
+        return keep_text(targets, qvt_slice_text(value), &targets->list.actor_type);
+    }
+    return qvt_error_set(&targets->error, QVT_INVALID_ARGUMENT, NULL,
+                         "unknown parameter \"%s\": this page takes cluster, actorType and port",
+                         UTF8_SHORT_TEXT(name));
+}
+
+void targets_serve(struct request *request)
+{
+    static const qvt_rpc_unary_carrier CARRIER = {on_page, on_failed, alloc, "http"};
+    static Quark__Version__V1__SiloStatus LIVING[] = {QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING,
+                                                      QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE,
+                                                      QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_SHUTTING_DOWN};
+    struct targets *targets = arena_alloc(&request->memory, sizeof *targets);
+    if (targets == NULL) {
+        request_refuse(request, 0, QVT_NO_MEMORY, NULL, "out of memory for the answer");
+        return;
+    }
+    *targets = (struct targets){.unary = {.carrier = &CARRIER, .caller = request->unary.caller}, .request = request};
+    quark__version__v1__list_silos_request__init(&targets->list);
+    targets->list.statuses = LIVING;
+    targets->list.n_statuses = sizeof LIVING / sizeof LIVING[0];
+    qvt_error_clear(&targets->error);
+    const qvt_status status = request->query == NULL ? QVT_OK : json_query_walk(request->query, set_parameter, targets);
+    if (status != QVT_OK && targets->error.status == QVT_OK) {
+        (void)qvt_error_set(&targets->error, status, NULL, "the query is not percent-encoded UTF-8 without NUL");
+    }
+    if (status != QVT_OK) {
+        request_fail(request, &targets->error);
+        return;
+    }
+    request->targets = targets;
+    json_writer_init(&targets->writer, &targets->body);
+    json_writer_begin_array(&targets->writer);
+    targets_go_on(targets);
+}
