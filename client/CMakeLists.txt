@@ -12,6 +12,7 @@ qvt_library(qvt_client
         cache/question.c
         cache/readers.c
         cache/result.c
+        cache/routes.c
         cache/silence.c
         cache/type_table.c
         client_new.c
@@ -79,7 +80,7 @@ set_source_files_properties(host/activity.c cache/lookup.c core/call_counts.c ca
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-O2>")
 
 # The runtime inside stays inside, so that a program may link libqvtrpc too.
-set(exports qvt_activity_* qvt_actor_* qvt_call_options_* qvt_capabilities_* qvt_client_* qvt_deactivation_* qvt_declared_* qvt_drop_* qvt_empty_* qvt_error_* qvt_find_* qvt_homed_* qvt_homes_* qvt_life_* qvt_mailbox_* qvt_module_* qvt_registration_* qvt_silo_* qvt_slice_* qvt_status_* qvt_watch_*)
+set(exports qvt_activity_* qvt_actor_* qvt_call_options_* qvt_capabilities_* qvt_client_* qvt_deactivation_* qvt_declared_* qvt_drop_* qvt_empty_* qvt_error_* qvt_find_* qvt_homed_* qvt_homes_* qvt_life_* qvt_mailbox_* qvt_module_* qvt_registration_* qvt_routes_* qvt_silo_* qvt_slice_* qvt_status_* qvt_watch_*)
 set(parts qvt_client qvt_rules qvt_messages_nanopb qvt_tables qvt_rpc qvt_base)
 qvt_shared(qvt PARTS ${parts} LINK dep::gnutls dep::nghttp2 dep::uv dep::zlib dep::nanopb HEADERS include EXPORTS ${exports})
 qvt_archive(qvt PARTS ${parts} ABSORB dep::nanopb EXPORTS ${exports})

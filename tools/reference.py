@@ -15,7 +15,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 OUT = ROOT / "docs/reference/libqvt.md"
-CLIENT = ["life", "actor_type", "homes", "client", "silo", "find", "capabilities", "watch", "record", "answer", "activity", "mailbox", "init"]
+CLIENT = ["life", "actor_type", "homes", "client", "silo", "find", "routes", "capabilities", "watch", "record", "answer", "activity", "mailbox", "init"]
 BASE = ["error", "status", "slice"]
 HEADERS = [ROOT / f"client/include/qvt/{name}.h" for name in CLIENT]
 HEADERS += [ROOT / f"common/base/include/qvt/{name}.h" for name in BASE]

@@ -220,6 +220,13 @@ static void retire_replaced(struct cache *cache)
     }
 }
 
+void cache_acknowledge(struct cache *cache, const qvt_position *position)
+{
+    if (cache->shown != NULL && cache->shown->mirror == cache->mirror) {
+        watch_stream_acknowledge(cache->shown->watch, position);
+    }
+}
+
 /* False: out of memory. The old snapshot then stays, with all that it shows. */
 static bool publish(struct cache *cache)
 {
@@ -232,8 +239,11 @@ static bool publish(struct cache *cache)
         retire_push(&cache->retired, &before->retired, &before->answer, free_snapshot);
     }
     retire_replaced(cache);
-    if (cache->shown != NULL && cache->shown->mirror == cache->mirror && !snapshot->answer.is_stale) {
-        watch_stream_acknowledge(cache->shown->watch, &snapshot->answer.position);
+    const qvt_client_options *options = &cache->client->options;
+    if (options->on_snapshot != NULL) {
+        options->on_snapshot(options->data);
+    } else if (!snapshot->answer.is_stale) {
+        cache_acknowledge(cache, &snapshot->answer.position);
     }
     return true;
 }

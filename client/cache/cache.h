@@ -110,6 +110,15 @@ void cache_deinit(struct cache *cache);
  * Either way the type is watched and the find prepared from now on. */
 bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_result **out, qvt_error *error);
 
+/* The table of the request's type, with one more reference. Sets *answer to the snapshot's position and age. NULL: the snapshot
+ * lacks the type, or is not at the request's min_position. */
+struct type_table *cache_borrow_table(struct cache *cache, const qvt_find_request *request, qvt_answer *answer);
+
+/* Posts the find to the loop thread, which watches its type and prepares it. It counts as demand only if it was answered here,
+ * because the tracker counts the finds that it answers. Does nothing if memory is out or too many finds are waiting; a later
+ * find is then posted instead. */
+void cache_tell_loop(struct cache *cache, const qvt_find_request *request, bool is_answered);
+
 /* A silo from the snapshot, with one reference. Sets *answer to the snapshot's position and age. NULL: the snapshot
  * does not have the silo. */
 struct cached_silo *cache_silo(struct cache *cache, const char *silo_id, qvt_answer *answer);
@@ -122,6 +131,9 @@ void cache_publish(struct cache *cache);
 /* Takes over this mirror, and makes snapshots of it from now on. Frees the previous one; its tables stay while a
  * snapshot shows them. */
 void cache_show(struct cache *cache, struct mirror *mirror);
+
+/* Tells the tracker that no older snapshot than the one at this position is in use. */
+void cache_acknowledge(struct cache *cache, const qvt_position *position);
 
 /* Withdraws the snapshot, so that finds go to the tracker. */
 void cache_unpublish(struct cache *cache);

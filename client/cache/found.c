@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "rules/placement_request.h"
 
 /* Working memory of one answer. */
 struct sorting {
@@ -30,9 +29,10 @@ void found_unref(struct found *found)
     }
 }
 
-static struct placement_request as_asked(const qvt_find_request *request)
+qvt_status found_read_question(struct placement_asked *out, const struct type_table *table,
+                               const qvt_find_request *request, qvt_error *error)
 {
-    return (struct placement_request){
+    const struct placement_request wanted = {
         .actor_type = qvt_slice_text(request->actor_type),
         .version = qvt_slice_text(request->version),
         .range = qvt_slice_text(request->range),
@@ -45,6 +45,7 @@ static struct placement_request as_asked(const qvt_find_request *request)
         .has_no_older = request->has_no_older,
         .no_older = request->no_older,
     };
+    return placement_request_read(out, &wanted, &table->rules, rollout_state_placement(table->state), error);
 }
 
 /* The table is sorted by silo id, so the dropped silos have the same order as in a tracker's answer. */
@@ -139,9 +140,8 @@ static qvt_status place(struct found **out, struct type_table *table, const stru
 
 qvt_status found_answer(struct found **out, struct type_table *table, const qvt_find_request *request, qvt_error *error)
 {
-    const struct placement_request wanted = as_asked(request);
     struct placement_asked asked;
-    QVT_TRY(placement_request_read(&asked, &wanted, &table->rules, rollout_state_placement(table->state), error));
+    QVT_TRY(found_read_question(&asked, table, request, error));
     qvt_status status = place(out, table, &asked.question, request);
     return status == QVT_OK ? QVT_OK : qvt_error_set(error, status, NULL, "no memory for the result");
 }
@@ -149,9 +149,8 @@ qvt_status found_answer(struct found **out, struct type_table *table, const qvt_
 qvt_status found_answer_for(struct found **out, struct type_table *table, const qvt_find_request *request,
                             const struct semver *home)
 {
-    const struct placement_request wanted = as_asked(request);
     struct placement_asked asked;
-    QVT_TRY(placement_request_read(&asked, &wanted, &table->rules, rollout_state_placement(table->state), NULL));
+    QVT_TRY(found_read_question(&asked, table, request, NULL));
     asked.question.home = home;
     return place(out, table, &asked.question, request);
 }

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/utf8.h"
 #include "client/core/client.h"
 #include "rules/placement_request.h"
 #include "rules/rollout.h"
@@ -62,8 +61,7 @@ static struct type_table *find_type(const struct snapshot *snapshot, const char 
     return NULL;
 }
 
-/* The table of the type with one more reference, or NULL. Sets *answer to the snapshot's position and age. */
-static struct type_table *borrow_table(struct cache *cache, const qvt_find_request *request, qvt_answer *answer)
+struct type_table *cache_borrow_table(struct cache *cache, const qvt_find_request *request, qvt_answer *answer)
 {
     struct type_table *table = NULL;
     struct reader *reader = reader_of_thread();
@@ -90,10 +88,7 @@ static void on_noting(struct job *job)
     cache_note(question);
 }
 
-/* Posts the find to the loop thread. It counts as demand only if it was answered here, because the tracker counts the
- * finds that it answers. Does nothing if memory is out or too many finds are waiting; a later find is then posted
- * instead. */
-static void tell_loop(struct cache *cache, const qvt_find_request *request, bool is_answered)
+void cache_tell_loop(struct cache *cache, const qvt_find_request *request, bool is_answered)
 {
     bool may_tell = atomic_fetch_add_explicit(&cache->telling, 1, memory_order_relaxed) < TELLING_MAX;
     struct question *question = may_tell ? question_new(request) : NULL;
@@ -107,29 +102,23 @@ static void tell_loop(struct cache *cache, const qvt_find_request *request, bool
     }
 }
 
-/* The tracker refuses a caller that is not UTF-8. If the watch reported one, the tracker would end it. */
-static bool has_valid_caller(const qvt_find_request *request)
-{
-    return request->caller == NULL || utf8_is_valid(qvt_slice_text(request->caller));
-}
-
 bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_result **out, qvt_error *error)
 {
     struct found *found;
     qvt_answer answer;
     if (!cache->is_on || request->linearizable || request->actor_type == NULL || request->actor_type[0] == '\0' ||
-        !has_valid_caller(request)) {
+        !find_has_valid_caller(request)) {
         return false;
     }
-    struct type_table *table = borrow_table(cache, request, &answer);
+    struct type_table *table = cache_borrow_table(cache, request, &answer);
     if (table == NULL) {
-        tell_loop(cache, request, false);
+        cache_tell_loop(cache, request, false);
         return false;
     }
     qvt_status status = found_answer(&found, table, request, error);
     type_table_unref(table);
     if (status == QVT_OK) {
-        tell_loop(cache, request, true);
+        cache_tell_loop(cache, request, true);
         status = result_new(out, found, &answer);
     }
     if (status == QVT_OK && found->verdicts != NULL) {

@@ -9,6 +9,7 @@
 
 #include "qvt/find.h"
 #include "base/list.h"
+#include "base/utf8.h"
 #include "client/core/loop.h"
 #include "client/cache/readers.h"
 #include "client/core/text_map.h"
@@ -41,6 +42,12 @@ struct question *question_new(const qvt_find_request *request);
 static inline bool find_has_text(const char *text)
 {
     return text != NULL && text[0] != '\0';
+}
+
+/* The tracker refuses a caller that is not UTF-8. If the watch reported one, the tracker would end it. */
+static inline bool find_has_valid_caller(const qvt_find_request *request)
+{
+    return request->caller == NULL || utf8_is_valid(qvt_slice_text(request->caller));
 }
 
 /* The caller that the request names, or else the client's silo. */

@@ -108,12 +108,16 @@ typedef struct qvt_client_options {
     /* A file whose first line is the token. It counts if token is NULL, and comes before the variables. The client reads it
      * again when it changes. May be NULL. */
     const char *token_file;
+    /* The snapshot that answers finds may have changed. If this is set, the library does not tell the tracker by itself that
+     * it has a change. Drains then wait for qvt_client_acknowledge (qvt/routes.h), at most for the cache time. May be NULL.
+     * Background thread. */
+    void (*on_snapshot)(void *data);
 } qvt_client_options;
 
 #define QVT_CLIENT_OPTIONS_INIT                                                                                        \
     {                                                                                                                  \
         sizeof(qvt_client_options), NULL, 0, NULL, 5000, 10000, NULL, NULL, NULL, NULL, NULL, NULL, 2000, NULL, 0,     \
-            false, NULL, NULL, NULL, NULL, false, NULL, NULL, false, NULL                                              \
+            false, NULL, NULL, NULL, NULL, false, NULL, NULL, false, NULL, NULL                                        \
     }
 
 /* Options of one call. Pass NULL, or leave members 0, for the defaults. */

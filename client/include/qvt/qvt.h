@@ -14,6 +14,7 @@
 #include "qvt/life.h"
 #include "qvt/mailbox.h"
 #include "qvt/record.h"
+#include "qvt/routes.h"
 #include "qvt/silo.h"
 #include "qvt/status.h"
 #include "qvt/watch.h"
