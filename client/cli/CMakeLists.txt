@@ -28,6 +28,7 @@ qvt_library(qvtctl_commands
         commands/rollout.c
         commands/rollout_follow.c
         commands/rollout_show.c
+        commands/route.c
         commands/selection.c
         commands/silo.c
         commands/snapshot.c
@@ -36,6 +37,10 @@ qvt_library(qvtctl_commands
         commands/store.c
         commands/token.c
         commands/watch.c
+        haproxy/backend.c
+        haproxy/config.c
+        haproxy/hosts.c
+        haproxy/socket.c
         output/json.c
         output/output.c
         output/report.c

@@ -19,6 +19,7 @@ const struct command *const commands[] = {
     &command_heartbeat,
     &command_capabilities,
     &command_find,
+    &command_route_haproxy,
     &command_versions,
     &command_homes,
     &command_actor_locate,

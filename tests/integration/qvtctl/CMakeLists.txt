@@ -22,3 +22,6 @@ qvt_script_test(integration_qvtctl_pipelines
 qvt_script_test(integration_qvtctl_apply
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_apply.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_route
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_route.py"
+    LABELS integration)

@@ -32,6 +32,7 @@ COMMANDS = [
     *"heartbeat capabilities find watch status health completion versions audit".split(),
     *["silo can-stop", "silo ready", "floor get", "floor set", "homes", "actor locate", "actor move"],
     "token new",
+    "route haproxy",
 ]
 
 

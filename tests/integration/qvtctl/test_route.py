@@ -1,0 +1,273 @@
+#!/usr/bin/python3
+"""qvtctl route haproxy, against a real qvtd and Debian's HAProxy."""
+
+import collections
+import contextlib
+import signal
+import socket
+import threading
+import urllib.parse
+from concurrent.futures import ThreadPoolExecutor
+
+import grpc
+import xxhash
+
+from test_qvtctl import DONE, REFUSED, UNREACHABLE, USAGE, harness, qvtctl
+
+import homes_case
+from drain_case import DrainCase
+from haproxy import Caller, Haproxy, Router, Service
+from harness import PATIENCE_S, until
+
+pb = harness.messages()
+ODD_IDS = ["100%", "%41", "%00", "a+b", "a b", "a/b", "a?b+c", "a,b", "a;b", "a=b", "#1", "'", "\\", "Zoë", "日本", "-", "0",
+           "$HOME", "%[src]", "x" * 300]
+IDS = ODD_IDS + [f"order-{number}" for number in range(2000 - len(ODD_IDS))]
+ODD_TYPE = "Or;der %41 #1,'a' \"b\" $X\\ (ü)"
+
+
+class RouteCase(DrainCase, homes_case.HomesCase):
+    def setUp(self):
+        super().setUp()
+        self.haproxy = Haproxy(self.folder)
+        self.addCleanup(self.haproxy.kill)
+
+    def begin(self, *args, flags=(), **more):
+        self.server = self.serve(harness.LONG_LEASES, *args, **more)
+        self.port = self.haproxy.configure("Order", *flags)
+        self.haproxy.start()
+
+    def route(self, actor_type="Order", *flags):
+        router = Router(self.haproxy, self.server.grpc, actor_type, *flags)
+        self.addCleanup(lambda: self.assertEqual(DONE, router.stop()))
+        return router
+
+    def service(self, name, host="127.0.0.1"):
+        service = Service(name, host)
+        self.addCleanup(service.close)
+        return service
+
+    def offer(self, silo_id, port, address="127.0.0.1", version="1.0.0", actor_type="Order"):
+        silo = pb.SiloInfo(silo_id=silo_id, address=address, port=port)
+        silo.actor_type_versions[actor_type].version = version
+        self.server.stub().RegisterSilo(pb.RegisterSiloRequest(silo=silo))
+
+    def add(self, silo_id, **more):
+        service = self.service(silo_id)
+        self.offer(silo_id, service.port, **more)
+        return service
+
+    def get(self, actor_id, path="/", port=None):
+        with Caller(port or self.port) as caller:
+            return caller.get(path, qvt_actor=actor_id)
+
+    def places(self, ids=IDS[:100]):
+        with Caller(self.port) as caller:
+            return {actor_id: caller.get(qvt_actor=actor_id) for actor_id in ids}
+
+    def found(self, actor_id, actor_type="Order"):
+        request = pb.FindCompatibleSilosRequest(actor_type=actor_type, actor_id=actor_id)
+        return [silo.silo_id for silo in self.server.stub().FindCompatibleSilos(request).silos]
+
+
+class Routing(RouteCase):
+    def test_each_id_reaches_the_holder_that_a_find_names_by_header_path_and_cookie(self):
+        self.server = self.tracker()
+        silos = [self.silo(self.server, name) for name in "abc"]
+        for silo in silos:
+            moved = pb.SiloInfo(address="127.0.0.1", port=self.service(silo.id).port)
+            self.server.stub().UpdateSilo(pb.UpdateSiloRequest(silo_id=silo.id, silo=moved))
+        self.port = self.haproxy.configure("Cart", "--header=x-cart", "--path-segment=2", "--cookie=cart")
+        self.haproxy.start()
+        self.assertNotIn("WARNING", self.haproxy.log())
+
+        def is_settled():
+            moves = homes_case.homes(self.server).moves
+            for silo in silos:
+                silo.end_moves(moves)
+            return not moves and sorted(homes_case.shares(self.server).values()) == [341, 341, 342]
+
+        until(is_settled)
+        self.route("Cart").until_says("silos 3, slots without a silo 0")
+        holders = {actor_id: self.found(actor_id, "Cart")[0] for actor_id in IDS}
+        with Caller(self.port) as caller:
+            self.assertEqual(holders, {each: caller.get(x_cart=each) for each in IDS})
+            for each in IDS[:100]:
+                self.assertEqual(holders[each], caller.get(f"/carts/{urllib.parse.quote(each, safe='+')}/a?b=c"), each)
+                self.assertEqual(holders[each], caller.get("/carts/other", x_cart=each, cookie="cart=third"), each)
+                if not set(each) & set(",;"):
+                    self.assertEqual(holders[each], caller.get(cookie=f"a=b; cart={each}; c=d"), each)
+            self.assertEqual(holders["100%"], caller.get("/carts/100%"))
+            self.assertEqual(set("abc"), {caller.get() for _ in range(100)})
+
+        source = next(silo for silo in silos if silo.id == holders["Zoë"])
+        target = next(silo for silo in silos if silo is not source)
+        self.server.stub().MoveActor(pb.MoveActorRequest(actor_type="Cart", actor_id="Zoë", to_silo_id=target.id))
+        self.assertEqual(source.id, self.get("", "/carts/Zo%C3%AB"))
+        source.end_moves(homes_case.homes(self.server).moves)
+        until(lambda: self.get("", "/carts/Zo%C3%AB") == target.id)
+
+    def test_a_rollout_is_sticky_and_equal_silos_share_the_ids(self):
+        self.begin()
+        for silo_id in ("old-1", "old-2"):
+            self.add(silo_id)
+        router = self.route()
+        router.until_says("silos 2,")
+        before = self.places(IDS[:400])
+        self.assertGreater(min(collections.Counter(before.values())[name] for name in ("old-1", "old-2")), 150)
+        start = "rollout start Order 2.0.0 --steps 25%:1h,100% --endpoint"
+        self.server.stub().SetPolicy(pb.SetPolicyRequest(policy=pb.Policy(min_ready=1)))
+        code, out, err = qvtctl(*start.split(), self.server.grpc)
+        self.assertEqual(DONE, code, out + err)
+        self.add("new-1", version="2.0.0")
+        router.until_says("silos 3,")
+        after = self.places(IDS[:400])
+        for actor_id, silo_id in after.items():
+            self.assertIn(silo_id, self.found(actor_id))
+            self.assertIn(silo_id, (before[actor_id], "new-1"))
+        self.assertIn("new-1", after.values())
+
+    def test_grpc_calls_reach_their_silo(self):
+        self.begin(flags=["--grpc"])
+        for name in "ab":
+            answer = grpc.unary_unary_rpc_method_handler(lambda request, context, name=name: name.encode())
+            service = grpc.server(ThreadPoolExecutor(2), [grpc.method_handlers_generic_handler("S", {"Who": answer})])
+            self.offer(name, service.add_insecure_port("127.0.0.1:0"))
+            service.start()
+            self.addCleanup(service.stop, 0)
+        router = self.route("Order", "--grpc")
+        router.until_says("silos 2,")
+        who = self.enterContext(grpc.insecure_channel(f"127.0.0.1:{self.port}")).unary_unary("/S/Who")
+        routes = self.server.stub().GetRoutes(pb.GetRoutesRequest(actor_type="Order"))
+        for actor_id in IDS[-100:]:
+            route = routes.slots[xxhash.xxh64_intdigest(f"Order\0{actor_id}") & 1023]
+            got = who(b"", metadata=[("qvt-actor", actor_id)], timeout=PATIENCE_S).decode()
+            self.assertEqual(routes.silos[route.silos[0]].silo_id, got)
+        for name in "ab":
+            self.server.stub().UnregisterSilo(pb.UnregisterSiloRequest(silo_id=name))
+        router.until_says("slots without a silo 1024")
+        self.refused("UNAVAILABLE", who, b"", timeout=PATIENCE_S)
+
+    def test_odd_names_stay_text_and_types_share_one_haproxy(self):
+        odd_port = self.haproxy.configure(ODD_TYPE)
+        self.begin()
+        self.add("plain")
+        names = ["a; disable frontend qvt.Order", "b #%41 'c' \"d\" \\ <<", "-", "ü/" + ";" * 120]
+        for name in names:
+            self.add(name, actor_type=ODD_TYPE)
+        self.route().until_says("silos 1,")
+        self.route(ODD_TYPE).until_says("silos 4,")
+        routes = self.server.stub().GetRoutes(pb.GetRoutesRequest(actor_type=ODD_TYPE))
+        for actor_id in IDS[:50]:
+            route = routes.slots[xxhash.xxh64_intdigest(f"{ODD_TYPE}\0{actor_id}") & 1023]
+            self.assertEqual(routes.silos[route.silos[0]].silo_id, self.get(actor_id, port=odd_port))
+        self.assertEqual("plain", self.get("x"))
+
+    def test_a_silo_may_change_its_address_to_a_host_name_or_ipv6(self):
+        self.begin()
+        router = self.route()
+        router.until_says("slots without a silo 1024")
+        self.assertEqual(503, self.get("x"))
+        for host, address in (("127.0.0.1", "127.0.0.1"), ("127.0.0.1", "LocalHost"), ("::1", "[0:0::1]")):
+            service = self.service(address, host)
+            self.offer("a", service.port, address)
+            until(lambda: self.get("x") == address and self.haproxy.servers() == [f"a_{host}_{service.port}"])
+
+
+class Failures(RouteCase):
+    def test_a_drain_waits_for_haproxy_and_a_request_in_flight_ends_well(self):
+        self.begin("--cache-ttl=10m")
+        services = {name: self.add(name) for name in "ab"}
+        router = self.route("Order", "--timeout=2s")
+        router.until_says("silos 2,")
+        drained = self.get("x")
+        slow = self.enterContext(ThreadPoolExecutor()).submit(self.get, "x", "/slow")
+        self.addCleanup(services[drained].may_answer.set)
+        self.assertTrue(services[drained].has_slow_request.wait(PATIENCE_S))
+        self.haproxy.signal(signal.SIGSTOP)
+        self.drain(self.server, drained, timeout="600s")
+        router.until_says("HAProxy hangs")
+        self.assertEqual("ANNOUNCED", self.phase(self.server, drained))
+        self.haproxy.signal(signal.SIGCONT)
+        self.until_drain(self.server, drained, "UNREACHABLE")
+        self.assertNotIn(drained, self.places().values())
+        services[drained].may_answer.set()
+        self.assertEqual(drained, slow.result())
+        until(lambda: len(self.haproxy.servers()) == 1)
+
+    def test_either_side_may_restart_and_the_tracker_may_be_away(self):
+        self.begin()
+        for name in "abc":
+            self.add(name)
+        router = self.route()
+        router.until_says("silos 3,")
+        before = self.places()
+        self.assertEqual(DONE, router.stop())
+        self.assertEqual(before, self.places())
+        self.server.stub().UnregisterSilo(pb.UnregisterSiloRequest(silo_id="c"))
+        router = self.route()
+        while len(self.haproxy.servers()) > 2:
+            self.assertLessEqual(set(self.places().values()), set("abc"))
+        after = self.places()
+        self.assertEqual({each for each in before if before[each] == "c"},
+                         {each for each in before if before[each] != after[each]})
+        router.until_says("silos 2,")
+
+        self.server.kill()
+        self.haproxy.reload()
+        router.until_says("silos 2,")
+        until(lambda: len(self.haproxy.servers()) == 2 and self.haproxy.processes[0].poll() is not None)
+        until(lambda: self.places() == after)
+        self.haproxy.kill()
+        self.haproxy.start()
+        until(lambda: len(self.haproxy.servers()) == 2 and self.places() == after)
+
+        self.assertEqual(DONE, router.stop())
+        self.route().until_says("HAProxy keeps its routes")
+        self.assertEqual(after, self.places())
+
+    def test_wrong_flags_and_wrong_sockets_get_clear_errors(self):
+        def fails(expected, words, *flags, actor_type="Order", path=self.haproxy.socket):
+            code, out, err = qvtctl("route", "haproxy", actor_type, "--socket", path, "--endpoint", self.server.grpc, *flags)
+            self.assertEqual((expected, ""), (code, out), err)
+            self.assertIn(words, err)
+
+        def stranger(name, answer):
+            listener = self.enterContext(socket.create_server(f"{self.folder}/{name}", family=socket.AF_UNIX))
+
+            def serve():
+                with listener.accept()[0] as connection, contextlib.suppress(OSError):
+                    connection.sendall(answer)
+                    while connection.recv(100):
+                        pass
+
+            threading.Thread(target=serve, daemon=True).start()
+            return listener.getsockname()
+
+        with open(self.haproxy.config, "a") as config:
+            config.write(f"    stats socket {self.folder}/user.sock level user\n")
+            config.write("backend bare\n    timeout connect 1s\n    timeout server 1s\n")
+        self.begin()
+        for flag in ("--header=a)", "--cookie=a b", "--backend=a;b", "--listen=a\nb:1", "--listen=80", "--path-segment=101"):
+            fails(USAGE, flag.split("=")[0], flag, "--print-config")
+        fails(USAGE, "version", "--version=x")
+        fails(USAGE, "actor_type", actor_type="")
+        fails(USAGE, "--socket", "--print-config", path="/a'b")
+        fails(USAGE, "--socket", path="x" * 200)
+        fails(UNREACHABLE, "No such file", "--timeout=100ms", path=f"{self.folder}/none")
+        fails(UNREACHABLE, "the socket is not HAProxy's", "--timeout=100ms", path=stranger("silent", b""))
+        fails(REFUSED, "does not answer as HAProxy does", path=stranger("other", b"-ERR unknown command\r\n"))
+        fails(REFUSED, "level admin", path=f"{self.folder}/user.sock")
+        fails(REFUSED, "lacks the backend qvt.Cart", actor_type="Cart")
+        fails(REFUSED, "lacks the map of the backend bare", "--backend=bare")
+        fails(REFUSED, "cluster", "--cluster=a b")
+
+    def test_stop_checks_count_it_as_a_caller(self):
+        self.begin()
+        self.add("a")
+        self.route("Order", "--version=1.0.0", "--caller=edge")
+        until(lambda: "edge" in qvtctl("silo", "can-stop", "a", "--endpoint", self.server.grpc)[1])
+
+
+if __name__ == "__main__":
+    harness.main()

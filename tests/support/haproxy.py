@@ -1,0 +1,158 @@
+"""Debian's HAProxy, `qvtctl route haproxy` beside it, and small HTTP services that say which silo they are."""
+
+import http.client
+import http.server
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import threading
+from pathlib import Path
+from typing import Any, Optional, Union
+
+import harness
+
+PROGRAM = shutil.which("haproxy") or "/usr/sbin/haproxy"
+
+
+class Service(http.server.ThreadingHTTPServer):
+    """Answers each request with its name. A request for /slow waits until `may_answer` is set."""
+
+    daemon_threads = True
+
+    def __init__(self, name: str, host: str = "127.0.0.1") -> None:
+        self.address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
+        super().__init__((host, 0), Handler)
+        self.name, self.port = name, self.server_address[1]
+        self.has_slow_request, self.may_answer = threading.Event(), threading.Event()
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def close(self) -> None:
+        self.may_answer.set()
+        self.shutdown()
+        self.server_close()
+
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        """HAProxy resets the connections that it no longer needs."""
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    server: Service
+
+    def do_GET(self) -> None:
+        if self.path == "/slow":
+            self.server.has_slow_request.set()
+            self.server.may_answer.wait()
+        body = self.server.name.encode()
+        self.wfile.write(b"HTTP/1.1 200 OK\r\ncontent-length: %d\r\n\r\n%s" % (len(body), body))
+
+    def log_message(self, *words: Any) -> None:
+        pass
+
+
+class Caller:
+    """One connection to HAProxy."""
+
+    def __init__(self, port: int) -> None:
+        self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=harness.PATIENCE_S)
+
+    def get(self, path: str = "/", **headers: str) -> Union[str, int]:
+        """The name of the service that answered, or the status of an error."""
+        encoded = {name.replace("_", "-"): value.encode() for name, value in headers.items()}
+        self.connection.request("GET", path, headers=encoded)
+        answer = self.connection.getresponse()
+        body = answer.read().decode()
+        return body if answer.status == 200 else answer.status
+
+    def __enter__(self) -> "Caller":
+        return self
+
+    def __exit__(self, *error: Any) -> None:
+        self.connection.close()
+
+
+class Haproxy:
+    """One process, with the configurations that qvtctl prints."""
+
+    def __init__(self, folder: str) -> None:
+        self.folder = Path(folder)
+        self.socket = str(self.folder / "admin.sock")
+        self.config = self.folder / "haproxy.cfg"
+        self.config.write_text("global\n    nbthread 2\n    maxconn 200\n")
+        self.processes: list[subprocess.Popen[bytes]] = []
+
+    def configure(self, actor_type: str, *flags: str) -> int:
+        """Adds an actor type, and returns the port for its requests."""
+        port: int = harness.free_port()
+        command = [str(harness.BIN_DIR / "qvtctl"), "route", "haproxy", actor_type, "--print-config"]
+        with open(self.config, "a") as config:
+            subprocess.run([*command, "--socket", self.socket, "--listen", f"127.0.0.1:{port}", *flags],
+                           stdout=config, check=True)
+        return port
+
+    def start(self, *flags: str) -> None:
+        with open(self.folder / "haproxy.log", "ab") as log:
+            process = subprocess.Popen([PROGRAM, "-db", "-f", str(self.config), *flags], stdout=log, stderr=log)
+        self.processes.append(process)
+
+        def is_up() -> bool:
+            assert process.poll() is None, self.log()
+            try:
+                return f"\nPid: {process.pid}\n" in self.ask("show info")
+            except OSError:
+                return False
+
+        harness.until(is_up, what="the start of HAProxy")
+
+    def reload(self) -> None:
+        """A new process takes over the ports, and the old one ends with its last request."""
+        self.start("-sf", str(self.processes[-1].pid))
+
+    def signal(self, number: signal.Signals) -> None:
+        os.kill(self.processes[-1].pid, number)
+
+    def kill(self) -> None:
+        while self.processes:
+            process = self.processes.pop()
+            process.kill()
+            process.wait()
+
+    def log(self) -> str:
+        return (self.folder / "haproxy.log").read_text()
+
+    def ask(self, command: str) -> str:
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.settimeout(harness.PATIENCE_S)
+            connection.connect(self.socket)
+            connection.sendall(command.encode() + b"\n")
+            return b"".join(iter(lambda: connection.recv(65536), b"")).decode()
+
+    def servers(self) -> list[str]:
+        """The names of the servers of all backends."""
+        return sorted(line.split()[3] for line in self.ask("show servers state").splitlines()[2:] if line)
+
+
+class Router:
+    """A running `qvtctl route haproxy`."""
+
+    def __init__(self, haproxy: Haproxy, endpoint: str, actor_type: str, *flags: str) -> None:
+        command = [str(harness.BIN_DIR / "qvtctl"), "route", "haproxy", actor_type, "--socket", haproxy.socket]
+        self.process = subprocess.Popen([*command, "--endpoint", endpoint, *flags], stdout=subprocess.PIPE,
+                                        stderr=subprocess.STDOUT)
+        self.lines = harness.LineStream(self.process)
+
+    def until_says(self, words: str) -> str:
+        while True:
+            line: str = self.lines.read_line()
+            if words in line:
+                return line
+
+    def stop(self) -> Optional[int]:
+        """SIGTERM, and the exit status."""
+        self.process.terminate()
+        try:
+            return self.process.wait(harness.PATIENCE_S)
+        finally:
+            self.lines.close()
