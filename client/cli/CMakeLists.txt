@@ -31,6 +31,7 @@ qvt_library(qvtctl_commands
         commands/route.c
         commands/selection.c
         commands/silo.c
+        commands/silo_run.c
         commands/snapshot.c
         commands/snapshot_file.c
         commands/stop_check.c
@@ -46,6 +47,13 @@ qvt_library(qvtctl_commands
         output/report.c
         output/show.c
         output/table.c
+        run/chore.c
+        run/member.c
+        run/port.c
+        run/process.c
+        run/signals.c
+        run/totals.c
+        run/wrapper.c
     LINK qvt_base qvt_rules qvt_rpc qvt_rpc_codec qvt_messages qvt_tables qvt_json_messages qvt_standard_services
          qvt_client qvt_credentials dep::gnutls dep::uv dep::hiredis dep::yaml)
 

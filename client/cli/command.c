@@ -8,6 +8,7 @@ const struct command *const commands[] = {
     &command_silo_list,
     &command_silo_get,
     &command_silo_register,
+    &command_silo_run,
     &command_silo_update,
     &command_silo_cordon,
     &command_silo_stage,

@@ -23,7 +23,7 @@ from faults import frozen  # noqa: E402
 
 DONE, REFUSED, USAGE, NOT_FOUND, UNREACHABLE = range(5)
 COMMANDS = [
-    *(f"silo {word}" for word in "list get register update cordon stage drain uncordon unregister".split()),
+    *(f"silo {word}" for word in "list get register run update cordon stage drain uncordon unregister".split()),
     *(f"policy {word}" for word in "list get set delete".split()),
     *(f"snapshot {word}" for word in "save restore show".split()),
     *(f"cluster {word}" for word in "list delete".split()),

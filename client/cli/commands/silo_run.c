@@ -1,0 +1,166 @@
+/* qvtctl silo run: checks the flags, and hands over to the wrapper (run/wrapper.h). With wrong flags, no program starts. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/secrets.h"
+#include "client/cli/commands/silo.h"
+#include "client/cli/library.h"
+#include "client/cli/output/report.h"
+#include "client/cli/run/wrapper.h"
+#include "qvt/quark/version/v1/version_tracker.json.h"
+#include "rules/validate.h"
+
+typedef Quark__Version__V1__SiloInfo silo_info;
+
+struct run_options {
+    char *check;
+    char *calls;
+    char *on_drain;
+    Google__Protobuf__Duration *interval;
+    Google__Protobuf__Duration *check_timeout;
+    Google__Protobuf__Duration *drain_timeout;
+};
+
+#define RUN_OPTION(kind, member) OPTION(kind, struct run_options, member)
+
+static const struct flag run_flags[] = {
+    SILO_FLAGS,
+    {"--check", "COMMAND", "the silo is offered while this passes (else: once its port takes connections)",
+     RUN_OPTION(STRING, check)},
+    {"--calls", "COMMAND", "prints two totals, all calls and the failed ones, so that a bad version stops by itself",
+     RUN_OPTION(STRING, calls)},
+    {"--on-drain", "COMMAND", "lets the program save when no caller is left; repeated until it passes",
+     RUN_OPTION(STRING, on_drain)},
+    {"--interval", "DURATION", "the pause between two runs of a command (1s)", RUN_OPTION(MESSAGE, interval)},
+    {"--check-timeout", "DURATION", "how long --check and --calls may take (5s)", RUN_OPTION(MESSAGE, check_timeout)},
+    {"--drain-timeout", "DURATION", "how long the signal waits for the drain and --on-drain (60s)",
+     RUN_OPTION(MESSAGE, drain_timeout)},
+    {.name = NULL},
+};
+
+/* An empty command would always pass. Most likely, a variable is not set. */
+static bool is_blank(const char *command)
+{
+    return command != NULL && command[strspn(command, " \t\n")] == '\0';
+}
+
+/* NULL: nothing is missing. */
+static const char *find_missing(const silo_info *silo, const struct run_options *given)
+{
+    return silo->address[0] == '\0'           ? "--address is missing: where callers reach the program"
+           : silo->port == 0                  ? "the port is missing: give --address ADDR:PORT"
+           : silo->n_actor_type_versions == 0 ? "--type is missing: what the program serves, such as Order=1.0.0"
+           : is_blank(given->check)           ? "--check is empty"
+           : is_blank(given->calls)           ? "--calls is empty"
+           : is_blank(given->on_drain)        ? "--on-drain is empty"
+                                              : NULL;
+}
+
+static qvt_silo_options describe_silo(struct arena *memory, const silo_info *info)
+{
+    qvt_silo_options silo = QVT_SILO_OPTIONS_INIT;
+    qvt_actor_version *versions = command_alloc(memory, info->n_actor_type_versions * sizeof *versions);
+    qvt_label *labels = command_alloc(memory, info->n_labels * sizeof *labels);
+    for (size_t i = 0; i < info->n_actor_type_versions; i++) {
+        versions[i].actor_type = info->actor_type_versions[i]->key;
+        versions[i].version = info->actor_type_versions[i]->value->typed_version;
+    }
+    for (size_t i = 0; i < info->n_labels; i++) {
+        labels[i] = (qvt_label){info->labels[i]->key, info->labels[i]->value};
+    }
+    silo.silo_id = info->silo_id;
+    silo.address = info->address;
+    silo.port = info->port;
+    silo.versions = versions;
+    silo.version_count = info->n_actor_type_versions;
+    silo.labels = labels;
+    silo.label_count = info->n_labels;
+    silo.lease_ttl_ms = command_milliseconds(info->lease_ttl, 0);
+    silo.region_id = info->region_id;
+    silo.zone_id = info->zone_id;
+    silo.build_id = info->build_id;
+    return silo;
+}
+
+/* Finds what every tracker would refuse, and the endpoints and files that libqvt cannot use. */
+static qvt_status check_options(const struct wrapper_options *options, qvt_error *error)
+{
+    const qvt_silo_options *silo = &options->silo;
+    qvt_client *client;
+    QVT_TRY(validate_silo_id(qvt_slice_text(silo->silo_id), "SILO-ID", error));
+    QVT_TRY(validate_address(qvt_slice_text(silo->address), "--address", error));
+    for (size_t i = 0; i < silo->version_count; i++) {
+        const qvt_actor_version *type = &silo->versions[i];
+        QVT_TRY(validate_actor_type(qvt_slice_text(type->actor_type), "--type", error));
+        QVT_TRY(validate_type_version(type->actor_type, qvt_slice_text(type->version), "--type", error));
+    }
+    QVT_TRY(qvt_client_new(&client, &options->client, error));
+    qvt_client_free(client);
+    return QVT_OK;
+}
+
+/* The settings have copies. A value is overwritten too, because the program can read /proc/PID/environ of its parent. */
+static void hide_credentials(void)
+{
+    static const char *const names[] = {"QVT_TOKEN", "QVT_TOKEN_FILE", "QVT_CLIENT_TLS_CERT", "QVT_CLIENT_TLS_KEY"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        char *value = getenv(names[i]);
+        if (value != NULL) {
+            secrets_wipe(value, strlen(value));
+            (void)unsetenv(names[i]);
+        }
+    }
+}
+
+static enum exit_code run(const struct invocation *invocation)
+{
+    const silo_info *silo = ((const Quark__Version__V1__RegisterSiloRequest *)invocation->request)->silo;
+    const struct run_options *given = invocation->options;
+    qvt_error error;
+    if (silo_split_address(invocation, silo) != EXIT_DONE) {
+        return EXIT_USAGE;
+    }
+    const char *missing = find_missing(silo, given);
+    if (missing != NULL) {
+        return report(EXIT_USAGE, "%s", missing);
+    }
+    struct wrapper_options options = {
+        .program = invocation->program,
+        .silo = describe_silo(invocation->memory, silo),
+        .check = given->check,
+        .calls = given->calls,
+        .on_drain = given->on_drain,
+        .interval_ms = command_milliseconds(given->interval, 1000),
+        .check_timeout_ms = command_milliseconds(given->check_timeout, 5000),
+        .drain_timeout_ms = command_milliseconds(given->drain_timeout, 60000),
+    };
+    if (library_options(&options.client, invocation) != EXIT_DONE) {
+        return EXIT_USAGE;
+    }
+    if (check_options(&options, &error) != QVT_OK) {
+        return report(EXIT_USAGE, "%s", error.message);
+    }
+    hide_credentials();
+    return (enum exit_code)wrapper_run(&options);
+}
+
+const struct command command_silo_run = {
+    .words = "silo run",
+    .argument = "SILO-ID",
+    .takes_program = true,
+    .summary = "Run any program as a silo",
+    .details =
+        "Starts the program, and keeps its silo registered while it runs. After SIGTERM or Ctrl-C, the silo drains\n"
+        "before the program gets the signal. Other signals pass through at once. A program that dies counts as a\n"
+        "crash of its version. Each COMMAND runs in /bin/sh, and $QVT_PROGRAM_PID names the program's process.\n"
+        "\n"
+        "The exit code is the program's, or 128 plus the signal that killed it. It is 127 if there is no such\n"
+        "program, 126 if it cannot run, and 1 if the silo was refused or another process took its id.\n"
+        "example: qvtctl silo run orders-1 --address 10.0.0.5:8080 --type Order=2.1.0 -- ./orders\n",
+    .flags = run_flags,
+    .options_size = sizeof(struct run_options),
+    .question = {QUESTION(REGISTER_SILO, register_silo), NULL, NULL},
+    .argument_field = "silo.silo_id",
+    .run = run,
+};

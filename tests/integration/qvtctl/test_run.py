@@ -1,0 +1,352 @@
+#!/usr/bin/python3
+"""qvtctl silo run, with a real qvtd and with shell scripts as programs."""
+
+import contextlib
+import json
+import os
+import pty
+import signal
+import socket
+import subprocess
+from pathlib import Path
+
+from test_qvtctl import REFUSED, USAGE, harness, qvtctl
+
+QVTCTL = str(harness.BIN_DIR / "qvtctl")
+# Runs each line of its stdin as a command. A trap makes `read` fail, so only `exit` or a signal ends it.
+OBEDIENT = 'echo $$; while :; do read -r line && eval "$line"; done'
+
+
+def state_of(pid):
+    """The letter of ps, or "" if the process was reaped."""
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
+    return ""
+
+
+def has_ended(pid):
+    return state_of(pid) in ("", "Z")
+
+
+class Wrapper:
+    def __init__(self, test, words, environment):
+        self.log_path = Path(test.folder, f"log-{len(os.listdir(test.folder))}")
+        with self.log_path.open("w") as log:
+            self.process = subprocess.Popen([QVTCTL, *words], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
+                                            cwd=test.folder, env={**os.environ, **environment})
+        test.addCleanup(self.close)
+        self.lines = harness.LineStream(self.process)
+        self.program = int(self.lines.read_line())
+
+    def close(self):
+        self.process.kill()
+        self.process.communicate()
+        assert "Sanitizer" not in self.log(), self.log()
+
+    def tell(self, command):
+        os.write(self.process.stdin.fileno(), f"{command}\n".encode())
+
+    def ask(self, command):
+        self.tell(command)
+        return self.lines.read_line().strip()
+
+    def log(self):
+        return self.log_path.read_text()
+
+    def logs(self, text):
+        harness.until(lambda: text in self.log(), what=f"{text!r} in the log")
+
+    def signal(self, number):
+        self.process.send_signal(number)
+
+    def exit_code(self):
+        self.pokes_until(lambda: self.process.poll() is not None)
+        return self.process.returncode
+
+    def pokes_until(self, condition):
+        """If a signal comes just before the shell reads, its trap waits for the next line."""
+        def poke():
+            with contextlib.suppress(BrokenPipeError):
+                self.tell("")
+            return condition()
+        harness.until(poke)
+
+
+class RunTestCase(harness.TestCase):
+    flags = ()
+
+    def setUp(self):
+        super().setUp()
+        self.server = self.serve(*self.flags)
+
+    def words(self, *flags, silo="a", version="1.0.0", port=None, check="true"):
+        return ["silo", "run", silo, "--endpoint", self.server.grpc, "--address", f"127.0.0.1:{port or harness.free_port()}",
+                "--type", f"Order={version}", "--interval", "50ms", "--check-timeout", "1m", "--timeout", "1m",
+                *(["--check", check] if check else []), *flags]
+
+    def start(self, *flags, environment=None, **named):
+        return Wrapper(self, [*self.words(*flags, **named), "--", "sh", "-c", OBEDIENT], environment or {})
+
+    def start_active(self, *flags, silo="a", **named):
+        wrapper = self.start(*flags, silo=silo, **named)
+        self.becomes("ACTIVE", silo)
+        return wrapper
+
+    def get(self, path):
+        return self.server.curl("GET", path).json
+
+    def silo(self, silo="a"):
+        return self.get(f"/v1/silos/{silo}").get("silo", {})
+
+    def becomes(self, status, silo="a"):
+        harness.until(lambda: self.silo(silo).get("status") == f"SILO_STATUS_{status}", what=f"{silo} is {status}")
+
+    def drain_phase(self):
+        return self.get("/v1/silos/a/drain").get("drain", {}).get("phase", "").removeprefix("DRAIN_PHASE_")
+
+    def ctl(self, *words):
+        code, out, err = qvtctl(*words, "--endpoint", self.server.grpc, "--timeout", "1m")
+        self.assertEqual(0, code, err)
+        return out
+
+    def file(self, name):
+        return Path(self.folder, name)
+
+    def write(self, name, text):
+        self.file("new").write_text(text)
+        self.file("new").rename(self.file(name))
+
+
+class Start(RunTestCase):
+    def test_wrong_flags_start_nothing(self):
+        program = ["--", "touch", str(self.file("ran"))]
+        head = ["silo", "run", "a", "--endpoint", self.server.grpc]
+        for words, says in (
+            ([*self.words(), "./orders"], "write -- and then the program"),
+            ([*self.words(), "--"], "write -- and then the program"),
+            (["silo", "run", *self.words()[3:], *program], "missing: SILO-ID"),
+            ([*head, "--type", "Order=1", *program], "--address is missing"),
+            ([*head, "--type", "Order=1", "--address", "host", *program], "the port is missing"),
+            ([*head, "--type", "Order=1", "--address", "0.0.0.0:1", *program], "0.0.0.0"),
+            ([*head, "--address", "host:1", *program], "--type is missing"),
+            ([*self.words(version="new"), *program], "new"),
+            ([*self.words(check=" "), *program], "--check is empty"),
+            ([*self.words("--tls-ca", str(self.file("no.pem"))), *program], "no.pem"),
+        ):
+            with self.subTest(says):
+                code, out, err = qvtctl(*words)
+                self.assertEqual((USAGE, "", 1), (code, out, err.count("\n")), err)
+                self.assertIn(says, err)
+        self.assertEqual(({}, False), (self.silo(), self.file("ran").exists()))
+
+    def test_program_that_cannot_run_registers_nothing(self):
+        self.file("text").touch()
+        for name, expected, says in (("missing", 127, "No such file"), ("text", 126, "Permission denied")):
+            code, _, err = qvtctl(*self.words(), "--", str(self.file(name)))
+            self.assertEqual(expected, code, err)
+            self.assertIn(says, err)
+        self.assertEqual({}, self.silo())
+
+    def test_silo_joins_until_its_port_is_open(self):
+        port = harness.free_port()
+        self.start("--zone", "z1", "--label", "pool=new", "--ttl", "1m", port=port, check=None)
+        self.becomes("JOINING")
+        with socket.create_server(("127.0.0.1", port)):
+            self.becomes("ACTIVE")
+        silo = self.silo()
+        self.assertEqual(("z1", {"pool": "new"}, "60s"), (silo["zoneId"], silo["labels"], silo["leaseTtl"]))
+
+    def test_program_runs_while_the_tracker_is_away(self):
+        self.server.stop()
+        wrapper = self.start()
+        self.assertEqual("here", wrapper.ask("echo here"))
+        self.server.restart(same_ports=True)
+        self.becomes("ACTIVE")
+
+    def test_token_admits_the_silo_and_stays_hidden_from_the_program(self):
+        made = json.loads(self.ctl("token", "new", "--name", "orders", "--role", "silo", "--silos", "a", "-o", "json"))
+        self.write("credentials", made["line"] + "\n")
+        self.write("token", made["token"] + "\n")
+        self.server = self.serve("--auth-file", str(self.file("credentials")))
+        for variable in ({"QVT_TOKEN": made["token"]}, {"QVT_TOKEN_FILE": "token"}):
+            wrapper = self.start(environment=variable)
+            wrapper.logs("silo registered")
+            self.assertEqual("0", wrapper.ask("env | grep -c ^QVT_TOKEN"))
+            self.assertEqual("0", wrapper.ask("grep -a -c TOKEN=qvt_ /proc/$PPID/environ"))
+            wrapper.close()
+        code, _, err = qvtctl(*self.words(), "--", "sleep", "600")
+        self.assertEqual(REFUSED, code, err)
+        self.assertIn("UNAUTHENTICATED", err)
+
+
+class Check(RunTestCase):
+    def test_silo_is_offered_only_while_the_check_passes(self):
+        wrapper = self.start(check="cat well")
+        self.becomes("JOINING")
+        self.write("well", "")
+        self.becomes("ACTIVE")
+        self.file("well").unlink()
+        self.becomes("JOINING")
+        self.assertEqual(1, wrapper.log().count("--check ended with exit code 1; it printed: cat: well"), wrapper.log())
+        self.write("well", "")
+        self.becomes("ACTIVE")
+        self.assertEqual(str(wrapper.program), wrapper.ask("echo $$"))
+
+    def test_check_that_hangs_is_killed_with_its_children(self):
+        words = self.words(check="sleep 600 & echo $! >>pids; yes")
+        words[words.index("--check-timeout") + 1] = "100ms"
+        self.write("pids", "")
+        Wrapper(self, [*words, "--", "sh", "-c", OBEDIENT], {})
+        harness.until(lambda: len(self.file("pids").read_text().split()) >= 2, what="a second check")
+        harness.until(lambda: state_of(self.file("pids").read_text().split()[0]) == "", what="the end of the first")
+        self.becomes("JOINING")
+
+
+class Signals(RunTestCase):
+    flags = ("--cache-ttl=5m",)
+
+    def test_sigterm_waits_for_callers_but_a_second_one_does_not(self):
+        wrapper = self.start_active("--drain-timeout", "10m")
+        self.ctl("find", "Order")
+        wrapper.signal(signal.SIGTERM)
+        harness.until(lambda: self.drain_phase() == "ANNOUNCED")
+        heartbeat = self.silo().get("lastHeartbeat")
+        harness.until(lambda: self.silo().get("lastHeartbeat") != heartbeat, what="the silo knows of its drain")
+        self.ctl("drain", "cancel", "a")
+        harness.until(lambda: self.drain_phase() == "ANNOUNCED", what="it drains again")
+        self.assertEqual("here", wrapper.ask("trap 'exit 7' TERM; echo here"))
+        wrapper.signal(signal.SIGTERM)
+        self.assertEqual(7, wrapper.exit_code())
+        self.assertEqual("SILO_STATUS_DEAD", self.silo()["status"])
+
+    def test_drain_is_lost_if_the_program_dies_in_it(self):
+        wrapper = self.start_active("--on-drain", "false")
+        self.ctl("silo", "drain", "a")
+        wrapper.tell("exit 1")
+        self.assertEqual((1, "LOST"), (wrapper.exit_code(), self.drain_phase()))
+
+    def test_on_drain_that_hangs_holds_the_signal_up_only_until_the_timeout(self):
+        wrapper = self.start_active("--on-drain", "sleep 600", "--drain-timeout", "200ms")
+        wrapper.signal(signal.SIGTERM)
+        self.assertEqual(128 + signal.SIGTERM, wrapper.exit_code())
+        self.assertIn("--drain-timeout is over", wrapper.log())
+
+    def test_without_a_tracker_the_program_still_saves_and_stops(self):
+        words = self.words("--on-drain", "touch saved", "--drain-timeout", "10m")
+        words[words.index("--timeout") + 1] = "300ms"
+        wrapper = Wrapper(self, [*words, "--", "sh", "-c", OBEDIENT], {})
+        self.becomes("ACTIVE")
+        self.server.kill()
+        wrapper.signal(signal.SIGTERM)
+        self.assertEqual((128 + signal.SIGTERM, True), (wrapper.exit_code(), self.file("saved").exists()))
+
+    def test_other_signals_pass_through_and_orphans_are_reaped(self):
+        wrapper = self.start()
+        wrapper.ask("trap 'touch hung-up' HUP; echo")
+        wrapper.signal(signal.SIGHUP)
+        wrapper.pokes_until(self.file("hung-up").exists)
+        orphan = int(wrapper.ask("echo $(sleep 600 >/dev/null & echo $!)"))
+        self.assertIn(f"PPid:\t{wrapper.process.pid}\n", Path(f"/proc/{orphan}/status").read_text())
+        os.kill(orphan, signal.SIGKILL)
+        harness.until(lambda: state_of(orphan) == "", what="the orphan is reaped")
+        wrapper.signal(signal.SIGTSTP)
+        harness.until(lambda: state_of(wrapper.program) == state_of(wrapper.process.pid) == "T", what="both stop")
+        wrapper.signal(signal.SIGCONT)
+        self.assertEqual("here", wrapper.ask("echo here"))
+
+    def test_program_and_its_children_die_with_the_wrapper(self):
+        wrapper = self.start()
+        child = int(wrapper.ask("sleep 600 & echo $!"))
+        wrapper.signal(signal.SIGKILL)
+        harness.until(lambda: has_ended(wrapper.program) and has_ended(child), what="both end")
+
+    def test_program_reads_the_terminal_and_ctrl_c_waits_for_the_drain(self):
+        keyboard, terminal = pty.openpty()
+        self.addCleanup(os.close, keyboard)
+        words = [*self.words("--drain-timeout", "10m"), "--", "sh", "-c", 'while read -r word; do touch "$word"; done']
+        process = subprocess.Popen(["setsid", "--ctty", QVTCTL, *words], stdin=terminal, stdout=terminal, stderr=terminal,
+                                   cwd=self.folder)
+        os.close(terminal)
+        self.addCleanup(process.kill)
+        self.becomes("ACTIVE")
+        self.ctl("find", "Order")
+        os.write(keyboard, b"\x03")
+        harness.until(lambda: self.drain_phase() == "ANNOUNCED")
+        os.write(keyboard, b"typed\n")
+        harness.until(self.file("typed").exists)
+        os.write(keyboard, b"\x03")
+        self.assertEqual(128 + signal.SIGINT, process.wait(harness.PATIENCE_S))
+
+    def test_superseded_silo_ends_its_program(self):
+        old = self.start_active("--ttl", "2s", "--drain-timeout", "100ms", "--on-drain", "touch saved")
+        old.ask("trap '' TERM; echo")
+        self.start()
+        self.assertEqual((REFUSED, False), (old.exit_code(), self.file("saved").exists()))
+        self.becomes("ACTIVE")
+
+
+class Drains(RunTestCase):
+    def test_sigterm_drains_and_saves_before_the_program_gets_it(self):
+        save = f"curl -s {self.server.url('/v1/silos/a/drain')} >saved && kill -0 $QVT_PROGRAM_PID"
+        wrapper = self.start_active("--on-drain", save)
+        wrapper.ask("trap 'cp saved seen; exit 0' TERM; echo")
+        wrapper.signal(signal.SIGTERM)
+        self.assertEqual(0, wrapper.exit_code())
+        self.assertRegex(self.file("seen").read_text(), "UNREACHABLE|EMPTYING")
+        self.assertEqual("EMPTY", self.drain_phase())
+
+    def test_operators_drain_is_empty_only_after_on_drain_has_passed(self):
+        self.write("well", "")
+        wrapper = self.start_active("--on-drain", "cat disk && echo >>saves", check="cat well")
+        incarnation = self.silo()["incarnation"]
+        self.ctl("silo", "drain", "a")
+        wrapper.logs("--on-drain ended with exit code 1")
+        self.file("well").unlink()
+        wrapper.logs("--check ended")
+        self.assertNotEqual("EMPTY", self.drain_phase())
+        self.write("disk", "")
+        harness.until(lambda: self.drain_phase() == "EMPTY")
+        self.assertEqual(incarnation, self.silo()["incarnation"])
+        wrapper.signal(signal.SIGTERM)
+        self.assertEqual((128 + signal.SIGTERM, "\n"), (wrapper.exit_code(), self.file("saves").read_text()))
+
+
+class Guard(RunTestCase):
+    def setUp(self):
+        super().setUp()
+        self.ctl("silo", "register", "old", "--address", "host:1", "--type", "Order=1.0.0", "--ttl", "10m")
+        self.ctl("rollout", "start", "Order", "2.0.0", "--steps", "50%:1h,100%")
+
+    def status(self):
+        return json.loads(self.ctl("rollout", "status", "Order", "-o", "json"))
+
+    def crashes(self):
+        return self.status()["rollout"].get("crashes", {}).get("count", 0)
+
+    def test_program_that_dies_is_a_crash_of_its_version(self):
+        for command, code, crashes in (("exit 0", 0, 0), ("exit 3", 3, 1), ("kill -KILL $$", 128 + signal.SIGKILL, 2)):
+            wrapper = self.start_active(version="2.0.0")
+            child = int(wrapper.ask("sleep 600 & echo $!"))
+            wrapper.tell(command)
+            self.assertEqual(code, wrapper.exit_code())
+            self.assertEqual(("SILO_STATUS_DEAD", crashes), (self.silo()["status"], self.crashes()))
+            harness.until(lambda: has_ended(child))
+        self.assertEqual(1, qvtctl(*self.words(version="2.0.0"), "--", "false")[0])
+        harness.until(lambda: self.status()["rollout"]["state"] == "ROLLOUT_STATE_FROZEN")
+
+    def test_calls_reach_the_tracker_also_after_rubbish(self):
+        self.write("totals", "<html>")
+        wrapper = self.start_active("--calls", "cat totals; echo >>runs", version="2.0.0")
+        wrapper.logs("--calls must print two numbers")
+        for totals in ("1.5e+06 10", "1500100.0 40.0"):
+            self.write("totals", totals)
+            runs = self.file("runs").stat().st_size
+            harness.until(lambda: self.file("runs").stat().st_size >= runs + 3)
+        wrapper.tell("exit 0")
+        self.assertEqual(0, wrapper.exit_code())
+        counted = {"calls": "100", "failed": "30"}
+        harness.until(lambda: counted in [row.get("target") for row in self.status()["progress"].get("comparisons", [])])
+
+
+if __name__ == "__main__":
+    harness.main()
