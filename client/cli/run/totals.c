@@ -28,6 +28,9 @@ bool totals_read(struct totals *totals, const char *text, struct new_calls *out)
         return false;
     }
     *out = (struct new_calls){0, 0};
+    if (now.calls == 0 && totals->calls > 0) {
+        return true; /* `curl | awk` prints this if curl fails; the next reading must not count all calls again */
+    }
     if (totals->are_known && now.calls >= totals->calls && now.failures >= totals->failures) {
         /* A program may count a call when it begins, and its failure only after the next reading. */
         const uint64_t calls = now.calls - totals->calls;

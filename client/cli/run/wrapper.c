@@ -319,6 +319,7 @@ static void supervise(struct wrapper *wrapper)
 {
     char pid[24];
     snprintf(pid, sizeof pid, "%ld", (long)wrapper->program.pid);
+    (void)setvbuf(stderr, NULL, _IOLBF, 0); /* the program must not write into the middle of a line */
     (void)setenv("QVT_PROGRAM_PID", pid, 1);
     wrapper->started_ms = session_now_ms();
     member_join(&wrapper->member);

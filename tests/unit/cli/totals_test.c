@@ -26,6 +26,13 @@ static void total_that_goes_down_begins_the_count_anew(void)
     CU_ASSERT(adds(&totals, "30 7", 9, 1));
 }
 
+static void zeros_in_between_count_no_call_twice(void)
+{
+    struct totals totals = {true, 100, 10};
+    CU_ASSERT(adds(&totals, "0 0", 0, 0));
+    CU_ASSERT(adds(&totals, "105 11", 4, 1));
+}
+
 static void failure_may_come_later_than_its_call(void)
 {
     struct totals totals = {true, 100, 10};
@@ -46,4 +53,4 @@ static void other_text_changes_nothing(void)
 
 SUITE_MAIN("cli/totals", SUITE_CASE(calls_count_from_the_first_reading),
            SUITE_CASE(total_that_goes_down_begins_the_count_anew), SUITE_CASE(failure_may_come_later_than_its_call),
-           SUITE_CASE(other_text_changes_nothing))
+           SUITE_CASE(zeros_in_between_count_no_call_twice), SUITE_CASE(other_text_changes_nothing))
