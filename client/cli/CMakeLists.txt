@@ -21,6 +21,7 @@ qvt_library(qvtctl_commands
         commands/find.c
         commands/health.c
         commands/heartbeat.c
+        commands/home_loads.c
         commands/homes.c
         commands/policy.c
         commands/policy_diff.c

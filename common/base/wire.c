@@ -228,6 +228,13 @@ qvt_status wire_put_head(struct buf *out, uint32_t number, size_t len)
     return at == NULL ? QVT_NO_MEMORY : end(out, wire_write_varint(at, len));
 }
 
+qvt_status wire_put_double(struct buf *out, uint32_t number, double value)
+{
+    uint64_t bits;
+    memcpy(&bits, &value, sizeof bits);
+    return wire_put_fixed64(out, number, bits);
+}
+
 qvt_status wire_put_bytes(struct buf *out, uint32_t number, qvt_slice bytes)
 {
     uint8_t *at = begin(out, number, WIRE_BYTES, bytes.len);

@@ -54,6 +54,7 @@ int64_t wire_read_time_us(qvt_slice message);
 /* Each appends one field with a number from 1 to 2^29-1. NO_MEMORY: a part of the field may have been written. */
 QVT_MUST_CHECK qvt_status wire_put_varint(struct buf *out, uint32_t number, uint64_t value);
 QVT_MUST_CHECK qvt_status wire_put_fixed64(struct buf *out, uint32_t number, uint64_t value);
+QVT_MUST_CHECK qvt_status wire_put_double(struct buf *out, uint32_t number, double value);
 QVT_MUST_CHECK qvt_status wire_put_bytes(struct buf *out, uint32_t number, qvt_slice bytes);
 QVT_MUST_CHECK qvt_status wire_put_time_us(struct buf *out, uint32_t number, int64_t time_us);
 

@@ -9,8 +9,11 @@ qvt_library(qvt_rules
         etag.c
         health.c
         home.c
+        home_joins.c
         home_links.c
+        home_load.c
         home_plan.c
+        home_share.c
         incarnation.c
         placement.c
         placement_order.c

@@ -6,13 +6,13 @@
 #include "base/wire.h"
 
 /* The size of an array that has a value for each field number of a SlotGroup. */
-enum { GROUP_FIELDS = SLOT_GROUP_FIELD_FROM_STORAGE + 1 };
+enum { GROUP_FIELDS = SLOT_GROUP_FIELD_COUNTS_FOR + 1 };
 
 bool home_slot_equal(const struct home_slot *a, const struct home_slot *b)
 {
     return a->holder == b->holder && a->term == b->term && a->target == b->target && a->target_term == b->target_term &&
            a->is_cancelled == b->is_cancelled && a->is_pinned == b->is_pinned && a->is_overdue == b->is_overdue &&
-           a->failure == b->failure && a->is_from_storage == b->is_from_storage;
+           a->failure == b->failure && a->is_from_storage == b->is_from_storage && a->counts_for == b->counts_for;
 }
 
 qvt_status home_key_write(struct buf *out, qvt_slice actor_type, uint32_t block)
@@ -44,6 +44,7 @@ static qvt_status write_group(struct buf *out, uint32_t members, const struct ho
         [SLOT_GROUP_FIELD_OVERDUE] = slot->is_overdue,
         [SLOT_GROUP_FIELD_FAILURE] = slot->failure,
         [SLOT_GROUP_FIELD_FROM_STORAGE] = slot->is_from_storage,
+        [SLOT_GROUP_FIELD_COUNTS_FOR] = slot->counts_for,
     };
     size_t offset;
     QVT_TRY(wire_open(out, HOME_BLOCK_FIELD_GROUPS, &offset));
@@ -116,6 +117,7 @@ static bool read_group(qvt_slice group, struct home_slot slots[HOME_BLOCK_SLOTS]
         .is_overdue = values[SLOT_GROUP_FIELD_OVERDUE] != 0,
         .failure = (enum proto_move_failure)values[SLOT_GROUP_FIELD_FAILURE],
         .is_from_storage = values[SLOT_GROUP_FIELD_FROM_STORAGE] != 0,
+        .counts_for = values[SLOT_GROUP_FIELD_COUNTS_FOR],
     };
     spread_group((uint32_t)values[SLOT_GROUP_FIELD_SLOTS], &slot, slots);
     return group.len == 0;

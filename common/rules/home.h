@@ -17,6 +17,7 @@ struct home_slot {
     uint64_t term;
     uint64_t target; /* an incarnation; 0: the slot is not moving */
     uint64_t target_term;
+    uint64_t counts_for;             /* the incarnation that gave the slot away because of load or health; 0: none */
     enum proto_move_failure failure; /* why the holder gave the last move up */
     bool is_cancelled;
     bool is_pinned;

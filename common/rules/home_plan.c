@@ -1,13 +1,16 @@
 /* Decides which silo holds which slot of an actor type.
  *
  * The plan first decides where each slot should be in the end, as if any number of slots could move at once. Slots
- * that cannot stay get the best silo that can take them. Then the loads are evened out. Last, the plan begins as
- * many moves as the limits allow. A moving slot counts for its target, so the next plan has the same aim.
+ * that cannot stay get the best silo that can take them. Then the numbers of slots are evened out. Last, the plan
+ * begins as many moves as the limits allow. A moving slot counts for its target, so the next plan has the same aim. A slot
+ * that home_load.c has moved counts for the silo that gave it, so neither rule undoes the work of the other.
  *
  * If no silo can take a slot, it stays where it is, or without a holder. The only error is NO_MEMORY. */
 #include "rules/home_plan.h"
 
 #include <stdlib.h>
+
+#include "rules/home_share.h"
 
 /* ---- silos and slots ---- */
 
@@ -47,6 +50,7 @@ struct home_silo home_silo_make(uint64_t incarnation, const struct placement_can
         .rank = state == NULL ? HOME_OTHER : rank_of(candidate->version, state),
         .schema = candidate->schema,
         .has_schema = candidate->has_schema,
+        .is_unhealthy = candidate->unhealthy,
     };
 }
 
@@ -66,12 +70,17 @@ const struct home_silo *home_scene_find(const struct home_scene *scene, uint64_t
 
 void home_slot_hand_over(struct home_slot *slot)
 {
-    *slot = (struct home_slot){.holder = slot->target, .term = slot->target_term, .is_pinned = slot->is_pinned};
+    *slot = (struct home_slot){.holder = slot->target,
+                               .term = slot->target_term,
+                               .counts_for = slot->counts_for,
+                               .is_pinned = slot->is_pinned};
 }
 
 void home_slot_stay(struct home_slot *slot)
 {
+    const uint64_t counts_for = slot->counts_for;
     *slot = (struct home_slot){.holder = slot->holder, .term = HOME_TERM_NEW, .is_from_storage = slot->is_from_storage};
+    slot->counts_for = counts_for;
 }
 
 /* ---- the plan ---- */
@@ -80,7 +89,8 @@ void home_slot_stay(struct home_slot *slot)
 
 /* The slots of one silo. */
 struct tally {
-    uint32_t load;    /* that it will hold in the end */
+    uint32_t load;    /* that will count for it in the end */
+    uint32_t lent;    /* that count for it, but are elsewhere */
     uint32_t spare;   /* that it may give away for the sake of balance */
     uint32_t resting; /* that it would have given away, but for a move that it gave up */
     uint32_t blocks;  /* a bit for each block that may have one of its spare slots */
@@ -94,6 +104,7 @@ struct plan {
     struct home_slot *slots;
     uint32_t holders[HOME_SLOTS];
     uint32_t goals[HOME_SLOTS];
+    uint32_t counted[HOME_SLOTS]; /* the silo that the slot counted for when the plan began */
     bool wants_target[HOME_SLOTS];
     bool is_settled[HOME_SLOTS];
     uint64_t gifts[HOME_SLOTS]; /* giver << 32 | taker */
@@ -119,15 +130,12 @@ static bool can_take(const struct home_silo *taker, const struct home_silo *hold
     return is_wanted || state_schema_reads(&taker->schema, holder->schema.writes);
 }
 
-static bool is_taken_by_rollout(const struct home_scene *scene, uint32_t slot)
+bool home_plan_allows(const struct home_scene *scene, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
+                      const struct home_silo *holder, const struct home_silo *taker)
 {
-    return scene->basis_points > 0 && rollout_takes(scene->rollout, scene->basis_points, slot);
-}
-
-bool home_plan_allows(const struct home_scene *scene, uint32_t slot, const struct home_silo *holder,
-                      const struct home_silo *taker)
-{
-    bool wants_target = is_taken_by_rollout(scene, slot);
+    bool share[HOME_SLOTS];
+    home_share_choose(scene, slots, share);
+    const bool wants_target = share[slot];
     for (uint32_t i = 0; i < scene->silo_count; i++) {
         const struct home_silo *other = &scene->silos[i];
         if (other->role == HOME_TAKES && cost_of(other, wants_target) < cost_of(taker, wants_target) &&
@@ -136,6 +144,11 @@ bool home_plan_allows(const struct home_scene *scene, uint32_t slot, const struc
         }
     }
     return taker->role == HOME_TAKES && can_take(taker, holder, wants_target);
+}
+
+bool home_plan_may_give(const struct home_scene *scene, const struct home_silo *giver, const struct home_silo *taker)
+{
+    return can_take(taker, giver, false) && !home_links_bar(&scene->links, giver->incarnation, taker->incarnation);
 }
 
 /* ---- how things stand ---- */
@@ -172,6 +185,19 @@ static void end_broken_move(const struct plan *plan, struct home_slot *slot)
     }
 }
 
+/* Clears counts_for if the silo that it names has left, or if the policy ignores load. */
+static uint32_t find_counted(const struct plan *plan, struct home_slot *slot, uint32_t goal)
+{
+    const struct home_scene *scene = plan->scene;
+    const uint32_t giver = index_of(plan, slot->counts_for);
+    if (scene->counts_only || goal == NOBODY || role_of(plan, giver) >= HOME_LEAVES ||
+        scene->silos[giver].rank != scene->silos[goal].rank) {
+        slot->counts_for = 0;
+        return goal;
+    }
+    return giver;
+}
+
 static void count_slot(struct plan *plan, uint32_t index)
 {
     struct home_slot *slot = &plan->slots[index];
@@ -181,15 +207,21 @@ static void count_slot(struct plan *plan, uint32_t index)
     }
     uint32_t holder = plan->holders[index] = index_of(plan, slot->holder);
     uint32_t goal = plan->goals[index] = slot->target != 0 ? index_of(plan, slot->target) : holder;
-    plan->wants_target[index] = is_taken_by_rollout(plan->scene, index);
+    uint32_t counted = plan->counted[index] = find_counted(plan, slot, goal);
     plan->is_settled[index] = slot->target != 0;
     if (goal != NOBODY) {
-        plan->tallies[goal].load++;
+        plan->tallies[counted].load++;
+        plan->tallies[counted].lent += counted != goal;
         plan->tallies[goal].arriving += slot->target != 0;
     }
     if (holder != NOBODY) {
         plan->tallies[holder].leaving += slot->target != 0;
     }
+}
+
+static bool is_unhealthy(const struct plan *plan, uint32_t silo)
+{
+    return plan->scene->silos[silo].is_unhealthy && !plan->scene->counts_only;
 }
 
 /* Lists the silos that take slots. Of those without slots, it lists no more in each rank than there are slots. */
@@ -206,7 +238,8 @@ static void list_takers(struct plan *plan)
 
 /* ---- slots that cannot stay ---- */
 
-/* The silo with the best version for the slot, and of those the one with the fewest slots; or NOBODY. */
+/* The silo with the best version for the slot, and of those the one with the fewest slots; or NOBODY. The slots of an
+ * unhealthy silo count twice. */
 static uint32_t best_taker(const struct plan *plan, uint32_t slot)
 {
     const struct home_silo *silos = plan->scene->silos;
@@ -215,8 +248,8 @@ static uint32_t best_taker(const struct plan *plan, uint32_t slot)
     int best_score = 0;
     for (uint32_t i = 0; i < plan->taker_count; i++) {
         uint32_t taker = plan->takers[i];
-        int score =
-            cost_of(&silos[taker], plan->wants_target[slot]) * 2 * (int)HOME_SLOTS + (int)plan->tallies[taker].load;
+        int load = (int)plan->tallies[taker].load * (is_unhealthy(plan, taker) ? 2 : 1);
+        int score = cost_of(&silos[taker], plan->wants_target[slot]) * 4 * (int)HOME_SLOTS + load;
         if ((best == NOBODY || score < best_score) && can_take(&silos[taker], holder, plan->wants_target[slot]) &&
             can_reach(plan, plan->holders[slot], taker)) {
             best = taker;
@@ -258,7 +291,7 @@ static void find_displaced(struct plan *plan)
         }
         plan->is_settled[slot] = !moves;
         if (moves && plan->holders[slot] != NOBODY) {
-            plan->tallies[plan->holders[slot]].load--;
+            plan->tallies[plan->counted[slot]].load--;
         }
     }
 }
@@ -293,7 +326,8 @@ static void spread_alike(struct plan *plan, uint32_t first)
 
 static bool is_spare(const struct plan *plan, uint32_t slot)
 {
-    return plan->goals[slot] == plan->holders[slot] && plan->goals[slot] != NOBODY && !plan->slots[slot].is_pinned;
+    return plan->goals[slot] == plan->holders[slot] && plan->goals[slot] != NOBODY &&
+           plan->counted[slot] == plan->holders[slot] && !plan->slots[slot].is_pinned;
 }
 
 /* The fullest silo that has a spare slot. Among equally full ones, it prefers a silo with a slot in a block that
@@ -338,8 +372,8 @@ static uint32_t emptiest_peer(const struct plan *plan, uint32_t giver)
     uint32_t below = plan->tallies[giver].load - 1;
     for (uint32_t i = 0; i < plan->taker_count; i++) {
         uint32_t taker = plan->takers[i];
-        if (plan->tallies[taker].load < below && silos[taker].rank == silos[giver].rank &&
-            can_take(&silos[taker], &silos[giver], false) && can_reach(plan, giver, taker)) {
+        if (plan->tallies[taker].load < below && silos[taker].rank == silos[giver].rank && !silos[taker].is_waiting &&
+            !is_unhealthy(plan, taker) && home_plan_may_give(plan->scene, &silos[giver], &silos[taker])) {
             best = taker;
             below = plan->tallies[taker].load;
         }
@@ -347,7 +381,7 @@ static uint32_t emptiest_peer(const struct plan *plan, uint32_t giver)
     return best;
 }
 
-/* Lists the gifts that even out the loads, and returns their number. A gift is one slot from a giver to a taker. If
+/* Lists the gifts that even out the numbers, and returns their number. A gift is one slot from a giver to a taker. If
  * a slot rests, no other slot moves instead, because that move would probably fail for the same reason. */
 static uint32_t list_gifts(struct plan *plan)
 {
@@ -404,6 +438,10 @@ static void balance(struct plan *plan)
             plan->tallies[plan->holders[slot]].resting += plan->scene->rests[slot];
         }
     }
+    /* A silo that has given many slots away because of load keeps the others, because these are probably the hot ones. */
+    for (struct tally *tally = plan->tallies; tally < plan->tallies + plan->scene->silo_count; tally++) {
+        tally->spare -= tally->lent < tally->spare ? tally->lent : tally->spare;
+    }
     uint32_t count = list_gifts(plan);
     qsort(plan->gifts, count, sizeof plan->gifts[0], compare_gifts);
     for (uint32_t i = 0; i < count; i++) {
@@ -430,6 +468,7 @@ static void step_slot(struct plan *plan, uint32_t index, bool was_moving)
         plan->tallies[goal].arriving++;
         slot->target = scene->silos[goal].incarnation;
         slot->target_term = HOME_TERM_NEW;
+        slot->counts_for = 0;
         slot->is_pinned = false;
     } else if (!was_moving && goal == holder && !scene->rests[index]) {
         /* The slot need not move any more. */
@@ -451,6 +490,7 @@ qvt_status home_plan(const struct home_scene *scene, struct home_slot slots[HOME
         was_moving[slot] = slots[slot].target != 0;
         count_slot(plan, slot);
     }
+    home_share_choose(scene, slots, plan->wants_target);
     list_takers(plan);
     find_displaced(plan);
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {

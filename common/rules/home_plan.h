@@ -26,6 +26,8 @@ struct home_silo {
     enum home_rank rank;
     struct state_schema schema;
     bool has_schema;
+    bool is_unhealthy;
+    bool is_waiting; /* it is new, and takes only slots that must move (rules/home_joins.h) */
 };
 
 struct home_scene {
@@ -36,6 +38,7 @@ struct home_scene {
     uint64_t doubtful_term;  /* moves up to this term began before the store lost data */
     uint32_t moves_from;     /* how many slots may move away from one silo at a time */
     uint32_t moves_to;       /* the same for moves to one silo */
+    bool counts_only;        /* the policy says that load and health do not matter */
     bool rests[HOME_SLOTS];  /* the holder gave a move of the slot up a short time ago, so no move of it begins */
     struct home_links links; /* no move begins that they bar */
 };
@@ -49,8 +52,11 @@ const struct home_silo *home_scene_find(const struct home_scene *scene, uint64_t
 
 /* Whether the slot may move from its holder to the taker, and the plan would leave it there if it is pinned. If holder is
  * NULL, the schema of its states does not count. */
-bool home_plan_allows(const struct home_scene *scene, uint32_t slot, const struct home_silo *holder,
-                      const struct home_silo *taker);
+bool home_plan_allows(const struct home_scene *scene, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
+                      const struct home_silo *holder, const struct home_silo *taker);
+
+/* Whether the taker can read the giver's states, and no failed link is between them. Both have the same rank. */
+bool home_plan_may_give(const struct home_scene *scene, const struct home_silo *giver, const struct home_silo *taker);
 
 /* Gives away the slots of silos that are gone, and begins moves. NO_MEMORY leaves the slots as they were. */
 QVT_MUST_CHECK qvt_status home_plan(const struct home_scene *scene, struct home_slot slots[HOME_SLOTS]);

@@ -38,6 +38,7 @@ struct registry_limits {
     uint32_t moves_from;       /* slots of a type that move away from one silo at a time */
     uint32_t moves_to;         /* the same for moves to one silo */
     int64_t move_overdue_us;   /* a move that takes longer is reported */
+    int64_t replace_wait_us;   /* a new silo waits for the slots of the next one that leaves */
 };
 
 #define REGISTRY_LIMITS_DEFAULT                                                                                        \
@@ -49,7 +50,8 @@ struct registry_limits {
         .history_us = INT64_C(3600000000), .history_bytes = 64u << 20, .preserve_silos = 3, .preserve_percent = 15,    \
         .preserve_max_us = INT64_C(600000000), .closed_rollouts = 100, .audit_entries = 10000,                         \
         .audit_us = INT64_C(7776000000000), .home_lease_ms = 30000, .moves_from = 128, .moves_to = 128,                \
-        .move_overdue_us = INT64_C(60000000), .stalled_after_us = INT64_C(900000000)                                   \
+        .move_overdue_us = INT64_C(60000000), .stalled_after_us = INT64_C(900000000),                                  \
+        .replace_wait_us = INT64_C(7000000)                                                                            \
     }
 
 /* The lease that a silo gets that asks for so many milliseconds. */

@@ -215,6 +215,8 @@ const struct flag flag_table[] = {
           "how many slots of an actor type may move to one silo at a time"),
     DURATION_US("move-overdue", service.limits.move_overdue_us, 100, DAY,
                 "report the move of a slot that takes longer"),
+    DURATION_US("replace-wait", service.limits.replace_wait_us, 0, DAY,
+                "while silos are replaced, how long a new one waits for the slots of the next that leaves"),
     DURATION_US("stalled-after", service.limits.stalled_after_us, 100, DAY,
                 "report a rollout that waits longer for silos or for evidence"),
     COUNT("suspect-after", service.limits.suspect_missed, 1, 2,

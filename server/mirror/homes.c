@@ -13,6 +13,7 @@
 #include "base/utf8.h"
 #include "quark/version/v1/change.pb-c.h"
 #include "server/mirror/state.h"
+#include "server/mirror/type_state.h"
 
 static bool has_incarnation(const void *item, const void *incarnation)
 {
@@ -146,11 +147,30 @@ static void add_named(struct home_scene *scene, const struct registry *registry,
                                           .rank = HOME_OTHER};
 }
 
+/* The record tells of an overflow only a moment after a silo has left. By then, its slots would be on their way to the other
+ * old silos. So the overflow is computed here. The result may point to *target. */
+static struct placement_state placement_now(const struct registry *registry, const struct registry_type_state *state,
+                                            struct semver *target)
+{
+    struct placement_state placement = state->placement;
+    const char *why;
+    if (!placement_has_rollout(&placement) && placement.current != NULL) {
+        const struct type_shares shares = type_shares_make(registry, state, true);
+        placement.target = semver_parse(target, shares.overflow_version, &why) == QVT_OK ? target : NULL;
+        placement.rollout = placement.target != NULL ? PLACEMENT_OVERFLOW : 0;
+        placement.basis_points = shares.overflow_basis_points;
+    }
+    return placement;
+}
+
 static qvt_status read_homes(struct registry_homes *homes, const struct registry *registry, qvt_slice actor_type)
 {
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
     const struct registry_type_state *state = registry_type_state(registry, actor_type);
     struct home_scene *scene = &homes->scene;
+    struct semver target;
+    const struct placement_state placement =
+        state == NULL ? (struct placement_state){.rollout = 0} : placement_now(registry, state, &target);
     const struct image *first_block = NULL;
     QVT_TRY(find_block(registry, actor_type, 0, &first_block));
     homes->has_stale_links = registry_home_links(registry, first_block, &scene->links);
@@ -162,17 +182,18 @@ static qvt_status read_homes(struct registry_homes *homes, const struct registry
         return QVT_NO_MEMORY;
     }
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
-        add_members(scene, &type->sets[i], state == NULL ? NULL : &state->placement);
+        add_members(scene, &type->sets[i], state == NULL ? NULL : &placement);
     }
     qsort(scene->silos, scene->silo_count, sizeof *scene->silos, compare_silos);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         add_named(scene, registry, homes->slots[i].holder);
         add_named(scene, registry, homes->slots[i].target);
     }
-    if (state != NULL && state->placement.target != NULL) {
-        scene->rollout = state->placement.rollout;
-        scene->basis_points = state->placement.basis_points;
+    if (placement.target != NULL) {
+        scene->rollout = placement.rollout;
+        scene->basis_points = placement.basis_points;
     }
+    scene->counts_only = registry_balance(registry, actor_type) == BALANCE_COUNT;
     const struct record *setting = records_find(registry, RECORD_KIND_SETTING, qvt_slice_text(SETTING_HOMES));
     scene->doubtful_term = setting == NULL ? 0 : setting_number(setting->image);
     scene->moves_from = registry->limits.moves_from;

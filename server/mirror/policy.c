@@ -30,6 +30,7 @@ struct registry_policy policy_view(struct image *image)
         .mod_revision = policy->mod_revision,
         .rules = rules,
         .other_contents = (int)policy->other_contents,
+        .balance = (int)policy->balance,
     };
 }
 
@@ -61,6 +62,15 @@ const struct registry_policy *registry_policy_for(const struct registry *registr
     const struct registry_policy *general = registry_policy(registry, qvt_slice_make(NULL, 0));
     *rules = placement_rules_in_force(own == NULL ? NULL : &own->rules, general == NULL ? NULL : &general->rules);
     return own != NULL ? own : general;
+}
+
+int registry_balance(const struct registry *registry, qvt_slice actor_type)
+{
+    const struct registry_policy *policy = registry_policy(registry, actor_type);
+    if (policy == NULL || policy->balance == BALANCE_UNSPECIFIED) {
+        policy = registry_policy(registry, qvt_slice_make(NULL, 0));
+    }
+    return policy != NULL && policy->balance == BALANCE_COUNT ? BALANCE_COUNT : BALANCE_LOAD;
 }
 
 static const struct registry_policy *as_policy(const struct record *record)

@@ -198,7 +198,11 @@ struct registry_policy {
     uint64_t mod_revision;
     struct placement_rules rules; /* as it was set */
     int other_contents;           /* OtherContents of the contract */
+    int balance;                  /* Balance of the contract */
 };
+
+/* The Balance of the contract that is in force for the type: LOAD or COUNT. */
+int registry_balance(const struct registry *registry, qvt_slice actor_type);
 
 /* The policy set for exactly this type ("": the cluster's default), or NULL. */
 const struct registry_policy *registry_policy(const struct registry *registry, qvt_slice actor_type);

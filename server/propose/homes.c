@@ -202,6 +202,7 @@ static bool merge_group(struct home_slot slots[HOME_BLOCK_SLOTS], const group_me
         .term = group->term,
         .target = group->target,
         .target_term = group->target_term,
+        .counts_for = group->counts_for,
         .is_cancelled = group->cancelled && group->target != 0,
         .is_pinned = group->pinned,
     };
@@ -659,10 +660,10 @@ static const char *find_obstacle(const struct registry_homes *homes, uint32_t in
     if (home_links_bar(&homes->scene.links, slot->holder, target)) {
         return "the holder has not reached the silo's peer port; `qvtctl homes` names the port";
     }
-    if (!home_plan_allows(&homes->scene, index, NULL, taker)) {
+    if (!home_plan_allows(&homes->scene, homes->slots, index, NULL, taker)) {
         return "the slot belongs to another version";
     }
-    return home_plan_allows(&homes->scene, index, holder, taker)
+    return home_plan_allows(&homes->scene, homes->slots, index, holder, taker)
                ? NULL
                : "the silo cannot read the states that the holder writes";
 }

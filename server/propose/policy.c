@@ -69,6 +69,10 @@ qvt_status policy_check(const policy_message *policy, qvt_error *error)
     if (other_contents < OTHER_CONTENTS(UNSPECIFIED) || other_contents > OTHER_CONTENTS(REFUSE)) {
         return qvt_error_field(error, "policy.other_contents", "%d: WARN, CORDON or REFUSE", other_contents);
     }
+    int balance = (int)policy->balance;
+    if (balance < BALANCE_UNSPECIFIED || balance > BALANCE_COUNT) {
+        return qvt_error_field(error, "policy.balance", "%d: LOAD or COUNT", balance);
+    }
     QVT_TRY(validate_range(policy->range, error));
     QVT_TRY(policy->rollout == NULL ? QVT_OK : policy_check_steps(policy->rollout, error));
     return validate_ramp(policy->ramp, error);

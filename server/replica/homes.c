@@ -11,7 +11,9 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "rules/home_joins.h"
 #include "server/record/silo_view.h"
+#include "server/replica/home_rule.h"
 #include "server/replica/replica_state.h"
 
 /* ---- how long moves and rests last ---- */
@@ -201,6 +203,7 @@ struct planned_type {
     struct replica *replica;
     struct registry_homes *planned; /* while its command is pending; else NULL */
     struct move_times times;
+    struct home_joins joins;
     int64_t due_us;
     bool is_outdated; /* the mirror has changed since the last plan */
     bool has_rests;   /* as replica_has_resting_slots */
@@ -223,6 +226,7 @@ static bool has_name(const void *item, const void *name)
 static void free_type(struct planned_type *type)
 {
     move_times_deinit(&type->times);
+    home_joins_deinit(&type->joins);
     free(type);
 }
 
@@ -280,14 +284,19 @@ static qvt_status list_types(struct replica *replica)
     return QVT_OK;
 }
 
+static void outdate_all(struct replica *replica)
+{
+    size_t cursor = 0;
+    const struct planned_type *type;
+    while ((type = table_next(&replica->planner.types, &cursor)) != NULL) {
+        (void)outdate(replica, name_of(type));
+    }
+}
+
 void planner_begin(struct replica *replica)
 {
     struct planner *planner = &replica->planner;
-    size_t cursor = 0;
-    const struct planned_type *type;
-    while ((type = table_next(&planner->types, &cursor)) != NULL) {
-        (void)outdate(replica, name_of(type));
-    }
+    outdate_all(replica);
     last_leases_begin(replica);
     planner->must_list = registry_has_homes(replica->registry);
     planner->is_hold_new = true;
@@ -324,7 +333,9 @@ static void note_record(struct replica *replica, uint32_t kind, qvt_slice key)
 {
     qvt_slice name;
     uint32_t block;
-    if (kind == RECORD_KIND_ACTOR_TYPE) {
+    if (kind == RECORD_KIND_POLICY && key.len == 0) {
+        outdate_all(replica);
+    } else if (kind == RECORD_KIND_ACTOR_TYPE || kind == RECORD_KIND_POLICY) {
         (void)outdate(replica, key);
     } else if (kind == RECORD_KIND_HOMES && home_key_read(key, &name, &block) && !outdate(replica, name)) {
         replica->planner.must_list = true;
@@ -381,8 +392,9 @@ static void find_gone(struct planned_type *type, struct home_scene *scene)
     }
 }
 
-/* Takes the homes if the plan changes them. */
-static qvt_status submit_plan(struct planned_type *type, struct registry_homes **homes)
+/* Takes the homes if the plan changes them. rule may be NULL. */
+static qvt_status submit_plan(struct planned_type *type, struct registry_homes **homes, replica_home_rule rule,
+                              void *data)
 {
     struct replica *replica = type->replica;
     struct home_slot *slots = (*homes)->slots;
@@ -391,7 +403,10 @@ static qvt_status submit_plan(struct planned_type *type, struct registry_homes *
     find_gone(type, &(*homes)->scene);
     QVT_TRY(move_times_follow(&type->times, *homes, replica->limits.move_overdue_us, replica_now_us(replica),
                               &type->due_us));
+    QVT_TRY(home_joins_follow(&type->joins, &(*homes)->scene, replica->limits.replace_wait_us, replica_now_us(replica),
+                              &type->due_us));
     QVT_TRY(home_plan(&(*homes)->scene, slots));
+    QVT_TRY(rule == NULL ? QVT_OK : rule(data, name_of(type), *homes));
     bool is_unused = (*homes)->scene.silo_count == 0;
     bool changes = is_unused || (*homes)->has_stale_links;
     type->has_rests = false;
@@ -411,7 +426,7 @@ static qvt_status submit_plan(struct planned_type *type, struct registry_homes *
 }
 
 /* Frees the type if it has no homes any more. */
-static void plan_type(struct planned_type *type)
+static void plan_type(struct planned_type *type, replica_home_rule rule, void *data)
 {
     struct replica *replica = type->replica;
     struct registry_homes *homes = NULL;
@@ -423,11 +438,26 @@ static void plan_type(struct planned_type *type)
     }
     type->is_outdated = false;
     type->due_us = INT64_MAX;
-    status = status == QVT_OK ? submit_plan(type, &homes) : status;
+    status = status == QVT_OK ? submit_plan(type, &homes, rule, data) : status;
     if (status != QVT_OK) {
         type->due_us = again_us(replica, status);
     }
     registry_homes_free(homes);
+}
+
+bool replica_may_plan_homes(const struct replica *replica)
+{
+    return replica->phase == REPLICA_READY && !replica_is_degraded(replica) && replica->batch == NULL &&
+           !replica->confirming && !registry_homes_are_on_hold(replica->registry);
+}
+
+void replica_plan_homes(struct replica *replica, qvt_slice actor_type, replica_home_rule rule, void *data)
+{
+    struct planned_type *type = table_find(&replica->planner.types, table_hash(actor_type, 0), has_name, &actor_type);
+    if (type != NULL && type->planned == NULL) {
+        plan_type(type, rule, data);
+        replica->planner.due_us = 0; /* the next turn finds the earliest time again */
+    }
 }
 
 bool replica_has_resting_slots(const struct replica *replica, qvt_slice actor_type)
@@ -453,7 +483,7 @@ static void plan_due_types(struct planner *planner, int64_t now_us)
         }
     }
     for (size_t i = 0; i < count; i++) {
-        plan_type(due[i]);
+        plan_type(due[i], NULL, NULL);
     }
     planner->due_us = INT64_MAX;
     while ((type = table_next(&planner->types, &cursor)) != NULL) {

@@ -23,6 +23,7 @@ qvt_library(qvt_service
         methods/cluster.c
         methods/drain.c
         methods/heartbeat.c
+        methods/home_loads.c
         methods/homes.c
         methods/policy.c
         methods/rollout.c

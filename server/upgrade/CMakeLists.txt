@@ -2,6 +2,7 @@ qvt_library(qvt_upgrade
     SOURCES
         acks.c
         actor_type.c
+        balancer.c
         baseline.c
         builds.c
         calls.c
@@ -10,6 +11,8 @@ qvt_library(qvt_upgrade
         demand_room.c
         drain.c
         exchange.c
+        loads.c
+        past_moves.c
         questions.c
         recordings.c
         rollout.c

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/upgrade/actor_type.h"
+#include "server/upgrade/balancer.h"
 #include "server/upgrade/builds.h"
 
 struct upgrade {
@@ -15,6 +16,8 @@ struct upgrade {
     struct builds builds;
     struct drains drains;
     struct actor_types types;
+    struct balancer balancer;
+    struct past_moves past_moves;
     char store_id[STORE_ID_LEN + 1]; /* of the history whose calls are counted */
 };
 
@@ -33,6 +36,8 @@ qvt_status upgrade_new(struct upgrade **out, const struct upgrade_options *optio
     drains_init(&upgrade->drains, &options->callers, &options->gate, options->replica, options->store,
                 options->tracker);
     actor_types_init(&upgrade->types, options->replica, options->store, &upgrade->drains.acks);
+    balancer_init(&upgrade->balancer, options->replica, options->store, options->tracker);
+    past_moves_init(&upgrade->past_moves);
     *out = upgrade;
     return QVT_OK;
 }
@@ -46,6 +51,8 @@ void upgrade_free(struct upgrade *upgrade)
         calls_deinit(&upgrade->calls);
         actor_types_deinit(&upgrade->types);
         drains_deinit(&upgrade->drains);
+        balancer_deinit(&upgrade->balancer);
+        past_moves_clear(&upgrade->past_moves);
         free(upgrade);
     }
 }
@@ -75,6 +82,16 @@ struct drains *upgrade_drains(struct upgrade *upgrade)
     return &upgrade->drains;
 }
 
+struct loads *upgrade_loads(struct upgrade *upgrade)
+{
+    return &upgrade->balancer.loads;
+}
+
+const struct past_moves *upgrade_past_moves(const struct upgrade *upgrade)
+{
+    return &upgrade->past_moves;
+}
+
 /* Counts belong to one history of one cluster. */
 static void note_history(struct upgrade *upgrade, const struct change *change)
 {
@@ -83,6 +100,7 @@ static void note_history(struct upgrade *upgrade, const struct change *change)
     if (is_another || (change != NULL && change->event == CHANGE_EVENT_CLUSTER_DELETED)) {
         baseline_forget(&upgrade->calls.baseline);
         traffic_forget(&upgrade->calls.traffic);
+        past_moves_clear(&upgrade->past_moves);
         recordings_clear(&upgrade->recordings);
     }
     memcpy(upgrade->store_id, store_id, sizeof upgrade->store_id);
@@ -97,6 +115,7 @@ void upgrade_note(struct upgrade *upgrade, const struct change *change)
         builds_note(&upgrade->builds, change);
         actor_types_note(&upgrade->types, change);
         drains_note(&upgrade->drains, change);
+        past_moves_note(&upgrade->past_moves, replica_registry(upgrade->options.replica), change);
     }
 }
 
@@ -109,6 +128,7 @@ void upgrade_turn(struct upgrade *upgrade, int64_t now_us)
     builds_turn(&upgrade->builds, now_us);
     actor_types_turn(&upgrade->types, now_us);
     drains_turn(&upgrade->drains, now_us);
+    balancer_turn(&upgrade->balancer, now_us);
 }
 
 static int64_t earlier(int64_t a_us, int64_t b_us)
@@ -123,5 +143,6 @@ int64_t upgrade_deadline_us(const struct upgrade *upgrade)
     deadline_us = earlier(deadline_us, recordings_deadline_us(&upgrade->recordings));
     deadline_us = earlier(deadline_us, builds_deadline_us(&upgrade->builds));
     deadline_us = earlier(deadline_us, actor_types_deadline_us(&upgrade->types));
+    deadline_us = earlier(deadline_us, balancer_deadline_us(&upgrade->balancer));
     return earlier(deadline_us, drains_deadline_us(&upgrade->drains));
 }

@@ -7,6 +7,8 @@
 #include "server/upgrade/calls.h"
 #include "server/upgrade/demand.h"
 #include "server/upgrade/drain.h"
+#include "server/upgrade/loads.h"
+#include "server/upgrade/past_moves.h"
 #include "server/upgrade/recordings.h"
 #include "server/upgrade/rollout.h"
 
@@ -47,5 +49,9 @@ struct rollouts *upgrade_rollouts(struct upgrade *upgrade);
 
 /* The traffic of rollouts. Borrowed. */
 const struct recordings *upgrade_recordings(const struct upgrade *upgrade);
+
+/* How busy the silos with homes are, and the last moves of their slots. Borrowed. */
+struct loads *upgrade_loads(struct upgrade *upgrade);
+const struct past_moves *upgrade_past_moves(const struct upgrade *upgrade);
 
 #endif

@@ -71,6 +71,7 @@ class Silo:
             silo_id=silo_id, instance_id=os.urandom(16), address=f"{silo_id}.test", port=1, peer_port=2,
             peer_certificate="pem", actor_type_versions=versions(**kind))
         self.info.lease_ttl.seconds = LEASE_S if kind.get("homed") == 0 else 60
+        self.health = self.load = None
         self.register()
         self.silent = threading.Event()
         self.thread = threading.Thread(target=self._beat)
@@ -90,7 +91,7 @@ class Silo:
         while not self.silent.wait(0.1):
             sent = time.monotonic()
             with contextlib.suppress(grpc.RpcError), grpc.insecure_channel(self.server.grpc) as channel:
-                request = pb.HeartbeatRequest(silo_id=self.id, incarnation=self.incarnation)
+                request = pb.HeartbeatRequest(silo_id=self.id, incarnation=self.incarnation, health=self.health, load=self.load)
                 answer = pb.grpc_stub(channel).Heartbeat(request, timeout=PATIENCE_S)
                 self.lease_end = sent + answer.lease_remaining_ms / 1000
 

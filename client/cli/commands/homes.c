@@ -8,6 +8,7 @@
 
 #include "base/utf8.h"
 #include "client/cli/ask.h"
+#include "client/cli/commands/home_loads.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/output.h"
 #include "client/cli/output/report.h"
@@ -106,6 +107,7 @@ static enum exit_code show_homes(const void *message)
     if (code == EXIT_DONE && !table_has_names_only()) {
         print_moves(message);
         print_waiting(message);
+        home_loads_print(message);
     }
     return code;
 }
@@ -116,7 +118,10 @@ const struct command command_homes = {
     .summary = "Show which silos hold the 1,024 slots of an actor type with homes",
     .details =
         "Also lists the moves that are overdue or cancelled, the silos that cannot reach each other, and those whose\n"
-        "saves fail. `--output wide` lists all moves.\n",
+        "saves fail. `--output wide` lists all moves.\n"
+        "Then come the load of each silo, the busiest slots and actors, and the last moves with their reasons. A load "
+        "of\n"
+        "100% is one thread that is always busy.\n",
     .question = {QUESTION(GET_HOMES, get_homes), "silos", show_homes},
     .argument_field = "actor_type",
 };

@@ -202,6 +202,8 @@ static const struct flag set_flags[] = {
     {"--other-contents", "warn|cordon|refuse",
      "what happens to a silo that offers a version with another contract than other silos",
      .field = "policy.other_contents"},
+    {"--balance", "load|count", "what the tracker evens out between the silos of a type with homes (load)",
+     .field = "policy.balance"},
     {"--steps", "SHARE[:TIME][:approval],...", "roll each new version out in these steps, without `rollout start`",
      OPTION(STRING, struct set_options, steps)},
     {"--step-time", "DURATION", "how long each step takes at least (2m)",

@@ -1,8 +1,8 @@
 /* Heartbeat and HeartbeatStream.
  *
  * A heartbeat is checked and handed to the replica, which renews the lease. When the replica answers, the calls that
- * the silo reported are counted. A silo that drains is also told the phase of its drain. A stream hands one request
- * at a time to the replica, and is not read while too many answers wait to be sent.
+ * the silo reported are counted, and its load is kept. A silo that drains is also told the phase of its drain.
+ * A stream hands one request at a time to the replica, and is not read while too many answers wait to be sent.
  *
  * A heartbeat fails if it is malformed, if its cluster is unknown or not loaded, or if the replica refuses it. On a
  * stream, the first failure ends the call. */
@@ -37,6 +37,7 @@ static qvt_status find_cluster(struct service *service, const heartbeat_request 
         const Quark__Version__V1__CallCount *calls = request->calls[i];
         QVT_TRY(validate_type_version(calls->actor_type, qvt_slice_text(calls->version), "calls", error));
     }
+    QVT_TRY(loads_check(request->load, error));
     QVT_TRY(cluster_look_up(service, request->cluster, &name, out, error));
     if (store_is_shared(service->options.store)) {
         QVT_TRY(cluster_open(service, name, CLUSTER_WATCH, out, error));
@@ -62,6 +63,7 @@ static struct encoder encode(const struct beat *beat, const struct replica_heart
     service->metrics.heartbeats++;
     if (heartbeat->silo != NULL) {
         calls_note(upgrade_calls(beat->cluster->upgrade), heartbeat->silo, beat->request);
+        loads_note(upgrade_loads(beat->cluster->upgrade), heartbeat->silo, beat->request);
         cluster_touch(beat->cluster);
     }
     struct encoder encoder = answer_begin(service, &heartbeat->position, replica_mirror_age_ms(beat->cluster->replica));

@@ -5,6 +5,7 @@
 #include "server/mirror/many.h"
 #include "server/service/find/response.h"
 #include "server/service/handlers.h"
+#include "server/service/methods/home_loads.h"
 #include "server/service/read.h"
 #include "server/service/write.h"
 
@@ -30,7 +31,7 @@ static struct share share_of(const struct registry_homes *homes, uint64_t incarn
 }
 
 static void encode_silo(struct read *read, qvt_slice actor_type, const struct home_silo *planned,
-                        const struct share *share)
+                        const struct share *share, const struct shown_loads *loads)
 {
     const struct registry_silo *silo = registry_silo_with(read->registry, planned->incarnation);
     struct encoder *encoder = &read->encoder;
@@ -48,6 +49,7 @@ static void encode_silo(struct read *read, qvt_slice actor_type, const struct ho
     encode_uint(encoder, SILO_SLOTS_FIELD_ARRIVING, share->arriving);
     encode_uint(encoder, SILO_SLOTS_FIELD_PINNED, share->pinned);
     encode_uint(encoder, SILO_SLOTS_FIELD_UNSAVED, share->unsaved);
+    home_loads_encode_silo(read, loads, planned);
     if (planned->role == HOME_ENDED) {
         encode_uint(encoder, SILO_SLOTS_FIELD_ENDED, true);
         encode_time_us(encoder, SILO_SLOTS_FIELD_LEASE_LEFT,
@@ -92,6 +94,8 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct r
 {
     static const char *const NO_TAKER = "a silo that can take the slots: it must be ACTIVE, SCHEDULABLE, not suspect, "
                                         "and able to read the saved states";
+    struct shown_loads loads;
+    home_loads_encode(read, actor_type, homes, &loads);
     uint32_t unheld = share_of(homes, 0).held;
     const char *waits_for = unheld > 0 ? NO_TAKER : "";
     if (unheld == 0 && homes->scene.links.count > 0) {
@@ -105,7 +109,7 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct r
         if (share.held + share.arriving == 0) {
             continue;
         }
-        encode_silo(read, actor_type, silo, &share);
+        encode_silo(read, actor_type, silo, &share, &loads);
         if (silo->role == HOME_ENDED) {
             unheld += share.held;
             waits_for = "the end of the lease of a silo that has ended, because it may still run actors";

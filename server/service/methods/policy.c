@@ -78,6 +78,9 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
     if (policy == NULL || policy->other_contents == OTHER_CONTENTS_UNSPECIFIED) {
         encode_uint(encoder, POLICY_FIELD_OTHER_CONTENTS, (uint64_t)inherited_contents(read->registry));
     }
+    if (policy == NULL || policy->balance == BALANCE_UNSPECIFIED) {
+        encode_uint(encoder, POLICY_FIELD_BALANCE, (uint64_t)registry_balance(read->registry, actor_type));
+    }
     if (rollout_field(policy).len == 0) {
         const struct registry_policy *general = registry_policy(read->registry, qvt_slice_text(""));
         encode_note(encoder, buf_append_slice(encoder->out, rollout_field(general)));

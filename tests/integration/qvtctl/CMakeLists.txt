@@ -16,6 +16,9 @@ qvt_script_test(integration_qvtctl_people
 qvt_script_test(integration_qvtctl_homes
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_homes.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_balance
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_balance.py"
+    LABELS integration)
 qvt_script_test(integration_qvtctl_pipelines
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_pipelines.py"
     LABELS integration)

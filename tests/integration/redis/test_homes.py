@@ -27,6 +27,13 @@ class TestHomes(redis_harness.TestCase, HomesCase, OnEveryStore, OnDurableStores
         self.until_gone(one, b)
         self.assertEqual({"a": 1024}, shares(two))
 
+    def test_every_replica_knows_the_load_of_a_silo(self):
+        one, two = self.tracker(), self.tracker()
+        a = self.silo(one, "a")
+        a.load = pb.LoadReport(load=500000, weight=2, types=[pb.TypeLoad(actor_type="Cart", slots=[7], loads=[250000])])
+        self.assertEqual([pb.HotSlot(slot=7, silo_id="a", load=0.25)], list(until(lambda: homes(two).hot_slots)))
+        self.assertEqual((0.5, 2), (homes(two).silos[0].load, homes(two).silos[0].weight))
+
     def test_every_replica_knows_a_blocked_link(self):
         one, two = self.tracker(), self.tracker()
         a = self.silo(one, "a")

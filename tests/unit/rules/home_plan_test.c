@@ -231,7 +231,7 @@ static void slots_follow_a_rollout_and_its_rollback(void)
     CU_ASSERT(settle() >= 256);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         CU_ASSERT((slots[i].holder == 4) == rollout_takes(7, 2500, i));
-        CU_ASSERT(home_plan_allows(&scene, i, &silos[0], newer) == rollout_takes(7, 2500, i));
+        CU_ASSERT(home_plan_allows(&scene, slots, i, &silos[0], newer) == rollout_takes(7, 2500, i));
     }
     newer->rank = HOME_ROLLED_BACK;
     scene.basis_points = 0;
