@@ -152,8 +152,28 @@ export const targetOf = ({ actorTypes, targetVersion }, name = actorTypes[0].act
   actorTypes.find(type => type.actorType === name)?.targetVersion || targetVersion);
 /** @param {Rollout} rollout */
 export const moreTypes = ({ actorTypes }) => actorTypes.length > 1 ? ` and ${count(actorTypes.length - 1, 'more type')}` : '';
-/** Such as `OrderActor 2.0.0 and 199 more types`. @param {Rollout} rollout */
-export const nameOf = rollout => `${rollout.actorTypes[0].actorType} ${targetOf(rollout)}${moreTypes(rollout)}`;
+/** @param {Rollout} rollout */
+export const isStopped = rollout => ['frozen', 'rolled back'].includes(words(rollout.state));
+
+/** The type whose calls have stopped the rollout, or else one that is under suspicion. @param {Rollout} rollout */
+export function blamedType(rollout) {
+  const isFinding = isStopped(rollout) && ['fails more', 'slower'].includes(words(rollout.decision?.verdict));
+  return isFinding ? rollout.decision?.actorType : rollout.actorTypes.find(type => type.suspicion && isOpen(rollout))?.actorType;
+}
+
+/** Such as `OrderActor 2.0.0 and 199 more types`. It names the type that failed. @param {Rollout} rollout */
+export function nameOf(rollout) {
+  const type = blamedType(rollout) ?? rollout.actorTypes[0].actorType;
+  return `${type} ${targetOf(rollout, type)}${moreTypes(rollout)}`;
+}
+
+/** The crashes that the record names. An older tracker names only the last silo, without a time. @param {Rollout} rollout */
+export const crashList = ({ crashes, currentCrashes }) => [crashes, currentCrashes].flatMap((all, index) => {
+  /** @type {Message<'Crash'>[]} */
+  const named = all?.processes && all.last.length === 0 ? [{ siloId: all.siloId }] : all?.last ?? [];
+  return named.map(crash => ({ ...crash, isNew: index === 0 }));
+});
+
 /** @param {Silo} silo */
 export const zoneOf = silo => silo.zoneId ?? 'no zone';
 

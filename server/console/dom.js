@@ -1,6 +1,8 @@
 // Views describe the page with h(), and render() changes only what differs. So focus, selection and typed text stay.
 // Strings only ever become text nodes and attribute values. Nothing here parses HTML.
 
+const SVG_TAGS = ['svg', 'path'];
+
 /** @type {WeakMap<Node, Tag>} */
 const shown = new WeakMap();
 
@@ -25,8 +27,8 @@ function setAttribute(element, name, value) {
 function create(wanted) {
   if (typeof wanted === 'string') return new Text(wanted);
   const [name, ...classes] = wanted.name.split('.');
-  const element = document.createElement(name);
-  if (classes.length > 0) element.className = classes.join(' ');
+  const element = SVG_TAGS.includes(name) ? document.createElementNS('http://www.w3.org/2000/svg', name) : document.createElement(name);
+  if (classes.length > 0) element.setAttribute('class', classes.join(' '));
   return element;
 }
 

@@ -41,6 +41,9 @@ const DATE = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle
 /** @param {string | Date} [when] */
 export const time = when => when && DATE.format(new Date(when));
 
+/** The time of day. It takes milliseconds since 1970. */
+export const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' }).format;
+
 /** @param {string} [when] */
 export const ago = when => when && `${duration(`${Math.max(0, Date.now() - Date.parse(when)) / 1000}`)} ago`;
 

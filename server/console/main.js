@@ -12,7 +12,8 @@ import { actorView } from './view_actor.js';
 import { auditView } from './view_audit.js';
 import { callersView } from './view_callers.js';
 import { overview } from './view_overview.js';
-import { drainsView, rolloutsView, rolloutView } from './view_rollouts.js';
+import { rolloutView } from './view_rollout.js';
+import { drainsView, rolloutsView } from './view_rollouts.js';
 import { siloView } from './view_silo.js';
 import { silosView } from './view_silos.js';
 

@@ -69,21 +69,32 @@ export const suspicionsOf = rollout => firstFew(rollout.actorTypes.flatMap(({ ac
 /** The tracker asks for the approval only when the step lacks nothing else. @param {Rollout} rollout an open one */
 export const waitsForApproval = rollout => lacksApproval(rollout) && progressOf(rollout)?.waitsFor?.startsWith('approval');
 
+/** @param {Rollout} rollout @param {string} text */
+const pageLink = (rollout, text) => h('a', { href: to('rollout', { number: rollout.number }) }, text);
+
+/** Whether a finding has rolled it back within the last hour, and no later release has followed. @param {Rollout} rollout */
+const isJustRolledBack = rollout => rollout.state === 'ROLLOUT_STATE_ROLLED_BACK' && rollout.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK'
+  && decisionOf(rollout) && Date.now() - Date.parse(rollout.changedAt ?? '') < HOUR_MS && lastRollout(rollout.actorTypes[0].actorType) === rollout;
+
 /** @returns {Generator<Problem>} */
 function* ofRollouts() {
+  for (const rollout of rollouts().filter(isJustRolledBack)) {
+    yield { tone: 'warn', title: `The rollout of ${nameOf(rollout)} was rolled back`,
+      advice: [decisionOf(rollout), ' ', pageLink(rollout, 'See what happened')] };
+  }
   for (const rollout of rollouts().filter(isOpen)) {
     const name = `The rollout of ${nameOf(rollout)}`;
     const { targetSilos = 0, targetSilosNeeded = 0, stalled, waitsFor } = progressOf(rollout) ?? {};
     if (rollout.state === 'ROLLOUT_STATE_FROZEN') {
       yield { tone: 'bad', title: `${name} is frozen`, actions: rolloutActions(rollout),
-        advice: `${decisionOf(rollout)} It still has ${percent(basisPointsOf(rollout))} of the actors. `
-          + 'Roll back, or resume if the version is not the cause.' };
+        advice: [`${decisionOf(rollout)} It still has ${percent(basisPointsOf(rollout))} of the actors. `,
+          'Roll back, or resume if the version is not the cause. ', pageLink(rollout, 'See what happened')] };
     } else if (stalled) {
       yield { tone: 'warn', title: `${name} is stalled`, advice: `It waits for ${waitsFor}.`, actions: rolloutActions(rollout) };
     } else if (waitsForApproval(rollout)) {
       yield { tone: 'warn', title: `${name} waits for approval`, actions: rolloutActions(rollout),
         advice: [`It has ${percent(basisPointsOf(rollout))} of the actors. `,
-          h('a', { href: to('rollouts') }, 'Compare the versions'), ', then approve or roll back.'] };
+          pageLink(rollout, 'Compare the versions'), ', then approve or roll back.'] };
     } else if (suspicionsOf(rollout).length > 0) {
       yield { tone: 'plain', title: `${name} is under suspicion`, advice: suspicionsOf(rollout).join(' ') };
     } else if (rollout.state === 'ROLLOUT_STATE_RUNNING' && targetSilos < targetSilosNeeded) {

@@ -22,17 +22,13 @@ function describe({ silo, rollout, drain, policy, actorType } = {}) {
 }
 
 /** @param {Message<'AuditEntry'>} entry */
-function inWords(entry) {
+export function inWords(entry) {
   const { rollout, drain } = entry.after ?? {};
   const what = words(entry.event).replace('drain changed', drain?.phase === 'DRAIN_PHASE_CANCELLED' ? 'drain cancelled' : 'drain asked for');
   const isStop = what === 'rollout frozen' || what === 'rollout rolled back';
   return { when: time(entry.time), who: entry.who ?? 'not named', what, why: entry.why ?? (rollout && isStop ? decisionOf(rollout) : ''),
     change: [...new Set([describe(entry.before), describe(entry.after)])].filter(Boolean).join(' → ') };
 }
-
-/** @param {Message<'AuditEntry'>[]} entries of one rollout */
-export const timeline = entries => table('Timeline', ['When', 'Who', 'What', 'Change', 'Why'],
-  entries.map(inWords).map(({ when, who, what, change, why }) => [when, who, what, change, why]), 'The audit log no longer has entries about this rollout.');
 
 /** @param {Message<'AuditEntry'>} entry */
 function lineOf(entry) {

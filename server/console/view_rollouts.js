@@ -1,38 +1,35 @@
-// Rollouts with their progress, and drains.
+// The lists of rollouts and drains. The page of one rollout shares some parts with them.
 import { cancelDrain, rolloutActions } from './actions.js';
-import { ask, askList } from './answers.js';
-import { inCluster, read } from './api.js';
+import { askList } from './answers.js';
 import {
-  basisPointsOf, drainOf, isOpen, lacksApproval, livingSilos, moreTypes, nameOf, progressOf, rollouts, stepStateOf, targetOf, warningsOf,
+  basisPointsOf, blamedType, drainOf, isOpen, lacksApproval, livingSilos, moreTypes, progressOf, rollouts, stepStateOf, targetOf, warningsOf,
 } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
-import { byName, count, duration, firstFew, number, percent, sentence, stepLength, stepsText, time, words } from './format.js';
-import { badge, card, command, facts, heading, note, row, siloLink, table, toneOf, versionChip, whenAnswered } from './parts.js';
+import { count, duration, firstFew, number, percent, sentence, stepLength, stepsText, time, words } from './format.js';
+import { badge, card, command, facts, heading, note, row, siloLink, table, toneOf, versionChip } from './parts.js';
 import { crashesOf, decisionOf, shareOf, suspicionsOf, waitsForApproval } from './problems.js';
-import { parameter, to } from './route.js';
+import { to } from './route.js';
 import { startActions } from './start_rollout.js';
-import { timeline } from './view_audit.js';
 
 const TYPES_COMPARED = 5; // of a rollout with more types, the list shows only those that do worse
 
-/** @param {Rollout} rollout @param {Message<'RolloutType'>} type */
-const fromTo = (rollout, { actorType, fromVersion } = rollout.actorTypes[0]) => h('span', {},
-  fromVersion ? versionChip(actorType, fromVersion) : 'new', ' → ', versionChip(actorType, targetOf(rollout, actorType)));
-
-/** A release in one line: its first type stands for all. @param {Rollout} rollout */
-const release = rollout => h('span', {},
-  h('a', { href: to('rollout', { number: rollout.number }) }, rollout.actorTypes[0].actorType), ' ', fromTo(rollout), moreTypes(rollout));
+/** A release in one line. The type that failed stands for all, or else the first one. @param {Rollout} rollout */
+function release(rollout) {
+  const { actorType, fromVersion } = rollout.actorTypes.find(type => type.actorType === blamedType(rollout)) ?? rollout.actorTypes[0];
+  return h('span', {}, h('a', { href: to('rollout', { number: rollout.number }) }, actorType), ' ',
+    fromVersion ? versionChip(actorType, fromVersion) : 'new', ' → ', versionChip(actorType, targetOf(rollout, actorType)), moreTypes(rollout));
+}
 
 /** @param {Rollout} rollout */
-const badges = rollout => [badge(words(rollout.state)), rollout.automatic && badge('automatic'), isOpen(rollout) && [
+export const badges = rollout => [badge(words(rollout.state)), rollout.automatic && badge('automatic'), isOpen(rollout) && [
   progressOf(rollout)?.stalled && badge('stalled'), suspicionsOf(rollout).length > 0 && badge('under suspicion'),
   waitsForApproval(rollout) && badge('waits for approval')]];
 
 /** @param {Rollout} rollout */
-function steps(rollout) {
-  const now = rollout.step ?? 0;
-  const progress = progressOf(rollout);
+export function steps(rollout) {
+  const now = rollout.state === 'ROLLOUT_STATE_COMPLETED' ? rollout.steps.length : rollout.step ?? 0;
+  const progress = isOpen(rollout) && progressOf(rollout) || undefined;
   const timeLeft = lacksApproval(rollout) ? stepLength({ time: progress?.stepLeft, approval: true }) : `${duration(progress?.stepLeft)} left`;
   const left = stepStateOf(rollout)?.passed ? 'the step has passed' : timeLeft;
   const rest = rollout.state === 'ROLLOUT_STATE_RUNNING' ? left : 'stopped';
@@ -53,23 +50,35 @@ export const rolloutSummary = rollout => h('li', { key: rollout.number },
 const callsText = calls => calls?.calls ? `${count(calls.calls, 'call')}, ${shareOf(calls, 'failed')} failed, ${shareOf(calls, 'slow')} slow` : 'no calls';
 
 /** @param {{ onBadVersion?: Sent<'BadVersionAction'> }} plan */
-const ifWorse = plan => plan.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK' ? 'the tracker rolls back' : 'the tracker freezes the rollout';
+export const ifWorse = plan => plan.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK' ? 'the tracker rolls back' : 'the tracker freezes the rollout';
 
-/** @param {Rollout} rollout @param {boolean} isWhole whether to show the calls of all types, however many there are */
-function openRollout(rollout, isWhole) {
+/** @param {Rollout} rollout an open one */
+export const waitText = rollout => progressOf(rollout)?.waitsFor?.replace(/\b\d+ s(?= left)/, duration);
+
+/** @param {Rollout} rollout an open one */
+export function silosText(rollout) {
+  const { targetSilos, targetSilosNeeded } = progressOf(rollout) ?? {};
+  return `${number(targetSilos)} ready, and ${stepStateOf(rollout)?.passed ? 'the next' : 'this'} step needs ${number(targetSilosNeeded)}`;
+}
+
+/** Suspicions, and versions that lack silos. @param {Rollout} rollout an open one */
+export const notices = rollout => [...suspicionsOf(rollout), ...firstFew(warningsOf(rollout.actorTypes[0].actorType).map(sentence))]
+  .map(text => h('p.notice.warn', {}, text));
+
+/** @param {Rollout} rollout */
+function openRollout(rollout) {
   const progress = progressOf(rollout);
   const isFrozen = rollout.state === 'ROLLOUT_STATE_FROZEN';
   const all = isFrozen && rollout.decision && !rollout.reason ? [rollout.decision] : progress?.comparisons ?? [];
-  const comparisons = isWhole || all.length <= TYPES_COMPARED ? all
+  const comparisons = all.length <= TYPES_COMPARED ? all
     : all.filter(one => one.verdict && one.verdict !== 'VERDICT_NOT_WORSE').slice(0, TYPES_COMPARED);
   return h('section.card', { key: rollout.number },
     h('div.row.heading', {}, row(h('h2', {}, release(rollout)), badges(rollout)), buttons(rolloutActions(rollout))),
     steps(rollout), isFrozen && h('p.notice.bad', {}, decisionOf(rollout)),
-    [...suspicionsOf(rollout), ...firstFew(warningsOf(rollout.actorTypes[0].actorType).map(sentence))].map(text => h('p.notice.warn', {}, text)),
+    notices(rollout),
     facts({
-      'Waits for': progress?.waitsFor?.replace(/\b\d+ s(?= left)/, duration),
-      'New silos': progress && `${number(progress.targetSilos)} ready, and ${
-        stepStateOf(rollout)?.passed ? 'the next' : 'this'} step needs ${number(progress.targetSilosNeeded)}`,
+      'Waits for': waitText(rollout),
+      'New silos': progress && silosText(rollout),
       'Share of calls': progress?.calledBasisPoints !== undefined && `the new version got ${percent(progress.calledBasisPoints)} of the calls in this step`,
       Crashes: !(isFrozen && rollout.decision?.verdict === 'VERDICT_CRASHES') && crashesOf(rollout),
       Compared: comparisons !== all && `${number(all.filter(one => one.verdict).length)} of ${count(all.length, 'type')} had enough calls`,
@@ -77,13 +86,16 @@ function openRollout(rollout, isWhole) {
       Started: time(rollout.startedAt),
     }),
     table('Calls in this step', ['Calls in this step', 'New version', 'Old version', 'Verdict'], comparisons.map(one => [
-      one.actorType, callsText(one.target), callsText(one.current), badge(words(one.verdict) || 'too few calls')])));
+      one.actorType, callsText(one.target), callsText(one.current), badge(words(one.verdict) || 'too few calls')])),
+    h('a', { href: to('rollout', { number: rollout.number }) }, 'Charts, silos and timeline'));
 }
 
 /** @param {Rollout} rollout one that has ended */
-const result = rollout => row(badges(rollout), decisionOf(rollout), rollout.nothingCompared && 'Nothing was compared, because there were too few calls.',
-  rollout.replacedBy && h('a', { href: to('rollout', { number: rollout.replacedBy }) }, `Rollout ${rollout.replacedBy} took its place.`),
-  buttons(rolloutActions(rollout)));
+export const endNotes = rollout => [decisionOf(rollout), rollout.nothingCompared && 'Nothing was compared, because there were too few calls.', ' ',
+  rollout.replacedBy && h('a', { href: to('rollout', { number: rollout.replacedBy }) }, `Rollout ${rollout.replacedBy} took its place.`)];
+
+/** @param {Rollout} rollout one that has ended */
+const result = rollout => row(badges(rollout), endNotes(rollout), buttons(rolloutActions(rollout)));
 
 function policySteps() {
   /** @type {Message<'Policy'>[]} */
@@ -99,30 +111,12 @@ export function rolloutsView() {
   const ended = rollouts().filter(rollout => !isOpen(rollout));
   return [
     heading('Rollouts', buttons(startActions)),
-    open.length > 0 ? open.map(rollout => openRollout(rollout, false))
+    open.length > 0 ? open.map(openRollout)
       : card('No rollout is open', note('A rollout takes actors to another version, one share after the other.')),
     policySteps(),
     ended.length > 0 && card('Ended', table('Ended rollouts', ['Release', 'Ended', 'Result'],
       ended.map(rollout => [release(rollout), time(rollout.changedAt), result(rollout)]))),
     command('rollout list'),
-  ];
-}
-
-/** One rollout with its timeline and all its types. */
-export function rolloutView() {
-  const wanted = parameter('number');
-  const rollout = rollouts().find(one => one.number === wanted);
-  if (!rollout) return [heading(`Rollout ${wanted}`), note('The tracker has no rollout with this number. It forgets old ones.')];
-  /** @type {Answer<Message<'GetRolloutResponse'>>} */
-  const answer = ask(['timeline', wanted], () => read(inCluster('rollouts', wanted), { timeline: 'true' }), ['change']);
-  return [
-    heading(`Rollout ${wanted}`),
-    isOpen(rollout) ? openRollout(rollout, true) : card(nameOf(rollout), result(rollout), facts({ Steps: stepsText(rollout.steps) })),
-    card('Timeline', whenAnswered(answer, value => timeline(value.timeline))),
-    card('Actor types', rollout.wholeBuild && note('This is a whole build: each type that the new silos offer in a new version joins.'),
-      table('Actor types', ['Actor type', 'Versions'],
-        [...rollout.actorTypes].sort((a, b) => byName(a.actorType, b.actorType)).map(type => [type.actorType, fromTo(rollout, type)]))),
-    command('rollout status', [wanted]),
   ];
 }
 

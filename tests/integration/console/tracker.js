@@ -13,9 +13,9 @@ export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 export const PATIENCE_MS = 60000;
 const BIN = process.env.QVT_BIN_DIR ?? join(ROOT, 'build/release/bin');
 const clean = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('QVT_')));
-const env = { ...clean, PATH: `${BIN}:${process.env.PATH}` };
+export const environment = { ...clean, PATH: `${BIN}:${process.env.PATH}` };
 
-export const shell = (command, more = {}) => execFileSync('bash', ['-c', command], { env: { ...env, ...more }, encoding: 'utf8', stdio: 'pipe' });
+export const shell = (command, more = {}) => execFileSync('bash', ['-c', command], { env: { ...environment, ...more }, encoding: 'utf8', stdio: 'pipe' });
 
 export async function until(condition) {
   for (const end = performance.now() + PATIENCE_MS; !await condition(); await sleep(50)) {
@@ -39,7 +39,7 @@ export async function freePort() {
 
 /** Starts a program, and waits until its output matches `ready`. */
 export async function startProgram(name, args, ready) {
-  const child = spawn(name, args, { env });
+  const child = spawn(name, args, { env: environment });
   const ended = once(child, 'close');
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', text => { output += text; });

@@ -1,0 +1,135 @@
+// The page of one rollout, open or ended: how it stands and why, its traffic, its silos, its timeline, and its numbers.
+import { rolloutActions } from './actions.js';
+import { ask } from './answers.js';
+import { inCluster, read } from './api.js';
+import { basisPointsOf, blamedType, crashList, isOpen, isStopped, moreTypes, progressOf, rollouts, targetOf } from './cluster.js';
+import { buttons } from './dialog.js';
+import { h } from './dom.js';
+import { byName, count, number, percent, time, words } from './format.js';
+import { badge, card, command, heading, note, row, table, whenAnswered } from './parts.js';
+import { decisionOf } from './problems.js';
+import { NEW, OLD, trafficCard } from './rollout_charts.js';
+import { silosCard } from './rollout_silos.js';
+import { parameter, to } from './route.js';
+import { inWords } from './view_audit.js';
+import { badges, endNotes, ifWorse, notices, silosText, steps, waitText } from './view_rollouts.js';
+
+/** @type {Record<string, string>} */
+const FAULTS = { VERDICT_FAILS_MORE: 'fails more often', VERDICT_SLOWER: 'is slower' };
+
+/** @param {Rollout} rollout @param {Message<'RolloutType'>} type */
+const fromTo = (rollout, { actorType, fromVersion }) => h('span', {},
+  fromVersion ? h(`span.version.${OLD}`, {}, fromVersion) : 'new', ' → ', h(`span.version.${NEW}`, {}, targetOf(rollout, actorType)));
+
+/** @param {Rollout} rollout one that is stopped */
+function causeOf(rollout) {
+  const { verdict = '', actorType } = rollout.decision ?? {};
+  if (rollout.reason) return '';
+  if (verdict === 'VERDICT_CRASHES') return `, because silos of ${rollout.targetVersion} crash`;
+  return FAULTS[verdict] ? `, because ${actorType} ${FAULTS[verdict]} at ${targetOf(rollout, actorType)}` : '';
+}
+
+/** What somebody who opens the page wants to know first. @param {Rollout} rollout */
+function headline(rollout) {
+  if (isStopped(rollout)) {
+    const what = isOpen(rollout) ? `Frozen at ${percent(basisPointsOf(rollout))}` : 'Rolled back';
+    return h('div.notice.bad.headline', {}, h('h2', {}, what, causeOf(rollout)), h('p', {}, decisionOf(rollout),
+      isOpen(rollout) && ' Roll back, or resume if the version is not the cause.'));
+  }
+  if (isOpen(rollout)) {
+    return h('div.notice.busy.headline', {}, h('h2', {}, `Step ${(rollout.step ?? 0) + 1} of ${rollout.steps.length}`),
+      h('p', {}, `It waits for ${waitText(rollout) ?? '…'}`));
+  }
+  return h(`div.notice.${rollout.replacedBy ? 'plain' : 'good'}.headline`, {},
+    h('h2', {}, rollout.replacedBy ? 'Replaced by a later release' : `All actors went to ${rollout.targetVersion}`), h('p', {}, endNotes(rollout)));
+}
+
+/** @param {Rollout} rollout */
+function figures(rollout) {
+  const progress = isOpen(rollout) ? progressOf(rollout) : undefined;
+  const all = {
+    'Share that is set': isOpen(rollout) && `${percent(basisPointsOf(rollout))} of the actors`,
+    'Real share in this step': progress && (progress.calledBasisPoints === undefined ? 'no calls yet' : `${percent(progress.calledBasisPoints)} of the calls`),
+    'New silos': progress && silosText(rollout),
+    'If it does worse': isOpen(rollout) && ifWorse(rollout),
+    Started: time(rollout.startedAt),
+    Ended: !isOpen(rollout) && time(rollout.changedAt),
+  };
+  return h('dl.figures', {}, Object.entries(all).map(([name, value]) => value && h('div', {}, h('dt', {}, name), h('dd', {}, value))));
+}
+
+/** @param {Rollout} rollout @param {Message<'AuditEntry'>[]} entries */
+function timelineTable(rollout, entries) {
+  const lines = [
+    ...crashList(rollout).filter(crash => crash.time).map(crash => ({ at: Date.parse(crash.time ?? ''),
+      cells: [time(crash.time), '', 'silo crashed', `${crash.siloId}, of the ${crash.isNew ? 'new' : 'old'} version`, ''] })),
+    ...entries.map(entry => {
+      const { when, who, what, change, why } = inWords(entry);
+      return { at: Date.parse(entry.time ?? ''), cells: [when, who, what, change, why] };
+    })];
+  return table('Timeline', ['When', 'Who', 'What', 'Change', 'Why'], lines.sort((a, b) => a.at - b.at).map(line => line.cells),
+    'The audit log no longer has entries about this rollout.');
+}
+
+/** @param {(Message<'CallSum'> | undefined)[]} sums */
+const total = sums => ({ calls: sums.reduce((all, sum) => all + Number(sum?.ok ?? 0) + Number(sum?.failed ?? 0), 0),
+  failed: sums.reduce((all, sum) => all + Number(sum?.failed ?? 0), 0) });
+
+/** @param {ReturnType<typeof total>} sum */
+const callsText = ({ calls, failed }) => calls > 0 ? `${count(calls, 'call')}, ${percent(10000 * failed / calls)} failed` : 'no calls';
+
+/** @param {Message<'StepCalls'>[]} all */
+const bothVersions = all => [total(all.map(step => step.current)), total(all.map(step => step.target))];
+
+/** @param {Rollout} rollout */
+function stepsCard(rollout) {
+  const all = rollout.actorTypes.flatMap(type => type.steps);
+  const rows = rollout.steps.slice(0, (rollout.step ?? 0) + 1).map(({ basisPoints }, index) => {
+    const [before, after] = bothVersions(all.filter(({ step = 0 }) => step === index));
+    const calls = before.calls + after.calls;
+    return [number(index + 1), percent(basisPoints), calls > 0 && percent(10000 * after.calls / calls), callsText(before), callsText(after)];
+  });
+  return card('Calls by step', table('Calls by step', ['Step', 'Set share', 'Real share', 'Old version', 'New version'], rows),
+    isOpen(rollout) && note('The tracker writes down the calls of the running step only now and then.'));
+}
+
+/** Types that do worse come first. @param {Rollout} rollout */
+function typesCard(rollout) {
+  const comparisons = isOpen(rollout) ? progressOf(rollout)?.comparisons ?? [] : [];
+  const verdicts = new Map([...comparisons, ...rollout.decision ? [rollout.decision] : []].map(one => [one.actorType, one.verdict]));
+  /** @param {Message<'RolloutType'>} type */
+  const isWorse = type => Number(Object.hasOwn(FAULTS, verdicts.get(type.actorType) ?? ''));
+  const rows = rollout.actorTypes.toSorted((a, b) => isWorse(b) - isWorse(a) || byName(a.actorType, b.actorType)).map(type => [
+    row(h('a', { href: to('rollout', { number: rollout.number, type: type.actorType }) }, type.actorType),
+      verdicts.has(type.actorType) && badge(words(verdicts.get(type.actorType)) || 'too few calls')),
+    fromTo(rollout, type), ...bothVersions(type.steps).map(callsText)]);
+  return card('Actor types', rollout.wholeBuild && note('This is a whole build: each type that the new silos offer in a new version joins.'),
+    table('Actor types', ['Actor type', 'Versions', 'Old version', 'New version'], rows));
+}
+
+/** The tracker leaves the steps and types out of each entry, so they are put back. @param {Rollout} rollout */
+async function loadTimeline({ number, steps, actorTypes }) {
+  /** @type {Message<'GetRolloutResponse'>} */
+  const { timeline } = await read(inCluster('rollouts', number), { timeline: 'true' });
+  for (const entry of timeline) Object.assign(entry.after?.rollout ?? {}, { steps, actorTypes });
+  return timeline;
+}
+
+export function rolloutView() {
+  const wanted = parameter('number');
+  const rollout = rollouts().find(one => one.number === wanted);
+  if (!rollout) return [heading(`Rollout ${wanted}`), note('The tracker has no rollout with this number. It forgets old ones.')];
+  const answer = ask(['timeline', wanted, rollout.startedAt, rollout.actorTypes.length], () => loadTimeline(rollout), ['change']);
+  const first = rollout.actorTypes.find(type => type.actorType === blamedType(rollout)) ?? rollout.actorTypes[0];
+  return [
+    h('div.row.heading', {}, row(h('h1', {}, `Rollout ${wanted}: ${first.actorType}`), fromTo(rollout, first), moreTypes(rollout), badges(rollout)),
+      buttons(rolloutActions(rollout))),
+    h('section.card', {}, headline(rollout), isOpen(rollout) && notices(rollout), steps(rollout), figures(rollout)),
+    trafficCard(rollout, answer.value ?? []),
+    silosCard(rollout),
+    card('Timeline', whenAnswered(answer, entries => timelineTable(rollout, entries))),
+    stepsCard(rollout),
+    typesCard(rollout),
+    command('rollout status', [wanted]),
+  ];
+}

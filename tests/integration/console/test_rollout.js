@@ -1,0 +1,82 @@
+// The page of a rollout.
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { act, follow, inspect, press, scenes, see } from './browser.js';
+import { temporaryFolder, until } from './tracker.js';
+
+const PHONE = { width: 360, height: 740 };
+const TEXT = '<img src=x onerror=alert(1)>\'"/?#&%41';
+
+const card = (page, title) => page.locator('.card').filter({ has: page.getByRole('heading', { name: title, exact: true }) });
+const crashLoop = (tracker, id, versions) => () => tracker.register(id, versions, { instanceId: randomBytes(16).toString('base64') });
+
+/** All calls take 16 to 32 ms. */
+const calls = (actorType, version, ok, failed = 0) => ({ actorType, version, ok, failed, latencyBuckets: [0, 0, 0, 0, 0, ok + failed] });
+
+scenes({
+  async 'the page follows a release live, says why it was stopped, and outlasts the tracker'({ start, open, allow }) {
+    const store = `sqlite:${temporaryFolder()}/qvt.db`;
+    const tracker = await start({ store });
+    const build = version => ({ Cart: version, [TEXT]: version });
+    for (const id of ['old-1', 'old-2']) await tracker.register(id, build('1.0.0'));
+    for (const id of ['new-1', 'new-2']) await tracker.register(id, build('2.0.0'));
+    await tracker.call('POST', 'rollouts', { rollout: { targetVersion: '2.0.0', actorTypes: [{ actorType: 'Cart' }, { actorType: TEXT }],
+      steps: [{ basisPoints: 2000, time: '3600s' }, { basisPoints: 10000 }] } });
+    const report = async () => {
+      await tracker.heartbeat('old-1', { calls: [calls('Cart', '1.0.0', 300), calls(TEXT, '1.0.0', 300)] });
+      await tracker.heartbeat('new-1', { calls: [calls('Cart', '2.0.0', 100), calls(TEXT, '2.0.0', 70, 30)] });
+    };
+    const page = await open(tracker, '#rollout?number=1');
+    await see(page, /It waits for time: the step has \d+ min left/);
+    await see(page.getByRole('row', { name: 'rollout started' }), 'running at 20%');
+    await see(page, 'No calls were reported');
+    const restart = crashLoop(tracker, TEXT, build('2.0.0'));
+    for (let n = 0; n < 2; n++) await restart();
+    await see(card(page, 'Silos').getByRole('listitem').filter({ hasText: TEXT }), 'crashed 1 time');
+    await see(page.getByRole('row', { name: 'silo crashed' }), `${TEXT}, of the new version`);
+
+    await until(() => report().then(() => page.getByRole('img', { name: 'Failed calls, at most: 1.0.0 0%, 2.0.0 30%' }).isVisible()));
+    await until(() => report().then(() => page.getByText(`Frozen at 20%, because ${TEXT} fails more often at 2.0.0`).isVisible()));
+    await see(page.getByRole('heading', { level: 1 }), TEXT);
+    await see(page.locator('.mark'), 'frozen');
+    await page.getByRole('img', { name: 'Latency, 99th percentile, at most: 1.0.0 31.8 ms, 2.0.0 31.8 ms' }).waitFor();
+    await page.getByRole('img', { name: /^Share of the new version, at most: set 20%, real [1-9]/ }).press('ArrowLeft');
+    await page.locator('.mark.chosen').nth(3).waitFor();
+    await inspect(page, 'rollout');
+    await page.setViewportSize(PHONE);
+    await inspect(page, 'rollout-phone');
+    assert.equal(await page.locator('main img').count(), 0);
+    await follow(card(page, 'Actor types'), 'Cart');
+    await press(page, 'Last 10 minutes');
+    await page.getByRole('img', { name: 'Failed calls, at most: 1.0.0 0%, 2.0.0 0%' }).waitFor();
+    await follow(page, 'Overview');
+    await see(page, `The rollout of ${TEXT} 2.0.0 and 1 more type is frozen`);
+    await follow(page, 'See what happened');
+    await act(page, `Roll back ${TEXT} 2.0.0 and 1 more type`);
+    await see(page, `Rolled back, because ${TEXT} fails more often`);
+
+    allow(/Failed to load resource/);
+    await tracker.stop();
+    await start({ store, 'http-listen': tracker.http });
+    await see(page, 'This tracker has no curves of that time');
+    await see(card(page, 'Calls by step'), '15% failed');
+    await see(page, 'crashed 1 time');
+  },
+
+  async 'among 1,000 silos, the one that crashed comes first'({ start, open }) {
+    const tracker = await start();
+    for (let first = 0; first < 1000; first += 50) {
+      await Promise.all(Array.from({ length: 50 }, (_, n) => tracker.register(`silo-${first + n}`, { Order: n < 40 ? '1.0.0' : '2.0.0' })));
+    }
+    tracker.run('qvtctl rollout start Order 2.0.0 --on-bad-version roll_back');
+    const restart = crashLoop(tracker, 'zulu', { Order: '2.0.0' });
+    for (let n = 0; n < 4; n++) await restart();
+    const page = await open(tracker);
+    await see(page, 'The rollout of Order 2.0.0 was rolled back');
+    await follow(page, 'See what happened');
+    await see(page, 'Rolled back, because silos of 2.0.0 crash');
+    assert.match(await page.locator('.side.newer0 li').first().textContent(), /^zulucrashed 3 times/);
+    await see(page, 'And 776 more');
+    assert.equal(await page.locator('.silo-tile').count(), 48);
+  },
+});
