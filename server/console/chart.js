@@ -8,7 +8,7 @@ import { clock } from './format.js';
 /** @typedef {{ at: number, label: string, tone: Tone }} Mark */
 /** @typedef {{ from: number, until: number, times: number[], marks: Mark[] }} Axis `times` are those that can be chosen */
 
-const LETTER_WIDTH = 0.021; // as a part of a narrow chart
+const LETTER_PX = 6.5; // about, in the label of a mark
 const DAY_MS = 86400000;
 const DAY = new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric', hour: 'numeric', minute: 'numeric' });
 
@@ -40,7 +40,7 @@ function pathOf({ points, isSetting }, axis, top) {
     const goesOn = points[index - 1]?.value !== undefined;
     if (value === undefined) return goesOn && isSetting ? `H${x}` : '';
     const y = (100 - 100 * value / top).toFixed(2);
-    if (!goesOn) return `M${x} ${y}h0`; // a point alone shows as a dot
+    if (!goesOn) return points[index + 1]?.value === undefined ? `M${x} ${y}m-.4 0h.8` : `M${x} ${y}`; // a point alone shows as a dash
     return isSetting ? `H${x}V${y}` : `L${x} ${y}`;
   }).join('');
 }
@@ -49,10 +49,11 @@ function pathOf({ points, isSetting }, axis, top) {
 function drawMarks(axis) {
   /** @type {[number, number][]} */
   const taken = [];
+  const plotPx = document.querySelector('.plot')?.clientWidth ?? innerWidth / 3;
   const marks = axis.marks.filter(({ at }) => at >= axis.from && at <= axis.until)
     .sort((a, b) => Number(b.tone === 'bad') - Number(a.tone === 'bad') || b.at - a.at);
   return marks.map(({ at, label, tone }) => {
-    const width = (label.length + 1) * LETTER_WIDTH;
+    const width = (label.length + 1) * LETTER_PX / plotPx;
     const left = placeOf(axis, at) * (1 - width);
     const fits = taken.every(([from, until]) => until <= left || from >= left + width);
     if (fits) taken.push([left, left + width]);
@@ -88,7 +89,7 @@ export function chart(title, axis, lines, format, leastTop) {
   const time = chosen && nearest(axis.times, chosen);
   const values = lines.map(({ points, isSetting }) => points.findLast(({ at }) => !time || (isSetting ? at <= time : at === time))?.value);
   return h('figure.chart', {},
-    h('figcaption.row', {}, h('h3', {}, title), time && h('span.muted', {}, timeText(time)),
+    h('figcaption.row', {}, h('h3', {}, title),
       lines.map(({ name, colour }, index) => h(`span.key.${colour}`, {}, name, ' ',
         h('strong', {}, values[index] === undefined ? '–' : format(values[index]))))),
     h('div.scale', { 'aria-hidden': 'true' }, [top, top / 2, 0].map(value => h('span', {}, format(value)))),
@@ -97,5 +98,6 @@ export function chart(title, axis, lines, format, leastTop) {
     drawMarks(axis), time && h('div.mark.plain.chosen', { '--at': placeOf(axis, time) }),
     h('svg', { viewBox: '0 0 100 100', preserveAspectRatio: 'none' },
       lines.map(line => h(`path.${line.colour}${line.isSetting ? '.setting' : ''}`, { d: pathOf(line, axis, top) })))),
-    h('div.times', { 'aria-hidden': 'true' }, [axis.from, (axis.from + axis.until) / 2, axis.until].map(at => h('span', {}, timeText(at)))));
+    h('div.times', {}, time ? h('strong', { '--at': placeOf(axis, time) }, timeText(time))
+      : [axis.from, (axis.from + axis.until) / 2, axis.until].map(at => h('span', {}, timeText(at)))));
 }

@@ -40,4 +40,4 @@ function side(rollout, isNew) {
 }
 
 /** @param {Rollout} rollout */
-export const silosCard = rollout => card(isOpen(rollout) ? 'Silos' : 'Silos now', h('div.columns', {}, side(rollout, false), side(rollout, true)));
+export const silosCard = rollout => card(isOpen(rollout) ? 'Silos' : 'Silos now', h('div.columns.sides', {}, side(rollout, false), side(rollout, true)));

@@ -60,15 +60,15 @@ function figures(rollout) {
 
 /** @param {Rollout} rollout @param {Message<'AuditEntry'>[]} entries */
 function timelineTable(rollout, entries) {
-  const lines = [
-    ...crashList(rollout).filter(crash => crash.time).map(crash => ({ at: Date.parse(crash.time ?? ''),
-      cells: [time(crash.time), '', 'silo crashed', `${crash.siloId}, of the ${crash.isNew ? 'new' : 'old'} version`, ''] })),
-    ...entries.map(entry => {
-      const { when, who, what, change, why } = inWords(entry);
-      return { at: Date.parse(entry.time ?? ''), cells: [when, who, what, change, why] };
-    })];
-  return table('Timeline', ['When', 'Who', 'What', 'Change', 'Why'], lines.sort((a, b) => a.at - b.at).map(line => line.cells),
-    'The audit log no longer has entries about this rollout.');
+  const crashes = crashList(rollout).filter(crash => crash.time).map(crash => (
+    { at: crash.time, what: 'silo crashed', more: [`${crash.siloId}, of the ${crash.isNew ? 'new' : 'old'} version`] }));
+  const changes = entries.map(entry => {
+    const { what, change, why } = inWords(entry);
+    return { at: entry.time, what, more: [change, entry.who && `by ${entry.who}`, why] };
+  });
+  const rows = [...crashes, ...changes].sort((a, b) => Date.parse(a.at ?? '') - Date.parse(b.at ?? ''))
+    .map(({ at, what, more }) => [time(at), [h('strong', {}, what), more.map(text => text && ` · ${text}`)]]);
+  return table('Timeline', ['When', 'What happened'], rows, 'The audit log no longer has entries about this rollout.');
 }
 
 /** @param {(Message<'CallSum'> | undefined)[]} sums */
@@ -127,7 +127,7 @@ export function rolloutView() {
     h('section.card', {}, headline(rollout), isOpen(rollout) && notices(rollout), steps(rollout), figures(rollout)),
     trafficCard(rollout, answer.value ?? []),
     silosCard(rollout),
-    card('Timeline', whenAnswered(answer, entries => timelineTable(rollout, entries))),
+    h('section.card.timeline', {}, h('h2', {}, 'Timeline'), whenAnswered(answer, entries => timelineTable(rollout, entries))),
     stepsCard(rollout),
     typesCard(rollout),
     command('rollout status', [wanted]),

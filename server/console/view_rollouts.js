@@ -17,8 +17,8 @@ const TYPES_COMPARED = 5; // of a rollout with more types, the list shows only t
 /** A release in one line. The type that failed stands for all, or else the first one. @param {Rollout} rollout */
 function release(rollout) {
   const { actorType, fromVersion } = rollout.actorTypes.find(type => type.actorType === blamedType(rollout)) ?? rollout.actorTypes[0];
-  return h('span', {}, h('a', { href: to('rollout', { number: rollout.number }) }, actorType), ' ',
-    fromVersion ? versionChip(actorType, fromVersion) : 'new', ' → ', versionChip(actorType, targetOf(rollout, actorType)), moreTypes(rollout));
+  return h('span.row', {}, h('a', { href: to('rollout', { number: rollout.number }) }, actorType), ' ', h('span', {},
+    fromVersion ? versionChip(actorType, fromVersion) : 'new', ' → ', versionChip(actorType, targetOf(rollout, actorType)), moreTypes(rollout)));
 }
 
 /** @param {Rollout} rollout */
@@ -36,9 +36,10 @@ export function steps(rollout) {
   return h(`ol.steps.${toneOf(words(rollout.state))}`, { 'aria-label': 'Steps' }, rollout.steps.map((step, index) => {
     const runs = index === now && progress;
     const done = runs ? 1 - parseFloat(progress.stepLeft ?? '0') / (parseFloat(step.time ?? '0') || 1) : Number(index < now);
+    const length = (index < rollout.steps.length - 1 || step.approval) && ` ${stepLength(step)}`;
     return h(index < now ? 'li.good' : 'li', { 'aria-current': index === now && 'step', '--done': done },
       h('strong', {}, percent(index === now ? basisPointsOf(rollout) : step.basisPoints)),
-      runs ? ` of actors now, ${rest}` : (index < rollout.steps.length - 1 || step.approval) && ` ${stepLength(step)}`);
+      runs ? ` of actors now, ${rest}` : index === now && !isOpen(rollout) ? ', ended here' : length);
   }));
 }
 

@@ -23,13 +23,13 @@ const rollout = async () => (await tracker.call('GET', 'rollouts/1')).rollout;
 
 async function stopBadCanary() {
   console.log('Version 1.4.0 serves the actors.');
-  for (const n of [1, 2, 3, 4]) run('releases_silo', `orders-${n}`, TYPE, '1.4.0', 'none', faultFile);
+  for (const n of [1, 2, 3]) run('releases_silo', `orders-${n}`, TYPE, '1.4.0', 'none', faultFile);
   await until(async () => (await tracker.call('GET', `actor-types/${TYPE}/homes`).catch(() => ({}))).silos?.some(silo => silo.slots));
   run('releases_sender', TYPE, '2000', '1');
   await sleep(CALM_MS);
   console.log('Version 1.5.0 gets a share. In the second step, it begins to fail for some actors.');
   tracker.run(`qvtctl rollout start ${TYPE} 1.5.0 --steps 10%:25s,25%:2m,50%:2m,100% --on-bad-version roll_back --who ada --why "faster checkout"`);
-  for (const n of [5, 6]) run('releases_silo', `orders-${n}`, TYPE, '1.5.0', 'fails-for-some', faultFile);
+  for (const n of [4, 5]) run('releases_silo', `orders-${n}`, TYPE, '1.5.0', 'fails-for-some', faultFile);
   await until(async () => (await rollout()).step === 1);
   await sleep(CALM_MS / 2);
   writeFileSync(faultFile, '');

@@ -42,7 +42,7 @@ scenes({
     await page.getByRole('img', { name: 'Latency, 99th percentile, at most: 1.0.0 31.8 ms, 2.0.0 31.8 ms' }).waitFor();
     await page.getByRole('img', { name: /^Share of the new version, at most: set 20%, real [1-9]/ }).press('ArrowLeft');
     await page.locator('.mark.chosen').nth(3).waitFor();
-    await inspect(page, 'rollout');
+    await inspect(page, 'rollout-page');
     await page.setViewportSize(PHONE);
     await inspect(page, 'rollout-phone');
     assert.equal(await page.locator('main img').count(), 0);
