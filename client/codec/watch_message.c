@@ -51,7 +51,7 @@ static bool decode_homes(pb_istream_t *stream, struct told_state *out)
 {
     const qvt_slice block = qvt_slice_make(((const struct decode_source *)stream->state)->next, stream->bytes_left);
     struct home_slot *slots = decode_alloc(stream, HOME_BLOCK_SLOTS * sizeof *slots);
-    *out = (struct told_state){.slots = slots};
+    *out = (struct told_state){.slots = slots, .encoded = block};
     return slots != NULL && home_block_read(block, slots) && pb_read(stream, NULL, block.len);
 }
 

@@ -13,6 +13,7 @@
 struct told_state {
     const char *actor_type;
     const struct home_slot *slots; /* of the HomeBlock; NULL: the record is the ActorTypeState */
+    qvt_slice encoded;             /* the HomeBlock; may be empty if it has no links */
     uint32_t block;
     const char *current_version; /* "": not set */
     const char *target_version;  /* "": not set */

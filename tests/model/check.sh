@@ -86,6 +86,7 @@ rules() {
     needed LAPSE_BEFORE_ANSWER "pauses=1 empty_stores=1 repeats=1" "$twice"
     needed DROP_WITH_INCARNATION "pauses=2" "$lost"
     needed HOLDER_STOPS "moves=1" "$twice"
+    needed SENDER_STAYS_STOPPED "moves=1 give_ups=1 crashes=1" "$lost"
     needed TARGET_WAITS "moves=1" "$twice"
     needed TERM_IN_PACKETS "moves=2 give_ups=1" "$lost"
     needed TERM_IN_RELEASE "moves=2" "$twice"

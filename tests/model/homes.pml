@@ -12,7 +12,8 @@ mtype = {
     PACKETS_NEED_THEIR_TERM, PACKETS_NEED_LEASE, RELEASE_IS_FINAL, DROP_AFTER_RELEASE, MARK_TRAVELLED, HOLD,
     HOLD_STOPS_RELEASES, HOLD_STOPS_GIVING_UP, CLAIMS, CLAIMS_FOR_OTHERS, HIGHEST_TERM_WINS, DOUBTFUL_TERM,
     RENEWALS_NEED_CLAIMS, DEAF_WHILE_REGISTERING, TOO_LATE, KNOWS_MORE, FORGET_RECORD,
-    PROOF_NEEDS_LOCK, PROOF_NAMES_INSTANCE, AGE_RESTARTS, DELETION_IS_REMEMBERED, CREATE_SPARES_HOLDERS
+    PROOF_NEEDS_LOCK, PROOF_NAMES_INSTANCE, AGE_RESTARTS, DELETION_IS_REMEMBERED, CREATE_SPARES_HOLDERS,
+    SENDER_STAYS_STOPPED
 };
 #ifndef WITHOUT
 #define WITHOUT NO_RULE
@@ -72,8 +73,9 @@ bool has_copy; byte copy_newest; Entry copy_entries[SILOS]; /* an older copy of 
 
 /* ---- the silos, and what they send ---- */
 
-mtype:Phase = { ELSEWHERE, COMING, HELD, STOPPING, SENDING, RELEASING, GIVING_UP }; /* client/host/homes/state.h */
-mtype:Stage = { UNREGISTERED, ASKING, ANSWERED, REGISTERED };                       /* of the registration */
+/* client/host/homes/state.h. STOPPING stands for SLOT_ASKING too, so the actor may run until its packet is sent. */
+mtype:Phase = { ELSEWHERE, COMING, HELD, STOPPING, DECLINING, SENDING, RELEASING, GIVING_UP };
+mtype:Stage = { UNREGISTERED, ASKING, ANSWERED, REGISTERED }; /* of the registration */
 
 /* A copy of the actor's state is CURRENT if it has every acknowledged effect. The state in storage always has. */
 mtype:State = { ABSENT, CURRENT, STALE };
@@ -118,9 +120,12 @@ byte look; hidden byte i; hidden Record fresh; /* scratch values within a step *
 #define HAS_LEASE(s) (silos[s].lease_from != 0)
 #define IS_ME(number) (number != NOBODY && number == ME.incarnation && !ME.has_given_up)
 
-/* next_turn in actor.c. A silo runs the actor only while its lease holds. The holder stops it when the move begins.
+/* next_turn in actor.c. A silo runs the actor only while its lease holds. The holder stops it before it sends the
+ * packet. If it gives the move up after that, the actor waits for the tracker, because the target may still open the packet.
  * The target starts it only when it has become the holder. */
 #define RUNS(s) ((HAS_LEASE(s) || !RULE(STOP_WITHOUT_LEASE)) && (silos[s].phase == HELD || \
+    silos[s].phase == STOPPING || silos[s].phase == DECLINING || \
+    (silos[s].phase == GIVING_UP && !RULE(SENDER_STAYS_STOPPED)) || \
     (silos[s].phase == RELEASING && !RULE(HOLDER_STOPS)) || (silos[s].phase == COMING && !RULE(TARGET_WAITS))))
 
 #define promise(condition, text) if :: !(condition) -> printf(text); assert(false) :: else fi
@@ -247,10 +252,12 @@ end: do
     :: d_step { ME.phase == SENDING && (MOVE.is_taken || !MOVE.has_packet) ->
         printf("silo %d asks for the release\n", s); MOVE.is_released = true; ME.phase = RELEASING }
 
-    /* A call is too slow, a save fails, or an operator cancels the move. After the release it is too late for that. */
+    /* The target is silent, a call is too slow, a save fails, or an operator cancels the move. After the release it is too
+     * late for that. */
     :: d_step { MAY(give_ups) &&
                 (ME.phase == STOPPING || ME.phase == SENDING || (ME.phase == RELEASING && !RULE(RELEASE_IS_FINAL))) ->
-        printf("silo %d gives the move up\n", s); give_ups--; MOVE.is_given_up = true; ME.phase = GIVING_UP }
+        printf("silo %d gives the move up\n", s); give_ups--; MOVE.is_given_up = true;
+        ME.phase = (ME.phase == STOPPING -> DECLINING : GIVING_UP) }
     od
 }
 
@@ -403,8 +410,8 @@ inline call() {
 proctype events_of(byte s) {
 end: do
     :: d_step { !is_calm && !is_excused && RUNS(s) -> call() }
-    :: d_step { ME.phase == STOPPING && ME.state == CURRENT && ME.mailbox == EMPTY ->
-        printf("silo %d has retired the actor before the move\n", s); ME.state = ABSENT }
+    :: d_step { ME.phase == STOPPING && ME.state == CURRENT ->
+        printf("silo %d has retired the actor, or moves it without its state\n", s); ME.state = ABSENT }
     :: d_step { MAY(crashes) -> printf("silo %d CRASHES\n", s); crashes--; start_new_process() }
     :: d_step { MAY(restarts) ->
         printf("silo %d CRASHES, and its successor gets the lock\n", s); restarts--; start_with_lock_file(true) }

@@ -4,13 +4,13 @@
 #include "base/check.h"
 #include "tests/simulation/world.h"
 
-/* A chunk on its way to the target, and then the answer on its way back. */
+/* A chunk or a ping on its way to the target, and then the answer on its way back. */
 struct parcel {
     struct event event; /* first */
     struct homed_silo *from;
     uint64_t process; /* that waits for the answer; 0: none */
     uint64_t target;
-    struct chunk chunk;
+    struct chunk chunk; /* without data: a ping */
     qvt_status answer;
     uint64_t received;
     uint8_t data[];
@@ -25,7 +25,9 @@ static void run_answer(struct event *event)
 {
     struct parcel *parcel = (struct parcel *)event;
     struct host *host = parcel->from->process == parcel->process ? parcel->from->host : NULL;
-    if (host != NULL && parcel->answer == QVT_OK) {
+    if (host != NULL && parcel->chunk.data.len == 0) {
+        host_ping_ended(host, parcel->target, parcel->answer == QVT_OK);
+    } else if (host != NULL && parcel->answer == QVT_OK) {
         host_chunk_taken(host, &parcel->chunk.move, parcel->received);
     } else if (host != NULL && parcel->answer == QVT_FAILED_PRECONDITION) {
         host_chunk_refused(host, &parcel->chunk.move);
@@ -43,7 +45,8 @@ static void run_arrival(struct event *event)
     for (struct homed_silo *to = world->homed_silos; to < world->homed_silos + world->silo_count; to++) {
         bool is_linked = to->isolated_us <= now_us && parcel->from->isolated_us <= now_us;
         if (to->self.incarnation == parcel->target && homed_silo_listens(to) && is_linked && !world_loses(world)) {
-            const qvt_status answer = host_receive(to->host, &parcel->chunk, &parcel->received, NULL);
+            const qvt_status answer =
+                parcel->chunk.data.len == 0 ? QVT_OK : host_receive(to->host, &parcel->chunk, &parcel->received, NULL);
             const bool counts = answer == QVT_OK || answer == QVT_FAILED_PRECONDITION;
             parcel->answer = counts && !world_loses(world) ? answer : QVT_UNAVAILABLE;
         }
@@ -74,4 +77,11 @@ void homed_silo_send(void *silo, uint64_t target, const struct chunk *chunk)
     while (dice_mille(&world->dice, 600)) {
         (void)post(from, target, chunk, dice_between(&world->dice, 0, 6000000));
     }
+}
+
+void homed_silo_ping(void *silo, uint64_t target)
+{
+    struct homed_silo *from = silo;
+    const struct chunk ping = {.data = qvt_slice_make("", 0)};
+    post(from, target, &ping, world_delay_us(from->world, 0))->process = from->process;
 }

@@ -10,7 +10,15 @@
 enum { CALL_US = 900000 };
 
 /* Fields of RegisterSiloRequest, EndMovesRequest and MoveEnd. */
-enum { REQUEST_HOMES = 5, REQUEST_MOVES = 4, END_SLOT = 1, END_TARGET_TERM, END_GIVEN_UP };
+enum {
+    REQUEST_HOMES = 5,
+    REQUEST_MOVES = 4,
+    REQUEST_REACHED = 6,
+    END_SLOT = 1,
+    END_TARGET_TERM,
+    END_GIVEN_UP,
+    END_FAILURE
+};
 
 static int64_t now_us(void *silo)
 {
@@ -53,15 +61,24 @@ void homed_silo_wake(void *data)
     }
 }
 
-static void end_move(void *data, const struct move_name *move, bool is_given_up)
+static void end_move(void *data, const struct move_name *move, enum proto_move_failure failure)
 {
     struct buf *ends = &((struct homed_silo *)data)->ends;
     size_t mark;
     bool is_written = wire_open(ends, REQUEST_MOVES, &mark) == QVT_OK &&
                       wire_put_uint(ends, END_SLOT, move->slot) == QVT_OK &&
                       wire_put_uint(ends, END_TARGET_TERM, move->term) == QVT_OK &&
-                      wire_put_uint(ends, END_GIVEN_UP, is_given_up) == QVT_OK && wire_close(ends, mark) == QVT_OK;
+                      wire_put_uint(ends, END_GIVEN_UP, failure != MOVE_FAILURE_UNSPECIFIED) == QVT_OK &&
+                      wire_put_uint(ends, END_FAILURE, failure) == QVT_OK && wire_close(ends, mark) == QVT_OK;
     QVT_ASSERT(is_written);
+}
+
+static void tell_reached(void *data, const char *actor_type, uint64_t target)
+{
+    const qvt_status status = wire_put_varint(&((struct homed_silo *)data)->ends, REQUEST_REACHED, target);
+    (void)actor_type;
+    QVT_ASSERT(status == QVT_OK);
+    homed_silo_wake(data);
 }
 
 static void note_call(void *data, const char *actor_type, uint64_t latency_us, bool failed)
@@ -93,12 +110,12 @@ static void run_work(struct event *event)
     if (waits_while_stopped(silo, event)) {
         return;
     }
-    while (host_work(silo->host, false)) {}
+    while (host_work(silo->host)) {}
     int64_t next_us = host_advance(silo->host);
     if (next_us != INT64_MAX) {
         timeline_set(&silo->world->timeline, event, next_us);
     }
-    if (host_work(silo->host, false)) {
+    if (host_work(silo->host)) {
         homed_silo_wake(silo);
     }
     if (silo->ends.len > 0 && silo->is_registered) {
@@ -124,6 +141,9 @@ static void on_record(void *data, const char *store_id, const Quark__Version__V1
                    home_block_read(qvt_slice_make(bytes, len), slots);
     QVT_ASSERT(is_read);
     host_see(silo->host, store_id, HOMED_TYPE, block, slots);
+    if (block == 0) {
+        host_see_links(silo->host, store_id, HOMED_TYPE, qvt_slice_make(bytes, len));
+    }
     homed_silo_wake(silo);
 }
 
@@ -185,8 +205,9 @@ static void on_answer(void *data, const struct ask *ask, const struct reply *rep
 static void start_process(struct homed_silo *silo)
 {
     struct world *world = silo->world;
-    const struct host_driver driver = {
-        &silo->clock, homed_silo_wake, homed_silo_send, end_move, homes_judge_returned, note_call, silo};
+    const struct host_driver driver = {&silo->clock,         homed_silo_wake, homed_silo_send,
+                                       homed_silo_ping,      end_move,        tell_reached,
+                                       homes_judge_returned, note_call,       silo};
     qvt_homes_options options = QVT_HOMES_OPTIONS_INIT;
     options.types = &world->homes.type;
     options.type_count = 1;

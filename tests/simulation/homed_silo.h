@@ -45,4 +45,7 @@ void homed_silo_wake(void *silo);
 /* The `send` of a host_driver. Chunks and their answers come late or get lost, and a chunk may arrive again much later. */
 void homed_silo_send(void *silo, uint64_t target, const struct chunk *chunk);
 
+/* Its `ping`, over the same network. */
+void homed_silo_ping(void *silo, uint64_t target);
+
 #endif

@@ -148,7 +148,7 @@ static uint32_t check_owners(struct homes_judge *judge, bool is_end)
         }
         const struct slot *slots = silo->host->types[0].slots;
         for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-            if (slots[i].phase != SLOT_HELD) {
+            if (!slot_runs_actors(&slots[i])) {
                 continue;
             }
             if (owners[i] != NULL && (is_end || is_store_sound(judge))) {

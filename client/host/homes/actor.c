@@ -2,11 +2,12 @@
  *
  * host_post puts a message into an actor's mailbox, and a timer enters it when it fires. After each change,
  * actor_settle queues the actor if it has something to do. Threads of the application take actors from that queue in
- * host_work. In one turn, such a thread calls one function of the actor without the lock: restore, handle, save or end.
+ * host_serve. In one turn, such a thread calls one function of the actor without the lock: restore, handle, save or end.
+ * The turns of moves have queues of their own, so that the actors that stay need not wait for them.
  *
  * A message goes back to the application if its slot is elsewhere, the host closes, the type may not run without a
  * lease, or restore fails. If handle answers ABORTED, the actor ends without a save. If a save fails while the slot is
- * moving, the move is given up. */
+ * moving, the move is given up, unless an operator lets the actor start from storage. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -23,37 +24,38 @@ static void timer_remove(struct letter *timer)
     deadlines_remove(&host->timers, &timer->due);
     list_remove(&timer->node);
     list_remove(&timer->in_timers);
+    text_map_remove(&timer->actor->timer_names, &timer->named);
+    if (timer->actor->timer_names.count == 0) {
+        text_map_deinit(&timer->actor->timer_names, NULL);
+    }
     host->timer_count--;
     if (timer->actor->letter != timer) {
         free(timer);
     }
 }
 
-static struct letter *find_timer(const struct actor *actor, qvt_slice name)
+static struct letter *find_timer(const struct actor *actor, const char *name)
 {
-    for (struct list *node = actor->timers.next; node != &actor->timers; node = node->next) {
-        struct letter *timer = LIST_ENTRY(node, struct letter, in_timers);
-        if (qvt_slice_equal(qvt_slice_make(timer->bytes, timer->len), name)) {
-            return timer;
-        }
-    }
-    return NULL;
+    struct text_node *node = text_map_find(&actor->timer_names, name);
+    return node == NULL ? NULL : LIST_ENTRY(node, struct letter, named);
 }
 
-static struct letter *add_timer(struct actor *actor, qvt_slice name)
+static struct letter *add_timer(struct actor *actor, const char *name)
 {
     struct host *host = actor_host(actor);
     const bool has_room = deadlines_reserve(&host->timers, host->timer_count + 1) == QVT_OK;
-    struct letter *timer = has_room ? letter_new(LETTER_TIMER, name) : NULL;
-    if (timer != NULL) {
-        timer->actor = actor;
-        list_push_back(&actor->timers, &timer->in_timers);
-        host->timer_count++;
+    struct letter *timer = has_room ? letter_new(LETTER_TIMER, qvt_slice_text(name)) : NULL;
+    if (timer == NULL || text_map_add(&actor->timer_names, &timer->named, timer->bytes) != QVT_OK) {
+        free(timer);
+        return NULL;
     }
+    timer->actor = actor;
+    list_push_back(&actor->timers, &timer->in_timers);
+    host->timer_count++;
     return timer;
 }
 
-struct letter *timer_set(struct actor *actor, qvt_slice name, int64_t due_us, uint32_t period_ms)
+struct letter *timer_set(struct actor *actor, const char *name, int64_t due_us, uint32_t period_ms)
 {
     struct host *host = actor_host(actor);
     struct letter *timer = find_timer(actor, name);
@@ -94,7 +96,7 @@ qvt_status qvt_homed_set_timer(qvt_homed_actor *shown, const char *name, uint32_
     }
     pthread_mutex_lock(&host->lock);
     const int64_t due_us = host_now_us(host) + (int64_t)delay_ms * 1000;
-    const bool has_failed = !actor->must_end && timer_set(actor, text, due_us, period_ms) == NULL;
+    const bool has_failed = !actor->must_end && timer_set(actor, name, due_us, period_ms) == NULL;
     pthread_mutex_unlock(&host->lock);
     return has_failed ? QVT_NO_MEMORY : QVT_OK;
 }
@@ -104,7 +106,7 @@ void qvt_homed_cancel_timer(qvt_homed_actor *shown, const char *name)
     struct actor *actor = LIST_ENTRY(shown, struct actor, shown);
     struct host *host = actor_host(actor);
     pthread_mutex_lock(&host->lock);
-    struct letter *timer = actor->must_end ? NULL : find_timer(actor, qvt_slice_text(name));
+    struct letter *timer = actor->must_end || name == NULL ? NULL : find_timer(actor, name);
     if (timer != NULL) {
         timer_remove(timer);
     }
@@ -178,6 +180,7 @@ static void actor_clear(struct actor *actor)
 {
     struct host *host = actor_host(actor);
     struct list *next;
+    host->counts.report.actors_unsaved += actor->is_running && !actor->is_saved && !actor->must_end;
     actor_outdate(actor);
     for (struct list *node = actor->mailbox.next; node != &actor->mailbox; node = next) {
         struct letter *letter = LIST_ENTRY(node, struct letter, node);
@@ -337,7 +340,7 @@ static enum turn next_turn(const struct actor *actor)
     if (actor_host(actor)->is_closing) {
         return actor->is_running ? TURN_SAVE : TURN_NONE;
     }
-    if (slot->phase != SLOT_HELD) {
+    if (!slot_runs_actors(slot)) {
         const bool is_stopping = slot->phase == SLOT_STOPPING && !slot->has_failed_save;
         return is_stopping && actor->is_running && !actor->is_saved ? TURN_SAVE : TURN_NONE;
     }
@@ -345,6 +348,29 @@ static enum turn next_turn(const struct actor *actor)
         return actor_has_belongings(actor) ? TURN_RESTORE : TURN_NONE;
     }
     return actor->must_retire ? TURN_SAVE : list_is_empty(&actor->mailbox) ? TURN_NONE : TURN_HANDLE;
+}
+
+/* In a silo that closes, no actor stays, so the saves get all threads. */
+static enum queue queue_for(const struct actor *actor, enum turn turn)
+{
+    if (actor_host(actor)->is_closing) {
+        return QUEUE_CALLS;
+    }
+    if (turn == TURN_RESTORE && actor->has_arrived) {
+        return list_is_empty(&actor->mailbox) ? QUEUE_ARRIVALS : QUEUE_MOVES;
+    }
+    return slot_runs_actors(actor->slot) ? QUEUE_CALLS : QUEUE_MOVES;
+}
+
+static void await_turn(struct actor *actor, enum queue queue)
+{
+    struct host *host = actor_host(actor);
+    if (list_is_empty(&actor->in_ready) || actor->queue != queue) {
+        actor->queue = queue;
+        list_remove(&actor->in_ready);
+        list_push_back(&host->ready[queue], &actor->in_ready);
+        pthread_cond_signal(&host->has_work);
+    }
 }
 
 /* A silo that closes does not save an actor twice, because the first etag may be in a packet. */
@@ -357,15 +383,15 @@ void actor_settle(struct actor *actor)
     if (host->is_closing && (!actor->is_running || actor->is_saved || !host_type_may_run(actor->slot->type))) {
         host->counts.report.actors_saved += actor->is_saved;
         actor_clear(actor);
-    } else if (actor->is_saved && actor->slot->phase == SLOT_HELD) {
+    } else if (actor->is_saved && slot_runs_actors(actor->slot)) {
         actor->is_saved = false;
         actor_set_state(actor, NULL);
     }
-    if (next_turn(actor) == TURN_NONE) {
+    const enum turn turn = next_turn(actor);
+    if (turn == TURN_NONE) {
         actor_free_if_idle(actor);
-    } else if (list_is_empty(&actor->in_ready)) {
-        list_push_back(&host->ready, &actor->in_ready);
-        pthread_cond_signal(&host->has_work);
+    } else {
+        await_turn(actor, queue_for(actor, turn));
     }
 }
 
@@ -391,6 +417,7 @@ static void turn_restore(struct host *host, struct actor *actor, const qvt_homed
 {
     qvt_homed_state *state = actor->state;
     actor->state = NULL;
+    actor->has_arrived = false;
     actor->must_retire = false;
     pthread_mutex_unlock(&host->lock);
     actor->shown.object = NULL;
@@ -438,10 +465,13 @@ static void turn_handle(struct host *host, struct actor *actor, const qvt_homed_
 static void note_failed_save(struct host *host, struct actor *actor, qvt_status status)
 {
     host->counts.report.saves_failed++;
-    host->counts.unsaved += host->is_closing;
     actor->must_retire = false;
     if (status == QVT_ABORTED || host->is_closing) {
         actor_clear(actor);
+    } else if (actor->slot->phase == SLOT_STOPPING && actor->slot->record.is_from_storage) {
+        /* Its messages and timers travel, but no state. */
+        host->counts.report.actors_unsaved++;
+        actor->must_end = true;
     } else if (actor->slot->phase == SLOT_STOPPING) {
         actor->slot->has_failed_save = true;
     }
@@ -506,9 +536,9 @@ static void take_turn(struct host *host, struct actor *actor, enum turn turn)
 }
 
 /* The lease and the slot are looked at again, because the actor has waited in the queue. */
-static void run_next_actor(struct host *host)
+static void run_next_actor(struct host *host, enum queue queue)
 {
-    struct actor *actor = LIST_ENTRY(host->ready.next, struct actor, in_ready);
+    struct actor *actor = LIST_ENTRY(host->ready[queue].next, struct actor, in_ready);
     const enum turn turn = next_turn(actor);
     list_remove(&actor->in_ready);
     if (turn != TURN_NONE) {
@@ -517,28 +547,67 @@ static void run_next_actor(struct host *host)
     actor_settle(actor);
 }
 
-/* One thread at a time returns messages, so that they keep their order. */
-static bool may_return(const struct host *host)
+static void run_next_mover(struct host *host)
 {
-    return !host->is_returning && !list_is_empty(&host->returns);
+    host->movers++;
+    host->moved_us = host_now_us(host);
+    run_next_actor(host, list_is_empty(&host->ready[QUEUE_MOVES]) ? QUEUE_ARRIVALS : QUEUE_MOVES);
+    host->moved_us = host_now_us(host);
+    host->movers--;
 }
 
-bool host_work(struct host *host, bool waits)
+/* Moves always leave one thread to calls, and half of the threads while calls wait. They keep the other half even then,
+ * because an overloaded silo needs its moves most. A single thread takes turns. */
+static bool may_move(const struct host *host)
 {
-    bool has_worked = true;
-    pthread_mutex_lock(&host->lock);
-    while (waits && !host->is_ended && !may_return(host) && list_is_empty(&host->ready)) {
-        pthread_cond_wait(&host->has_work, &host->lock);
+    const bool has_calls = !list_is_empty(&host->ready[QUEUE_CALLS]);
+    if (list_is_empty(&host->ready[QUEUE_MOVES]) && list_is_empty(&host->ready[QUEUE_ARRIVALS])) {
+        return false;
     }
-    if (may_return(host)) {
+    if (host->workers < 2) {
+        return !has_calls || !host->has_moved_last;
+    }
+    return host->movers < (has_calls ? host->workers / 2 : host->workers - 1);
+}
+
+/* False: there is nothing to do. One thread at a time returns messages, so that they keep their order. */
+static bool work_once(struct host *host)
+{
+    if (!host->is_returning && !list_is_empty(&host->returns)) {
         actor_return_next(host);
-    } else if (!list_is_empty(&host->ready)) {
-        run_next_actor(host);
+    } else if (may_move(host)) {
+        host->has_moved_last = true;
+        run_next_mover(host);
+    } else if (!list_is_empty(&host->ready[QUEUE_CALLS])) {
+        host->has_moved_last = false;
+        run_next_actor(host, QUEUE_CALLS);
     } else {
-        has_worked = false;
+        return false;
     }
+    return true;
+}
+
+bool host_work(struct host *host)
+{
+    pthread_mutex_lock(&host->lock);
+    const bool has_worked = work_once(host);
     pthread_mutex_unlock(&host->lock);
     return has_worked;
+}
+
+void host_serve(struct host *host)
+{
+    pthread_mutex_lock(&host->lock);
+    host->workers++;
+    for (;;) {
+        while (work_once(host)) {}
+        if (host->is_ended) {
+            break;
+        }
+        pthread_cond_wait(&host->has_work, &host->lock);
+    }
+    host->workers--;
+    pthread_mutex_unlock(&host->lock);
 }
 
 qvt_status qvt_homed_pack(qvt_homed_actor *shown, const qvt_homed_state *state)

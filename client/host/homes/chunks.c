@@ -5,7 +5,7 @@
  * is, and with a checksum. The target checks both, passes the chunk to its host, and answers how many bytes it has.
  *
  * If the target answers FAILED_PRECONDITION, the holder's host gives the move up. After any other failure, it sends the
- * chunk again later. */
+ * chunk again later. A ping only shows that the target answers, so it needs no proof. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +25,7 @@
 enum { CHUNK_FIELDS = CHUNK_FIELD_CHECKSUM + 1, TAKEN_FIELDS = CHUNK_TAKEN_FIELD_RECEIVED + 1 };
 
 #define SEND_CHUNK (&quark_peer_v1_silo_peer_methods[QUARK_PEER_V1_SILO_PEER_SEND_CHUNK])
+#define PING (&quark_peer_v1_silo_peer_methods[QUARK_PEER_V1_SILO_PEER_PING])
 #define CHUNK_TIMEOUT_MS 20000
 #define RECONNECT_FIRST_MS 50
 #define IDLE_MS 60000
@@ -110,6 +111,16 @@ static void on_chunk(qvt_rpc_server_call *call, qvt_slice request, void *data)
     qvt_rpc_server_call_finish(call, status == QVT_OK ? NULL : &error);
 }
 
+static void on_ping(qvt_rpc_server_call *call, qvt_slice request, void *data)
+{
+    const qvt_slice answer = qvt_slice_make("", 0);
+    qvt_error error;
+    (void)request;
+    (void)data;
+    (void)qvt_error_set(&error, QVT_UNAVAILABLE, NULL, "the target cannot send its answer");
+    qvt_rpc_server_call_finish(call, qvt_rpc_server_call_send(call, &answer, 1) == QVT_OK ? NULL : &error);
+}
+
 /* Other machines may resolve a name to any address of this one. */
 static qvt_status listen_at_silo(qvt_rpc_server *server, const char *silo_address, qvt_error *error)
 {
@@ -126,14 +137,15 @@ static qvt_status listen_at_silo(qvt_rpc_server *server, const char *silo_addres
 
 qvt_status chunks_listen(struct homes *homes, const char *silo_address, qvt_error *error)
 {
-    static const qvt_rpc_handler handler = {.on_request = on_chunk};
+    static const qvt_rpc_handler handler = {.on_request = on_chunk}, ping_handler = {.on_request = on_ping};
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
     const char *wanted = homes->options.peer_listen;
     qvt_error why;
     options.max_idle_ms = IDLE_MS;
     qvt_status status = qvt_rpc_server_new(&homes->server, homes->client->runtime, &options);
     homes->open += status == QVT_OK;
-    if (status != QVT_OK || qvt_rpc_server_add_method(homes->server, SEND_CHUNK, &handler, homes) != QVT_OK) {
+    if (status != QVT_OK || qvt_rpc_server_add_method(homes->server, SEND_CHUNK, &handler, homes) != QVT_OK ||
+        qvt_rpc_server_add_method(homes->server, PING, &ping_handler, homes) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the server that takes actors");
     }
     qvt_rpc_server_use_tls(homes->server, identity_server_tls(homes->identity));
@@ -174,16 +186,21 @@ static void on_taken(qvt_rpc_client_call *call, qvt_slice message, void *data)
 }
 
 /* A connection that stays silent may be dead, so the next attempt gets a new one. */
-static void on_sent(qvt_rpc_client_call *call, const qvt_rpc_result *result, void *data)
+static void leave_if_silent(const struct sending *sending, qvt_status status)
 {
-    struct sending *sending = data;
-    const qvt_status status = result->error->status;
     const struct peer *silent = status == QVT_DEADLINE_EXCEEDED ? peers_find(sending->homes, sending->target) : NULL;
-    (void)call;
     if (silent != NULL && silent->channel != NULL &&
         qvt_rpc_channel_get_state(silent->channel) == QVT_RPC_CHANNEL_READY) {
         qvt_rpc_channel_try_next(silent->channel);
     }
+}
+
+static void on_sent(qvt_rpc_client_call *call, const qvt_rpc_result *result, void *data)
+{
+    struct sending *sending = data;
+    const qvt_status status = result->error->status;
+    (void)call;
+    leave_if_silent(sending, status);
     if (status == QVT_OK) {
         host_chunk_taken(sending->homes->host, &sending->move, sending->received);
     } else if (status == QVT_FAILED_PRECONDITION) {
@@ -212,6 +229,17 @@ static qvt_status open_channel(struct homes *homes, struct peer *peer, qvt_error
     return status;
 }
 
+/* *out has a channel. */
+static qvt_status find_connected(struct peer **out, struct homes *homes, uint64_t target, qvt_error *error)
+{
+    *out = peers_find(homes, target);
+    if (*out == NULL) {
+        (void)qvt_error_set(error, QVT_UNAVAILABLE, NULL, "no living silo has the incarnation %" PRIu64, target);
+        return QVT_UNAVAILABLE;
+    }
+    return (*out)->channel != NULL ? QVT_OK : open_channel(homes, *out, error);
+}
+
 static qvt_status write_chunk(struct buf *out, const struct homes *homes, struct peer *peer, const struct chunk *chunk)
 {
     struct proof *proof = &peer->made;
@@ -236,13 +264,8 @@ static qvt_status start_call(struct homes *homes, uint64_t target, const struct 
     qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
     qvt_rpc_client_call *call;
     struct buf request = BUF_INIT;
-    struct peer *peer = peers_find(homes, target);
-    if (peer == NULL) {
-        return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "no living silo has the incarnation %" PRIu64, target);
-    }
-    if (peer->channel == NULL) {
-        QVT_TRY(open_channel(homes, peer, error));
-    }
+    struct peer *peer;
+    QVT_TRY(find_connected(&peer, homes, target, error));
     struct sending *sending = malloc(sizeof *sending);
     qvt_status status = sending == NULL ? QVT_NO_MEMORY : write_chunk(&request, homes, peer, chunk);
     if (status == QVT_OK) {
@@ -264,5 +287,60 @@ void chunks_send(void *homes, uint64_t target, const struct chunk *chunk)
     qvt_error error;
     if (start_call(homes, target, chunk, &error) != QVT_OK) {
         note_failure(homes, &chunk->move, &error);
+    }
+}
+
+/* --- pings --- */
+
+static void log_silent(struct homes *homes, const struct peer *peer, const qvt_error *error)
+{
+    const struct log log = log_of(homes->client);
+    log_write(&log, LOG_WARN, "peer not reached", log_text("silo_id", peer->cached->silo_id),
+              log_uint("peer_port", peer->port), log_text("message", error->message));
+}
+
+static void on_ping_answer(qvt_rpc_client_call *call, qvt_slice message, void *data)
+{
+    (void)call;
+    (void)message;
+    (void)data;
+}
+
+/* A silo with an older library does not know Ping, but its refusal is an answer too. */
+static void on_pinged(qvt_rpc_client_call *call, const qvt_rpc_result *result, void *data)
+{
+    struct sending *sending = data;
+    struct peer *peer = peers_find(sending->homes, sending->target);
+    const qvt_status status = result->error->status;
+    const bool is_answered = status == QVT_OK || status == QVT_UNIMPLEMENTED;
+    (void)call;
+    leave_if_silent(sending, status);
+    if (peer != NULL) {
+        if (!is_answered && !peer->is_silent) {
+            log_silent(sending->homes, peer, result->error);
+        }
+        peer->is_silent = !is_answered;
+    }
+    host_ping_ended(sending->homes->host, sending->target, is_answered);
+    free(sending);
+}
+
+void chunks_ping(void *data, uint64_t target)
+{
+    static const qvt_rpc_client_callbacks callbacks = {.on_message = on_ping_answer, .on_end = on_pinged};
+    struct homes *homes = data;
+    qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
+    qvt_rpc_client_call *call;
+    struct peer *peer;
+    qvt_error error;
+    struct sending *sending = find_connected(&peer, homes, target, &error) == QVT_OK ? malloc(sizeof *sending) : NULL;
+    options.timeout_ms = homes->options.ping_timeout_ms;
+    if (sending != NULL) {
+        *sending = (struct sending){.homes = homes, .target = target};
+    }
+    if (sending == NULL || qvt_rpc_client_call_unary(&call, peer->channel, PING, qvt_slice_make("", 0), &options,
+                                                     &callbacks, sending) != QVT_OK) {
+        free(sending);
+        host_ping_ended(homes->host, target, false);
     }
 }

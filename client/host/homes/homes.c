@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/wire.h"
 #include "client/codec/encode.h"
 #include "client/codec/field_tables.h"
 #include "client/core/call.h"
@@ -88,6 +89,9 @@ static qvt_status read_options(struct homes *homes, const qvt_homes_options *giv
     if (options->call_timeout_ms == 0) {
         return qvt_error_field(error, "call_timeout_ms", "call_timeout_ms is 0; a call needs time to end");
     }
+    if (options->ping_timeout_ms == 0) {
+        return qvt_error_field(error, "ping_timeout_ms", "ping_timeout_ms is 0; another silo needs time to answer");
+    }
     if (options->peer_port > UINT16_MAX) {
         return qvt_error_field(error, "peer_port", "peer_port is %u; a port is at most 65535", options->peer_port);
     }
@@ -116,6 +120,9 @@ static void on_state(void *data, const struct told_state *state)
     const struct homes *homes = data;
     if (state->slots != NULL) {
         host_see(homes->host, homes->watch->store_id, state->actor_type, state->block, state->slots);
+    }
+    if (state->slots != NULL && state->block == 0) {
+        host_see_links(homes->host, homes->watch->store_id, state->actor_type, state->encoded);
     }
 }
 
@@ -182,6 +189,19 @@ static struct homes *homes_of(struct hooks *hooks)
     return LIST_ENTRY(hooks, struct homes, hooks);
 }
 
+/* One line tells of all actors that have ended without a save since the last one. */
+static void log_unsaved(struct homes *homes)
+{
+    const uint64_t unsaved = host_count(homes->host).report.actors_unsaved;
+    if (unsaved > homes->logged_unsaved) {
+        const struct log log = log_of(homes->client);
+        log_write(&log, LOG_ERROR, "actors not saved", log_uint("actors", unsaved - homes->logged_unsaved),
+                  log_text("message", "their save failed, or the silo had no lease or no time left for it; they start "
+                                      "again from what the storage has"));
+        homes->logged_unsaved = unsaved;
+    }
+}
+
 static void add_to_report(struct hooks *hooks, struct call_counts *counts, int64_t now_ms)
 {
     (void)now_ms;
@@ -191,6 +211,7 @@ static void add_to_report(struct hooks *hooks, struct call_counts *counts, int64
 static void add_to_heartbeat(struct hooks *hooks, struct silo_load *load)
 {
     const struct host_counts homed = host_count(homes_of(hooks)->host);
+    log_unsaved(homes_of(hooks));
     load->totals.actors += homed.report.actors;
     load->totals.queue_depth += homed.waiting;
     load->totals.calls_in_flight += homed.busy;
@@ -225,6 +246,7 @@ static qvt_status add_to_registration(struct hooks *hooks, struct silo_homes *ou
 {
     struct host *host = homes_of(hooks)->host;
     out->has_lapsed = host_registers(host);
+    log_unsaved(homes_of(hooks));
     return host_write_claims(host, quark_version_v1_RegisterSiloRequest_homes_tag, request);
 }
 
@@ -286,18 +308,38 @@ static void log_move_given_up(qvt_client *client, const char *actor_type, uint32
               log_text("message", why));
 }
 
-/* host_driver.end_move: collects what send_ends sends. */
-static void end_move(void *data, const struct move_name *move, bool is_given_up)
+static struct buf *ends_of(const struct homes *homes, const char *actor_type)
+{
+    return &homes->ends[homed_type_find(&homes->options, actor_type) - homes->options.types];
+}
+
+/* host_driver.tell_reached: collects what send_ends sends. */
+static void tell_reached(void *data, const char *actor_type, uint64_t target)
 {
     struct homes *homes = data;
-    struct buf *ends = &homes->ends[homed_type_find(&homes->options, move->actor_type) - homes->options.types];
-    const quark_version_v1_MoveEnd end = {.slot = move->slot, .target_term = move->term, .given_up = is_given_up};
+    struct buf *ends = ends_of(homes, actor_type);
+    if (wire_put_varint(ends, quark_version_v1_EndMovesRequest_reached_tag, target) != QVT_OK) {
+        buf_deinit(ends);
+    }
+    uv_async_send(&homes->wake);
+}
+
+/* host_driver.end_move: likewise. */
+static void end_move(void *data, const struct move_name *move, enum proto_move_failure failure)
+{
+    struct homes *homes = data;
+    struct buf *ends = ends_of(homes, move->actor_type);
+    const bool is_given_up = failure != MOVE_FAILURE_UNSPECIFIED;
+    const quark_version_v1_MoveEnd end = {.slot = move->slot,
+                                          .target_term = move->term,
+                                          .given_up = is_given_up,
+                                          .failure = (quark_version_v1_MoveFailure)failure};
     if (encode_field(ends, quark_version_v1_EndMovesRequest_moves_tag, quark_version_v1_MoveEnd_fields, &end) !=
         QVT_OK) {
         buf_deinit(ends);
     }
     if (is_given_up && homes_may_log(homes)) {
-        log_move_given_up(homes->client, move->actor_type, move->slot, host_why_given_up(homes->host, move));
+        log_move_given_up(homes->client, move->actor_type, move->slot, move_failure_text(failure));
     }
 }
 
@@ -416,7 +458,8 @@ static void on_open(struct job *job)
 
 static qvt_status open_homes(struct homes *homes, const char *silo_address, qvt_error *error)
 {
-    const struct host_driver driver = {clock_system(), wake, chunks_send, end_move, peers_give_back, note_call, homes};
+    const struct host_driver driver = {clock_system(),  wake,      chunks_send, chunks_ping, end_move, tell_reached,
+                                       peers_give_back, note_call, homes};
     struct opening opening = {.job.run = on_open, .homes = homes, .silo_address = silo_address};
     qvt_call_options options = QVT_CALL_OPTIONS_INIT;
     options.error = error;
@@ -478,6 +521,7 @@ static void on_stop(struct job *job)
 {
     struct homes *homes = LIST_ENTRY(job, struct homes, stopping);
     job->run = on_all_closed;
+    log_unsaved(homes);
     qvt_watch_close(homes->watch);
     homes->watch = NULL;
     peers_unlist(homes);

@@ -14,6 +14,7 @@ struct peer {
     struct text_node node; /* in homes.peers */
     struct cached_silo *cached;
     uint32_t port;
+    bool is_silent;           /* the last ping failed, and that was logged */
     bool is_listed;           /* since the watch last began a walk */
     qvt_rpc_channel *channel; /* NULL: nothing was sent to it yet */
     /* Signatures are slow, and all chunks between two incarnations have the same one. */
@@ -38,11 +39,12 @@ struct homes {
     pthread_mutex_t peers_lock; /* for changes of peers, and for other threads that read it */
     struct text_map peers;      /* by silo id */
     struct version_pool versions;
-    struct buf *ends; /* for each type: the moves of the next EndMovesRequest */
+    struct buf *ends; /* for each type: `moves` and `reached` of the next EndMovesRequest */
     uv_async_t wake;
     uv_timer_t timer;
-    int64_t logged_us; /* when homes_may_log was last true */
-    unsigned open;     /* handles, channels and the server */
+    int64_t logged_us;       /* when homes_may_log was last true */
+    uint64_t logged_unsaved; /* qvt_homes_report.actors_unsaved, as far as it was logged */
+    unsigned open;           /* handles, channels and the server */
     struct job stopping;
     uv_sem_t is_stopped;
     bool is_running; /* only the thread that starts and stops the driver uses it */
@@ -91,7 +93,8 @@ void peers_give_back(void *homes, const qvt_returned_message *message, uint64_t 
 /* Serves SiloPeer, and sets homes.peer_port. INVALID_ARGUMENT, UNAVAILABLE, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status chunks_listen(struct homes *homes, const char *silo_address, qvt_error *error);
 
-/* host_driver.send. */
+/* host_driver.send and host_driver.ping. */
 void chunks_send(void *homes, uint64_t target, const struct chunk *chunk);
+void chunks_ping(void *homes, uint64_t target);
 
 #endif

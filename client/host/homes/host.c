@@ -40,7 +40,10 @@ qvt_status host_new(struct host **out, const qvt_homes_options *options, const s
     host->advance_us = INT64_MAX;
     pthread_mutex_init(&host->lock, NULL);
     pthread_cond_init(&host->has_work, NULL);
-    list_init(&host->ready);
+    for (size_t i = 0; i < QUEUES; i++) {
+        list_init(&host->ready[i]);
+    }
+    list_init(&host->targets);
     list_init(&host->busy);
     list_init(&host->returns);
     qvt_status status = deadlines_reserve(&host->moves, options->type_count * HOME_SLOTS);
@@ -82,11 +85,15 @@ void host_free(struct host *host)
         return;
     }
     host_end(host);
-    while (host_work(host, false)) {}
+    while (host_work(host)) {}
     each_slot(host, free_packets);
+    while (!list_is_empty(&host->targets)) {
+        target_free(host, LIST_ENTRY(host->targets.next, struct target, node));
+    }
     text_map_deinit(&host->by_name, free_type);
     deadlines_deinit(&host->timers);
     deadlines_deinit(&host->moves);
+    deadlines_deinit(&host->pings);
     pthread_cond_destroy(&host->has_work);
     pthread_mutex_destroy(&host->lock);
     free(host);
@@ -238,6 +245,16 @@ void host_see(struct host *host, const char *store_id, const char *actor_type, u
     pthread_mutex_unlock(&host->lock);
 }
 
+void host_see_links(struct host *host, const char *store_id, const char *actor_type, qvt_slice first_block)
+{
+    struct host_type *type = host_type_find(host, actor_type);
+    if (type != NULL && has_claims(host, store_id)) {
+        pthread_mutex_lock(&host->lock);
+        targets_follow(type, first_block);
+        pthread_mutex_unlock(&host->lock);
+    }
+}
+
 /* --- time --- */
 
 void host_set_due(struct host *host, struct deadlines *heap, struct deadline *item, int64_t due_us)
@@ -260,6 +277,20 @@ static struct deadline *first_due(const struct deadlines *heap, int64_t now_us)
     return first_due_us(heap) <= now_us ? deadlines_first(heap) : NULL;
 }
 
+/* False: no step of a move or a target is due. */
+static bool take_due_step(struct host *host, int64_t now_us)
+{
+    struct deadline *due = first_due(&host->moves, now_us);
+    if (due != NULL) {
+        deadlines_remove(&host->moves, due);
+        move_step(LIST_ENTRY(due, struct slot, due));
+    } else if ((due = first_due(&host->pings, now_us)) != NULL) {
+        deadlines_remove(&host->pings, due);
+        target_step(host, LIST_ENTRY(due, struct target, due));
+    }
+    return due != NULL;
+}
+
 int64_t host_advance(struct host *host)
 {
     pthread_mutex_lock(&host->lock);
@@ -270,13 +301,9 @@ int64_t host_advance(struct host *host)
         timer_fire(timer, &timer->actor->mailbox);
         actor_settle(timer->actor);
     }
-    for (struct deadline *due; (due = first_due(&host->moves, now_us)) != NULL;) {
-        struct slot *slot = LIST_ENTRY(due, struct slot, due);
-        deadlines_remove(&host->moves, &slot->due);
-        move_step(slot);
-    }
-    const int64_t timer_us = first_due_us(&host->timers), move_us = first_due_us(&host->moves);
-    const int64_t next_us = timer_us < move_us ? timer_us : move_us;
+    while (take_due_step(host, now_us)) {}
+    const int64_t next_us = host_earlier_us(first_due_us(&host->timers),
+                                            host_earlier_us(first_due_us(&host->moves), first_due_us(&host->pings)));
     host->advance_us = next_us;
     pthread_mutex_unlock(&host->lock);
     return next_us;

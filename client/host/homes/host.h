@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "client/core/call_counts.h"
 #include "rules/home.h"
+#include "rules/home_links.h"
 
 /* The longest pause before the host repeats a chunk, or the end of a move. */
 #define HOST_PAUSE_MAX_MS 1000u
@@ -40,8 +41,12 @@ struct host_driver {
     /* Sends the chunk, which is borrowed. The driver answers with one host_chunk_taken, host_chunk_failed or
      * host_chunk_refused. */
     void (*send)(void *data, uint64_t target, const struct chunk *chunk);
-    /* Tells the tracker how a move ends. It may get lost, because the host repeats it. */
-    void (*end_move)(void *data, const struct move_name *move, bool is_given_up);
+    /* Pings the silo. The driver answers with one host_ping_ended, after ping_timeout_ms at the latest. */
+    void (*ping)(void *data, uint64_t target);
+    /* Tells the tracker how a move ends: UNSPECIFIED is the release. It may get lost, because the host repeats it. */
+    void (*end_move)(void *data, const struct move_name *move, enum proto_move_failure failure);
+    /* Tells the tracker that a target has answered which the links of the type bar. The host repeats this too. */
+    void (*tell_reached)(void *data, const char *actor_type, uint64_t target);
     /* Returns a message to the application. holder is the incarnation that has the actor, or 0. Any thread. */
     void (*give_back)(void *data, const qvt_returned_message *message, uint64_t holder);
     /* An actor has handled a message, or its restore or save has failed. Any thread. */
@@ -76,8 +81,8 @@ bool host_renewed(struct host *host, const char *store_id, int64_t lease_until_u
 void host_see(struct host *host, const char *store_id, const char *actor_type, uint32_t block,
               const struct home_slot slots[HOME_BLOCK_SLOTS]);
 
-/* Why the host gives the move up, as a static text. NULL: it does not. */
-const char *host_why_given_up(const struct host *host, const struct move_name *move);
+/* Call this too if the record is the first block of its type. first_block is the encoded HomeBlock. */
+void host_see_links(struct host *host, const char *store_id, const char *actor_type, qvt_slice first_block);
 
 /* --- other silos --- */
 
@@ -86,6 +91,8 @@ const char *host_why_given_up(const struct host *host, const struct move_name *m
  *   RESOURCE_EXHAUSTED, INVALID_ARGUMENT, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status host_receive(struct host *host, const struct chunk *chunk, uint64_t *received,
                                        qvt_error *error);
+
+void host_ping_ended(struct host *host, uint64_t target, bool is_answered);
 
 void host_chunk_taken(struct host *host, const struct move_name *move, uint64_t received);
 
@@ -106,9 +113,11 @@ int64_t host_advance(struct host *host);
 QVT_MUST_CHECK qvt_status host_post(struct host *host, const char *actor_type, const char *actor_id, qvt_slice bytes,
                                     void *context);
 
-/* Calls the application for one actor or one returned message. False: there is nothing to do. With waits, it returns false
- * only after host_end. */
-bool host_work(struct host *host, bool waits);
+/* Calls the application for one actor or one returned message. False: there is nothing to do. */
+bool host_work(struct host *host);
+
+/* Does such work, and waits for more, until host_end. */
+void host_serve(struct host *host);
 
 /* The host takes no chunk any more. Slots whose packets it has taken still arrive. */
 void host_refuse_packets(struct host *host);
@@ -123,7 +132,6 @@ struct host_counts {
     qvt_homes_report report;
     uint32_t waiting; /* messages */
     uint32_t busy;    /* actors that are inside a function of the application */
-    uint32_t unsaved; /* actors whose save failed while the host closed */
     int64_t lease_until_us;
     bool is_closed; /* no actor runs, and none ever will */
 };

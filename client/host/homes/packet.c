@@ -60,7 +60,7 @@ static qvt_status write_packet(struct buf *out, struct actor *actor, int64_t now
     for (struct list *node = actor->mailbox.next; node != &actor->mailbox; node = node->next) {
         struct letter *letter = LIST_ENTRY(node, struct letter, node);
         if (letter->kind != LETTER_TIMER) {
-            letter->has_travelled = true;
+            letter->is_packed = actor->slot->move.has_messages = true;
             QVT_TRY(wire_put_bytes(out, PACKET_FIELD_MESSAGES, qvt_slice_make(letter->bytes, letter->len)));
         }
     }
@@ -111,15 +111,22 @@ uint32_t packets_count(qvt_slice packets)
     return count;
 }
 
+/* A copy with a NUL, for free. NULL: the text has a NUL, or memory is out. */
+static char *text_new(qvt_slice text)
+{
+    char *copy = text.len > 0 && memchr(text.data, '\0', text.len) != NULL ? NULL : malloc(text.len + 1);
+    return copy == NULL ? NULL : copy_with_nul(copy, text);
+}
+
 /* NULL: the id is invalid or of another slot, or memory is out. */
 static struct actor *actor_of(struct slot *slot, qvt_slice id)
 {
-    if (id.len == 0 || validate_actor_id(id, "actor_id", NULL) != QVT_OK || memchr(id.data, '\0', id.len) != NULL ||
+    if (id.len == 0 || validate_actor_id(id, "actor_id", NULL) != QVT_OK ||
         rollout_slot(qvt_slice_text(slot->type->functions->actor_type), id) != slot_index(slot)) {
         return NULL;
     }
-    char *text = malloc(id.len + 1);
-    struct actor *actor = text == NULL ? NULL : actor_get(slot, copy_with_nul(text, id));
+    char *text = text_new(id);
+    struct actor *actor = text == NULL ? NULL : actor_get(slot, text);
     free(text);
     return actor;
 }
@@ -141,8 +148,10 @@ static void open_timer(struct actor *actor, struct list *position, qvt_slice wir
         return;
     }
     const int64_t due_us = actor->slot->move.came_us + (int64_t)(uint32_t)fields[TIMER_FIELD_LEFT_MS].value * 1000;
+    char *name = text_new(fields[TIMER_FIELD_NAME].bytes);
     struct letter *timer =
-        timer_set(actor, fields[TIMER_FIELD_NAME].bytes, due_us, (uint32_t)fields[TIMER_FIELD_PERIOD_MS].value);
+        name == NULL ? NULL : timer_set(actor, name, due_us, (uint32_t)fields[TIMER_FIELD_PERIOD_MS].value);
+    free(name);
     if (timer != NULL && due_us <= host_now_us(actor_host(actor))) {
         timer_fire(timer, position);
     }
@@ -159,6 +168,7 @@ static void open_packet(struct slot *slot, qvt_slice packet)
     if (actor == NULL) {
         return;
     }
+    actor->has_arrived = true;
     if (fields[PACKET_FIELD_STATE].type == WIRE_BYTES) {
         open_state(actor, fields[PACKET_FIELD_STATE].bytes);
     }

@@ -1,11 +1,11 @@
 /* Each slot of a host follows its record at the tracker, and moves between silos. state.h has the phases.
  *
  * slot_follow takes a new record. It ends the move under way, and then keeps or drops the slot's actors. In a move, the
- * holder saves the actors, sends their packets in chunks, and asks the tracker for the release. The target keeps the
- * packets aside, and opens them when the record names it as the holder.
+ * holder first waits for an answer of the target. Then it saves the actors, sends their packets in chunks, and asks
+ * the tracker for the release. The target keeps the packets aside, and opens them when the record names it as the holder.
  *
- * The holder repeats a chunk that fails, and its request to the tracker, with growing pauses. It gives the move up if a
- * call takes too long, a save fails, memory is out, the target is ending, or an operator cancels. The slot then stays. */
+ * The holder repeats a chunk that fails, and its request to the tracker, with growing pauses. It gives the move up for each of
+ * the contract's MoveFailures. The slot then stays. */
 #include <inttypes.h>
 
 #include "base/check.h"
@@ -36,6 +36,7 @@ static void slot_enter(struct slot *slot, enum slot_phase phase)
     report->moving_slots += (uint32_t)(is_moving(phase) - is_moving(slot->phase));
     slot->phase = phase;
     slot->move.pause_ms = 0;
+    slot->move.since_us = host_now_us(slot->type->host);
 }
 
 /* Calls on_move for the move that the record shows. Releases the lock meanwhile. */
@@ -54,7 +55,7 @@ static void slot_tell(struct slot *slot, qvt_move_step step)
 static enum slot_phase phase_by(const struct home_slot *record, uint64_t incarnation)
 {
     if (incarnation != 0 && record->holder == incarnation) {
-        return record->target == 0 ? SLOT_HELD : SLOT_STOPPING;
+        return record->target == 0 ? SLOT_HELD : SLOT_ASKING;
     }
     return incarnation != 0 && record->target == incarnation ? SLOT_COMING : SLOT_ELSEWHERE;
 }
@@ -62,7 +63,16 @@ static enum slot_phase phase_by(const struct home_slot *record, uint64_t incarna
 static void keep_messages(struct actor *actor)
 {
     for (struct list *node = actor->mailbox.next; node != &actor->mailbox; node = node->next) {
-        LIST_ENTRY(node, struct letter, node)->has_travelled = false;
+        struct letter *letter = LIST_ENTRY(node, struct letter, node);
+        letter->is_packed = letter->has_travelled = false;
+    }
+}
+
+static void mark_travelled(struct actor *actor)
+{
+    for (struct list *node = actor->mailbox.next; node != &actor->mailbox; node = node->next) {
+        struct letter *letter = LIST_ENTRY(node, struct letter, node);
+        letter->has_travelled = letter->is_packed;
     }
 }
 
@@ -71,12 +81,22 @@ static void count_actor(struct actor *actor)
     actor->slot->move.actors++;
 }
 
+static void tell_begun(struct slot *slot)
+{
+    slot_each_actor(slot, count_actor);
+    slot_tell(slot, QVT_MOVE_BEGUN);
+}
+
 /* Tells of the end of the move under way, while the slot's actors still wait. Packets count only under the term that they
  * were sent for: under any other, somebody may have run the actors since. */
 static void end_move(struct slot *slot, const struct home_slot *record, bool is_held)
 {
     struct host *host = slot->type->host;
     const bool is_done = record->term == slot->record.target_term;
+    if (slot_runs_actors(slot)) {
+        slot_enter(slot, SLOT_GIVING_UP);
+        tell_begun(slot);
+    }
     if (slot->phase == SLOT_COMING) {
         if (is_held && is_done) {
             slot_tell(slot, QVT_MOVE_ARRIVED);
@@ -97,6 +117,9 @@ static void end_move(struct slot *slot, const struct home_slot *record, bool is_
         }
         slot_tell(slot, QVT_MOVE_LEFT);
     }
+    if (slot->move.target != NULL) {
+        slot->move.target->moves--;
+    }
     host->arriving_bytes -= slot->move.total;
     buf_deinit(&slot->move.packets);
     deadlines_remove(&host->moves, &slot->due);
@@ -114,20 +137,19 @@ void slot_follow(struct slot *slot, const struct home_slot *record)
         end_move(slot, record, is_held);
     }
     slot->record = *record;
-    slot_enter(slot, is_held ? SLOT_HELD : next);
+    slot_enter(slot, next);
     slot_each_actor(slot, keeps_actors ? actor_settle : actor_drop);
-    if (next == SLOT_STOPPING) {
-        slot_enter(slot, SLOT_STOPPING);
-        slot_each_actor(slot, count_actor);
-        slot_tell(slot, QVT_MOVE_BEGUN);
-        slot_each_actor(slot, actor_settle);
+    if (next == SLOT_ASKING) {
         move_hurry(slot);
     }
 }
 
 /* --- the steps of a move --- */
 
-#define CHUNK_BYTES (1u << 20)
+/* Chunks grow while the target takes them quickly. So a slow link shows its progress often enough. */
+#define CHUNK_FIRST_BYTES (64u << 10)
+#define CHUNK_MOST_BYTES (1u << 20)
+#define CHUNK_QUICK_US 1000000
 #define RETRY_BYTES 4096u /* a chunk after a failure is small, because it may well fail too */
 
 /* The first pause after a failed chunk is short, because mostly the target just has not seen the move yet. */
@@ -167,16 +189,63 @@ static struct slot *find_move(const struct host *host, const struct move_name *m
 
 /* --- the holder --- */
 
-static void give_up(struct slot *slot, const char *why)
+static void give_up(struct slot *slot, enum proto_move_failure failure)
 {
-    slot->move.why = why;
-    slot_enter(slot, SLOT_GIVING_UP);
+    slot->move.failure = failure;
+    if (move_failure_is_of_link(failure)) {
+        target_rest(slot->type->host, slot->move.target);
+    }
+    slot_enter(slot, slot_runs_actors(slot) ? SLOT_DECLINING : SLOT_GIVING_UP);
 }
 
-const char *host_why_given_up(const struct host *host, const struct move_name *move)
+/* Gives the move up if the moment has come. Otherwise its next step is then at the latest. */
+static void wait_until(struct slot *slot, int64_t until_us, enum proto_move_failure failure)
 {
-    const struct slot *slot = find_move(host, move, SLOT_GIVING_UP);
-    return slot == NULL ? NULL : slot->move.why;
+    if (until_us <= host_now_us(slot->type->host)) {
+        give_up(slot, failure);
+    } else {
+        step_at(slot, until_us);
+    }
+}
+
+static int64_t call_timeout_us(const struct host *host)
+{
+    return (int64_t)host->options.call_timeout_ms * 1000;
+}
+
+static int64_t ping_timeout_us(const struct host *host)
+{
+    return (int64_t)host->options.ping_timeout_ms * 1000;
+}
+
+static int64_t later_us(int64_t a_us, int64_t b_us)
+{
+    return a_us > b_us ? a_us : b_us;
+}
+
+/* A slot without actors has nothing to send, so it moves without an answer. */
+static void ask_target(struct slot *slot)
+{
+    struct host *host = slot->type->host;
+    const bool has_actors = !list_is_empty(&slot->actors);
+    if (slot->move.target == NULL) {
+        slot->move.target = target_get(host, slot->record.target);
+        if (slot->move.target == NULL) {
+            give_up(slot, MOVE_FAILURE_NO_MEMORY);
+            return;
+        }
+        slot->move.target->moves++;
+        if (has_actors) {
+            target_ask(host, slot->move.target);
+        }
+    }
+    if (has_actors && slot->move.target->is_asked) {
+        wait_until(slot, slot->move.target->asked_us + ping_timeout_us(host), MOVE_FAILURE_UNREACHABLE);
+    } else {
+        slot_enter(slot, SLOT_STOPPING);
+        tell_begun(slot);
+        slot_each_actor(slot, actor_settle);
+    }
 }
 
 /* The actors are saved from the front, so the search from the back ends soon. */
@@ -191,59 +260,74 @@ static bool has_stopped(const struct slot *slot)
     return true;
 }
 
-/* When the oldest call that runs has taken too long, or a call that begins now. */
-static int64_t first_timeout_us(const struct slot *slot, int64_t now_us)
+/* Since when the oldest call of the slot has been running, or no thread has worked for any move. */
+static int64_t held_up_since_us(const struct slot *slot)
 {
-    int64_t oldest_us = now_us;
-    for (struct list *node = slot->actors.next; node != &slot->actors; node = node->next) {
-        const struct actor *actor = LIST_ENTRY(node, struct actor, in_slot);
-        oldest_us = actor->is_busy && actor->began_us < oldest_us ? actor->began_us : oldest_us;
+    const struct host *host = slot->type->host;
+    int64_t since_us = later_us(slot->move.since_us, host->moved_us);
+    for (struct list *node = host->busy.next; node != &host->busy; node = node->next) {
+        const struct actor *actor = LIST_ENTRY(node, struct actor, in_ready);
+        since_us = actor->slot == slot ? host_earlier_us(since_us, actor->began_us) : since_us;
     }
-    return oldest_us + (int64_t)slot->type->host->options.call_timeout_ms * 1000;
-}
-
-static void await_calls(struct slot *slot)
-{
-    const int64_t now_us = host_now_us(slot->type->host);
-    if (slot->move.check_us <= now_us) {
-        slot->move.check_us = first_timeout_us(slot, now_us);
-    }
-    if (slot->move.check_us <= now_us) {
-        give_up(slot, "a call takes longer than call_timeout_ms");
-    } else {
-        step_at(slot, slot->move.check_us);
-    }
+    return since_us;
 }
 
 static void stop_actors(struct slot *slot)
 {
     if (!has_stopped(slot)) {
-        await_calls(slot);
+        wait_until(slot, held_up_since_us(slot) + call_timeout_us(slot->type->host), MOVE_FAILURE_CALL_TOO_LONG);
     } else if (packets_write(slot) != QVT_OK) {
-        give_up(slot, "no memory for the packets");
+        give_up(slot, MOVE_FAILURE_NO_MEMORY);
     } else {
         slot->move.actors = packets_count(buf_slice(&slot->move.packets));
+        slot->move.chunk_bytes = CHUNK_FIRST_BYTES;
         slot_enter(slot, SLOT_SENDING);
         slot_tell(slot, QVT_MOVE_PACKED);
     }
 }
 
-static void send_packets(struct slot *slot)
+/* The target can use the packets as soon as it has their last byte, even if its answer gets lost. So messages count as
+ * travelled when that byte is sent. It is sent alone, when the target has confirmed all the others. */
+static void send_chunk(struct slot *slot)
 {
     struct host *host = slot->type->host;
     struct move *move = &slot->move;
-    const size_t left = move->packets.len - move->taken;
-    if (left == 0) {
+    size_t left = move->packets.len - move->taken;
+    if (move->has_messages && left > 1) {
+        left--;
+    } else if (move->has_messages) {
+        slot_each_actor(slot, mark_travelled);
+    }
+    const qvt_slice data =
+        qvt_slice_make(move->packets.data + move->taken, left < move->chunk_bytes ? left : move->chunk_bytes);
+    const struct chunk chunk = {name_of(slot), host->incarnation, move->packets.len, move->taken, data};
+    move->is_sending = true;
+    move->sent_us = host_now_us(host);
+    pthread_mutex_unlock(&host->lock);
+    host->driver.send(host->driver.data, slot->record.target, &chunk);
+    pthread_mutex_lock(&host->lock);
+}
+
+/* A chunk of any slot counts as progress, because the slots share the link and the target's max_arriving_bytes. */
+static void send_packets(struct slot *slot)
+{
+    const struct move *move = &slot->move;
+    if (move->taken == move->packets.len) {
+        move->target->rest_us = move->taken > 0 ? 0 : move->target->rest_us;
         slot_enter(slot, SLOT_RELEASING);
         slot_tell(slot, QVT_MOVE_SENT);
         return;
     }
-    const size_t most = move->pause_ms == 0 ? CHUNK_BYTES : RETRY_BYTES;
-    const qvt_slice data = qvt_slice_make(move->packets.data + move->taken, left < most ? left : most);
-    const struct chunk chunk = {name_of(slot), host->incarnation, move->packets.len, move->taken, data};
-    pthread_mutex_unlock(&host->lock);
-    host->driver.send(host->driver.data, slot->record.target, &chunk);
-    pthread_mutex_lock(&host->lock);
+    const int64_t patience_us = later_us(call_timeout_us(slot->type->host), ping_timeout_us(slot->type->host));
+    wait_until(slot, later_us(move->since_us, move->target->taken_us) + patience_us, MOVE_FAILURE_NO_PROGRESS);
+    if (slot->phase == SLOT_SENDING && !move->is_sending) {
+        send_chunk(slot);
+    }
+}
+
+static bool asks_for_end(const struct slot *slot)
+{
+    return slot->phase == SLOT_DECLINING || slot->phase >= SLOT_RELEASING;
 }
 
 static void ask_for_end(struct slot *slot)
@@ -253,7 +337,7 @@ static void ask_for_end(struct slot *slot)
     buf_deinit(&slot->move.packets);
     step_after_pause(slot, END_PAUSE_FIRST_MS);
     pthread_mutex_unlock(&host->lock);
-    host->driver.end_move(host->driver.data, &name, slot->phase == SLOT_GIVING_UP);
+    host->driver.end_move(host->driver.data, &name, slot->move.failure);
     pthread_mutex_lock(&host->lock);
 }
 
@@ -263,8 +347,11 @@ void move_step(struct slot *slot)
     if (slot->type->host->is_closing) {
         return;
     }
-    if (slot->phase < SLOT_RELEASING && (slot->record.is_cancelled || slot->has_failed_save)) {
-        give_up(slot, slot->has_failed_save ? "an actor could not be saved" : "an operator cancelled it");
+    if (!asks_for_end(slot) && (slot->record.is_cancelled || slot->has_failed_save)) {
+        give_up(slot, slot->has_failed_save ? MOVE_FAILURE_SAVE_FAILED : MOVE_FAILURE_CANCELLED);
+    }
+    if (slot->phase == SLOT_ASKING) {
+        ask_target(slot);
     }
     if (slot->phase == SLOT_STOPPING) {
         stop_actors(slot);
@@ -272,9 +359,29 @@ void move_step(struct slot *slot)
     if (slot->phase == SLOT_SENDING) {
         send_packets(slot);
     }
-    if (slot->phase >= SLOT_RELEASING) {
+    if (asks_for_end(slot)) {
         ask_for_end(slot);
     }
+}
+
+static void repeat_chunk(struct slot *slot)
+{
+    slot->move.is_sending = false;
+    slot->move.chunk_bytes = RETRY_BYTES;
+    step_after_pause(slot, CHUNK_PAUSE_FIRST_MS);
+}
+
+static void note_progress(struct slot *slot, uint64_t received)
+{
+    struct move *move = &slot->move;
+    move->target->taken_us = host_now_us(slot->type->host);
+    if (move->chunk_bytes < CHUNK_MOST_BYTES && move->target->taken_us < move->sent_us + CHUNK_QUICK_US) {
+        move->chunk_bytes *= 2;
+    }
+    move->is_sending = false;
+    move->taken = received;
+    move->pause_ms = 0;
+    move_hurry(slot);
 }
 
 void host_chunk_taken(struct host *host, const struct move_name *move, uint64_t received)
@@ -282,12 +389,10 @@ void host_chunk_taken(struct host *host, const struct move_name *move, uint64_t 
     pthread_mutex_lock(&host->lock);
     struct slot *slot = find_move(host, move, SLOT_SENDING);
     if (slot != NULL && received > slot->move.taken && received <= slot->move.packets.len) {
-        slot->move.taken = received;
-        slot->move.pause_ms = 0;
-        move_hurry(slot);
+        note_progress(slot, received);
     } else if (slot != NULL) {
         slot->move.taken = 0;
-        step_after_pause(slot, CHUNK_PAUSE_FIRST_MS);
+        repeat_chunk(slot);
     }
     pthread_mutex_unlock(&host->lock);
 }
@@ -297,7 +402,7 @@ uint32_t host_chunk_failed(struct host *host, const struct move_name *move)
     pthread_mutex_lock(&host->lock);
     struct slot *slot = find_move(host, move, SLOT_SENDING);
     if (slot != NULL) {
-        step_after_pause(slot, CHUNK_PAUSE_FIRST_MS);
+        repeat_chunk(slot);
     }
     pthread_mutex_unlock(&host->lock);
     return slot == NULL ? 0 : slot->move.pause_ms;
@@ -308,7 +413,7 @@ void host_chunk_refused(struct host *host, const struct move_name *move)
     pthread_mutex_lock(&host->lock);
     struct slot *slot = find_move(host, move, SLOT_SENDING);
     if (slot != NULL) {
-        give_up(slot, "the target is ending");
+        give_up(slot, MOVE_FAILURE_TARGET_ENDING);
         move_hurry(slot);
     }
     pthread_mutex_unlock(&host->lock);
@@ -372,4 +477,170 @@ qvt_status host_receive(struct host *host, const struct chunk *chunk, uint64_t *
     }
     pthread_mutex_unlock(&host->lock);
     return status;
+}
+
+/* --- what a holder knows of the silos that its slots move to --- */
+
+/* Before a move stops any actor, the holder pings the target. One answer serves all moves that wait for it. If none comes,
+ * the holder gives these moves up, and the tracker bars the target (rules/home_links.h).
+ *
+ * The holder goes on pinging a barred target, which keeps no caller waiting. When it answers, the holder tells the tracker.
+ * Before that, the target rests. Its rest grows with each failure, because a target may answer and yet take no packets. */
+
+#define PING_SOON_US 100000   /* after a failed ping, while moves wait for an answer */
+#define PING_LATER_US 1000000 /* otherwise */
+#define REST_FIRST_US INT64_C(1000000)
+#define REST_LONGEST_US INT64_C(256000000)
+#define KEEP_US INT64_C(60000000) /* after its last move or bar */
+
+static struct target *find_target(const struct host *host, uint64_t incarnation)
+{
+    for (struct list *node = host->targets.next; node != &host->targets; node = node->next) {
+        struct target *target = LIST_ENTRY(node, struct target, node);
+        if (target->incarnation == incarnation) {
+            return target;
+        }
+    }
+    return NULL;
+}
+
+/* The end of a ping sets the next step, so a target is never freed during one. */
+static void schedule_target(struct host *host, struct target *target, int64_t due_us)
+{
+    if (!target->is_pinged) {
+        host_set_due(host, &host->pings, &target->due, due_us);
+    }
+}
+
+static struct target *add_target(struct host *host, uint64_t incarnation)
+{
+    const bool has_room = deadlines_reserve(&host->pings, host->target_count + 1) == QVT_OK;
+    struct target *target = has_room ? malloc(sizeof *target) : NULL;
+    if (target != NULL) {
+        *target = (struct target){.due.index = DEADLINE_NONE, .incarnation = incarnation};
+        list_push_back(&host->targets, &target->node);
+        host->target_count++;
+        schedule_target(host, target, host_now_us(host) + KEEP_US);
+    }
+    return target;
+}
+
+struct target *target_get(struct host *host, uint64_t incarnation)
+{
+    struct target *target = find_target(host, incarnation);
+    target = target != NULL ? target : add_target(host, incarnation);
+    if (target != NULL) {
+        target->used_us = host_now_us(host);
+    }
+    return target;
+}
+
+void target_free(struct host *host, struct target *target)
+{
+    deadlines_remove(&host->pings, &target->due);
+    list_remove(&target->node);
+    host->target_count--;
+    free(target);
+}
+
+void target_ask(struct host *host, struct target *target)
+{
+    if (!target->is_asked) {
+        target->is_asked = true;
+        target->asked_us = host_now_us(host);
+        schedule_target(host, target, target->asked_us);
+    }
+}
+
+/* All moves to a target fail at about the same time, and count as one failure. */
+void target_rest(struct host *host, struct target *target)
+{
+    const int64_t now_us = host_now_us(host);
+    if (target->rest_until_us <= now_us) {
+        target->rest_us = target->rest_us == 0 ? REST_FIRST_US : host_earlier_us(4 * target->rest_us, REST_LONGEST_US);
+        target->rest_until_us = now_us + target->rest_us;
+    }
+}
+
+static bool type_bars(const struct host_type *type, uint64_t target)
+{
+    return home_links_bar(&type->links, type->host->incarnation, target);
+}
+
+static bool is_barred(const struct host *host, const struct target *target)
+{
+    for (size_t i = 0; i < host->options.type_count; i++) {
+        if (type_bars(&host->types[i], target->incarnation)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void target_step(struct host *host, struct target *target)
+{
+    const int64_t now_us = host_now_us(host);
+    const bool has_bar = is_barred(host, target);
+    if (target->moves > 0 || has_bar) {
+        target->used_us = now_us;
+    }
+    if (target->used_us + KEEP_US <= now_us) {
+        target_free(host, target);
+    } else if ((target->is_asked || has_bar) && !host->is_closing) {
+        target->is_pinged = true;
+        pthread_mutex_unlock(&host->lock);
+        host->driver.ping(host->driver.data, target->incarnation);
+        pthread_mutex_lock(&host->lock);
+    } else {
+        schedule_target(host, target, target->used_us + KEEP_US);
+    }
+}
+
+static void hurry_asking_moves(struct host_type *type, const struct target *target)
+{
+    for (struct slot *slot = type->slots; slot < type->slots + HOME_SLOTS; slot++) {
+        if (slot->phase == SLOT_ASKING && slot->move.target == target) {
+            move_hurry(slot);
+        }
+    }
+}
+
+/* Releases the lock meanwhile. */
+static void take_answer(struct host *host, struct target *target)
+{
+    target->is_asked = false;
+    for (struct host_type *type = host->types; type < host->types + host->options.type_count; type++) {
+        hurry_asking_moves(type, target);
+        if (target->rest_until_us <= host_now_us(host) && type_bars(type, target->incarnation) && !host->is_closing) {
+            pthread_mutex_unlock(&host->lock);
+            host->driver.tell_reached(host->driver.data, type->functions->actor_type, target->incarnation);
+            pthread_mutex_lock(&host->lock);
+        }
+    }
+}
+
+void host_ping_ended(struct host *host, uint64_t incarnation, bool is_answered)
+{
+    pthread_mutex_lock(&host->lock);
+    struct target *target = find_target(host, incarnation);
+    const int64_t now_us = host_now_us(host);
+    target->is_pinged = false;
+    if (is_answered) {
+        take_answer(host, target);
+    }
+    const bool is_awaited = target->is_asked && now_us < target->asked_us + ping_timeout_us(host);
+    schedule_target(host, target, now_us + (is_awaited ? PING_SOON_US : PING_LATER_US));
+    pthread_mutex_unlock(&host->lock);
+}
+
+void targets_follow(struct host_type *type, qvt_slice first_block)
+{
+    struct host *host = type->host;
+    home_links_read(first_block, &type->links);
+    for (const struct home_link *link = type->links.list; link < type->links.list + type->links.count; link++) {
+        struct target *target = type_bars(type, link->target) ? target_get(host, link->target) : NULL;
+        if (target != NULL) {
+            schedule_target(host, target, host_now_us(host));
+        }
+    }
 }

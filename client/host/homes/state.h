@@ -12,11 +12,38 @@
 #include "client/core/text_map.h"
 
 /*   ELSEWHERE --it moves here--> COMING --released--> HELD        ELSEWHERE --its holder is gone--> HELD
- *   HELD --it moves away--> STOPPING --all saved--> SENDING --all taken--> RELEASING --released--> ELSEWHERE
- *   STOPPING, SENDING --a call or a save fails, the target is ending, or an operator cancels--> GIVING_UP
- *   STOPPING, SENDING, GIVING_UP --the slot stays--> HELD, from memory
+ *   HELD --it moves away--> ASKING --the target answers, or the slot has no actors--> STOPPING
+ *   STOPPING --all saved--> SENDING --all taken--> RELEASING --released--> ELSEWHERE
+ *   ASKING --no answer, or an operator cancels--> DECLINING
+ *   STOPPING, SENDING --a call or a save fails, the target takes no packets, or an operator cancels--> GIVING_UP
+ *   ASKING, DECLINING, STOPPING, SENDING, GIVING_UP --the slot stays--> HELD, from memory
  *   RELEASING --the slot stays--> HELD, from storage */
-enum slot_phase { SLOT_ELSEWHERE, SLOT_COMING, SLOT_HELD, SLOT_STOPPING, SLOT_SENDING, SLOT_RELEASING, SLOT_GIVING_UP };
+enum slot_phase {
+    SLOT_ELSEWHERE,
+    SLOT_COMING,
+    SLOT_HELD,
+    SLOT_ASKING,
+    SLOT_DECLINING,
+    SLOT_STOPPING,
+    SLOT_SENDING,
+    SLOT_RELEASING,
+    SLOT_GIVING_UP
+};
+
+/* A silo that slots move to. */
+struct target {
+    struct list node;    /* in host.targets */
+    struct deadline due; /* in host.pings, unless it is pinged */
+    uint64_t incarnation;
+    uint32_t moves; /* that point to it */
+    bool is_pinged; /* the driver has a ping under way */
+    bool is_asked;  /* it has not answered since asked_us */
+    int64_t asked_us;
+    int64_t taken_us; /* when it last took a chunk */
+    int64_t used_us;  /* when it last had a move, or was barred */
+    int64_t rest_us;  /* the length of its last rest; 0: it has taken a slot since */
+    int64_t rest_until_us;
+};
 
 /* Only the driver's thread changes record, phase and move. */
 struct slot {
@@ -27,14 +54,19 @@ struct slot {
     bool has_failed_save;
     struct list actors; /* actor.in_slot, the least recently used first */
     struct move {
-        struct buf packets; /* the contract's Packets, on their way out or in */
-        uint64_t total;     /* COMING: their size; 0: no chunk has come */
-        uint64_t taken;     /* SENDING: how much the target has */
-        int64_t check_us;   /* STOPPING: no call is too long before this moment */
-        int64_t came_us;    /* COMING: when the first chunk came */
-        uint32_t pause_ms;  /* before the last attempt */
+        struct buf packets;    /* the contract's Packets, on their way out or in */
+        uint64_t total;        /* COMING: their size; 0: no chunk has come */
+        uint64_t taken;        /* SENDING: how much the target has */
+        struct target *target; /* on the holder, from the first step on */
+        int64_t since_us;      /* when the phase began */
+        int64_t sent_us;       /* SENDING: when the last chunk was sent */
+        bool is_sending;       /* SENDING: that chunk is under way */
+        uint32_t chunk_bytes;  /* SENDING: the most that the next chunk has */
+        bool has_messages;     /* SENDING: in the packets */
+        int64_t came_us;       /* COMING: when the first chunk came */
+        uint32_t pause_ms;     /* before the last attempt */
         uint32_t actors;
-        const char *why; /* GIVING_UP: the cause */
+        enum proto_move_failure failure; /* DECLINING, GIVING_UP: the cause */
     } move;
 };
 
@@ -45,6 +77,7 @@ struct host_type {
     struct text_map actors; /* actor.node */
     uint32_t held;          /* slots */
     struct census_sketch called;
+    struct home_links links;
     struct slot slots[HOME_SLOTS];
 };
 
@@ -54,12 +87,22 @@ struct letter {
     struct actor *actor;
     enum letter_kind { LETTER_POSTED, LETTER_ARRIVED, LETTER_TIMER } kind;
     void *context;
-    bool has_travelled;    /* it is in a packet that another silo may open */
-    struct list in_timers; /* in actor.timers while the timer is set */
-    struct deadline due;   /* in host.timers until it fires */
+    bool is_packed;         /* a copy is in move.packets */
+    bool has_travelled;     /* it is in a packet that another silo may open */
+    struct text_node named; /* in actor.timer_names while the timer is set */
+    struct list in_timers;  /* in actor.timers while the timer is set */
+    struct deadline due;    /* in host.timers until it fires */
     uint32_t period_ms;
     size_t len;
     char bytes[]; /* the message or the timer's name, and a NUL */
+};
+
+/* Where an actor waits for its turn. The turns of moves get only a part of the threads. */
+enum queue {
+    QUEUE_CALLS,
+    QUEUE_MOVES,    /* saves and ends of actors that leave, and restores of arrived actors that have mail */
+    QUEUE_ARRIVALS, /* restores of other arrived actors; nobody waits for them */
+    QUEUES
 };
 
 /* It exists while it runs or anything waits for it. So two objects of one actor never run in this process. */
@@ -68,15 +111,18 @@ struct actor {
     struct text_node node;
     struct slot *slot;
     struct list in_slot;
-    struct list in_ready; /* in host.ready; during a turn in host.busy */
+    struct list in_ready; /* in one of host.ready; during a turn in host.busy */
+    enum queue queue;
     struct list mailbox;
     struct list timers;
-    uint32_t waiting;       /* messages in the mailbox */
-    uint32_t returning;     /* its letters in host.returns */
-    qvt_homed_state *state; /* that it came with, or was saved with; one block of memory */
-    bool is_running;        /* between restore and end */
-    bool is_saved;          /* and has handled nothing since */
-    bool must_end;          /* its object is out of date. Mailbox, timers and state are for the next object */
+    struct text_map timer_names; /* letter.named */
+    uint32_t waiting;            /* messages in the mailbox */
+    uint32_t returning;          /* its letters in host.returns */
+    qvt_homed_state *state;      /* that it came with, or was saved with; one block of memory */
+    bool has_arrived;            /* in a packet, and has not started since */
+    bool is_running;             /* between restore and end */
+    bool is_saved;               /* and has handled nothing since */
+    bool must_end;               /* its object is out of date. Mailbox, timers and state are for the next object */
     /* Of the turn under way: */
     bool is_busy;
     int64_t began_us;
@@ -98,13 +144,20 @@ struct host {
     char store_id[QVT_STORE_ID_MAX + 1]; /* that has the claims; "": the silo is registering */
     bool has_newer_record;               /* the watch has shown an older record than the host has */
     int64_t lease_until_us;
-    struct list ready;   /* actors that wait for a turn */
-    struct list busy;    /* actors that have a turn */
-    struct list returns; /* letters for on_returned */
+    struct list ready[QUEUES]; /* actors that wait for a turn */
+    struct list busy;          /* actors that have a turn */
+    struct list returns;       /* letters for on_returned */
     struct deadlines timers;
     struct deadlines moves; /* has room for all slots */
-    size_t timer_count;     /* that are set; timers has room for them */
-    int64_t advance_us;     /* when the driver calls host_advance next; 0: at once */
+    struct deadlines pings; /* has room for all targets */
+    struct list targets;
+    size_t target_count;
+    uint32_t workers;    /* threads inside host_serve */
+    uint32_t movers;     /* those of them that are in the turn of a move */
+    int64_t moved_us;    /* when such a turn last began or ended */
+    bool has_moved_last; /* the last turn that began was such a turn */
+    size_t timer_count;  /* that are set; timers has room for them */
+    int64_t advance_us;  /* when the driver calls host_advance next; 0: at once */
     uint64_t arriving_bytes;
     struct host_counts counts;
     bool is_returning; /* a thread is inside actor_return_next */
@@ -117,6 +170,11 @@ struct host {
 static inline int64_t host_now_us(const struct host *host)
 {
     return clock_monotonic_us(host->driver.clock);
+}
+
+static inline int64_t host_earlier_us(int64_t a_us, int64_t b_us)
+{
+    return a_us < b_us ? a_us : b_us;
 }
 
 static inline bool host_has_lease(const struct host *host)
@@ -132,6 +190,12 @@ static inline bool host_type_may_run(const struct host_type *type)
 static inline uint32_t slot_index(const struct slot *slot)
 {
     return (uint32_t)(slot - slot->type->slots);
+}
+
+/* The actors go on until the holder knows that it can reach the target, because nothing was sent before. */
+static inline bool slot_runs_actors(const struct slot *slot)
+{
+    return slot->phase >= SLOT_HELD && slot->phase < SLOT_STOPPING;
 }
 
 static inline struct host *actor_host(const struct actor *actor)
@@ -166,7 +230,7 @@ static inline char *copy_with_nul(char *out, qvt_slice bytes)
 /* NULL: the type has no homes here. Needs no lock. */
 struct host_type *host_type_find(const struct host *host, const char *actor_type);
 
-/* Puts the item into host.timers or host.moves, and wakes the driver if that is needed. */
+/* Puts the item into host.timers, host.moves or host.pings, and wakes the driver if that is needed. */
 void host_set_due(struct host *host, struct deadlines *heap, struct deadline *item, int64_t due_us);
 
 /* --- slot.c --- */
@@ -183,6 +247,22 @@ void move_hurry(struct slot *slot);
 /* Takes that step. Releases the lock meanwhile. */
 void move_step(struct slot *slot);
 
+/* Finds or makes the target. NULL: out of memory. */
+struct target *target_get(struct host *host, uint64_t incarnation);
+void target_free(struct host *host, struct target *target);
+
+/* Pings the target until it answers. The answer clears is_asked, and hurries the moves that are ASKING. */
+void target_ask(struct host *host, struct target *target);
+
+/* A move to the target has failed, so the tracker will not hear for a while that it answers. */
+void target_rest(struct host *host, struct target *target);
+
+/* Pings or frees the target, if that is due. Releases the lock meanwhile. */
+void target_step(struct host *host, struct target *target);
+
+/* Takes the links of the encoded HomeBlock, and pings the targets that they bar. */
+void targets_follow(struct host_type *type, qvt_slice first_block);
+
 /* --- actor.c --- */
 
 /* Finds or makes the actor. Call actor_settle afterwards. NULL: out of memory. */
@@ -198,7 +278,7 @@ struct letter *letter_new(enum letter_kind kind, qvt_slice bytes);
 void actor_queue(struct actor *actor, struct list *position, struct letter *letter);
 
 /* Sets or replaces a timer. NULL: out of memory. */
-struct letter *timer_set(struct actor *actor, qvt_slice name, int64_t due_us, uint32_t period_ms);
+struct letter *timer_set(struct actor *actor, const char *name, int64_t due_us, uint32_t period_ms);
 
 /* Puts the timer into its actor's mailbox, in front of the position. */
 void timer_fire(struct letter *timer, struct list *position);

@@ -222,7 +222,7 @@ static void release(qvt_silo *silo)
     modules_forget(&silo->modules);
     homes_stop(silo->homes);
     /* If the application's threads have left calls of end or on_returned, these still need the client. */
-    while (silo->homes != NULL && silo->homes->host != NULL && host_work(silo->homes->host, false)) {}
+    while (silo->homes != NULL && silo->homes->host != NULL && host_work(silo->homes->host)) {}
     if (callback_thread_is_stuck(silo)) {
         silence_client(silo);
         if (callback_thread_take_silo(silo)) {
@@ -343,7 +343,7 @@ void qvt_silo_work(qvt_silo *silo)
         qvt_silo_wait(silo, NULL);
         return;
     }
-    while (host_work(silo->homes->host, true)) {}
+    host_serve(silo->homes->host);
 }
 
 qvt_status qvt_silo_read_homes(qvt_silo *silo, qvt_homes_report *out)

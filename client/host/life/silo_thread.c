@@ -554,19 +554,8 @@ static void leave(qvt_silo *silo)
     pthread_mutex_unlock(&silo->lock);
 }
 
-static void log_unsaved(qvt_client *client, uint32_t actors)
-{
-    const struct log log = log_of(client);
-    log_write(&log, LOG_ERROR, "actors not saved", log_uint("actors", actors),
-              log_text("message", "their last save failed, so they start again from what the storage has"));
-}
-
 static void end(qvt_silo *silo)
 {
-    const uint32_t unsaved = silo->homes == NULL ? 0 : host_count(silo->homes->host).unsaved;
-    if (unsaved > 0) {
-        log_unsaved(silo->client, unsaved);
-    }
     life_give_signals(silo);
     homes_stop(silo->homes);
     pthread_mutex_lock(&silo->lock);

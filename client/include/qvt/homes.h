@@ -101,12 +101,12 @@ typedef struct qvt_returned_message {
     qvt_slice bytes;
     void *context;                /* of qvt_silo_post; NULL for a message that came from another silo */
     const qvt_found_silo *holder; /* the silo that has the actor now; NULL: unknown, so the sender tries again later */
-    bool has_travelled;           /* it went along in a packet, so the new silo handles it if the move succeeds */
+    bool has_travelled;           /* the target took it in a packet, and handles it if the move succeeds */
 } qvt_returned_message;
 
 /* The steps of a slot's move. */
 typedef enum qvt_move_step {
-    QVT_MOVE_BEGUN,    /* on the holder: the actors are being stopped */
+    QVT_MOVE_BEGUN,    /* on the holder: it stops the actors; if the target did not answer, the end follows at once */
     QVT_MOVE_PACKED,   /* they are saved, and their packets are being sent */
     QVT_MOVE_SENT,     /* the target has all packets; the holder asks the tracker for the release */
     QVT_MOVE_LEFT,     /* the end: another silo holds the slot */
@@ -137,14 +137,16 @@ typedef struct qvt_homes_options {
     const char *peer_listen;     /* "ADDR:PORT" where packets arrive; NULL: a free port on the silo's address */
     uint32_t peer_port;          /* the port that other silos connect to; 0: the one that this silo listens on */
     uint32_t max_waiting;        /* messages of one actor; default 4096 */
-    uint32_t call_timeout_ms;    /* if a call holds up a move for so long, the silo gives the move up; default 10000 */
+    uint32_t call_timeout_ms;    /* a move that a call or its target holds up for so long is given up; default 10000 */
     uint64_t max_slot_bytes;     /* of the packets of a slot; states beyond it are read from storage; default 256 MiB */
     uint64_t max_arriving_bytes; /* of packets that wait here; further slots wait at their holders; default 1 GiB */
+    uint32_t
+        ping_timeout_ms; /* if the target of a move does not answer for so long, the move is given up; default 2000 */
 } qvt_homes_options;
 
 #define QVT_HOMES_OPTIONS_INIT                                                                                         \
     {                                                                                                                  \
-        sizeof(qvt_homes_options), NULL, 0, NULL, NULL, NULL, NULL, 0, 4096, 10000, 256u << 20, 1u << 30               \
+        sizeof(qvt_homes_options), NULL, 0, NULL, NULL, NULL, NULL, 0, 4096, 10000, 256u << 20, 1u << 30, 2000         \
     }
 
 /* Passes a message to an actor, which starts if it must. The bytes are copied. If the function returns OK, exactly one of
@@ -157,7 +159,7 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_silo_post(qvt_silo *silo, const char *acto
                                                 qvt_slice bytes, void *context);
 
 /* Runs actors on this thread until the silo has ended. Call it from each thread of your pool: without it, no actor runs
- * or moves. All these calls must have returned before you call qvt_silo_free. */
+ * or moves. Moves leave one of several threads to the other actors, and half of them while calls wait. All these calls must have returned before you call qvt_silo_free. */
 QVT_API void qvt_silo_work(qvt_silo *silo);
 
 /* Inside save: sets the state that travels. Copied. Without it, the actor starts from storage. NO_MEMORY. */
@@ -188,11 +190,12 @@ typedef struct qvt_homes_report {
     uint64_t actors_saved;   /* were saved and ended here, because they retired or the silo ended */
     uint64_t saves_failed;   /* also because storage had another etag */
     uint64_t moves_stayed;   /* moves that ended with QVT_MOVE_STAYED */
+    uint64_t actors_unsaved; /* were ended without a save: it failed, or the lease or the deadline was over */
 } qvt_homes_report;
 
 #define QVT_HOMES_REPORT_INIT                                                                                          \
     {                                                                                                                  \
-        sizeof(qvt_homes_report), 0, 0, 0, 0, 0, 0, 0, 0                                                               \
+        sizeof(qvt_homes_report), 0, 0, 0, 0, 0, 0, 0, 0, 0                                                            \
     }
 
 /* Writes the report. After the silo has ended, it is final. Any thread, callbacks too. INVALID_ARGUMENT for a wrong size,

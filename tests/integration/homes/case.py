@@ -42,6 +42,7 @@ class Case(harness.TestCase):
 
     def start_silo(self, name, version="1.0.0", environment=None, **settings):
         settings.setdefault("call_timeout_ms", harness.PATIENCE_S * 1000)
+        settings.setdefault("ping_timeout_ms", harness.PATIENCE_S * 1000)
         silo = Silo(name, version, self.database, self.environment | (environment or {}), settings)
         self.addCleanup(silo.close)
         self.silos.append(silo)

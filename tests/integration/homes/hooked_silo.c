@@ -174,6 +174,7 @@ static void hook_homes(qvt_homes_options *homes)
     homes->peer_port = setting("HOOK_PEER_PORT", homes->peer_port);
     homes->max_waiting = setting("HOOK_MAX_WAITING", homes->max_waiting);
     homes->call_timeout_ms = setting("HOOK_CALL_TIMEOUT_MS", homes->call_timeout_ms);
+    homes->ping_timeout_ms = setting("HOOK_PING_TIMEOUT_MS", homes->ping_timeout_ms);
     homes->max_slot_bytes = setting("HOOK_MAX_SLOT_BYTES", homes->max_slot_bytes);
     homes->max_arriving_bytes = setting("HOOK_MAX_ARRIVING_BYTES", homes->max_arriving_bytes);
 }

@@ -80,6 +80,9 @@ static void send_chunk(void *data, uint64_t target, const struct chunk *chunk)
 {
     uint64_t received;
     (void)data;
+    if (scene.chunks_until_silence > 0 && --scene.chunks_until_silence == 0) {
+        return;
+    }
     if (!scene.is_cut && host_receive(scene.hosts[target], chunk, &received, NULL) == QVT_OK) {
         CU_ASSERT_EQUAL(host_receive(scene.hosts[target], chunk, &received, NULL), QVT_OK);
         host_chunk_taken(scene.hosts[chunk->sender], &chunk->move, received);
@@ -88,10 +91,22 @@ static void send_chunk(void *data, uint64_t target, const struct chunk *chunk)
     }
 }
 
-static void end_move(void *data, const struct move_name *move, bool is_given_up)
+static void ping(void *data, uint64_t target)
 {
-    scene.why = host_why_given_up(scene.hosts[data == names[S] ? S : T], move);
-    note(data, is_given_up ? "give-up" : "release", "");
+    host_ping_ended(scene.hosts[data == names[S] ? S : T], target, !scene.is_cut);
+}
+
+static void end_move(void *data, const struct move_name *move, enum proto_move_failure failure)
+{
+    (void)move;
+    scene.failure = failure;
+    note(data, failure != MOVE_FAILURE_UNSPECIFIED ? "give-up" : "release", "");
+}
+
+static void tell_reached(void *data, const char *actor_type, uint64_t target)
+{
+    (void)actor_type;
+    note(data, "reached-", names[target]);
 }
 
 static void give_back(void *data, const qvt_returned_message *message, uint64_t holder)
@@ -121,7 +136,8 @@ void scene_begin(qvt_without_lease without_lease, const qvt_homes_options *given
     options.types = &type;
     options.type_count = 1;
     for (int silo = S; silo <= T; silo++) {
-        const struct host_driver driver = {&clock, wake, send_chunk, end_move, give_back, note_call, names[silo]};
+        const struct host_driver driver = {&clock,       wake,      send_chunk, ping,       end_move,
+                                           tell_reached, give_back, note_call,  names[silo]};
         options.data = names[silo];
         CU_ASSERT_EQUAL_FATAL(host_new(&scene.hosts[silo], &options, &driver), QVT_OK);
         CU_ASSERT_FALSE(host_registers(scene.hosts[silo]));
@@ -150,13 +166,21 @@ void see(int silo, struct home_slot record)
     host_see(scene.hosts[silo], "store", "Order", slot / HOME_BLOCK_SLOTS, block);
 }
 
+void see_links(int silo, const struct home_links *links)
+{
+    struct buf block = BUF_INIT;
+    CU_ASSERT_EQUAL(home_links_write(&block, links), QVT_OK);
+    host_see_links(scene.hosts[silo], "store", "Order", buf_slice(&block));
+    buf_deinit(&block);
+}
+
 const char *run(void)
 {
     static char told[sizeof story];
     do {
         (void)host_advance(scene.hosts[S]);
         (void)host_advance(scene.hosts[T]);
-    } while (host_work(scene.hosts[S], false) || host_work(scene.hosts[T], false));
+    } while (host_work(scene.hosts[S]) || host_work(scene.hosts[T]));
     memcpy(told, story, sizeof story);
     story[0] = '\0';
     return told;

@@ -16,14 +16,16 @@ extern struct scene {
     struct host *hosts[T + 1];
     int64_t now_us;
     bool is_cut; /* the link between the hosts */
+    unsigned
+        chunks_until_silence; /* 0: there is no silence; otherwise the answer to this chunk is the first that is missing */
     qvt_status save_status;
     qvt_status unpack_status;
     qvt_status load_status;
     unsigned ok, failed; /* calls that the hosts have noted */
     size_t state_bytes;
-    void (*during_call)(void); /* runs inside the next restore, handle or save */
-    const char *why;           /* the last move was given up */
-    int objects;               /* restored and not ended */
+    void (*during_call)(void);       /* runs inside the next restore, handle or save */
+    enum proto_move_failure failure; /* of the last end of a move */
+    int objects;                     /* restored and not ended */
 } scene;
 
 /* S holds the slot under term 1, and both know it. options may be NULL. */
@@ -34,6 +36,7 @@ void scene_end(void);
 qvt_status post(int silo, const char *message);
 
 void see(int silo, struct home_slot record);
+void see_links(int silo, const struct home_links *links);
 
 /* Lets both hosts do all that they can, and returns the story since the last time. */
 const char *run(void);

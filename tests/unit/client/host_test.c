@@ -78,7 +78,7 @@ static void cancelled_move_goes_on_from_memory(void)
     struct home_slot cancelled = MOVING;
     cancelled.is_cancelled = true;
     begin_move();
-    scene.is_cut = true;
+    scene.chunks_until_silence = 1;
     RUNS("S:save");
     both_see(cancelled);
     RUNS("S:give-up");
@@ -149,7 +149,7 @@ static void failed_save_gives_the_move_up(void)
     begin_move();
     scene.save_status = QVT_UNAVAILABLE;
     RUNS("S:save S:give-up");
-    CU_ASSERT_STRING_EQUAL(scene.why, "an actor could not be saved");
+    CU_ASSERT_EQUAL(scene.failure, MOVE_FAILURE_SAVE_FAILED);
     scene_end();
 }
 
@@ -180,8 +180,9 @@ static void limits_refuse_messages_and_leave_states_in_storage(void)
 static void move_during_a_long_call(void)
 {
     both_see(MOVING);
-    scene.now_us += 9999000;
     RUNS("S:a");
+    scene.now_us += 9999000;
+    RUNS("");
     scene.now_us += 1000;
     RUNS("S:give-up");
 }
@@ -221,6 +222,7 @@ static void silo_whose_lease_lapses_while_it_registers_comes_as_new(void)
     scene.now_us = LEASE_US;
     CU_ASSERT_FALSE(host_registered(scene.hosts[S], S, "store", 2 * LEASE_US));
     RUNS("S:end");
+    CU_ASSERT_EQUAL(host_count(scene.hosts[S]).report.actors_unsaved, 1);
     CU_ASSERT(host_registers(scene.hosts[S]));
     CU_ASSERT(host_registered(scene.hosts[S], 9, "store", 2 * LEASE_US));
     CU_ASSERT_EQUAL(host_slots_of(scene.hosts[S], "Order"), 0);
@@ -255,15 +257,141 @@ static void silo_that_closes_saves_each_actor_once(void)
     scene_end();
 }
 
+static void actors_go_on_while_the_target_does_not_answer(void)
+{
+    begin_move();
+    scene.is_cut = true;
+    RUNS("S:a");
+    scene.now_us += 1999999;
+    RUNS("S:fired");
+    scene.now_us += 1;
+    post(S, "b");
+    RUNS("S:give-up S:b");
+    CU_ASSERT_EQUAL(scene.failure, MOVE_FAILURE_UNREACHABLE);
+    both_see(STAYED);
+    RUNS("");
+    CU_ASSERT_EQUAL(host_count(scene.hosts[S]).report.moves_stayed, 1);
+    scene_end();
+}
+
+static void slot_without_actors_needs_no_answer(void)
+{
+    scene_begin(QVT_WITHOUT_LEASE_STOP, NULL);
+    scene.is_cut = true;
+    both_see(MOVING);
+    RUNS("S:release");
+    scene_end();
+}
+
+static void barred_target_is_pinged_until_the_tracker_knows_that_it_answers(void)
+{
+    static struct home_links links;
+    scene_begin(QVT_WITHOUT_LEASE_STOP, NULL);
+    scene.is_cut = true;
+    home_links_put(&links, (struct home_link){9, T, MOVE_FAILURE_UNREACHABLE});
+    see_links(S, &links);
+    scene.now_us += 3600 * INT64_C(1000000);
+    RUNS("");
+    scene.is_cut = false;
+    for (int i = 0; i < 2; i++) {
+        scene.now_us += 1000000;
+        RUNS("S:reached-T");
+    }
+    home_links_put(&links, (struct home_link){S, T, MOVE_FAILURE_UNSPECIFIED});
+    see_links(S, &links);
+    scene.now_us += 1000000;
+    RUNS("");
+    scene_end();
+}
+
+static void target_that_answers_but_takes_no_packets_rests_longer_and_longer(void)
+{
+    static const struct home_links none, failed = {1, {{S, T, MOVE_FAILURE_NO_PROGRESS}}};
+    scene_begin(QVT_WITHOUT_LEASE_CONTINUE, NULL);
+    post(S, "a");
+    run();
+    for (uint64_t term = 1, rest_s = 1; rest_s <= 16; term += 2, rest_s *= 4) {
+        scene.chunks_until_silence = 1;
+        both_see((struct home_slot){.holder = S, .term = term, .target = T, .target_term = term + 1});
+        RUNS("S:save");
+        scene.now_us += 9999999;
+        RUNS("");
+        scene.now_us += 1;
+        RUNS("S:give-up");
+        CU_ASSERT_EQUAL(scene.failure, MOVE_FAILURE_NO_PROGRESS);
+        both_see((struct home_slot){.holder = S, .term = term + 2});
+        see_links(S, &failed);
+        for (uint64_t second = 0; second < rest_s; second++, scene.now_us += 1000000) {
+            RUNS("");
+        }
+        RUNS("S:reached-T");
+        see_links(S, &none);
+    }
+    scene_end();
+}
+
+static void move_is_given_up_if_no_thread_saves(void)
+{
+    begin_move();
+    (void)host_advance(scene.hosts[S]);
+    scene.now_us += 10000000;
+    RUNS("S:give-up");
+    CU_ASSERT_EQUAL(scene.failure, MOVE_FAILURE_CALL_TOO_LONG);
+    scene_end();
+}
+
+/* The second chunk is the last byte. The target may have got it, although it has not answered. */
+static void message_has_travelled_only_if_the_target_can_have_all_packets(void)
+{
+    static const char *const stories[] = {"S:returned-a S:end", "S:travelled-a S:end"};
+    for (unsigned i = 0; i < 2; i++) {
+        begin_move();
+        scene.chunks_until_silence = i + 1;
+        RUNS("S:save");
+        host_close(scene.hosts[S]);
+        RUNS(stories[i]);
+        scene_end();
+    }
+}
+
+static void operator_lets_an_actor_whose_save_fails_start_from_storage(void)
+{
+    struct home_slot moving = MOVING;
+    moving.is_from_storage = true;
+    begin_with(NULL);
+    scene.save_status = QVT_INTERNAL;
+    both_see(moving);
+    RUNS("S:save S:end S:release");
+    both_see(MOVED);
+    scene.now_us += 1000000;
+    RUNS("S:travelled-a T:load T:a T:fired");
+    CU_ASSERT_EQUAL(host_count(scene.hosts[S]).report.actors_unsaved, 1);
+    scene_end();
+}
+
+static void actors_that_end_without_a_lease_or_after_the_deadline_are_counted(void)
+{
+    void (*const ends[])(struct host * host) = {host_close, host_end};
+    for (size_t i = 0; i < 2; i++) {
+        begin_with(NULL);
+        scene.now_us = ends[i] == host_close ? LEASE_US : scene.now_us;
+        ends[i](scene.hosts[S]);
+        RUNS("S:returned-a S:end");
+        CU_ASSERT_EQUAL(host_count(scene.hosts[S]).report.actors_unsaved, 1);
+        scene_end();
+    }
+}
+
 static void without_memory_the_message_is_handled_or_returned_on_its_silo(void)
 {
     bool has_failed = true;
     for (unsigned long nth = 1; has_failed; nth++) {
         begin_move();
         alloc_fail_at(nth);
-        const bool is_released = strstr(run(), "release") != NULL;
+        const char *story = run();
+        const bool is_released = strstr(story, "release") != NULL, is_handled = strstr(story, "S:a") != NULL;
         both_see(is_released ? MOVED : STAYED);
-        CU_ASSERT_PTR_NOT_NULL(strstr(run(), is_released ? "S:travelled-a" : "S:a"));
+        CU_ASSERT((strstr(run(), is_released ? "S:travelled-a" : "S:a") != NULL) != is_handled);
         has_failed = alloc_failed();
         alloc_fail_at(0);
         scene_end();
@@ -284,4 +412,11 @@ SUITE_MAIN("client/host", SUITE_CASE(target_gets_state_then_messages_then_timers
            SUITE_CASE(silo_whose_lease_lapses_while_it_registers_comes_as_new),
            SUITE_CASE(actor_starts_again_after_it_retired_or_met_another_etag),
            SUITE_CASE(silo_that_closes_saves_each_actor_once),
+           SUITE_CASE(actors_go_on_while_the_target_does_not_answer), SUITE_CASE(slot_without_actors_needs_no_answer),
+           SUITE_CASE(barred_target_is_pinged_until_the_tracker_knows_that_it_answers),
+           SUITE_CASE(target_that_answers_but_takes_no_packets_rests_longer_and_longer),
+           SUITE_CASE(move_is_given_up_if_no_thread_saves),
+           SUITE_CASE(message_has_travelled_only_if_the_target_can_have_all_packets),
+           SUITE_CASE(operator_lets_an_actor_whose_save_fails_start_from_storage),
+           SUITE_CASE(actors_that_end_without_a_lease_or_after_the_deadline_are_counted),
            SUITE_CASE(without_memory_the_message_is_handled_or_returned_on_its_silo))
