@@ -6,6 +6,7 @@ import subprocess
 import time
 from typing import Any, Iterator
 
+import balance
 import load
 import table
 import tracker
@@ -19,7 +20,8 @@ SLOT_GOAL_MS, LEAVE_GOAL_S, WATCH_GOAL_KIB, MEMORY_GOAL_MIB = 20, 5, 20, 4
 
 @contextlib.contextmanager
 def running_tracker(bench: Any) -> Iterator[tracker.Tracker]:
-    qvtd = tracker.Tracker(bench.qvtd, bench.folder("homes"), bench.messages, [f"--home-lease={LEASE_S}s"])
+    flags = [f"--home-lease={LEASE_S}s", "--replace-wait=0s"]  # these benches wait for even slots after each step
+    qvtd = tracker.Tracker(bench.qvtd, bench.folder("homes"), bench.messages, flags)
     try:
         yield qvtd
     finally:
@@ -121,7 +123,7 @@ def measure_memory_mib(bench: Any) -> float:
 
 
 def run(bench: Any) -> list[str]:
-    """Prints one table; returns what did not run, as sentences."""
+    """Prints the tables; returns what did not run, as sentences."""
     moves = medians([measure_moves(bench) for _ in range(1 if bench.quick else 3)])
     watch_kib = measure_watch_kib(bench)
     table.print_title("homes; actors of 4 KiB without storage, the tracker on SQLite", *COLUMNS)
@@ -135,4 +137,4 @@ def run(bench: Any) -> list[str]:
         (f"{TYPES} types on {SILOS} silos", measure_memory_mib(bench), MEMORY_GOAL_MIB, "MiB"),
     ]:
         table.print_row(f"{name}, {unit}", COLUMNS, table.figure(value, 2), note=table.at_most(goal, value, unit))
-    return []
+    return balance.run(bench)
