@@ -49,10 +49,12 @@ qvt_library(qvtctl_commands
         output/show.c
         output/table.c
         run/chore.c
+        run/homed.c
         run/member.c
         run/port.c
         run/process.c
         run/signals.c
+        run/slots_file.c
         run/totals.c
         run/wrapper.c
     # qvt_client needs qvt_rpc, but leaves that to its users. So it comes first.

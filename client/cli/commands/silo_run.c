@@ -7,6 +7,7 @@
 #include "client/cli/commands/silo.h"
 #include "client/cli/library.h"
 #include "client/cli/output/report.h"
+#include "client/cli/run/homed.h"
 #include "client/cli/run/wrapper.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/validate.h"
@@ -20,6 +21,8 @@ struct run_options {
     Google__Protobuf__Duration *interval;
     Google__Protobuf__Duration *check_timeout;
     Google__Protobuf__Duration *drain_timeout;
+    protobuf_c_boolean homed;
+    char *slots_file;
 };
 
 #define RUN_OPTION(kind, member) OPTION(kind, struct run_options, member)
@@ -36,13 +39,17 @@ static const struct flag run_flags[] = {
     {"--check-timeout", "DURATION", "how long --check and --calls may take (5s)", RUN_OPTION(MESSAGE, check_timeout)},
     {"--drain-timeout", "DURATION", "how long the signal waits for the drain and --on-drain (60s)",
      RUN_OPTION(MESSAGE, drain_timeout)},
+    {"--homed", NULL, "give each key to one silo; this is affinity, and a lock only with --slots-file",
+     RUN_OPTION(BOOL, homed)},
+    {"--slots-file", "FILE", "with --homed: keep the slots that the silo holds in this file, as JSON",
+     RUN_OPTION(STRING, slots_file)},
     {.name = NULL},
 };
 
 /* An empty command would always pass. Most likely, a variable is not set. */
-static bool is_blank(const char *command)
+static bool is_blank(const char *value)
 {
-    return command != NULL && command[strspn(command, " \t\n")] == '\0';
+    return value != NULL && value[strspn(value, " \t\n")] == '\0';
 }
 
 /* NULL: nothing is missing. */
@@ -54,7 +61,9 @@ static const char *find_missing(const silo_info *silo, const struct run_options 
            : is_blank(given->check)           ? "--check is empty"
            : is_blank(given->calls)           ? "--calls is empty"
            : is_blank(given->on_drain)        ? "--on-drain is empty"
-                                              : NULL;
+           : is_blank(given->slots_file)      ? "--slots-file is empty"
+           : given->slots_file != NULL && !given->homed ? "--slots-file needs --homed"
+                                                        : NULL;
 }
 
 static qvt_silo_options describe_silo(struct arena *memory, const silo_info *info)
@@ -84,7 +93,7 @@ static qvt_silo_options describe_silo(struct arena *memory, const silo_info *inf
 }
 
 /* Finds what every tracker would refuse, and the endpoints and files that libqvt cannot use. */
-static qvt_status check_options(const struct wrapper_options *options, qvt_error *error)
+static qvt_status check_options(const struct member_options *options, qvt_error *error)
 {
     const qvt_silo_options *silo = &options->silo;
     qvt_client *client;
@@ -113,21 +122,31 @@ static void hide_credentials(void)
     }
 }
 
-static enum exit_code run(const struct invocation *invocation)
+/* False: the failure was reported. */
+static bool read_member(struct member_options *member, const struct invocation *invocation)
 {
     const silo_info *silo = ((const Quark__Version__V1__RegisterSiloRequest *)invocation->request)->silo;
-    const struct run_options *given = invocation->options;
     qvt_error error;
-    if (silo_split_address(invocation, silo) != EXIT_DONE) {
-        return EXIT_USAGE;
+    if (silo_split_address(invocation, silo) != EXIT_DONE ||
+        library_options(&member->client, invocation) != EXIT_DONE) {
+        return false;
     }
-    const char *missing = find_missing(silo, given);
-    if (missing != NULL) {
-        return report(EXIT_USAGE, "%s", missing);
+    member->silo = describe_silo(invocation->memory, silo);
+    const char *fault = find_missing(silo, invocation->options);
+    if (fault != NULL || check_options(member, &error) != QVT_OK) {
+        (void)report(EXIT_USAGE, "%s", fault != NULL ? fault : error.message);
+        return false;
     }
+    return true;
+}
+
+static enum exit_code run(const struct invocation *invocation)
+{
+    const struct run_options *given = invocation->options;
+    struct slots_file slots_file;
     struct wrapper_options options = {
         .program = invocation->program,
-        .silo = describe_silo(invocation->memory, silo),
+        .member.slots_file = given->slots_file != NULL ? &slots_file : NULL,
         .check = given->check,
         .calls = given->calls,
         .on_drain = given->on_drain,
@@ -135,12 +154,14 @@ static enum exit_code run(const struct invocation *invocation)
         .check_timeout_ms = command_milliseconds(given->check_timeout, 5000),
         .drain_timeout_ms = command_milliseconds(given->drain_timeout, 60000),
     };
-    if (library_options(&options.client, invocation) != EXIT_DONE) {
+    struct member_options *member = &options.member;
+    if (!read_member(member, invocation) ||
+        (given->slots_file != NULL &&
+         !slots_file_init(&slots_file, invocation->memory, given->slots_file, &member->silo))) {
         return EXIT_USAGE;
     }
-    if (check_options(&options, &error) != QVT_OK) {
-        return report(EXIT_USAGE, "%s", error.message);
-    }
+    const qvt_homes_options homes = homed_options(invocation->memory, &member->silo, member->slots_file);
+    member->homes = given->homed ? &homes : NULL;
     hide_credentials();
     return (enum exit_code)wrapper_run(&options);
 }

@@ -59,6 +59,8 @@ static void on_lease_held(void *data)
 
 static void on_lease_lost(void *data)
 {
+    const struct member *member = data;
+    slots_file_clear(member->slots_file);
     send_news(data, NEWS_LEASE, false);
 }
 
@@ -77,19 +79,21 @@ static void on_announced(void *data, const qvt_error *error)
 
 /* --- on the wrapper's thread --- */
 
-bool member_init(struct member *member, const qvt_client_options *client, const qvt_silo_options *silo)
+bool member_init(struct member *member, const struct member_options *options)
 {
-    *member = (struct member){.life = QVT_LIFE_OPTIONS_INIT, .client = *client};
+    *member =
+        (struct member){.life = QVT_LIFE_OPTIONS_INIT, .client = options->client, .slots_file = options->slots_file};
     member->client.on_drain = on_drain;
     member->client.on_lease_held = on_lease_held;
     member->client.on_lease_lost = on_lease_lost;
     member->client.on_silo_state = on_silo_state;
     member->client.data = member;
     member->life.client = &member->client;
-    member->life.silo = silo;
+    member->life.silo = &options->silo;
+    member->life.homes = options->homes;
     member->life.ignores_signals = true;
     member->life.start_timeout_ms = 0;
-    member->life.deadline_ms = client->default_timeout_ms; /* the silo has no actors to save when it leaves */
+    member->life.deadline_ms = options->client.default_timeout_ms; /* the silo has no actors to save when it leaves */
     member->life.on_warm_up = on_warm_up;
     member->life.on_progress = on_progress;
     member->life.on_end = on_end;
@@ -119,6 +123,7 @@ void member_join(struct member *member)
     qvt_error error;
     free_silo(member);
     member->state = (struct member_state){.gate = GATE_NONE};
+    slots_file_freeze(member->slots_file, false);
     if (qvt_silo_start(&member->silo, &member->life, &error) != QVT_OK) {
         (void)report_error(&error);
         member->state.has_left = true;
@@ -197,6 +202,9 @@ void member_let_pass(struct member *member)
 void member_leave(struct member *member, bool has_crashed)
 {
     member->state.is_leaving = true;
+    /* When the silo unregisters, other silos get its slots at once. */
+    slots_file_freeze(member->slots_file, true);
+    slots_file_clear(member->slots_file);
     if (member->silo != NULL && has_crashed) {
         qvt_silo_crash(member->silo);
     } else if (member->silo != NULL) {

@@ -5,7 +5,15 @@
 
 #include <semaphore.h>
 
-#include "qvt/life.h"
+#include "qvt/homes.h"
+#include "client/cli/run/slots_file.h"
+
+struct member_options {
+    qvt_client_options client;
+    qvt_silo_options silo;
+    const qvt_homes_options *homes; /* NULL: the types have no homes */
+    struct slots_file *slots_file;  /* may be NULL */
+};
 
 /* Where libqvt waits for member_let_pass. */
 enum member_gate {
@@ -31,14 +39,15 @@ struct member_state {
 struct member {
     qvt_life_options life;
     qvt_client_options client;
+    struct slots_file *slots_file;
     qvt_silo *silo; /* NULL: it has not joined */
     struct member_state state;
     int news[2]; /* a pipe */
     sem_t may_pass;
 };
 
-/* The silo's options are borrowed. False: there is no pipe, and errno says why. */
-bool member_init(struct member *member, const qvt_client_options *client, const qvt_silo_options *silo);
+/* The options are borrowed. False: there is no pipe, and errno says why. */
+bool member_init(struct member *member, const struct member_options *options);
 
 /* The silo must have left, if it has joined. */
 void member_deinit(struct member *member);

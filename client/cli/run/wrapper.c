@@ -23,7 +23,6 @@
 
 #include "client/cli/output/report.h"
 #include "client/cli/run/chore.h"
-#include "client/cli/run/member.h"
 #include "client/cli/run/port.h"
 #include "client/cli/run/signals.h"
 #include "client/cli/run/totals.h"
@@ -75,7 +74,7 @@ static bool awaits_port(const struct wrapper *wrapper)
 
 static void try_port(struct wrapper *wrapper)
 {
-    const qvt_silo_options *silo = &wrapper->options->silo;
+    const qvt_silo_options *silo = &wrapper->options->member.silo;
     wrapper->is_ready = port_is_open(silo->address, silo->port);
     if (!wrapper->is_ready && !wrapper->has_named_port && is_slow_to_start(wrapper)) {
         wrapper->has_named_port = true;
@@ -142,7 +141,7 @@ static void follow_readiness(struct wrapper *wrapper)
 
 static void report_calls(struct wrapper *wrapper, struct new_calls calls)
 {
-    const qvt_silo_options *silo = &wrapper->options->silo;
+    const qvt_silo_options *silo = &wrapper->options->member.silo;
     for (size_t i = 0; i < silo->version_count && wrapper->member.silo != NULL; i++) {
         qvt_client_note_calls(qvt_silo_client(wrapper->member.silo), silo->versions[i].actor_type, calls.ok,
                               calls.failed);
@@ -340,7 +339,7 @@ int wrapper_run(const struct wrapper_options *options)
         .signals = signals_catch(),
         .deadline_ms = INT64_MAX,
     };
-    if (wrapper.signals < 0 || !member_init(&wrapper.member, &options->client, &options->silo)) {
+    if (wrapper.signals < 0 || !member_init(&wrapper.member, &options->member)) {
         return (int)report(EXIT_REFUSED, "cannot watch over a program: %s", strerror(errno));
     }
     const int failure = process_start(&wrapper.program, options->program, streams);

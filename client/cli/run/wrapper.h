@@ -2,13 +2,12 @@
 #ifndef QVT_CLIENT_CLI_RUN_WRAPPER_H
 #define QVT_CLIENT_CLI_RUN_WRAPPER_H
 
-#include "qvt/life.h"
+#include "client/cli/run/member.h"
 
 /* Commands may be NULL. Everything is borrowed. */
 struct wrapper_options {
     char *const *program; /* its name and arguments, and NULL */
-    qvt_client_options client;
-    qvt_silo_options silo;
+    struct member_options member;
     char *check;
     char *calls;
     char *on_drain;

@@ -120,6 +120,7 @@ static void on_state(void *data, const struct told_state *state)
     const struct homes *homes = data;
     if (state->slots != NULL) {
         host_see(homes->host, homes->watch->store_id, state->actor_type, state->block, state->slots);
+        host_tell_held(homes->host, state->actor_type);
     }
     if (state->slots != NULL && state->block == 0) {
         host_see_links(homes->host, homes->watch->store_id, state->actor_type, state->encoded);
@@ -250,6 +251,13 @@ static qvt_status add_to_registration(struct hooks *hooks, struct silo_homes *ou
     return host_write_claims(host, quark_version_v1_RegisterSiloRequest_homes_tag, request);
 }
 
+static void tell_of_lease(const struct homes *homes)
+{
+    for (size_t i = 0; i < homes->options.type_count; i++) {
+        host_tell_held(homes->host, homes->options.types[i].actor_type);
+    }
+}
+
 static qvt_status on_registered(struct hooks *hooks, const struct silo_grant *grant, int64_t sent_us, qvt_error *error)
 {
     struct homes *homes = homes_of(hooks);
@@ -262,6 +270,7 @@ static qvt_status on_registered(struct hooks *hooks, const struct silo_grant *gr
     if (!host_registered(homes->host, grant->incarnation, grant->store_id, until_us)) {
         return qvt_error_set(error, QVT_NOT_FOUND, "LEASE_EXPIRED", "the lease lapsed while the silo registered again");
     }
+    tell_of_lease(homes);
     if (uv_is_closing((uv_handle_t *)&homes->wake)) {
         return QVT_OK;
     }
@@ -279,6 +288,7 @@ static qvt_status on_renewed(struct hooks *hooks, const struct silo_pulse_answer
     struct homes *homes = homes_of(hooks);
     if (host_renewed(homes->host, answer->store_id, sent_us + (int64_t)answer->lease_remaining_ms * 1000) &&
         (homes->watch != NULL || uv_is_closing((uv_handle_t *)&homes->wake))) {
+        tell_of_lease(homes);
         return QVT_OK;
     }
     return qvt_error_set(error, QVT_NOT_FOUND, "HISTORY_LOST", "the tracker may have lost who holds which slots");

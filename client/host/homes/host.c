@@ -354,6 +354,25 @@ struct host_counts host_count(struct host *host)
     return counts;
 }
 
+void host_tell_held(struct host *host, const char *actor_type)
+{
+    const struct host_type *type = host->options.on_held == NULL ? NULL : host_type_find(host, actor_type);
+    bool is_held[HOME_SLOTS];
+    if (type == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&host->lock);
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        is_held[i] = type->slots[i].phase == SLOT_HELD && !host->is_closing;
+    }
+    const qvt_held_slots held = {actor_type, is_held, host->lease_until_us};
+    const bool is_ended = host->is_ended;
+    pthread_mutex_unlock(&host->lock);
+    if (!is_ended) {
+        host->options.on_held(host->options.data, &held);
+    }
+}
+
 uint32_t host_slots_of(struct host *host, const char *actor_type)
 {
     const struct host_type *type = host_type_find(host, actor_type);

@@ -142,6 +142,9 @@ struct host_counts host_count(struct host *host);
  * application that hangs. note_call is not called when such a function returns. */
 void host_survey(struct host *host, struct call_counts *counts);
 
+/* Calls on_held for the type, if the application has that callback. */
+void host_tell_held(struct host *host, const char *actor_type);
+
 /* How many slots of the type the silo holds. */
 uint32_t host_slots_of(struct host *host, const char *actor_type);
 

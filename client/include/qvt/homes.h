@@ -124,6 +124,14 @@ typedef struct qvt_move {
     uint32_t actors; /* of the slot */
 } qvt_move;
 
+/* The slots of one type that a silo holds, and that are not moving away. Borrowed. Made by the library; later versions may
+ * append members. */
+typedef struct qvt_held_slots {
+    const char *actor_type;
+    const bool *is_held;    /* for each of the 1,024 slots */
+    int64_t lease_until_us; /* by CLOCK_MONOTONIC; after it, other silos may get them */
+} qvt_held_slots;
+
 typedef struct qvt_homes_options {
     uint32_t size;               /* sizeof this struct */
     const qvt_homed_type *types; /* none: those that the macros declare. The silo must have a version of each */
@@ -142,11 +150,14 @@ typedef struct qvt_homes_options {
     uint64_t max_arriving_bytes; /* of packets that wait here; further slots wait at their holders; default 1 GiB */
     uint32_t
         ping_timeout_ms; /* if the target of a move does not answer for so long, the move is given up; default 2000 */
+    /* Called for a type when its slots or the lease may have changed. The silo releases no slot before this has told that the
+     * slot is no longer held. May be NULL. Background thread. */
+    void (*on_held)(void *data, const qvt_held_slots *held);
 } qvt_homes_options;
 
 #define QVT_HOMES_OPTIONS_INIT                                                                                         \
     {                                                                                                                  \
-        sizeof(qvt_homes_options), NULL, 0, NULL, NULL, NULL, NULL, 0, 4096, 10000, 256u << 20, 1u << 30, 2000         \
+        sizeof(qvt_homes_options), NULL, 0, NULL, NULL, NULL, NULL, 0, 4096, 10000, 256u << 20, 1u << 30, 2000, NULL   \
     }
 
 /* Passes a message to an actor, which starts if it must. The bytes are copied. If the function returns OK, exactly one of

@@ -131,6 +131,9 @@ class Start(RunTestCase):
             ([*head, "--address", "host:1", *program], "--type is missing"),
             ([*self.words(version="new"), *program], "new"),
             ([*self.words(check=" "), *program], "--check is empty"),
+            ([*self.words("--slots-file", str(self.file("slots"))), *program], "--slots-file needs --homed"),
+            ([*self.words("--homed", "--slots-file", str(self.file("no/slots"))), *program], "cannot write"),
+            ([*self.words("--homed", "--slots-file", self.folder), *program], "is no file"),
             ([*self.words("--tls-ca", str(self.file("no.pem"))), *program], "no.pem"),
         ):
             with self.subTest(says):
@@ -346,6 +349,24 @@ class Guard(RunTestCase):
         self.assertEqual(0, wrapper.exit_code())
         counted = {"calls": "100", "failed": "30"}
         harness.until(lambda: counted in [row.get("target") for row in self.status()["progress"].get("comparisons", [])])
+
+
+class Homes(RunTestCase):
+    def start_homed(self, silo, *flags):
+        return self.start_active("--homed", "--slots-file", f"{silo}.json", *flags, silo=silo)
+
+    def slots(self, silo):
+        return set(json.loads(self.file(f"{silo}.json").read_text())["slots"]["Order"])
+
+    def hold(self, **counts):
+        harness.until(lambda: all(len(self.slots(silo)) == count for silo, count in counts.items()), what=str(counts))
+
+    def test_file_is_emptied_when_the_lease_is_lost(self):
+        self.server = self.serve("--home-lease=2s")
+        self.start_homed("a")
+        self.hold(a=1024)
+        self.server.kill()
+        self.hold(a=0)
 
 
 if __name__ == "__main__":
