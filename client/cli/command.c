@@ -47,6 +47,7 @@ const struct command *const commands[] = {
     &command_floor_set,
     &command_audit_list,
     &command_cluster_list,
+    &command_cluster_create,
     &command_cluster_delete,
     &command_snapshot_save,
     &command_snapshot_restore,

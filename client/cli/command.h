@@ -95,12 +95,13 @@ extern const struct command command_actor_locate, command_actor_move, command_ap
     command_rollout_pause, command_rollout_resume, command_rollout_rollback, command_rollout_start,
     command_rollout_status, command_rollout_wait, command_route_haproxy, command_silo_can_stop, command_silo_ready,
     command_silo_run, command_versions;
-extern const struct command command_capabilities, command_cluster_delete, command_cluster_list, command_completion,
-    command_expiry_resume, command_find, command_health, command_heartbeat, command_policy_delete, command_policy_get,
-    command_policy_list, command_policy_set, command_silo_cordon, command_silo_drain, command_silo_get,
-    command_silo_list, command_silo_register, command_silo_stage, command_silo_uncordon, command_silo_unregister,
-    command_silo_update, command_snapshot_restore, command_snapshot_save, command_snapshot_show, command_status,
-    command_store_inspect, command_store_reset, command_store_upgrade, command_token_new, command_watch;
+extern const struct command command_capabilities, command_cluster_create, command_cluster_delete, command_cluster_list,
+    command_completion, command_expiry_resume, command_find, command_health, command_heartbeat, command_policy_delete,
+    command_policy_get, command_policy_list, command_policy_set, command_silo_cordon, command_silo_drain,
+    command_silo_get, command_silo_list, command_silo_register, command_silo_stage, command_silo_uncordon,
+    command_silo_unregister, command_silo_update, command_snapshot_restore, command_snapshot_save,
+    command_snapshot_show, command_status, command_store_inspect, command_store_reset, command_store_upgrade,
+    command_token_new, command_watch;
 
 /* All of them, in the order of the help. */
 extern const struct command *const commands[];

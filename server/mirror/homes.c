@@ -38,6 +38,22 @@ bool registry_has_homes(const struct registry *registry)
     return registry->home_blocks > 0;
 }
 
+bool registry_has_holders(const struct registry *registry)
+{
+    const struct image *image = registry_record_after(registry, RECORD_KIND_HOMES, qvt_slice_make(NULL, 0));
+    for (; image != NULL && image_kind(image) == RECORD_KIND_HOMES;
+         image = registry_record_after(registry, RECORD_KIND_HOMES, image_key(image))) {
+        struct home_slot slots[HOME_BLOCK_SLOTS];
+        image_homes(image, slots);
+        for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
+            if (slots[i].holder != 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* ---- the hold ---- */
 
 bool homes_are_on_hold(const struct image *setting, const struct position *head)

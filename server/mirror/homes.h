@@ -18,6 +18,9 @@ const struct registry_silo *registry_silo_with(const struct registry *registry, 
 /* Whether any type has homes. */
 bool registry_has_homes(const struct registry *registry);
 
+/* Whether any slot has a holder, living or not. Reads all records of homes. */
+bool registry_has_holders(const struct registry *registry);
+
 /* Whether the hold lasts. Then the tracker gives no slot away, because silos may hold slots that the store has lost.
  * Each history begins with a hold, and COMMAND_END_HOLD ends it. */
 bool registry_homes_are_on_hold(const struct registry *registry);

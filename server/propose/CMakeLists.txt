@@ -12,6 +12,7 @@ qvt_library(qvt_propose
         liveness.c
         policy.c
         policy_apply.c
+        predecessors.c
         ready.c
         register.c
         rollout.c

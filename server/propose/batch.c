@@ -53,6 +53,11 @@ void batch_leave_out_builds(struct batch *batch)
     batch->lacks_builds = true;
 }
 
+void batch_note_holders(struct batch *batch)
+{
+    batch->had_holders = true;
+}
+
 void batch_hold_builds(struct batch *batch)
 {
     batch->holds_builds = true;

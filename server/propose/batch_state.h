@@ -47,6 +47,7 @@ struct batch {
     bool has_rollouts;                           /* it has put a rollout */
     bool lacks_builds;                           /* as batch_leave_out_builds */
     bool holds_builds;                           /* as batch_hold_builds */
+    bool had_holders;                            /* as batch_note_holders */
     bool lacks_upgrades;                         /* as batch_leave_out_upgrades */
     Quark__Version__V1__ActorTypeState no_state; /* stands for the state of a type that has none */
     struct buf scratch;                          /* a record's value while it is put together */
@@ -256,6 +257,9 @@ void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum p
 /* As registry_homes_are_on_hold, after the changes of the batch. */
 bool batch_homes_are_on_hold(const struct batch *batch);
 
+/* Commits the end of the hold. The draft is the first of its batch. */
+QVT_MUST_CHECK qvt_status draft_end_hold(struct draft *draft, struct proposal *out);
+
 /* The draft's first put gives a silo its versions. Refuses them if they break a rule of homes, creates and deletes
  * the records of types, and takes the claims of the registration. before and registration may be NULL. */
 QVT_MUST_CHECK qvt_status draft_follow_homes(struct draft *draft, const struct registry_silo *before,
@@ -265,6 +269,21 @@ QVT_MUST_CHECK qvt_status draft_follow_homes(struct draft *draft, const struct r
  * records. */
 QVT_MUST_CHECK qvt_status home_claims_check(struct draft *draft, const Quark__Version__V1__RegisterSiloRequest *request,
                                             const struct map *versions, bool *has_news);
+
+/* ---- predecessors.c ---- */
+
+#define INSTANCE_ID_LEN 16u
+
+/* Checks the request's ended_instances. instance_id: of the process that registers. INVALID_ARGUMENT. */
+QVT_MUST_CHECK qvt_status predecessors_check(const Quark__Version__V1__RegisterSiloRequest *request,
+                                             qvt_slice instance_id, qvt_error *error);
+
+/* Fills in the predecessors of `next`, which has its incarnation. They borrow from `before`, which may be NULL. */
+void predecessors_follow(const struct draft *draft, const Quark__Version__V1__RegisterSiloRequest *request,
+                         const struct registry_silo *before, struct new_silo *next);
+
+/* Whether the caller may say that the silo's actors have ended. The patterns of two teams may fit the same silo id. */
+bool draft_speaks_for(const struct draft *draft, const struct registry_silo *silo);
 
 /* ---- the functions in the rows of command.c ---- */
 
@@ -290,6 +309,7 @@ propose_function propose_restore;
 propose_function propose_put_back;
 propose_function propose_end_awaited_drains;
 propose_function propose_snapshot;
+propose_function propose_create_cluster;
 propose_function propose_delete_cluster;
 propose_function propose_start_rollout;
 propose_function propose_control_rollout;

@@ -1,5 +1,8 @@
-/* Deletes a cluster: one change that deletes every record. The log goes on, so every tracker and watcher learns of
- * it like of any other change, also one that was away. */
+/* Creates and deletes clusters.
+ *
+ * Any first write creates a cluster. CreateCluster also ends the hold of homes, unless the tracker knows of holders.
+ * A deletion is one change that deletes every record. The log goes on, so every tracker and watcher learns of it like of
+ * any other change, also one that was away. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -7,6 +10,34 @@
 #include "server/propose/batch_state.h"
 
 typedef Quark__Version__V1__DeleteClusterRequest delete_request;
+
+static qvt_status check_name(const struct draft *draft, const char *name)
+{
+    return name[0] != '\0'
+               ? QVT_OK
+               : qvt_error_field(draft->error, "cluster", "missing: name the cluster, also if it is \"default\"");
+}
+
+qvt_status propose_create_cluster(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const Quark__Version__V1__CreateClusterRequest *request = command->create_cluster;
+    const struct write_meta meta = {&request->base, "", "", request->who, request->why};
+    const struct batch *batch = draft->batch;
+    QVT_TRY(check_name(draft, request->cluster));
+    QVT_TRY(draft_begin(draft, &meta, 0, qvt_slice_make(NULL, 0), out));
+    if (!batch_homes_are_on_hold(batch)) {
+        draft_keep(draft, NULL, out);
+        return QVT_OK;
+    }
+    if (batch->had_holders || registry_has_holders(batch->registry)) {
+        return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "CLUSTER_NOT_NEW",
+                             "cluster \"%s\" was deleted or lost data while silos held slots, and they may still run "
+                             "actors: the wait ends by itself within one --home-lease",
+                             request->cluster);
+    }
+    draft->audit = AUDIT_FIRST;
+    return draft_end_hold(draft, out);
+}
 
 static qvt_status refuse_in_use(const struct draft *draft, const char *name)
 {
@@ -63,9 +94,7 @@ qvt_status propose_delete_cluster(struct draft *draft, const struct command *com
     const delete_request *request = command->delete_cluster;
     const struct write_meta meta = {&request->base, "", "", request->who, request->why};
     struct image *info;
-    if (request->cluster[0] == '\0') {
-        return qvt_error_field(draft->error, "cluster", "missing: name the cluster, also if it is \"default\"");
-    }
+    QVT_TRY(check_name(draft, request->cluster));
     QVT_TRY(draft_begin(draft, &meta, 0, qvt_slice_make(NULL, 0), out));
     if (draft->batch->living_silos > 0 && !request->force) {
         return refuse_in_use(draft, request->cluster);

@@ -27,6 +27,7 @@ static const struct command_row {
     [COMMAND_PUT_BACK] = {propose_put_back, BATCHING_ALONE},
     [COMMAND_END_AWAITED_DRAINS] = {propose_end_awaited_drains, BATCHING_ANYWHERE},
     [COMMAND_RESTORE_SNAPSHOT] = {propose_snapshot, BATCHING_ANYWHERE},
+    [COMMAND_CREATE_CLUSTER] = {propose_create_cluster, BATCHING_FIRST},
     [COMMAND_DELETE_CLUSTER] = {propose_delete_cluster, BATCHING_ALONE},
     [COMMAND_START_ROLLOUT] = {propose_start_rollout, BATCHING_ANYWHERE},
     [COMMAND_CONTROL_ROLLOUT] = {propose_control_rollout, BATCHING_ANYWHERE},

@@ -31,6 +31,7 @@ enum command_kind {
     COMMAND_PUT_BACK,           /* the same for decisions, after any loss */
     COMMAND_END_AWAITED_DRAINS, /* drains that were put back, and whose silos have not registered in time */
     COMMAND_RESTORE_SNAPSHOT,
+    COMMAND_CREATE_CLUSTER,
     COMMAND_DELETE_CLUSTER,
     COMMAND_START_ROLLOUT,
     COMMAND_CONTROL_ROLLOUT,
@@ -146,6 +147,7 @@ struct command {
         const struct images *lost;         /* RESTORE; may change until it is proposed */
         struct put_back put_back;
         const Quark__Version__V1__RestoreSnapshotRequest *restore_snapshot;
+        const Quark__Version__V1__CreateClusterRequest *create_cluster;
         const Quark__Version__V1__DeleteClusterRequest *delete_cluster;
         const Quark__Version__V1__StartRolloutRequest *start_rollout;
         struct {
@@ -161,7 +163,10 @@ struct command {
         struct drain_steps drain_steps;
         const Quark__Version__V1__SetStateFloorRequest *set_state_floor;
         struct planned_homes planned_homes;
-        const bool *is_outdated; /* END_HOLD: another hold has begun, so the command is skipped */
+        struct {
+            const bool *is_outdated; /* END_HOLD: another hold has begun, so the command is skipped */
+            bool is_early;           /* the hold has not lasted one lease time, so it goes on if a slot has a holder */
+        };
         const Quark__Version__V1__EndMovesRequest *end_moves;
         const Quark__Version__V1__MoveActorRequest *move_actor;
     };

@@ -487,25 +487,32 @@ qvt_status propose_plan(struct draft *draft, const struct command *command, stru
     return draft_commit(draft, planned->reports_overdue ? CHANGE_EVENT_MOVE_OVERDUE : CHANGE_EVENT_HOMES_CHANGED, out);
 }
 
-qvt_status propose_end_hold(struct draft *draft, const struct command *command, struct proposal *out)
+qvt_status draft_end_hold(struct draft *draft, struct proposal *out)
 {
-    const bool *is_outdated = command->is_outdated;
     const struct batch *batch = draft->batch;
     const struct image *cursor = NULL;
     uint64_t term = recorded_term(batch);
     qvt_slice actor_type;
-    if (*is_outdated || !batch_homes_are_on_hold(batch)) {
-        draft_keep(draft, NULL, out);
-        return QVT_OK;
-    }
     while (registry_next_homed_type(batch->registry, &cursor, &actor_type)) {
         struct home_edit *edit;
         QVT_TRY(home_edit_begin(&edit, draft, actor_type));
         term = higher(term, edit->last_term);
     }
-    draft->change.why = qvt_slice_text("all silos had one lease time to say which slots they hold");
-    QVT_TRY(draft_put_setting(draft, SETTING_HOMES, term, batch->head.store_id));
+    QVT_TRY(draft_put_setting(draft, SETTING_HOMES, term, draft->change.position.store_id));
     return draft_commit(draft, CHANGE_EVENT_HOLD_ENDED, out);
+}
+
+qvt_status propose_end_hold(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const struct batch *batch = draft->batch;
+    if (*command->is_outdated || !batch_homes_are_on_hold(batch) ||
+        (command->is_early && registry_has_holders(batch->registry))) {
+        draft_keep(draft, NULL, out);
+        return QVT_OK;
+    }
+    draft->change.why = qvt_slice_text(command->is_early ? "the cluster is new, and its store is older than a lease"
+                                                         : "all silos had one lease time to say which slots they hold");
+    return draft_end_hold(draft, out);
 }
 
 static qvt_status validate_slot(uint32_t slot, const char *field, qvt_error *error)

@@ -25,6 +25,9 @@ void batch_leave_out_builds(struct batch *batch);
  * lost rollback. */
 void batch_hold_builds(struct batch *batch);
 
+/* Call it while holders that the registry has lost may still have leases. CreateCluster then ends no hold. */
+void batch_note_holders(struct batch *batch);
+
 /* The result of a command. The caller owns the references, and releases them with proposal_deinit. */
 struct proposal {
     struct change *change;    /* also in the batch; NULL: nothing changes, or refused */

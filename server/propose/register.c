@@ -12,8 +12,6 @@
 #include "rules/address.h"
 #include "server/propose/audit.h"
 
-#define INSTANCE_ID_LEN 16u
-
 typedef Quark__Version__V1__RegisterSiloRequest request_message;
 
 struct registration {
@@ -64,6 +62,7 @@ static qvt_status validate_asked(struct registration *registration, struct draft
     qvt_error *error = draft->error;
     QVT_TRY(validate_silo_id(registration->silo_id, "silo.silo_id", error));
     QVT_TRY(validate_instance(registration, error));
+    QVT_TRY(predecessors_check(registration->request, registration->instance_id, error));
     QVT_TRY(validate_address(qvt_slice_text(asked->address), "silo.address", error));
     QVT_TRY(validate_port(asked->port, "silo.port", error));
     QVT_TRY(validate_status((int)asked->status, true, "silo.status", error));
@@ -242,6 +241,7 @@ static qvt_status propose(struct draft *draft, struct registration *registration
     QVT_TRY(decide(registration, draft, silo, &registration->silo.incarnation));
     if (registration->is_homed) {
         registration->silo.lease_ttl_ms = homed_lease_ms(draft, &registration->silo, silo);
+        predecessors_follow(draft, request, silo, &registration->silo);
     }
     registration->silo.was_ready = silo != NULL && stays_ready(silo, &registration->silo);
     registration->silo.mod_revision = draft->change.position.revision;

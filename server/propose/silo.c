@@ -470,7 +470,7 @@ qvt_status propose_unregister(struct draft *draft, const struct command *command
         return QVT_OK;
     }
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, false, draft->error));
-    bool ends_homes = request->homes_ended && registry_silo_homed(silo) != HOMED_NOT;
+    bool ends_homes = request->homes_ended && registry_silo_homed(silo) != HOMED_NOT && draft_speaks_for(draft, silo);
     struct silo_patch patch = {.fields = ends_homes ? SILO_PATCH_LEASE_OVER : 0u, .status = SILO_STATUS_DEAD};
     if (silo->status != SILO_STATUS_DEAD) {
         QVT_TRY(draft_match(draft, silo->etag));

@@ -165,6 +165,16 @@ static void *writable(const void *pointer)
     return cast.writable;
 }
 
+static qvt_status put_predecessor(struct buf *out, const struct silo_predecessor *predecessor)
+{
+    size_t offset = 0;
+    QVT_TRY(wire_open(out, SILO_INFO_FIELD_PREDECESSORS, &offset));
+    QVT_TRY(wire_put_text(out, PREDECESSOR_FIELD_INSTANCE_ID, predecessor->instance_id));
+    QVT_TRY(wire_put_uint(out, PREDECESSOR_FIELD_INCARNATION, predecessor->incarnation));
+    QVT_TRY(wire_put_uint(out, PREDECESSOR_FIELD_ENDED, predecessor->has_ended));
+    return wire_close(out, offset);
+}
+
 qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
 {
     const struct incarnation *incarnation = &silo->incarnation;
@@ -188,7 +198,12 @@ qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
     record.etag = writable(silo->etag);
     record.was_ready = silo->was_ready;
     record.team = writable(silo->team);
-    return silo_info_encode(out, &record, &maps);
+    QVT_TRY(silo_info_encode(out, &record, &maps));
+    /* No other field of a record has a higher number, so the fields stay in order. */
+    for (size_t i = 0; i < silo->predecessor_count; i++) {
+        QVT_TRY(put_predecessor(out, &silo->predecessors[i]));
+    }
+    return QVT_OK;
 }
 
 /* ---- a patch ---- */

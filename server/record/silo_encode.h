@@ -29,6 +29,8 @@ QVT_MUST_CHECK qvt_status map_collect_request(struct map *out,
                                               const Quark__Version__V1__RegisterSiloVersionsRequest *request);
 void map_deinit(struct map *map);
 
+enum { SILO_PREDECESSORS_MAX = 4 };
+
 /* A silo as a registration leaves it. The members after `asked` are what the tracker checks or decides. All other
  * fields that are not "Output only" go from `asked` into the record as they are. Everything is borrowed. */
 struct new_silo {
@@ -41,6 +43,8 @@ struct new_silo {
     uint64_t mod_revision;
     const char *etag;
     const char *team; /* NULL: none */
+    struct silo_predecessor predecessors[SILO_PREDECESSORS_MAX];
+    size_t predecessor_count;
 };
 
 /* Appends the encoded SiloInfo. Equal silos give equal bytes. The versions must be valid. NO_MEMORY. */

@@ -236,3 +236,36 @@ bool silo_view_share_type(const struct registry_silo *a, const struct registry_s
     }
     return false;
 }
+
+static bool next_bytes(qvt_slice *rest, uint32_t number, qvt_slice *out)
+{
+    struct wire_field field;
+    while (wire_next(rest, &field)) {
+        if (field.number == number && field.type == WIRE_BYTES) {
+            *out = field.bytes;
+            return true;
+        }
+    }
+    return false;
+}
+
+bool silo_view_next_predecessor(qvt_slice *rest, struct silo_predecessor *out)
+{
+    struct wire_field fields[PREDECESSOR_FIELD_ENDED + 1];
+    qvt_slice message;
+    if (!next_bytes(rest, SILO_INFO_FIELD_PREDECESSORS, &message) ||
+        !wire_read_fields(message, fields, PREDECESSOR_FIELD_ENDED + 1)) {
+        return false;
+    }
+    *out = (struct silo_predecessor){fields[PREDECESSOR_FIELD_INSTANCE_ID].bytes,
+                                     fields[PREDECESSOR_FIELD_INCARNATION].value,
+                                     fields[PREDECESSOR_FIELD_ENDED].value != 0};
+    return true;
+}
+
+qvt_slice silo_view_team_name(const struct registry_silo *silo)
+{
+    qvt_slice rest = image_value(silo->image), name = {NULL, 0};
+    (void)next_bytes(&rest, SILO_INFO_FIELD_TEAM, &name);
+    return name;
+}

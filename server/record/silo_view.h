@@ -67,6 +67,13 @@ struct silo_view_version {
     uint8_t homed; /* enum proto_homed */
 };
 
+/* The contract's Predecessor. */
+struct silo_predecessor {
+    qvt_slice instance_id;
+    uint64_t incarnation;
+    bool has_ended;
+};
+
 /* Reads the image, which the view then borrows from. DATA_LOSS: its value is no SiloInfo. */
 QVT_MUST_CHECK qvt_status silo_view_parse(struct registry_silo *out, struct image *image);
 
@@ -79,6 +86,12 @@ bool silo_view_next_version(qvt_slice *rest, struct silo_view_version *out);
 
 /* The same, but faster, because it reads only the name of the actor type. */
 bool silo_view_next_type(qvt_slice *rest, qvt_slice *actor_type);
+
+/* Cuts the next predecessor off *rest, which begins as a whole SiloInfo. False: no more. */
+bool silo_view_next_predecessor(qvt_slice *rest, struct silo_predecessor *out);
+
+/* SiloInfo.team. */
+qvt_slice silo_view_team_name(const struct registry_silo *silo);
 
 /* Whether both silos have the same actor types at the same versions. */
 bool silo_view_same_versions(const struct registry_silo *a, const struct registry_silo *b);

@@ -9,6 +9,7 @@ qvt_library(qvt_replica
         expiry_delay.c
         head_check.c
         heartbeat.c
+        hold.c
         homes.c
         live_silo.c
         recovery.c

@@ -564,6 +564,9 @@ void replica_flush(struct replica *replica)
     if (!replica_may_step(replica)) {
         batch_hold_builds(replica->batch);
     }
+    if (replica->hold.holders_over_us > replica_now_us(replica)) {
+        batch_note_holders(replica->batch);
+    }
     while (!list_is_empty(&replica->queue) && has_room(replica) && !needs_next_batch(replica)) {
         propose(replica, take_first_pending(&replica->queue));
     }

@@ -113,9 +113,8 @@ static void wait_at_least(struct last_leases *leases, int64_t over_us)
     leases->others_over_us = over_us > leases->others_over_us ? over_us : leases->others_over_us;
 }
 
-/* The mirror was loaded, or a history begins: nothing is known of earlier leases.
- * Silos on record have longer leases than the limit if an operator has lowered it. */
-static void last_leases_begin(struct replica *replica)
+/* Silos on record have longer leases than the limit if an operator has lowered it. */
+int64_t last_leases_longest_us(const struct replica *replica)
 {
     const struct registry *registry = replica->registry;
     uint32_t longest_ms = replica->limits.home_lease_ms;
@@ -126,20 +125,30 @@ static void last_leases_begin(struct replica *replica)
             longest_ms = silo->lease_ttl_ms;
         }
     }
-    buf_clear(&replica->last_leases.seen);
-    wait_at_least(&replica->last_leases, replica_now_us(replica) + (int64_t)longest_ms * 1000);
+    return (int64_t)longest_ms * 1000;
 }
 
-static void forget_past(struct last_leases *leases, int64_t now_us)
+/* The mirror was loaded, or a history begins: nothing is known of earlier leases. */
+static void last_leases_begin(struct replica *replica)
+{
+    buf_clear(&replica->last_leases.seen);
+    wait_at_least(&replica->last_leases, replica_now_us(replica) + last_leases_longest_us(replica));
+}
+
+/* Replaces what was known of the incarnation, and forgets the leases that no longer matter. */
+static void last_leases_put(struct last_leases *leases, struct last_lease lease, int64_t now_us)
 {
     struct last_lease *seen = (void *)leases->seen.data;
     size_t kept = 0;
     for (size_t i = 0; i < leases->seen.len / sizeof *seen; i++) {
-        if (seen[i].over_us > now_us || leases->others_over_us > now_us) {
+        if (seen[i].incarnation != lease.incarnation && (seen[i].over_us > now_us || leases->others_over_us > now_us)) {
             seen[kept++] = seen[i];
         }
     }
     leases->seen.len = kept * sizeof *seen;
+    if (buf_append_slice(&leases->seen, qvt_slice_make(&lease, sizeof lease)) != QVT_OK) {
+        wait_at_least(leases, lease.over_us);
+    }
 }
 
 /* If the store is not shared, every renewal came here, and the live silo knows the end. */
@@ -163,9 +172,19 @@ static void last_leases_note(struct replica *replica, const struct registry_silo
     }
     int64_t now_us = replica_now_us(replica);
     const struct last_lease lease = {before->incarnation, is_over ? now_us : lease_end_us(replica, before)};
-    forget_past(leases, now_us);
-    if (buf_append_slice(&leases->seen, qvt_slice_make(&lease, sizeof lease)) != QVT_OK) {
-        wait_at_least(leases, lease.over_us);
+    last_leases_put(leases, lease, now_us);
+}
+
+/* A predecessor whose process has ended runs no actor, so its lease no longer counts. */
+static void last_leases_note_proofs(struct replica *replica, const struct registry_silo *silo)
+{
+    int64_t now_us = replica_now_us(replica);
+    qvt_slice rest = image_value(silo->image);
+    struct silo_predecessor predecessor;
+    while (registry_silo_homed(silo) != HOMED_NOT && silo_view_next_predecessor(&rest, &predecessor)) {
+        if (predecessor.has_ended) {
+            last_leases_put(&replica->last_leases, (struct last_lease){predecessor.incarnation, now_us}, now_us);
+        }
     }
 }
 
@@ -189,11 +208,6 @@ int64_t replica_last_lease_left_us(const struct replica *replica, uint64_t incar
         }
     }
     return left_us(replica, leases->others_over_us);
-}
-
-int64_t replica_hold_left_us(const struct replica *replica)
-{
-    return left_us(replica, replica->last_leases.others_over_us);
 }
 
 /* Other requests are served after so many plans. */
@@ -326,6 +340,7 @@ void planner_note_silo(struct replica *replica, const struct registry_silo *befo
     }
     if (now != NULL) {
         (void)outdate_types(replica, now);
+        last_leases_note_proofs(replica, now);
     }
 }
 
@@ -505,7 +520,11 @@ static void end_hold_in_time(struct replica *replica)
     int64_t left_us = replica_hold_left_us(replica);
     planner->due_us = replica_now_us(replica) + left_us;
     if (left_us == 0) {
-        const struct command command = {.kind = COMMAND_END_HOLD, .is_outdated = &planner->is_hold_new};
+        const struct command command = {
+            .kind = COMMAND_END_HOLD,
+            .is_outdated = &planner->is_hold_new,
+            .is_early = replica->last_leases.others_over_us > replica_now_us(replica),
+        };
         planner->ends_hold = true;
         planner->is_hold_new = false;
         replica_submit(replica, &command, on_hold_ended, replica);

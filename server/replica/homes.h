@@ -20,8 +20,11 @@ struct last_lease {
 /* Start from {0}. */
 struct last_leases {
     struct buf seen;        /* struct last_lease: ends that this replica saw, oldest first */
-    int64_t others_over_us; /* for all other incarnations, also those of a lost history; the hold ends then */
+    int64_t others_over_us; /* for all other incarnations, also those of a lost history */
 };
+
+/* How long the lease of a silo with homed types lasts at most. */
+int64_t last_leases_longest_us(const struct replica *replica);
 
 /* Start from {0}. */
 struct planner {

@@ -320,6 +320,8 @@ void replica_note_before(struct replica *replica, const struct change *change)
     if (change->event == CHANGE_EVENT_SILO_EXPIRED && !registry_counts(replica->registry)->expiry_paused) {
         /* Done here too, because a replica that is always slower than another one never judges lapsed leases. */
         replica_forget_old_lapses(replica);
+    } else if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
+        hold_note_end(replica, false);
     }
 }
 
@@ -331,6 +333,7 @@ void replica_note_after(struct replica *replica, const struct change *change)
         replica_end_pause(replica);
     }
     planner_note_change(replica, change);
+    hold_note_change(replica, change);
     replica_arm_purge(replica);
 }
 

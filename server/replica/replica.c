@@ -171,12 +171,14 @@ static qvt_status take_snapshot(struct replica *replica, const struct store_snap
         strcmp(registry_head(replica->registry)->store_id, snapshot->head.store_id) != 0) {
         replica_hold_steps(replica);
     }
+    hold_note_end(replica, true);
     replica_keep_view(replica, snapshot);
     registry_free(replica->registry);
     replica->registry = registry;
     registry_listen(registry, replica_note_silo, replica);
     replica_renew_view(replica);
     planner_begin(replica);
+    hold_note_load(replica);
     return replica_load_live_silos(replica);
 }
 

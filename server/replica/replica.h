@@ -118,6 +118,10 @@ bool replica_has_resting_slots(const struct replica *replica, qvt_slice actor_ty
 /* While registry_homes_are_on_hold: after how long this replica ends the hold. */
 int64_t replica_hold_left_us(const struct replica *replica);
 
+/* Until when silos that a deletion or a loss of data took out of the mirror may have leases; store_monotonic_us. Only the
+ * replica knows this, so keep it open until then. */
+int64_t replica_earlier_leases_over_us(const struct replica *replica);
+
 /* ---- writes ---- */
 
 struct replica_outcome {

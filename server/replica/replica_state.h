@@ -6,6 +6,7 @@
 #include "base/list.h"
 #include "server/replica/append_delay.h"
 #include "server/replica/expiry_delay.h"
+#include "server/replica/hold.h"
 #include "server/replica/homes.h"
 #include "server/replica/live_silo.h"
 #include "server/replica/replica.h"
@@ -112,6 +113,7 @@ struct replica {
     /* homes.c */
     struct planner planner;
     struct last_leases last_leases;
+    struct hold hold;
 
     /* A closing replica is freed when both counts are 0. */
     uint32_t depth; /* calls of replica_enter without their replica_leave */

@@ -347,9 +347,12 @@ void cluster_wake(struct cluster *cluster)
 /* If a heartbeat came while the cluster was being opened, the silo asks again before this time is over. */
 #define ASKED_KEPT_US INT64_C(5000000)
 
-static bool was_just_asked_for(const struct cluster *cluster, int64_t now_us)
+/* An idle cluster stays open until then. */
+static int64_t kept_until_us(const struct cluster *cluster)
 {
-    return cluster->asked_us != 0 && now_us - cluster->asked_us < ASKED_KEPT_US;
+    int64_t asked_us = cluster->asked_us == 0 ? 0 : cluster->asked_us + ASKED_KEPT_US;
+    int64_t leases_us = replica_earlier_leases_over_us(cluster->replica);
+    return asked_us > leases_us ? asked_us : leases_us;
 }
 
 /* Whether nobody created it and nobody waits for it. */
@@ -371,7 +374,7 @@ static int64_t deadline_us(const struct cluster *cluster)
     if (!list_is_empty(&cluster->waiting) && replica_load_failed(cluster->replica)) {
         due_us = earlier(due_us, cluster->waiting_till_us);
     }
-    return is_idle(cluster) ? earlier(due_us, cluster->asked_us + ASKED_KEPT_US) : due_us;
+    return is_idle(cluster) ? earlier(due_us, kept_until_us(cluster)) : due_us;
 }
 
 static void begin_turn(struct service *service, struct cluster *cluster)
@@ -417,7 +420,7 @@ void clusters_end_turn(struct service *service, int64_t now_us)
 {
     while (!list_is_empty(&service->turning)) {
         struct cluster *cluster = LIST_ENTRY(service->turning.next, struct cluster, in_turn);
-        if (is_idle(cluster) && !was_just_asked_for(cluster, now_us)) {
+        if (is_idle(cluster) && kept_until_us(cluster) <= now_us) {
             cluster_close(cluster);
         } else {
             end_turn(service, cluster);

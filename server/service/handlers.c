@@ -84,6 +84,7 @@ const quark_version_v1_version_tracker_handlers *service_handlers(void)
         .get_cluster_status = handle_get_cluster_status,
         .resume_expiry = handle_resume_expiry,
         .list_clusters = handle_list_clusters,
+        .create_cluster = handle_create_cluster,
         .delete_cluster = handle_delete_cluster,
         .get_snapshot = handle_get_snapshot,
         .restore_snapshot = handle_restore_snapshot,

@@ -32,6 +32,7 @@ SERVICE_HANDLER(handle_apply_policies, ApplyPolicies);
 SERVICE_HANDLER(handle_get_cluster_status, GetClusterStatus);
 SERVICE_HANDLER(handle_resume_expiry, ResumeExpiry);
 SERVICE_HANDLER(handle_list_clusters, ListClusters);
+SERVICE_HANDLER(handle_create_cluster, CreateCluster);
 SERVICE_HANDLER(handle_delete_cluster, DeleteCluster);
 SERVICE_HANDLER(handle_get_snapshot, GetSnapshot);
 SERVICE_HANDLER(handle_restore_snapshot, RestoreSnapshot);

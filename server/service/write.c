@@ -36,6 +36,15 @@ static void encode_record(struct encoder *encoder, const struct image *record)
     }
 }
 
+void write_answer_nothing(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                          const struct image *record)
+{
+    (void)encoder;
+    (void)cluster;
+    (void)command;
+    (void)record;
+}
+
 static void encode_unchanged(struct encoder *encoder, const struct write_plan *plan, bool is_unchanged)
 {
     if (plan->unchanged_field != 0) {

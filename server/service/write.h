@@ -21,6 +21,10 @@ struct write_plan {
     void (*on_refused)(const struct service *service, const struct command *command, const qvt_error *error);
 };
 
+/* The write_answer for an answer without a body. */
+void write_answer_nothing(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                          const struct image *record);
+
 /* The plan for a request that has a request_id. The other arguments set further members. */
 #define WRITE_PLAN(asked, ...)                                                                                         \
     ((struct write_plan){.cluster = (asked)->cluster, .request_id = (asked)->request_id, __VA_ARGS__})

@@ -16,6 +16,7 @@ qvt_library(qvt_store
         memory.c
         published.c
         redis/append.c
+        redis/began.c
         redis/call.c
         redis/command.c
         redis/conn.c

@@ -208,7 +208,7 @@ qvt_status store_memory_new(struct store **out, const struct clock *clock)
     if (store == NULL) {
         return QVT_NO_MEMORY;
     }
-    store->base = (struct store){.ops = &memory_ops, .clock = clock};
+    store->base = (struct store){.ops = &memory_ops, .clock = clock, .began_us = clock_monotonic_us(clock)};
     *out = &store->base;
     return QVT_OK;
 }

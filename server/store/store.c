@@ -103,6 +103,16 @@ bool store_free_some(struct store_log *log, size_t count)
     return log->store->ops->free_some == NULL || log->store->ops->free_some(log, count);
 }
 
+void store_began(struct store_log *log, store_on_began on_began, void *data)
+{
+    const struct store *store = log->store;
+    if (store->ops->began != NULL) {
+        store->ops->began(log, on_began, data);
+    } else {
+        on_began(data, store->shared ? store_monotonic_us(store) : store->began_us);
+    }
+}
+
 void store_forget(struct store_log *log, const struct position *seen, store_on_head on_head, void *data)
 {
     log->store->ops->forget(log, seen, on_head, data);

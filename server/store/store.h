@@ -115,6 +115,11 @@ void store_forget(struct store_log *log, const struct position *seen, store_on_h
 /* Frees up to `count` records that the deletion of the cluster has left in memory. True: none is left. */
 bool store_free_some(struct store_log *log, size_t count);
 
+/* Since when the store has lost nothing that it was given, as far as this process knows; store_monotonic_us. The answer
+ * covers the time up to the call. A store that cannot tell answers with the present. */
+typedef void (*store_on_began)(void *data, int64_t began_us);
+void store_began(struct store_log *log, store_on_began on_began, void *data);
+
 /* Whether the records of upgrades (record_is_for_upgrades) may not be written yet, because trackers that do not know them may
  * share the store. Can change with every answer of the store. */
 bool store_lacks_upgrades(const struct store_log *log);

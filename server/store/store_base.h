@@ -32,6 +32,7 @@ struct store_ops {
     void (*collect)(struct store_log *log, const char *key, store_on_collect on_collect, void *data);
 
     /* Of shared stores. */
+    void (*began)(struct store_log *log, store_on_began on_began, void *data); /* may be NULL */
     void (*head)(struct store_log *log, store_on_head on_head, void *data);
     void (*reset)(struct store_log *log, const struct position *seen, const char *store_id, store_on_head on_head,
                   void *data);
@@ -42,6 +43,7 @@ struct store {
     const struct store_ops *ops;
     const struct clock *clock;
     bool shared;
+    int64_t began_us; /* as store_began; a store that is not shared begins when it is opened */
     struct store_metrics metrics;
 };
 

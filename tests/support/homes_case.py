@@ -62,17 +62,25 @@ def find(server, actor_id="alice", **request):
     return server.stub().FindCompatibleSilos(request)
 
 
+def create(server):
+    return server.stub().CreateCluster(pb.CreateClusterRequest(cluster="default", who="ann"))
+
+
+def delete(server):
+    server.stub().DeleteCluster(pb.DeleteClusterRequest(cluster="default", force=True))
+
+
 class Silo:
     """Sends heartbeats until it is silenced. lease_end is the end of its lease by its own clock."""
 
-    def __init__(self, server, silo_id, **kind):
+    def __init__(self, server, silo_id, ended=(), **kind):
         self.server, self.id = server, silo_id
         self.info = pb.SiloInfo(
             silo_id=silo_id, instance_id=os.urandom(16), address=f"{silo_id}.test", port=1, peer_port=2,
             peer_certificate="pem", actor_type_versions=versions(**kind))
         self.info.lease_ttl.seconds = LEASE_S if kind.get("homed") == 0 else 60
         self.health = self.load = None
-        self.register()
+        self.register(ended_instances=[silo.info.instance_id for silo in ended])
         self.silent = threading.Event()
         self.thread = threading.Thread(target=self._beat)
         self.thread.start()
@@ -117,8 +125,8 @@ class HomesCase(harness.TestCase):
     def store(self):
         return "memory"
 
-    def tracker(self, *args, store=None):
-        return self.serve(f"--home-lease={LEASE_S}s", *args, store=store or self.store())
+    def tracker(self, *args, store=None, lease_s=LEASE_S):
+        return self.serve(f"--home-lease={lease_s}s", *args, store=store or self.store())
 
     def silo(self, server, silo_id, **kind):
         silo = Silo(server, silo_id, **kind)
@@ -157,9 +165,9 @@ class HomesCase(harness.TestCase):
 
 class OnEveryStore:
     def test_slots_follow_silos_that_come_drain_leave_and_die(self):
+        first_lease_end = time.monotonic() + LEASE_S
         server = self.tracker()
         a = self.silo(server, "a")
-        first_lease_end = a.lease_end
         self.assertEqual((LEASE_S, 2, "pem"), (a.record.lease_ttl.seconds, a.record.peer_port, a.record.peer_certificate))
         self.assertEqual(32, len(claim(server).blocks))
         self.settle([a], a=1024)
@@ -190,6 +198,27 @@ class OnEveryStore:
         self.assertTrue(all(slot.term > before[number].term for number, slot in slots(server).items()))
         self.assertEqual(pb.EMPTY_REASON_NO_HOME, find(server).empty_reason)
         self.assertIn("a silo that can take", homes(server).waits_for)
+
+    def test_an_operator_ends_the_hold_of_a_new_cluster_but_not_of_a_deleted_one(self):
+        server = self.tracker(lease_s=60)
+        self.assertEqual([False, True], [create(server).unchanged, create(server).unchanged])
+        entry, = server.stub().ListAuditEntries(pb.ListAuditEntriesRequest()).entries
+        self.assertEqual(("ann", pb.CHANGE_EVENT_HOLD_ENDED), (entry.who, entry.event))
+        self.settle([self.silo(server, "a")], a=1024)
+        self.assertTrue(create(server).unchanged)
+        delete(server)
+        self.refused("CLUSTER_NOT_NEW", create, server)
+        self.silo(server, "b")
+        self.refused("CLUSTER_NOT_NEW", create, server)
+        self.assertTrue(homes(server).HasField("hold_left"))
+
+    def test_the_hold_counts_from_when_the_store_began(self):
+        server = self.tracker(lease_s=60)
+        time.sleep(0.5)
+        began = time.monotonic()
+        self.silo(server, "a")
+        until(lambda: homes(server).hold_left.ToMilliseconds() / 1000 + time.monotonic() - began < 59.75)
+        self.assertTrue(homes(server).HasField("hold_left"))
 
 
 class OnDurableStores:

@@ -1,4 +1,4 @@
-/* qvtctl cluster list, cluster delete, status and expiry resume. Each sends one request, and shows the answer or the
+/* qvtctl cluster list, cluster create, cluster delete, status and expiry resume. Each sends one request, and shows the answer or the
  * error. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,7 +12,7 @@
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/position.h"
 
-/* ---- cluster list and cluster delete ---- */
+/* ---- cluster list, cluster create and cluster delete ---- */
 
 static void add_cluster(struct table *table, const Quark__Version__V1__ClusterInfo *cluster)
 {
@@ -44,6 +44,13 @@ static enum exit_code show_list(const void *message)
     return table_show(&table);
 }
 
+static enum exit_code show_created(const void *message)
+{
+    const Quark__Version__V1__CreateClusterResponse *answer = message;
+    puts(answer->unchanged ? "nothing to do: the cluster exists" : "created: actors get their homes at once");
+    return EXIT_DONE;
+}
+
 static enum exit_code show_deleted(const void *message)
 {
     const Quark__Version__V1__DeleteClusterResponse *answer = message;
@@ -58,7 +65,7 @@ static enum exit_code show_deleted(const void *message)
 }
 
 /* The argument has replaced --cluster in the request. */
-static enum exit_code delete_cluster(const struct invocation *invocation)
+static enum exit_code ask_for_named(const struct invocation *invocation)
 {
     const char *other = invocation->settings->cluster;
     if (other[0] != '\0' && strcmp(other, invocation->argument) != 0) {
@@ -67,6 +74,11 @@ static enum exit_code delete_cluster(const struct invocation *invocation)
     }
     return ask(invocation->settings, &invocation->command->question, invocation->request);
 }
+
+static const struct flag create_flags[] = {
+    WHO_FLAGS,
+    {.name = NULL},
+};
 
 static const struct flag delete_flags[] = {
     {"--force", NULL, "delete it even if it has silos that are not DEAD", .field = "force"},
@@ -83,6 +95,22 @@ const struct command command_cluster_list = {
     .question = {QUESTION(LIST_CLUSTERS, list_clusters), "clusters", show_list},
 };
 
+const struct command command_cluster_create = {
+    .words = "cluster create",
+    .argument = "CLUSTER",
+    .summary = "Say that a cluster is new, so that its actors get their homes at once",
+    .details =
+        "Any first write creates a cluster. But a tracker that has just started cannot tell a new cluster from one\n"
+        "whose data it lost, so actors with homes wait for up to one --home-lease. This command ends that wait.\n"
+        "Use it only if no silo of an earlier cluster with this name still runs. It is refused if the tracker knows\n"
+        "of such a silo. If nothing waits, nothing changes, and the exit code is 0. Needs the role admin.\n"
+        "example: qvtctl cluster create default\n",
+    .flags = create_flags,
+    .question = {QUESTION(CREATE_CLUSTER, create_cluster), NULL, show_created},
+    .argument_field = "cluster",
+    .run = ask_for_named,
+};
+
 const struct command command_cluster_delete = {
     .words = "cluster delete",
     .argument = "CLUSTER",
@@ -95,7 +123,7 @@ const struct command command_cluster_delete = {
     .flags = delete_flags,
     .question = {QUESTION(DELETE_CLUSTER, delete_cluster), NULL, show_deleted},
     .argument_field = "cluster",
-    .run = delete_cluster,
+    .run = ask_for_named,
 };
 
 /* ---- status ---- */

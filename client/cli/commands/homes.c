@@ -38,6 +38,8 @@ static enum exit_code show_silos(const homes_response *answer)
         table_add_format(&table, "%" PRIu32, silo->pinned);
         if (silo->lease_left != NULL) {
             table_add_styled(&table, STYLE_WARNING, "ended; lease over in %s", show_duration(silo->lease_left, left));
+        } else if (silo->suspect) {
+            table_add_styled(&table, STYLE_WARNING, "suspect");
         } else {
             table_add(&table, "");
         }

@@ -532,6 +532,7 @@ struct unregister_options {
     char *if_match;
     char *request_id;
     protobuf_c_boolean yes;
+    protobuf_c_boolean ended;
 };
 
 static const struct flag unregister_flags[] = {
@@ -539,6 +540,8 @@ static const struct flag unregister_flags[] = {
      OPTION(STRING, struct unregister_options, address)},
     {"--zone", "ZONE", "instead of SILO-ID: the silos in this zone", OPTION(STRING, struct unregister_options, zone)},
     {"--label", "KEY[=VALUE]", "instead of SILO-ID: the silos with this label; may be repeated", .field = "labels"},
+    {"--ended", NULL, "the process has ended for certain, so its homed actors may start elsewhere at once",
+     OPTION(BOOL, struct unregister_options, ended)},
     {"--yes", NULL, "unregister the listed silos without asking", OPTION(BOOL, struct unregister_options, yes)},
     {"--who", "NAME", "who makes this change; kept in the audit log", OPTION(STRING, struct unregister_options, who)},
     {"--why", "TEXT", "why; kept in the audit log", OPTION(STRING, struct unregister_options, why)},
@@ -552,10 +555,16 @@ static const struct flag unregister_flags[] = {
 static void fill_request(unregister_request *request, const struct invocation *invocation)
 {
     const struct unregister_options *options = invocation->options;
+    static char ended[] = "its process has ended";
     quark__version__v1__unregister_silo_request__init(request);
     request->cluster = invocation->settings->cluster;
     request->who = command_or_empty(options->who);
     request->why = command_or_empty(options->why);
+    request->homes_ended = options->ended;
+    if (options->ended && options->why == NULL) {
+        request->why =
+            ended; /* without a reason, the tracker would take it for the silo's own word, and not audit it */
+    }
 }
 
 /* ---- one silo ---- */
@@ -569,6 +578,30 @@ static enum exit_code show_unregistered(const void *message)
 
 static const struct question UNREGISTER = {QUESTION(UNREGISTER_SILO, unregister_silo), NULL, show_unregistered};
 
+static enum exit_code show_ended(const void *message)
+{
+    const silo_info *silo = ((const Quark__Version__V1__UnregisterSiloResponse *)message)->silo;
+    if (silo != NULL && silo->peer_port != 0 && !silo->lease_over) {
+        return report(EXIT_REFUSED, "the silo is DEAD, but its slots wait for its lease: it belongs to another team");
+    }
+    return show_unregistered(message);
+}
+
+/* The tracker takes --ended only for one incarnation. */
+static enum exit_code unregister_ended(struct session *session, unregister_request *request)
+{
+    static const struct question ENDED = {QUESTION(UNREGISTER_SILO, unregister_silo), NULL, show_ended};
+    Quark__Version__V1__GetSiloResponse *got;
+    qvt_error error;
+    qvt_status status = get_silo(session, request->silo_id, &got, &error);
+    if (status != QVT_OK && status != QVT_NOT_FOUND) {
+        return report_error(&error);
+    }
+    request->homes_ended = status == QVT_OK && got->silo != NULL;
+    request->incarnation = request->homes_ended ? got->silo->incarnation : 0;
+    return ask_on(session, &ENDED, &request->base);
+}
+
 static enum exit_code unregister_one(const struct invocation *invocation)
 {
     const struct unregister_options *options = invocation->options;
@@ -577,7 +610,13 @@ static enum exit_code unregister_one(const struct invocation *invocation)
     request.silo_id = invocation->argument;
     request.if_match = command_or_empty(options->if_match);
     request.request_id = command_or_empty(options->request_id);
-    return ask(invocation->settings, &UNREGISTER, &request.base);
+    struct session session;
+    enum exit_code code = session_open(&session, invocation->settings);
+    if (code == EXIT_DONE) {
+        code = options->ended ? unregister_ended(&session, &request) : ask_on(&session, &UNREGISTER, &request.base);
+        session_close(&session);
+    }
+    return code;
 }
 
 /* ---- the silos that match ---- */
@@ -741,14 +780,18 @@ const struct command command_silo_unregister = {
     .words = "silo unregister",
     .argument = "[SILO-ID]",
     .summary = "Take silos out of the cluster at once",
-    .details = "The silo becomes DEAD. If it is unknown or already dead, nothing changes, and the exit code is 0.\n"
-               "\n"
-               "Without SILO-ID, the flags --address, --zone and --label say which silos: those that match all of them "
-               "and are\n"
-               "not DEAD. qvtctl lists them and asks before it unregisters them. Without a terminal, it needs --yes. A "
-               "silo that\n"
-               "changes after it was listed stays, and the exit code is 1.\n"
-               "example: qvtctl silo unregister --address 10.0.0.7 --why 'the machine is gone'\n",
+    .details =
+        "The silo becomes DEAD. If it is unknown or already dead, nothing changes, and the exit code is 0.\n"
+        "Its homed actors start elsewhere when its lease is over. With --ended they start at once, also if it was "
+        "dead\n"
+        "already. Use --ended before the next process with this id starts, and never for a silo that is only silent.\n"
+        "\n"
+        "Without SILO-ID, the flags --address, --zone and --label say which silos: those that match all of them "
+        "and are\n"
+        "not DEAD. qvtctl lists them and asks before it unregisters them. Without a terminal, it needs --yes. A "
+        "silo that\n"
+        "changes after it was listed stays, and the exit code is 1.\n"
+        "example: qvtctl silo unregister --address 10.0.0.7 --why 'the machine is gone'\n",
     .flags = unregister_flags,
     .options_size = sizeof(struct unregister_options),
     .question = {QUESTION(LIST_SILOS, list_silos), "silos", NULL},

@@ -1,4 +1,4 @@
-/* The methods about whole clusters: ListClusters, GetClusterStatus, ResumeExpiry and DeleteCluster.
+/* The methods about whole clusters: ListClusters, GetClusterStatus, ResumeExpiry, CreateCluster and DeleteCluster.
  *
  * ListClusters shows the open clusters that the caller may read. On a shared store, a linearizable list first waits
  * until the store has listed its clusters anew and they are loaded. It fails with UNAVAILABLE if the store does not
@@ -200,6 +200,18 @@ SERVICE_HANDLER(handle_resume_expiry, ResumeExpiry)
 {
     const struct command command = {.kind = COMMAND_RESUME_ON_REQUEST, .resume_expiry = request};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command));
+}
+
+SERVICE_HANDLER(handle_create_cluster, CreateCluster)
+{
+    const struct write_plan plan = {
+        .cluster = request->cluster,
+        .request_id = "",
+        .command = {.kind = COMMAND_CREATE_CLUSTER, .create_cluster = request},
+        .answer = write_answer_nothing,
+        .unchanged_field = CREATE_CLUSTER_RESPONSE_FIELD_UNCHANGED,
+    };
+    write_serve(self, unary, &plan);
 }
 
 SERVICE_HANDLER(handle_delete_cluster, DeleteCluster)

@@ -50,6 +50,7 @@ static void encode_silo(struct read *read, qvt_slice actor_type, const struct ho
     encode_uint(encoder, SILO_SLOTS_FIELD_PINNED, share->pinned);
     encode_uint(encoder, SILO_SLOTS_FIELD_UNSAVED, share->unsaved);
     home_loads_encode_silo(read, loads, planned);
+    encode_uint(encoder, SILO_SLOTS_FIELD_SUSPECT, silo_lives(silo) && silo->suspect);
     if (planned->role == HOME_ENDED) {
         encode_uint(encoder, SILO_SLOTS_FIELD_ENDED, true);
         encode_time_us(encoder, SILO_SLOTS_FIELD_LEASE_LEFT,
@@ -154,23 +155,13 @@ SERVICE_HANDLER(handle_get_homes, GetHomes)
 
 /* ---- writes ---- */
 
-static void answer_end_moves(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
-                             const struct image *block)
-{
-    /* The answer has no body. */
-    (void)encoder;
-    (void)cluster;
-    (void)command;
-    (void)block;
-}
-
 SERVICE_HANDLER(handle_end_moves, EndMoves)
 {
     const struct write_plan plan = {
         .cluster = request->cluster,
         .request_id = "",
         .command = {.kind = COMMAND_END_MOVES, .end_moves = request},
-        .answer = answer_end_moves,
+        .answer = write_answer_nothing,
     };
     write_serve(self, unary, &plan);
 }

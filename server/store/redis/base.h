@@ -30,7 +30,8 @@ struct redis_store {
     struct store base;
     struct store_redis_options options;
     char replica[STORE_ID_LEN + 1];
-    int64_t ahead_us; /* Redis's clock minus ours, as of the last answer */
+    char mark[STORE_ID_LEN + 1]; /* that Redis has had since base.began_us (began.c); "": none is known */
+    int64_t ahead_us;            /* Redis's clock minus ours, as of the last answer */
     bool clock_known;
     struct redis_conn *conn;           /* for the names of clusters */
     struct redis_sentinels *sentinels; /* NULL: there are none */
@@ -210,5 +211,12 @@ void redis_renew_flush(struct redis_log *log);
 void redis_leases_refresh(struct redis_log *log);
 /* Redis's time. */
 int64_t redis_now_us(const struct redis_store *store);
+
+/* ---- began.c ---- */
+
+void redis_began(struct store_log *log, store_on_began on_began, void *data);
+
+/* The store's connection has come up. */
+void redis_begin_anew(struct redis_store *store);
 
 #endif

@@ -229,6 +229,11 @@ static void conn_fail(struct redis_conn *conn, const char *why)
     conn_go_down(conn, why);
 }
 
+bool redis_conn_has_same_target(const struct redis_conn *a, const struct redis_conn *b)
+{
+    return a->target.port == b->target.port && strcmp(a->target.host, b->target.host) == 0;
+}
+
 bool redis_conn_is_up(const struct redis_conn *conn)
 {
     return conn->state == CONN_UP;

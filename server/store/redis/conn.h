@@ -41,6 +41,9 @@ void redis_conn_close(struct redis_conn *conn, void (*on_closed)(void *data), vo
 
 bool redis_conn_is_up(const struct redis_conn *conn);
 
+/* Whether both connect to the same host and port. */
+bool redis_conn_has_same_target(const struct redis_conn *a, const struct redis_conn *b);
+
 /* Embedded in what waits for the connection. */
 struct redis_waiter {
     struct list link;

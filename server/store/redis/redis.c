@@ -92,6 +92,7 @@ static void on_store_up(void *data)
     struct redis_store *store = data;
     qvt_status status = redis_conn_ask(store->conn, 0, on_policy, store, "CONFIG GET maxmemory-policy");
     (void)status; /* without memory, the next connection asks */
+    redis_begin_anew(store);
 }
 
 /* ---- fail-over ---- */
@@ -260,6 +261,7 @@ static const struct store_ops redis_ops = {
     .forget = redis_forget,
     .wall_us = wall_us,
     .reset = redis_reset,
+    .began = redis_began,
     .leases = &redis_lease_ops,
     .publish = redis_publish,
     .collect = redis_collect,

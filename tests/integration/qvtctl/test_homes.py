@@ -27,6 +27,28 @@ class TestHomes(HomesCase):
         self.assertIn("the last slot is 1023", self.ends(REFUSED, "actor move Cart --slot 1024 --cancel"))
         self.assertIn("Cart 1.0.0, with homes (STOP)", self.ends(DONE, "silo get a"))
 
+    def test_an_operator_says_that_a_cluster_is_new_and_that_a_silo_has_ended(self):
+        self.server = self.serve("--home-lease=10m")
+        a = self.silo(self.server, "a")
+        self.assertIn("created", self.ends(DONE, "cluster create default"))
+        self.assertIn("nothing to do", self.ends(DONE, "cluster create default"))
+        self.settle([a], a=1024)
+        self.ends(DONE, "silo unregister a")
+        b = self.silo(self.server, "b")
+        self.assertIn("ended; lease over in", self.ends(DONE, "homes Cart"))
+        self.ends(DONE, "silo unregister a --ended")
+        self.settle([b], b=1024)
+        self.assertIn("its process has ended", self.ends(DONE, "audit"))
+        self.assertIn("unknown", self.ends(DONE, "silo unregister nobody --ended"))
+
+    def test_a_holder_that_misses_heartbeats_is_marked(self):
+        self.server = self.serve("--home-lease=6s", "--suspect-after=1")
+        self.ends(DONE, "cluster create default")
+        a = self.silo(self.server, "a")
+        self.settle([a], a=1024)
+        a.silence()
+        harness.until(lambda: "suspect\n" in self.ends(DONE, "homes Cart"))
+
     def test_wait_tells_whether_the_actor_has_moved(self):
         def move(expected, cancels):
             command = pool.submit(self.ends, expected, f"actor move Cart alice --to {target.id} --wait --why hot")

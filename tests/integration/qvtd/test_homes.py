@@ -10,8 +10,8 @@ import grpc
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness  # noqa: E402
 from harness import until  # noqa: E402
-from homes_case import TYPE, HomesCase, OnDurableStores, OnEveryStore  # noqa: E402
-from homes_case import claim, find, homes, pb, records, shares, slots, versions  # noqa: E402
+from homes_case import LEASE_S, TYPE, HomesCase, OnDurableStores, OnEveryStore  # noqa: E402
+from homes_case import claim, create, delete, find, homes, pb, records, shares, slots, versions  # noqa: E402
 
 
 class TestSqlite(HomesCase, OnEveryStore, OnDurableStores):
@@ -38,6 +38,50 @@ class TestMemory(HomesCase, OnEveryStore):
         self.settle([a, c], a=512, c=512)
         self.assertLess(b.incarnation, b.register(held=b.held(), homes=[newer]))
         self.assertEqual(0, shares(server).get("b", 0))
+
+    def test_an_old_store_holds_only_for_holders_that_it_knows_of(self):
+        server = self.tracker()
+        time.sleep(LEASE_S)
+        a = self.silo(server, "a")
+        self.settle([a], a=1024)
+        delete(server)
+        self.silo(server, "b")
+        until(lambda: shares(server))
+        self.assertGreater(time.monotonic(), a.lease_end)
+
+    def test_claims_keep_the_hold_from_an_operator(self):
+        server = self.tracker(lease_s=60)
+        create(server)
+        a = self.silo(server, "a")
+        self.settle([a], a=1024)
+        seen = claim(server)
+        server.restart(crash=True)
+        time.sleep(0.5)
+        began = time.monotonic()
+        a.register(held=a.held(), homes=[seen])
+        self.refused("CLUSTER_NOT_NEW", create, server)
+        self.assertGreater(homes(server).hold_left.ToMilliseconds() / 1000 + time.monotonic() - began, 59.9)
+
+    def test_a_proof_frees_the_slots_of_exactly_the_instance_that_it_names(self):
+        server = self.tracker(lease_s=60)
+        create(server)
+        first = self.silo(server, "a")
+        self.settle([first], a=1024)
+        second = self.silo(server, "a")
+        self.silo(server, "other", ended=[first]).unregister()
+        third = self.silo(server, "a", ended=[second])
+        self.assertEqual([(second.incarnation, True), (first.incarnation, False)],
+                         [(one.incarnation, one.ended) for one in third.record.predecessors])
+        holder, = homes(server).silos
+        self.assertEqual(first.incarnation, holder.incarnation)
+        self.assertGreater(holder.lease_left.ToNanoseconds(), 0)
+        third.register(ended_instances=[first.info.instance_id])
+        until(lambda: shares(server) == {"a": 1024})
+        third.unregister()
+        fourth = self.silo(server, "a", ended=[third])
+        until(lambda: [silo.incarnation for silo in homes(server).silos] == [fourth.incarnation])
+        for ids in ([fourth.info.instance_id], [b"short"], [bytes(16)] * 17):
+            self.refused("INVALID_ARGUMENT", fourth.register, ended_instances=ids)
 
     def test_a_silo_that_lapsed_gets_one_new_incarnation(self):
         server = self.tracker()

@@ -69,6 +69,7 @@ REQUESTS = [
     ("ApplyPolicies", "POST", "/v1/policies", {"policies": [{"actorType": "Order", "minReady": 7}]}),
     ("DeletePolicy", "DELETE", "/v1/actor-types/Order/policy", None),
     ("UnregisterSilo", "DELETE", "/v1/silos/s1", None),
+    ("CreateCluster", "PUT", "/v1/clusters/default", {}),
     ("DeleteCluster", "DELETE", "/v1/clusters/default?force=true", None),
 ]
 

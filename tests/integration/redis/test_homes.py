@@ -7,7 +7,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import redis_harness  # noqa: E402
-from homes_case import HomesCase, OnDurableStores, OnEveryStore, claim, homes, pb, shares, slots  # noqa: E402
+from homes_case import HomesCase, OnDurableStores, OnEveryStore, claim, create, homes, pb, shares, slots  # noqa: E402
 from redis_harness import RedisServer, until  # noqa: E402
 
 
@@ -69,6 +69,29 @@ class TestHomes(redis_harness.TestCase, HomesCase, OnEveryStore, OnDurableStores
         self.until_gone(server, b)
         kept = {number: slot for number, slot in before.items() if slot.holder == a.incarnation}
         self.assertLessEqual(kept.items(), slots(server).items())
+
+    def test_a_flush_or_a_new_connection_makes_redis_young_again(self):
+        for loss in (["FLUSHALL"], ["CLIENT", "KILL", "TYPE", "normal"]):
+            self.redis.cli("FLUSHALL")
+            server = self.tracker(lease_s=60)
+            time.sleep(0.5)
+            began = time.monotonic()
+            self.redis.cli(*loss)
+            until(lambda: server.curl("GET", "/v1/clusters?linearizable=true").status == 200)
+            silo = self.silo(server, "a")
+            for _ in range(3):
+                self.assertGreater(homes(server).hold_left.ToMilliseconds() / 1000 + time.monotonic() - began, 59.9)
+            silo.silence()
+            server.stop()
+
+    def test_every_replica_learns_of_a_proof(self):
+        one, two = self.tracker(lease_s=60), self.tracker(lease_s=60)
+        create(one)
+        first = self.silo(one, "a")
+        self.settle([first], a=1024)
+        self.silo(one, "a")
+        last = self.silo(two, "a", ended=[first])
+        until(lambda: [silo.incarnation for silo in homes(one).silos] == [last.incarnation])
 
     def test_a_deleted_cluster_begins_with_a_hold(self):
         server, a, _ = self.pair()

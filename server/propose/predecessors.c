@@ -1,0 +1,72 @@
+/* The predecessors in the record of a silo with homed types: its earlier incarnations whose leases could still hold.
+ *
+ * A registration names the instances that have ended, and the record marks them. So every tracker learns of the proof.
+ * The record keeps predecessors without a proof too, because a later process may bring one. */
+#include "base/check.h"
+#include "server/propose/batch_state.h"
+
+#define ENDED_INSTANCES_MAX 16u
+
+typedef Quark__Version__V1__RegisterSiloRequest request_message;
+
+static bool names(const request_message *request, qvt_slice instance_id)
+{
+    for (size_t i = 0; i < request->n_ended_instances; i++) {
+        const ProtobufCBinaryData *ended = &request->ended_instances[i];
+        if (qvt_slice_equal(qvt_slice_make(ended->data, ended->len), instance_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+qvt_status predecessors_check(const request_message *request, qvt_slice instance_id, qvt_error *error)
+{
+    if (request->n_ended_instances > ENDED_INSTANCES_MAX) {
+        return qvt_error_field(error, "ended_instances", "%zu ids: the limit is %u", request->n_ended_instances,
+                               ENDED_INSTANCES_MAX);
+    }
+    for (size_t i = 0; i < request->n_ended_instances; i++) {
+        if (request->ended_instances[i].len != INSTANCE_ID_LEN) {
+            return qvt_error_field(error, "ended_instances", "id %zu has %zu bytes: an instance id has %u", i,
+                                   request->ended_instances[i].len, INSTANCE_ID_LEN);
+        }
+    }
+    if (names(request, instance_id)) {
+        return qvt_error_field(error, "ended_instances", "the instance that registers has not ended");
+    }
+    return QVT_OK;
+}
+
+bool draft_speaks_for(const struct draft *draft, const struct registry_silo *silo)
+{
+    return !caller_is_limited(draft->caller) ||
+           qvt_slice_equal(silo_view_team_name(silo), qvt_slice_text(draft->caller->name));
+}
+
+static void add(struct new_silo *next, struct silo_predecessor predecessor, const request_message *request)
+{
+    if (next->predecessor_count < SILO_PREDECESSORS_MAX) {
+        predecessor.has_ended |= names(request, predecessor.instance_id);
+        next->predecessors[next->predecessor_count++] = predecessor;
+    }
+}
+
+void predecessors_follow(const struct draft *draft, const request_message *request, const struct registry_silo *before,
+                         struct new_silo *next)
+{
+    if (before == NULL || !draft_speaks_for(draft, before)) {
+        return;
+    }
+    bool is_superseded = before->incarnation != next->incarnation.number;
+    if (is_superseded && registry_silo_homed(before) != HOMED_NOT && !before->is_lease_over) {
+        add(next, (struct silo_predecessor){before->instance_id, before->incarnation, false}, request);
+    }
+    qvt_slice rest = image_value(before->image);
+    struct silo_predecessor earlier;
+    while (silo_view_next_predecessor(&rest, &earlier)) {
+        if (!is_superseded || !earlier.has_ended) {
+            add(next, earlier, request);
+        }
+    }
+}

@@ -1,0 +1,77 @@
+/* How long the hold of homes lasts (registry_homes_are_on_hold).
+ *
+ * The hold protects silos whose slots the store has lost. It lasts one lease time from the beginning of the history.
+ * If this replica saw the cluster begin and no silo has claimed a slot, the time counts from when the store began.
+ *
+ * A deleted cluster may leave holders behind, although the store is old. So the replica remembers until when their
+ * leases may hold. If the store cannot tell its age, the hold lasts its whole time. */
+#include "server/replica/replica_state.h"
+
+static int64_t later_us(int64_t a_us, int64_t b_us)
+{
+    return a_us > b_us ? a_us : b_us;
+}
+
+void hold_note_end(struct replica *replica, bool is_load)
+{
+    struct hold *hold = &replica->hold;
+    const struct registry *registry = replica->registry;
+    int64_t over_us = replica_now_us(replica) + last_leases_longest_us(replica);
+    if (registry_has_holders(registry)) {
+        hold->holders_over_us = later_us(hold->holders_over_us, over_us);
+    }
+    if (is_load && registry_head(registry)->revision > 0 && !registry_is_deleted(registry)) {
+        hold->unseen_over_us = later_us(hold->unseen_over_us, over_us);
+    }
+}
+
+void hold_note_load(struct replica *replica)
+{
+    struct hold *hold = &replica->hold;
+    hold->is_new = false;
+    if (registry_is_deleted(replica->registry)) {
+        hold->unseen_over_us = replica->last_leases.others_over_us;
+    }
+}
+
+/* Only the last answer counts, because the store may have lost data after it gave an earlier one. */
+static void on_began(void *data, int64_t began_us)
+{
+    struct replica *replica = data;
+    replica_enter(replica);
+    replica->asked--;
+    if (--replica->hold.questions == 0) {
+        replica->hold.store_over_us = began_us + (int64_t)replica->limits.home_lease_ms * 1000;
+        replica->planner.due_us = 0;
+        replica_wake(replica);
+    }
+    replica_leave(replica);
+}
+
+void hold_note_change(struct replica *replica, const struct change *change)
+{
+    struct hold *hold = &replica->hold;
+    if (change->event == CHANGE_EVENT_SNAPSHOT_RESTORED) {
+        hold->is_new = false; /* the silos of the snapshot may have leases from another tracker */
+    } else if (change->position.revision == 1 && replica->phase != REPLICA_CLOSING) {
+        hold->is_new = true;
+        hold->store_over_us = INT64_MAX;
+        hold->questions++;
+        replica->asked++;
+        store_began(replica->log, on_began, replica);
+    }
+}
+
+int64_t replica_earlier_leases_over_us(const struct replica *replica)
+{
+    return later_us(replica->hold.holders_over_us, replica->hold.unseen_over_us);
+}
+
+int64_t replica_hold_left_us(const struct replica *replica)
+{
+    int64_t over_us = replica->last_leases.others_over_us;
+    if (replica->hold.is_new && !registry_has_holders(replica->registry)) {
+        over_us = earlier_us(over_us, later_us(replica->hold.store_over_us, replica_earlier_leases_over_us(replica)));
+    }
+    return later_us(over_us - replica_now_us(replica), 0);
+}
