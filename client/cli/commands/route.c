@@ -131,6 +131,9 @@ static enum exit_code read_command_line(struct router *router, const struct invo
         .cookie = options->cookie,
         .is_grpc = options->grpc,
     };
+    if (!is_name(router->config.backend, ":")) {
+        return report(EXIT_USAGE, "the actor type is too long for the name of a backend; give --backend");
+    }
     router->request.actor_type = find->actor_type;
     router->request.version = find->version;
     router->request.range = find->range;
@@ -300,24 +303,20 @@ static void close_loop(struct router *router)
 
 static enum exit_code follow_until_signal(struct router *router, qvt_client_options *options)
 {
-    enum exit_code code = EXIT_DONE;
     qvt_error error;
     options->cached_types = &router->request.actor_type;
     options->cached_type_count = 1;
     options->reconnect_max_ms = RECONNECT_MAX_MS;
     options->on_snapshot = on_snapshot;
     options->data = router;
-    open_loop(router);
-    if (qvt_client_new(&router->client, options, &error) == QVT_OK) {
-        (void)uv_run(&router->loop, UV_RUN_DEFAULT);
-        qvt_client_free(router->client);
-        router->client = NULL;
-    } else {
-        code = report_error(&error);
+    if (qvt_client_new(&router->client, options, &error) != QVT_OK) {
+        return report_error(&error);
     }
-    close_loop(router);
+    (void)uv_run(&router->loop, UV_RUN_DEFAULT);
+    qvt_client_free(router->client);
+    router->client = NULL;
     backend_plan_free(router->plan);
-    return code;
+    return EXIT_DONE;
 }
 
 static enum exit_code run(const struct invocation *invocation)
@@ -332,8 +331,14 @@ static enum exit_code run(const struct invocation *invocation)
     }
     code = code == EXIT_DONE ? library_options(&client_options, invocation) : code;
     code = code == EXIT_DONE ? check_haproxy(&router) : code;
-    code = code == EXIT_DONE ? check_tracker(invocation->settings) : code;
-    return code == EXIT_DONE ? follow_until_signal(&router, &client_options) : code;
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    open_loop(&router);
+    code = check_tracker(invocation->settings);
+    code = code == EXIT_DONE ? follow_until_signal(&router, &client_options) : code;
+    close_loop(&router);
+    return code;
 }
 
 const struct command command_route_haproxy = {

@@ -72,26 +72,34 @@ static void print_slot_rules(FILE *out, const char *actor_type)
     buf_deinit(&type);
 }
 
-void haproxy_config_print(FILE *out, const struct haproxy_config *config)
+/* In the mode http, HAProxy does not delay a request that is complete. So the frontend begins in the mode tcp. */
+static void print_frontend(FILE *out, const struct haproxy_config *config, const char *map, const char *idle)
 {
-    const char *const idle = config->is_grpc ? "1h" : "60s";
-    char map[HAPROXY_MAP_NAME_MAX];
-    haproxy_map_name(map, config->backend);
-    fprintf(out, "global\n    stats socket 'unix@%s' mode 660 level admin\n\n", config->socket);
-    fprintf(out, "frontend %s\n    mode http\n    bind %s\n    timeout client %s\n    default_backend %s\n\n",
-            config->backend, config->listen, idle, config->backend);
+    fprintf(out,
+            "frontend %s\n"
+            "    bind %s\n"
+            "    timeout client %s\n"
+            "    # After a start or a reload, connections wait a second, so that qvtctl can fill the map.\n"
+            "    mode tcp\n"
+            "    tcp-request inspect-delay 1s\n"
+            "    tcp-request content switch-mode http if { int(" HAPROXY_DIGEST_KEY
+            "),map_int(%s) -m found } || WAIT_END\n"
+            "    default_backend %s\n\n",
+            config->backend, config->listen, idle, map, config->backend);
+}
+
+static void print_backend(FILE *out, const struct haproxy_config *config, const char *map, const char *idle)
+{
     fprintf(out,
             "# `qvtctl route haproxy` adds the servers, and fills the map from slots to servers.\n"
             "# The map starts empty: its file is /dev/null, spelled in another way for each backend.\n"
-            "backend %s\n    mode http\n    balance roundrobin\n    timeout connect 5s\n    timeout server %s\n",
-            config->backend, idle);
-    fprintf(out,
-            "    # After a start or a reload, requests wait a second, so that qvtctl can fill the map.\n"
-            "    tcp-request inspect-delay 1s\n"
-            "    tcp-request content accept if { int(" HAPROXY_DIGEST_KEY "),map_int(%s) -m found }\n"
-            "    tcp-request content accept if WAIT_END\n"
+            "backend %s\n"
+            "    mode http\n"
+            "    balance roundrobin\n"
+            "    timeout connect 5s\n"
+            "    timeout server %s\n"
             "    # The actor's id decides the slot. A request without an id gets any slot.\n",
-            map);
+            config->backend, idle);
     print_id_rules(out, config);
     print_slot_rules(out, config->actor_type);
     fprintf(out,
@@ -100,4 +108,14 @@ void haproxy_config_print(FILE *out, const struct haproxy_config *config)
             "if { var(txn.qvt_server) -m str -- " HAPROXY_NO_SERVER " }\n"
             "    use-server %%[var(txn.qvt_server)] if TRUE\n",
             map);
+}
+
+void haproxy_config_print(FILE *out, const struct haproxy_config *config)
+{
+    const char *const idle = config->is_grpc ? "1h" : "60s"; /* streams may be quiet for long */
+    char map[HAPROXY_MAP_NAME_MAX];
+    haproxy_map_name(map, config->backend);
+    fprintf(out, "global\n    stats socket 'unix@%s' mode 660 level admin\n\n", config->socket);
+    print_frontend(out, config, map, idle);
+    print_backend(out, config, map, idle);
 }
