@@ -13,14 +13,16 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
 import certificates  # noqa: E402
 import example_calls  # noqa: E402
+import example_routes  # noqa: E402
 import harness  # noqa: E402
 
 PATIENCE_S = 60
 
 
 def install():
-    """The packages of package-lock.json, when they are not there."""
-    if not (HERE / "node_modules/.package-lock.json").exists():
+    """The packages of package-lock.json, when they are not there or older than it."""
+    installed = HERE / "node_modules/.package-lock.json"
+    if not installed.exists() or installed.stat().st_mtime < (HERE / "package-lock.json").stat().st_mtime:
         command = ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"]
         subprocess.run(command, cwd=HERE, check=True, capture_output=True)
 
@@ -63,6 +65,10 @@ class NodeClient(harness.TestCase):
             process.send_signal(signal.SIGTERM)
             self.assertEqual("left", lines.read_line(PATIENCE_S))
             self.assertEqual(0, process.wait(PATIENCE_S))
+
+    def test_example_routes(self):
+        environment = {**os.environ, "NODE_PATH": str(HERE / "node_modules")}
+        example_routes.expect_routing(self, ["node", harness.ROOT / "examples/node/route.js"], env=environment)
 
     def expect_registering_and_finding(self):
         self.expect_registered("silo-1", "2.1.0")

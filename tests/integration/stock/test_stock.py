@@ -19,6 +19,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
 import certificates  # noqa: E402
 import example_calls  # noqa: E402
+import example_routes  # noqa: E402
 import harness  # noqa: E402
 
 PROTO = harness.ROOT / "proto"
@@ -126,6 +127,9 @@ class Stock(harness.TestCase):
 
     def test_go(self):
         self.meet("go", make_go)
+
+    def test_go_example_routes(self):
+        example_routes.expect_routing(self, make_go(harness.ROOT / "examples/go/route/route.go", "route")[0])
 
     def test_go_silo_of_the_examples(self):
         command, _ = make_go(harness.ROOT / "examples/go/silo.go", "silo")
