@@ -9,3 +9,7 @@ qvt_script_test(integration_observability_rollouts
 qvt_script_test(integration_observability_recipes
     COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_recipes.py"
     LABELS integration)
+
+qvt_script_test(integration_observability_targets
+    COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_targets.py"
+    LABELS integration)

@@ -6,16 +6,17 @@ import contextlib
 import signal
 import socket
 import threading
+import time
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
 import grpc
-import xxhash
 
 from test_qvtctl import DONE, REFUSED, UNREACHABLE, USAGE, harness, qvtctl
 
 import homes_case
 from drain_case import DrainCase
+from example_routes import silos_of
 from haproxy import Caller, Haproxy, Router, Service
 from harness import PATIENCE_S, until
 
@@ -72,7 +73,7 @@ class RouteCase(DrainCase, homes_case.HomesCase):
 
 class Routing(RouteCase):
     def test_each_id_reaches_the_holder_that_a_find_names_by_header_path_and_cookie(self):
-        self.server = self.tracker()
+        self.server = self.serve("--home-lease=5s")
         silos = [self.silo(self.server, name) for name in "abc"]
         for silo in silos:
             moved = pb.SiloInfo(address="127.0.0.1", port=self.service(silo.id).port)
@@ -80,6 +81,7 @@ class Routing(RouteCase):
         self.port = self.haproxy.configure("Cart", "--header=x-cart", "--path-segment=2", "--cookie=cart")
         self.haproxy.start()
         self.assertNotIn("WARNING", self.haproxy.log())
+        self.route("Cart", "--caller=edge")
 
         def is_settled():
             moves = homes_case.homes(self.server).moves
@@ -88,10 +90,9 @@ class Routing(RouteCase):
             return not moves and sorted(homes_case.shares(self.server).values()) == [341, 341, 342]
 
         until(is_settled)
-        self.route("Cart").until_says("silos 3, slots without a silo 0")
         holders = {actor_id: self.found(actor_id, "Cart")[0] for actor_id in IDS}
         with Caller(self.port) as caller:
-            self.assertEqual(holders, {each: caller.get(x_cart=each) for each in IDS})
+            until(lambda: all(caller.get(x_cart=each) == holders[each] for each in IDS), what="the holder for each id")
             for each in IDS[:100]:
                 self.assertEqual(holders[each], caller.get(f"/carts/{urllib.parse.quote(each, safe='+')}/a?b=c"), each)
                 self.assertEqual(holders[each], caller.get("/carts/other", x_cart=each, cookie="cart=third"), each)
@@ -106,6 +107,8 @@ class Routing(RouteCase):
         self.assertEqual(source.id, self.get("", "/carts/Zo%C3%AB"))
         source.end_moves(homes_case.homes(self.server).moves)
         until(lambda: self.get("", "/carts/Zo%C3%AB") == target.id)
+        # libqvt reports its finds only after some seconds, so this check is in the longest test.
+        until(lambda: "edge" in self.server.curl("POST", "/v1/stop-check", {"siloIds": list("abc")}).body)
 
     def test_a_rollout_is_sticky_and_equal_silos_share_the_ids(self):
         self.begin()
@@ -140,9 +143,8 @@ class Routing(RouteCase):
         who = self.enterContext(grpc.insecure_channel(f"127.0.0.1:{self.port}")).unary_unary("/S/Who")
         routes = self.server.stub().GetRoutes(pb.GetRoutesRequest(actor_type="Order"))
         for actor_id in IDS[-100:]:
-            route = routes.slots[xxhash.xxh64_intdigest(f"Order\0{actor_id}") & 1023]
             got = who(b"", metadata=[("qvt-actor", actor_id)], timeout=PATIENCE_S).decode()
-            self.assertEqual(routes.silos[route.silos[0]].silo_id, got)
+            self.assertEqual(silos_of(routes, "Order", actor_id)[0], got)
         for name in "ab":
             self.server.stub().UnregisterSilo(pb.UnregisterSiloRequest(silo_id=name))
         router.until_says("slots without a silo 1024")
@@ -159,8 +161,7 @@ class Routing(RouteCase):
         self.route(ODD_TYPE).until_says("silos 4,")
         routes = self.server.stub().GetRoutes(pb.GetRoutesRequest(actor_type=ODD_TYPE))
         for actor_id in IDS[:50]:
-            route = routes.slots[xxhash.xxh64_intdigest(f"{ODD_TYPE}\0{actor_id}") & 1023]
-            self.assertEqual(routes.silos[route.silos[0]].silo_id, self.get(actor_id, port=odd_port))
+            self.assertEqual(silos_of(routes, ODD_TYPE, actor_id)[0], self.get(actor_id, port=odd_port))
         self.assertEqual("plain", self.get("x"))
 
     def test_a_silo_may_change_its_address_to_a_host_name_or_ipv6(self):
@@ -178,7 +179,7 @@ class Failures(RouteCase):
     def test_a_drain_waits_for_haproxy_and_a_request_in_flight_ends_well(self):
         self.begin("--cache-ttl=10m")
         services = {name: self.add(name) for name in "ab"}
-        router = self.route("Order", "--timeout=2s")
+        router = self.route()
         router.until_says("silos 2,")
         drained = self.get("x")
         slow = self.enterContext(ThreadPoolExecutor()).submit(self.get, "x", "/slow")
@@ -206,8 +207,12 @@ class Failures(RouteCase):
         self.assertEqual(before, self.places())
         self.server.stub().UnregisterSilo(pb.UnregisterSiloRequest(silo_id="c"))
         router = self.route()
-        while len(self.haproxy.servers()) > 2:
+
+        def has_forgotten_c():
             self.assertLessEqual(set(self.places().values()), set("abc"))
+            return len(self.haproxy.servers()) == 2
+
+        until(has_forgotten_c)
         after = self.places()
         self.assertEqual({each for each in before if before[each] == "c"},
                          {each for each in before if before[each] != after[each]})
@@ -225,6 +230,13 @@ class Failures(RouteCase):
         self.assertEqual(DONE, router.stop())
         self.route().until_says("HAProxy keeps its routes")
         self.assertEqual(after, self.places())
+
+    def test_a_request_that_comes_before_the_routes_waits(self):
+        self.port = self.haproxy.configure("Order")
+        self.haproxy.start()
+        began = time.monotonic()
+        self.assertEqual(503, self.get("x"))
+        self.assertGreater(time.monotonic() - began, 0.9)
 
     def test_wrong_flags_and_wrong_sockets_get_clear_errors(self):
         def fails(expected, words, *flags, actor_type="Order", path=self.haproxy.socket):
@@ -250,6 +262,7 @@ class Failures(RouteCase):
         self.begin()
         for flag in ("--header=a)", "--cookie=a b", "--backend=a;b", "--listen=a\nb:1", "--listen=80", "--path-segment=101"):
             fails(USAGE, flag.split("=")[0], flag, "--print-config")
+        fails(USAGE, "--backend", actor_type="x" * 1000)
         fails(USAGE, "version", "--version=x")
         fails(USAGE, "actor_type", actor_type="")
         fails(USAGE, "--socket", "--print-config", path="/a'b")
@@ -261,12 +274,6 @@ class Failures(RouteCase):
         fails(REFUSED, "lacks the backend qvt.Cart", actor_type="Cart")
         fails(REFUSED, "lacks the map of the backend bare", "--backend=bare")
         fails(REFUSED, "cluster", "--cluster=a b")
-
-    def test_stop_checks_count_it_as_a_caller(self):
-        self.begin()
-        self.add("a")
-        self.route("Order", "--version=1.0.0", "--caller=edge")
-        until(lambda: "edge" in qvtctl("silo", "can-stop", "a", "--endpoint", self.server.grpc)[1])
 
 
 if __name__ == "__main__":

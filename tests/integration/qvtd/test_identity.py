@@ -220,6 +220,12 @@ class Identity(harness.TestCase):
         self.assertEqual(200, self.curl("ops", "GET", "/metrics").status)
         self.assertEqual(401, self.curl(None, "GET", "/no/such/path").status)
 
+    def test_the_targets_of_prometheus_need_a_reader_of_their_cluster(self):
+        self.start()
+        self.assertEqual("TOKEN_MISSING", self.curl(None, "GET", "/prometheus/targets").reason)
+        self.assertEqual("CLUSTER_NOT_ALLOWED", self.curl("board", "GET", "/prometheus/targets?cluster=secret").reason)
+        self.assertEqual([], self.curl("ops", "GET", "/prometheus/targets?cluster=secret").json)
+
     def test_open_pages_are_open_to_those_with_an_old_token_too(self):
         self.start("--max-auth-failures", "1")
         self.tokens["old"] = self.tokens["ops"][:-4] + "0000"

@@ -26,6 +26,7 @@ qvt_test(client_fork_test SOURCES fork_test.c fake_rpc.c LINK client_fake_tracke
 qvt_test(client_refusal_test SOURCES refusal_test.c fake_rpc.c LINK client_fake_tracker)
 qvt_test(client_local_test SOURCES local_test.c fake_rpc.c LINK test_support qvt_client client_virtual_time)
 qvt_test(client_local_register_test SOURCES local_register_test.c fake_rpc.c LINK test_support qvt_client)
+qvt_test(client_routes_test SOURCES routes_test.c fake_rpc.c LINK test_support qvt_client)
 qvt_test(client_local_memory_test SOURCES local_memory_test.c fake_rpc.c LINK test_support qvt_client test_alloc)
 target_compile_definitions(client_local_test PRIVATE QVT_ASSEMBLY_VERSION="7.1.0")
 qvt_test(client_facts_test SOURCES facts_test.c LINK test_support qvt_client m)

@@ -1,6 +1,6 @@
 qvt_library(test_service_fixture SOURCES fixture.c LINK test_support qvt_service)
 
-foreach(module IN ITEMS answer answer_cache list oom rollouts service slow_read turns watch)
+foreach(module IN ITEMS answer answer_cache list oom rollouts routes service slow_read turns watch)
     qvt_test(server_service_${module}_test SOURCES ${module}_test.c LINK test_service_fixture)
 endforeach()
 target_link_libraries(server_service_answer_test PRIVATE qvt_json_messages)

@@ -1,0 +1,101 @@
+#!/usr/bin/python3
+"""GetRoutes over gRPC and HTTP. tests/unit/server/service/routes_test.c has the rules of waiting."""
+
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+
+import harness  # noqa: E402
+import homes_case  # noqa: E402
+from example_routes import expect_routing, silos_of  # noqa: E402
+
+pb = harness.messages()
+PATH = "/v1/actor-types/Cart/routes"
+
+
+class Routes(homes_case.HomesCase):
+    def register(self, server, silo_id, version):
+        silo = {"siloId": silo_id, "address": silo_id, "port": 1, "actorTypeVersions": {"Cart": {"version": version}}}
+        self.assertEqual(200, server.curl("POST", "/v1/silos", {"silo": silo}).status)
+
+    def routes(self, server, **question):
+        return server.stub().GetRoutes(pb.GetRoutesRequest(actor_type="Cart", **question))
+
+    def expect_what_finds_say(self, server, **question):
+        routes = self.routes(server, **question)
+        for actor_id in map(str, range(100)):
+            found = homes_case.find(server, actor_id, **question).silos
+            self.assertCountEqual([silo.silo_id for silo in found], silos_of(routes, "Cart", actor_id))
+        return routes
+
+    def test_routes_follow_a_rollout_and_the_callers_version(self):
+        server = self.serve(harness.LONG_LEASES)
+        for silo_id in "ab":
+            self.register(server, silo_id, "1.0.0")
+        rollout = {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Cart"}],
+                   "steps": [{"basisPoints": 2500, "time": "3600s"}, {"basisPoints": 10000}]}
+        answer = server.curl("POST", "/v1/rollouts", {"rollout": rollout})
+        self.assertEqual(200, answer.status, answer)
+        for silo_id in "cd":
+            self.register(server, silo_id, "2.0.0")
+
+        def targeted():
+            routes = self.routes(server)
+            return sum(routes.silos[slot.silos[0]].version == "2.0.0" for slot in routes.slots)
+
+        harness.until(lambda: targeted() == 256)
+        self.expect_what_finds_say(server)
+        self.assertEqual(2, len(self.expect_what_finds_say(server, version="1.0.0").silos))
+        reasons = {slot.empty_reason for slot in self.routes(server, range="^3").slots}
+        self.assertEqual({pb.EMPTY_REASON_NO_COMPATIBLE_VERSION}, reasons)
+
+    def test_routes_follow_homes_and_show_moves(self):
+        server, a, b = self.pair()
+        source, target = (a, b) if homes_case.find(server).silos[0].silo_id == "a" else (b, a)
+        server.stub().MoveActor(pb.MoveActorRequest(actor_type="Cart", actor_id="alice", to_silo_id=target.id))
+        routes = self.expect_what_finds_say(server)
+        self.assertTrue(routes.slots[homes_case.find(server).home.slot].moving)
+        self.assertEqual([source.id], silos_of(routes, "Cart", "alice"))
+
+    def test_calls_wait_count_as_callers_and_end_with_the_tracker(self):
+        def wait(name, digest):
+            over_http = pool.submit(server.curl, "GET", f"{PATH}?caller={name}-http&knownDigest={digest}&wait=60s")
+            request = pb.GetRoutesRequest(actor_type="Cart", caller=f"{name}-grpc", known_digest=digest)
+            over_grpc = server.stub().GetRoutes.future(request)
+
+            def both_are_counted():
+                check = server.curl("POST", "/v1/stop-check", {"siloIds": ["a", "b"] if name == "last" else ["a"]})
+                return f"{name}-http" in check.body and f"{name}-grpc" in check.body
+
+            harness.until(both_are_counted)
+            return over_http, over_grpc
+
+        pool = self.enterContext(ThreadPoolExecutor())
+        server = self.serve(harness.LONG_LEASES)
+        self.register(server, "a", "1.0.0")
+        digest = self.routes(server).digest
+        self.assertEqual(digest, server.curl("GET", f"{PATH}?knownDigest={digest}&wait=0.05s").json["digest"])
+        over_http, over_grpc = wait("first", digest)
+        self.register(server, "b", "1.0.0")
+        self.assertEqual(2, len(over_grpc.result().silos))
+        self.assertEqual(over_grpc.result().digest, over_http.result().json["digest"])
+        over_http, over_grpc = wait("last", over_grpc.result().digest)
+        server.process.terminate()
+        self.assertEqual((503, "SHUTTING_DOWN"), (over_http.result().status, over_http.result().reason))
+        self.refused("UNAVAILABLE", over_grpc.result)
+        self.assertEqual(0, server.process.wait(harness.PATIENCE_S))
+
+    def test_bad_requests_are_refused(self):
+        server = self.serve()
+        for query in ("wait=61s", "wait=-1s", "version=x", "selector=CLOSEST"):
+            answer = server.curl("GET", f"{PATH}?{query}")
+            self.assertEqual(400, answer.status, answer)
+
+    def test_the_python_example_routes(self):
+        expect_routing(self, ["/usr/bin/python3", "-B", harness.ROOT / "examples/python/route.py"])
+
+
+if __name__ == "__main__":
+    harness.main()
