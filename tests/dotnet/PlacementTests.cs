@@ -13,7 +13,7 @@ public sealed class PlacementTests : SiloTest
         TestSilo a = await Start("a", configure: options => options.Version = null, interfaceVersion: 7);
         var record = (await RecordOf("a"))!;
         Assert.Equal(SiloStatus.Active, record.Status);
-        Assert.Equal(Strategies.Concat(["worker", "fixed", "box`1"]).Order(), record.ActorTypeVersions.Keys.Order());
+        Assert.Empty(Strategies.Concat(["worker", "fixed", "box`1"]).Except(record.ActorTypeVersions.Keys));
         Assert.All(record.ActorTypeVersions.Values, type => Assert.Equal(("1.0.0", "Tests"), (type.Version, type.AssemblyName)));
         Assert.Equal("Tests.IProbe=7", record.Labels["orleans.interfaces"]);
 

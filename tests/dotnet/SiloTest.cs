@@ -43,11 +43,17 @@ public abstract class SiloTest : TrackerTest
             .AddPlacementDirector<OwnPlacement, OwnDirector>());
         builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton<Script>()
             .AddSingleton<IGrainInterfacePropertiesProvider>(new ProbeVersion(interfaceVersion));
+        builder.UseOrleans(orleans => Configure(orleans, version));
         var silo = new TestSilo(builder.Build());
         await silo.Host.StartAsync();
         silos.Add(silo);
         await Wait.Until(() => silos.All(each => each.Get<IClusterManifestProvider>().Current.Silos.Count == silos.Count));
         return silo;
+    }
+
+    /// <summary>Adds what the silos of one class of tests need.</summary>
+    protected virtual void Configure(ISiloBuilder silo, string version)
+    {
     }
 
     /// <summary>Runs qvtctl, and waits until all silos know of the change.</summary>

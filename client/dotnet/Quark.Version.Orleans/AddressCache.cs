@@ -9,6 +9,7 @@ namespace Quark.Version.Orleans;
 /// <summary>
 /// Orleans' cache of grain addresses, without those on silos that drain or shut down. Orleans itself uses an address until its silo
 /// is dead. Calls would then activate grains on a drained silo again, and the last calls that pass through a stopping silo would fail.
+/// It also keeps no addresses on a version that was rolled back, or a grain that was rescued from there would come back.
 /// </summary>
 internal sealed class AddressCache(IServiceProvider services, SiloChoice choice, IOptions<GrainDirectoryOptions> options)
     : IGrainDirectoryCache, IAsyncDisposable
@@ -22,7 +23,7 @@ internal sealed class AddressCache(IServiceProvider services, SiloChoice choice,
 
     public bool LookUp(GrainId key, [NotNullWhen(true)] out GrainAddress? result, out int version)
     {
-        if (inner.LookUp(key, out result, out version) && result.SiloAddress is { } silo && (choice.Drains(silo) || ShutsDown(silo)))
+        if (inner.LookUp(key, out result, out version) && result.SiloAddress is { } silo && (choice.Drains(silo) || ShutsDown(silo) || choice.IsRolledBack(key.Type, silo)))
         {
             inner.Remove(result);
             result = null;

@@ -1,9 +1,7 @@
-using Microsoft.Extensions.Options;
-
 namespace Quark.Version.Orleans;
 
 /// <summary>Counts the calls that the application's grains serve, by type and outcome. A call that hangs counts as failed.</summary>
-internal sealed class CallFilter(GrainClasses classes, Activations activations, TrackerLink link, IOptions<QuarkVersionOptions> options)
+internal sealed class CallFilter(GrainClasses classes, Activations activations, TrackerLink link, CallOutcomes outcomes, HungCalls hung)
     : IIncomingGrainCallFilter
 {
     public Task Invoke(IIncomingGrainCallContext context)
@@ -14,21 +12,27 @@ internal sealed class CallFilter(GrainClasses classes, Activations activations, 
 
     private async Task CountAsync(IIncomingGrainCallContext context, GrainClass grainClass, Activation? grain)
     {
-        RunningCall call = (grain?.Counter ?? link.Lease.Calls(grainClass.ActorType)).Begin(context.TargetId);
-        bool failed = false;
+        CallCounter counter = grain?.Counter ?? link.Lease.Calls(grainClass.ActorType);
+        bool isWork = CallOutcomes.IsWork(context);
+        RunningCall? timed = isWork && !CallOutcomes.IsEnumeration(context) ? counter.Begin(context.TargetId) : null;
+        bool? failed = false;
         grain?.BeginCall();
         try
         {
-            await context.Invoke();
+            await hung.InvokeAsync(context, grainClass);
+            failed = outcomes.HasFailed(context, grainClass);
         }
-        catch (Exception error) when (options.Value.IsFailure(error))
+        catch (Exception error) when (outcomes.IsFailure(error, grainClass))
         {
             failed = true;
             throw;
         }
         finally
         {
-            call.End(failed);
+            if (isWork && failed is not null)
+            {
+                (timed ?? counter.Begin(context.TargetId)).End(failed.Value);
+            }
             grainClass.NoteCall();
             grain?.EndCall();
         }

@@ -11,7 +11,7 @@ namespace Quark.Version.Orleans;
 
 /// <summary>A grain class of the application. <c>Interfaces</c> has only those with a <c>[Version]</c>.</summary>
 internal sealed record GrainClass(
-    string ActorType, ActorVersion Version, Assembly Assembly, (GrainInterfaceType Type, ushort Version)[] Interfaces, bool IsImmovable)
+    string ActorType, ActorVersion Version, Type Type, (GrainInterfaceType Type, ushort Version)[] Interfaces, bool IsImmovable)
 {
     private ulong calls;
 
@@ -47,7 +47,7 @@ internal sealed class GrainClasses(IServiceProvider services)
             .ToFrozenDictionary(grain => grain.Name, grain => new GrainClass(
                 ActorType(grain.Name),
                 ManifestVersions.Read(manifest.Grains[grain.Name])!,
-                grain.Type.Assembly,
+                grain.Type,
                 VersionedInterfaces(manifest, manifest.Grains[grain.Name]),
                 grain.Type.GetCustomAttribute<ImmovableAttribute>() is { Kind: ImmovableKind.Any }));
     }

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Orleans.Metadata;
 using Orleans.Runtime.GrainDirectory;
 using Orleans.Runtime.Placement;
+using Orleans.Serialization;
 using Quark.Version.Orleans;
 
 namespace Orleans.Hosting;
@@ -41,6 +42,13 @@ public static class QuarkVersionSiloBuilderExtensions
         services.AddSingleton<IActivationWorkingSetObserver>(provider => provider.GetRequiredService<Activations>());
         services.AddSingleton<IConfigureGrainContextProvider, Arrivals>();
         services.AddSingleton<IIncomingGrainCallFilter, CallFilter>();
+        services.AddSingleton<CallOutcomes>();
+        services.AddSingleton<IActivationWorkingSetObserver, FailedStarts>();
+        services.AddSingleton<UnknownMethods>();
+        services.AddSingleton<ITypeConverter>(provider => provider.GetRequiredService<UnknownMethods>());
+        services.AddSingleton<IOutgoingGrainCallFilter>(provider => provider.GetRequiredService<UnknownMethods>());
+        services.AddSingleton<HungCalls>();
+        services.AddHostedService(provider => provider.GetRequiredService<HungCalls>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SiloLife>();
         services.Replace(ServiceDescriptor.Singleton(provider => new PlacementDirectorResolver(new NarrowedDirectors(provider))));
         services.TryAddSingleton<IGrainDirectoryCache, AddressCache>();

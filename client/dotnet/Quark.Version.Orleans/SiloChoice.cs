@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Quark.Version.V1;
 
 namespace Quark.Version.Orleans;
@@ -49,6 +50,10 @@ internal sealed class SiloChoice(TrackerLink link, ManifestVersions versions, IL
     public bool Drains(SiloAddress silo) =>
         link.Snapshot is { } snapshot && RegisteredIn(snapshot).Draining is { Count: > 0 } draining && draining.Contains(silo.ToParsableString());
 
+    /// <summary>Whether the silo's version of the type was rolled back, and the current version has a silo for its grains.</summary>
+    public bool IsRolledBack(GrainType type, SiloAddress silo) =>
+        link.Snapshot is { } snapshot && RegisteredIn(snapshot).RolledBack(type) is { Count: > 0 } rolledBack && rolledBack.Contains(silo.ToParsableString());
+
     private Registered RegisteredIn(ClusterSnapshot snapshot) =>
         registered is { } last && last.Snapshot == snapshot ? last : registered = new Registered(snapshot);
 
@@ -56,6 +61,7 @@ internal sealed class SiloChoice(TrackerLink link, ManifestVersions versions, IL
     private sealed class Registered
     {
         private readonly Dictionary<string, string> ids = [];
+        private readonly ConcurrentDictionary<GrainType, HashSet<string?>> rolledBack = new();
 
         public Registered(ClusterSnapshot snapshot)
         {
@@ -76,6 +82,15 @@ internal sealed class SiloChoice(TrackerLink link, ManifestVersions versions, IL
         public HashSet<string> ActorTypes { get; } = [];
 
         public HashSet<string?> Draining { get; } = [];
+
+        public HashSet<string?> RolledBack(GrainType grainType) => rolledBack.GetOrAdd(grainType, static (grainType, snapshot) =>
+        {
+            ActorTypeView type = snapshot.ActorType(GrainClasses.ActorType(grainType));
+            return type.Find().Any(offer => offer.Version == type.Current)
+                ? [.. snapshot.Silos.Where(silo => silo.ActorTypeVersions.GetValueOrDefault(GrainClasses.ActorType(grainType)) is { } offered
+                    && type.IsRolledBack(ActorVersion.Parse(offered.Version))).Select(SiloRecord.AddressOf)]
+                : [];
+        }, Snapshot);
 
         /// <summary>Null if the silo has no record.</summary>
         public string? IdOf(SiloAddress silo) => ids.GetValueOrDefault(silo.ToParsableString());

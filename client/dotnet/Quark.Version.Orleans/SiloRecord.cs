@@ -45,8 +45,8 @@ internal sealed class SiloRecord(ILocalSiloDetails local, GrainClasses classes, 
     private static AssemblyVersionInfo Describe(GrainClass grain) => new()
     {
         Version = grain.Version.ToString(),
-        AssemblyName = grain.Assembly.GetName().Name ?? "",
-        BuildId = grain.Assembly.ManifestModule.ModuleVersionId.ToString("N"),
+        AssemblyName = grain.Type.Assembly.GetName().Name ?? "",
+        BuildId = grain.Type.Assembly.ManifestModule.ModuleVersionId.ToString("N"),
         ContractFingerprint = XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(string.Join(' ', Interfaces([grain])))),
     };
 

@@ -1,0 +1,55 @@
+using Microsoft.Extensions.Options;
+
+namespace Quark.Version.Orleans;
+
+/// <summary>
+/// Says whether a call speaks against the version that served it. Orleans returns the exceptions of transactions and of enumerations
+/// as results. This class knows transactions only by names, so that applications need no package for them.
+/// </summary>
+internal sealed class CallOutcomes(UnknownMethods unknownMethods, IOptions<QuarkVersionOptions> options)
+{
+    private const string Transactions = "Orleans.Transactions.";
+
+    /// <summary>False for the calls that only commit or abort a transaction. They would make a failing version look half good.</summary>
+    public static bool IsWork(IIncomingGrainCallContext call) => !call.InterfaceName.StartsWith(Transactions + "Abstractions.", StringComparison.Ordinal);
+
+    /// <summary>Such a call waits for the next element, so its time says nothing about the version.</summary>
+    public static bool IsEnumeration(IIncomingGrainCallContext call) => call.Request.GetInterfaceType() == typeof(IAsyncEnumerableGrainExtension);
+
+    /// <summary>For a call that has returned. Null if it did no work, for example because an enumeration had no element yet.</summary>
+    public bool? HasFailed(IIncomingGrainCallContext call, GrainClass grainClass)
+    {
+        if (IsEnumeration(call))
+        {
+            return call.Result switch
+            {
+                (EnumerationResult.Error, Exception error) => IsFailure(error, grainClass),
+                (EnumerationResult result, _) when (result & (EnumerationResult.Element | EnumerationResult.Batch | EnumerationResult.Completed)) != 0 => false,
+                _ => null,
+            };
+        }
+        try
+        {
+            // The request of a transactional method is its own filter. Reading its result throws the exception that it hides.
+            _ = call.Request is IOutgoingGrainCallFilter ? call.Result : null;
+            return false;
+        }
+        catch (Exception error)
+        {
+            return IsFailure(error, grainClass);
+        }
+    }
+
+    public bool IsFailure(Exception error, GrainClass grainClass)
+    {
+        if (error.GetType().FullName == Transactions + "OrleansTransactionAbortedException" && error.InnerException is { } cause)
+        {
+            error = cause;
+        }
+        return !IsConflict(error.GetType()) && (!UnknownMethods.Caused(error) || unknownMethods.MayBlame(grainClass)) && options.Value.IsFailure(error);
+    }
+
+    // Another transaction held the lock or has aborted. Orleans expects the caller to try again.
+    private static bool IsConflict(Type? exception) =>
+        exception is not null && (exception.FullName == Transactions + "OrleansTransactionTransientFailureException" || IsConflict(exception.BaseType));
+}
