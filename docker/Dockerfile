@@ -47,6 +47,17 @@ RUN apt-get update \
 USER 10070:10070
 COPY --from=build /image/usr/bin/qvtctl /usr/bin/
 
+# examples/any, with Python and HAProxy: docker build --target any
+FROM tools AS any
+USER root
+RUN apt-get update \
+    && apt-get install -y -q --no-install-recommends haproxy python3 \
+    && apt-get clean \
+    && rm -rf /var/lib/apt/lists/* /var/log/* /var/cache/* \
+    && install -d -o qvt -g qvt /run/haproxy
+USER 10070:10070
+COPY examples/any /examples/any
+
 # The examples, with qvtctl for probes and hooks: docker build --target silo
 FROM run AS silo
 COPY --from=build /image/usr/bin/qvtctl /usr/bin/

@@ -31,6 +31,7 @@ build_all() {
     build server qvt
     build silo qvt-silo
     build tools qvt-tools
+    build any qvt-any
     docker build -q -t "qvt-redis:$QVT_TAG" --build-arg BASE="$QVT_BASE" "${proxies[@]}" docker/redis >/dev/null
     echo "built qvt-redis:$QVT_TAG"
 }

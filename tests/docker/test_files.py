@@ -9,7 +9,7 @@ import project
 class Files(unittest.TestCase):
     def test_compose_takes_them(self):
         single, many, watched = "compose.yaml", "compose.ha.yaml", "compose.observability.yaml"
-        for files in ((single,), (many,), (single, watched), (many, watched)):
+        for files in ((single,), (many,), (single, watched), (many, watched), (single, "compose.any.yaml")):
             with self.subTest(files):
                 project.Project(*files).compose("config", "--quiet")
 
