@@ -11,8 +11,9 @@ struct histogram_scale {
     uint64_t bounds[HISTOGRAM_BOUNDS];
 };
 
-extern const struct histogram_scale histogram_times_us; /* 10 µs to 5 s */
-extern const struct histogram_scale histogram_sizes;    /* 1 to 100 */
+extern const struct histogram_scale histogram_times_us;     /* 10 µs to 5 s */
+extern const struct histogram_scale histogram_latencies_us; /* 1 ms, doubled up to 33 s, as silos report them */
+extern const struct histogram_scale histogram_sizes;        /* 1 to 100 */
 
 /* Start from all zero. Always used with one and the same scale. */
 struct histogram {

@@ -22,6 +22,7 @@ qvt_library(qvt_gateway
         metrics/process_stats.c
         metrics/prometheus.c
         metrics/rollout.c
+        metrics/traffic.c
         metrics/targets.c
         ${embedded}
     LINK qvt_identity qvt_service qvt_json_messages dep::microhttpd dep::uv)

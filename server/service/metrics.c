@@ -207,6 +207,12 @@ qvt_status caller_metrics_read(struct caller_troubles *out, const struct service
     return versions_count_troubles(out, replica_registry(cluster->replica), demand, demand_now_us(demand));
 }
 
+const struct traffic *traffic_metrics_read(const struct service *service, size_t index, const char **cluster)
+{
+    *cluster = service->clusters[index]->name;
+    return &upgrade_calls(service->clusters[index]->upgrade)->traffic;
+}
+
 /* ---- rollouts ---- */
 
 static uint32_t read_share(const struct registry *registry, enum proto_rollout_state state, const char *actor_type)

@@ -7,6 +7,7 @@
 #include "qvt/status.h"
 #include "rules/comparison.h"
 #include "rules/rollout_plan.h"
+#include "server/upgrade/traffic.h"
 #include "server/upgrade/versions.h"
 
 enum call_protocol { CALL_GRPC, CALL_HTTP, CALL_PROTOCOLS };
@@ -56,6 +57,9 @@ struct blocked_link_metrics {
 /* Calls the function for each such link in all clusters. */
 void blocked_link_metrics_each(const struct service *service,
                                void (*visit)(void *data, const struct blocked_link_metrics *link), void *data);
+
+/* The same for the calls that silos reported. Both results are borrowed until the service's next turn. */
+const struct traffic *traffic_metrics_read(const struct service *service, size_t index, const char **cluster);
 
 /* ---- rollouts and current versions ---- */
 

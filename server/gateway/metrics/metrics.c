@@ -248,6 +248,7 @@ void metrics_serve(struct request *request)
     write_calls(&prometheus, service_metrics(gateway->options.service));
     metrics_clusters_write(&prometheus, gateway->options.service);
     metrics_rollouts_write(&prometheus, gateway->options.service);
+    metrics_traffic_write(&prometheus, gateway->options.service);
     write_auth(&prometheus, gateway->options.authorizer);
     write_store(&prometheus, service_store_metrics(gateway->options.service));
     write_transport(&prometheus, gateway);

@@ -16,4 +16,7 @@ void metrics_clusters_write(struct prometheus *prometheus, const struct service 
 /* The last rollout and the current version of each actor type; NO_MEMORY in its status. */
 void metrics_rollouts_write(struct prometheus *prometheus, const struct service *service);
 
+/* The calls that silos reported, by actor type and version. */
+void metrics_traffic_write(struct prometheus *prometheus, const struct service *service);
+
 #endif

@@ -113,7 +113,7 @@ void prometheus_ratio(struct prometheus *prometheus, const struct prometheus_lab
 void prometheus_histogram(struct prometheus *prometheus, const struct prometheus_label *labels,
                           const struct histogram *histogram, const struct histogram_scale *scale)
 {
-    void (*format)(char out[NUMBER_MAX], uint64_t value) = scale == &histogram_times_us ? format_seconds : format_uint;
+    void (*format)(char out[NUMBER_MAX], uint64_t value) = scale == &histogram_sizes ? format_uint : format_seconds;
     char bound[NUMBER_MAX];
     char number[NUMBER_MAX];
     uint64_t total = 0;

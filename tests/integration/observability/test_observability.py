@@ -42,7 +42,7 @@ def questions():
 
 def as_grafana_asks(expression):
     """With the values that Grafana puts in when everything is shown."""
-    return expression.replace("$__rate_interval", "1m").replace("$cluster", ".*").replace("$instance", ".*")
+    return re.sub(r"\$(cluster|actor_type|instance)", ".*", expression.replace("$__rate_interval", "1m"))
 
 
 class Files(harness.TestCase):
@@ -131,7 +131,7 @@ class Answers(harness.TestCase):
         """Something of everything that is counted."""
         server.curl("POST", "/v1/silos", {"silo": {"silo_id": f"s-{turn}", "address": f"s-{turn}", "port": 1,
                                                    "actor_type_versions": {"A": {"version": "1.0.0"}}}})
-        server.curl("POST", f"/v1/silos/s-{turn}/heartbeat", {})
+        server.curl("POST", f"/v1/silos/s-{turn}/heartbeat", {"calls": [{"actor_type": "A", "version": "1.0.0", "ok": 1, "latency_buckets": [1]}]})
         server.curl("GET", "/v1/actor-types/A/compatible-silos?version=1.0.0")
         server.curl("GET", "/v1/silos/nobody")
         server.curl("GET", "/v1/nowhere")
@@ -139,6 +139,7 @@ class Answers(harness.TestCase):
     def test_every_panel_has_data(self):
         server = self.serve(harness.LONG_LEASES)
         self.use(server, "first")
+        server.curl("POST", "/v1/rollouts", {"rollout": {"actor_types": [{"actor_type": "A", "from_version": "0.9.0"}], "target_version": "1.0.0"}})
         beat = server.ticks()
         self.addCleanup(beat.close)
         address = self.prometheus(server.http)

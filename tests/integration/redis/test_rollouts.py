@@ -81,6 +81,17 @@ class TestRollouts(redis_harness.TestCase):
         self.report(self.two, "2.0.0", ok=1, report=2)
         self.assertEqual(self.target_calls(self.two), 101)
 
+    def test_trackers_that_each_hear_one_version_have_the_traffic_of_both(self):
+        self.start("3600s")
+
+        def versions_at_both():
+            self.report(self.one, "1.0.0", ok=10)
+            self.report(self.two, "2.0.0", ok=10)
+            return [[series["version"] for series in server.curl("GET", "/v1/actor-types/Order/traffic").json["series"]]
+                    for server in (self.one, self.two)]
+
+        until(lambda: versions_at_both() == [["2.0.0", "1.0.0"]] * 2)
+
     def test_trackers_that_each_hear_one_version_stop_the_bad_one(self):
         self.start("3600s")
 

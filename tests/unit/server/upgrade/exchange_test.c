@@ -124,6 +124,19 @@ static void a_baseline_decodes_by_the_schema(void)
     world_deinit(&world);
 }
 
+static void traffic_decodes_by_the_schema(void)
+{
+    struct calls calls;
+    world_init(&world);
+    calls_init(&calls, world.replica, world.store, "one");
+    report_calls(&calls);
+    expect_told(&calls.traffic.exchange, "Traffic",
+                "versions { actor_type: \"Order\" version: \"1.0.0\" count: * calls { ok: 8 failed: 2 } "
+                "since_us: 1769731200000000 until_us: 1769731201000000 span_us: 1000000 }");
+    calls_deinit(&calls);
+    world_deinit(&world);
+}
+
 static void calls_decode_by_the_schema(void)
 {
     const struct calls_step step = {.rollout = 4, .started_at_us = 1000, .step = 2};
@@ -152,4 +165,5 @@ static void calls_decode_by_the_schema(void)
 }
 
 SUITE_MAIN("server/upgrade/exchange", SUITE_CASE(acks_decode_by_the_schema), SUITE_CASE(demand_decodes_by_the_schema),
-           SUITE_CASE(a_baseline_decodes_by_the_schema), SUITE_CASE(calls_decode_by_the_schema))
+           SUITE_CASE(a_baseline_decodes_by_the_schema), SUITE_CASE(traffic_decodes_by_the_schema),
+           SUITE_CASE(calls_decode_by_the_schema))

@@ -1,0 +1,254 @@
+/* The traffic of versions and its recordings for rollouts, on virtual time. */
+#include <stdio.h>
+
+#include <CUnit/CUnit.h>
+
+#include "server/upgrade/baseline.h"
+#include "server/upgrade/recordings.h"
+#include "tests/support/suite.h"
+#include "tests/unit/server/replica/world.h"
+
+#define SECOND_US INT64_C(1000000)
+
+enum { REPORT_S = 5, MINUTE_S = 60, HOUR_S = 3600 };
+
+static struct world world;
+static struct traffic traffic;
+static struct recordings recordings;
+static struct recorded_calls recorded;
+
+static void begin(void)
+{
+    world_init(&world);
+    traffic_init(&traffic, world.replica, world.store, "one");
+    recordings_init(&recordings, &traffic);
+}
+
+static void end(void)
+{
+    recordings_clear(&recordings);
+    CU_ASSERT_EQUAL(recordings.series_count, 0);
+    traffic_deinit(&traffic);
+    world_deinit(&world);
+}
+
+static void wait_s(int64_t seconds)
+{
+    world_advance_ms(&world, seconds * 1000);
+    traffic_turn(&traffic, world.clock.monotonic_us);
+    recordings_turn(&recordings, world.clock.monotonic_us);
+}
+
+static struct semver parse(const char *version)
+{
+    struct semver parsed;
+    const char *why;
+    CU_ASSERT_EQUAL_FATAL(semver_parse(&parsed, qvt_slice_text(version), &why), QVT_OK);
+    return parsed;
+}
+
+/* A report of the last 5 s. */
+static void report(struct traffic *to, const char *actor_type, const char *version, uint64_t ok, uint64_t failed)
+{
+    const struct semver parsed = parse(version);
+    const struct verdict_report said = {.calls = {.ok = ok, .failed = failed},
+                                        .began_us = world.clock.monotonic_us - REPORT_S * SECOND_US,
+                                        .ended_us = world.clock.monotonic_us};
+    traffic_note(to, qvt_slice_text(actor_type), qvt_slice_text(version), &parsed, &said);
+}
+
+/* In each 5 s, the old version gets 300 calls and the new one 100. */
+static void serve_s(int64_t seconds, uint64_t failed)
+{
+    for (; seconds > 0; seconds -= REPORT_S) {
+        wait_s(REPORT_S);
+        report(&traffic, "Order", "1.0.0", 300, 0);
+        report(&traffic, "Order", "2.0.0", 100 - failed, failed);
+    }
+}
+
+static const struct traffic_version *find(const struct traffic *in, const char *version)
+{
+    const struct semver parsed = parse(version);
+    return traffic_find(in, baseline_key(qvt_slice_text("Order"), &parsed));
+}
+
+static struct series_point sum_of(const struct series *series)
+{
+    struct series_point sum = {.calls = 0};
+    for (size_t i = 0; i < SERIES_POINTS; i++) {
+        sum.calls += series->points[i].calls;
+        sum.failed += series->points[i].failed;
+    }
+    return sum;
+}
+
+/* ---- versions ---- */
+
+static void reports_that_straddle_points_give_an_even_rate(void)
+{
+    begin();
+    wait_s(2);
+    serve_s(20 * MINUTE_S, 0);
+    const struct series *recent = &find(&traffic, "2")->recent;
+    const struct traffic_period period = traffic_recent(&traffic);
+    CU_ASSERT_EQUAL(period.end_us - period.start_us, 590 * SECOND_US);
+    for (int64_t at_us = period.start_us; at_us < period.end_us; at_us += SERIES_INTERVAL_US) {
+        CU_ASSERT_DOUBLE_EQUAL(recent->points[(at_us - recent->start_us) / SERIES_INTERVAL_US].calls, 100, 0.01);
+    }
+    wait_s(HOUR_S + 1);
+    CU_ASSERT_EQUAL(traffic.versions.count, 0);
+    end();
+}
+
+static void latency_is_estimated_within_its_bucket(void)
+{
+    const struct series_point point = {.calls = 200, .buckets = {[0] = 80, [4] = 20}};
+    CU_ASSERT_DOUBLE_EQUAL(series_latency_ms(&point, 0.4), 0.5, 0.001);
+    CU_ASSERT_DOUBLE_EQUAL(series_latency_ms(&point, 0.9), 12, 0.001);
+    CU_ASSERT_DOUBLE_EQUAL(series_latency_ms(&(struct series_point){.calls = 200}, 0.99), 0, 0.001);
+}
+
+static void pass_on(const struct traffic *from, struct traffic *to)
+{
+    struct buf told = BUF_INIT;
+    CU_ASSERT_EQUAL_FATAL(from->exchange.subject->tell(from->exchange.data, &told), QVT_OK);
+    to->exchange.subject->hear(to, &(struct store_value){from->exchange.tracker, buf_slice(&told)}, 1);
+    buf_deinit(&told);
+}
+
+static void another_tracker_counts_each_call_since_its_start_once(void)
+{
+    struct traffic early, late;
+    begin();
+    traffic_init(&early, world.replica, world.store, "early");
+    serve_s(10, 1);
+    traffic_init(&late, world.replica, world.store, "late");
+    for (int round = 0; round < 3; round++) {
+        pass_on(&traffic, &early);
+        pass_on(&traffic, &early);
+        pass_on(&traffic, &late);
+        pass_on(&early, &traffic);
+        serve_s(round < 2 ? 10 : 0, 1);
+    }
+    CU_ASSERT_DOUBLE_EQUAL(sum_of(&find(&traffic, "2.0.0")->recent).calls, 600, 0.01);
+    CU_ASSERT_DOUBLE_EQUAL(sum_of(&find(&early, "2.0.0")->recent).calls, 600, 0.01);
+    CU_ASSERT_DOUBLE_EQUAL(sum_of(&find(&early, "2.0.0")->recent).failed, 6, 0.01);
+    CU_ASSERT_DOUBLE_EQUAL(sum_of(&find(&late, "2.0.0")->recent).calls, 400, 0.01);
+    CU_ASSERT_EQUAL(comparison_count(&find(&early, "2.0.0")->own.calls), 0);
+    traffic_deinit(&early);
+    traffic_deinit(&late);
+    end();
+}
+
+/* ---- rollouts ---- */
+
+static void submit(const struct command *command)
+{
+    replica_submit(world.replica, command, world_on_outcome, &world);
+    world_settle(&world);
+    CU_ASSERT_EQUAL_FATAL(world.status, QVT_OK);
+    recordings_note(&recordings, NULL);
+}
+
+static void start_rollout(void)
+{
+    Quark__Version__V1__StartRolloutRequest request;
+    rollout_message rollout;
+    rollout_type_message type, *types[] = {&type};
+    quark__version__v1__rollout_type__init(&type);
+    type.actor_type = text("Order");
+    type.from_version = text("1.0.0");
+    quark__version__v1__rollout__init(&rollout);
+    rollout.target_version = text("2.0.0");
+    rollout.actor_types = types;
+    rollout.n_actor_types = 1;
+    quark__version__v1__start_rollout_request__init(&request);
+    request.rollout = &rollout;
+    CU_ASSERT_EQUAL_FATAL(world_register(&world, "a", 1, 15000), QVT_OK);
+    submit(&(struct command){.kind = COMMAND_START_ROLLOUT, .start_rollout = &request});
+}
+
+static void control(Quark__Version__V1__RolloutAction action)
+{
+    Quark__Version__V1__ControlRolloutRequest request;
+    quark__version__v1__control_rollout_request__init(&request);
+    request.actor_type = text("Order");
+    request.action = action;
+    request.why = text("a test");
+    submit(&(struct command){.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = &request});
+}
+
+static bool read_recording(enum recording_kind kind)
+{
+    const rollout_message *rollout = image_message(registry_rollout(replica_registry(world.replica), 1));
+    return recordings_read(&recordings, rollout, NULL, kind, &recorded);
+}
+
+static int recorded_s(void)
+{
+    return (int)((recorded.period.end_us - recorded.period.start_us) / SECOND_US);
+}
+
+static void a_rollout_of_days_keeps_all_calls_and_its_stop_in_detail(void)
+{
+    begin();
+    serve_s(5 * MINUTE_S, 0);
+    start_rollout();
+    serve_s(48 * HOUR_S, 0);
+    CU_ASSERT_FALSE(read_recording(RECORDING_STOP));
+    serve_s(20, 50);
+    control(QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_FREEZE);
+    serve_s(3 * HOUR_S, 0);
+    control(QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ROLL_BACK);
+    serve_s(HOUR_S, 0);
+
+    CU_ASSERT_FATAL(read_recording(RECORDING_WHOLE));
+    CU_ASSERT_EQUAL(recorded_s(), MINUTE_S + 51 * HOUR_S + 20 + MINUTE_S);
+    CU_ASSERT_EQUAL(recorded.target.interval_us, 2560 * SECOND_US);
+    CU_ASSERT_DOUBLE_EQUAL(sum_of(&recorded.target).calls, 20 * recorded_s(), 1);
+    CU_ASSERT_DOUBLE_EQUAL(sum_of(&recorded.current).calls, 60 * recorded_s(), 1);
+    CU_ASSERT_DOUBLE_EQUAL(sum_of(&recorded.target).failed, 200, 0.01);
+
+    CU_ASSERT_FATAL(read_recording(RECORDING_STOP));
+    CU_ASSERT_EQUAL(recorded_s(), 5 * MINUTE_S);
+    CU_ASSERT_DOUBLE_EQUAL(recorded.target.points[4 * MINUTE_S / REPORT_S - 1].failed, 50, 0.01);
+    CU_ASSERT_FALSE(recorded.is_incomplete);
+    end();
+}
+
+static void an_open_rollout_shows_copied_and_recent_calls_once(void)
+{
+    begin();
+    start_rollout();
+    for (int round = 0; round < 60; round++) {
+        serve_s(25, 0);
+        CU_ASSERT_FATAL(read_recording(RECORDING_WHOLE));
+        CU_ASSERT_EQUAL(recorded_s(), 25 * (round + 1) - REPORT_S);
+        CU_ASSERT_DOUBLE_EQUAL(sum_of(&recorded.target).calls, 20 * recorded_s(), 0.1);
+    }
+    end();
+}
+
+static void a_recording_says_if_there_was_no_room_for_calls(void)
+{
+    begin();
+    start_rollout();
+    for (unsigned i = 0; i < TRAFFIC_VERSIONS_MAX; i++) {
+        char actor_type[16];
+        (void)snprintf(actor_type, sizeof actor_type, "Type%u", i);
+        report(&traffic, actor_type, "1.0.0", 1, 0);
+    }
+    CU_ASSERT(read_recording(RECORDING_WHOLE) && !recorded.is_incomplete);
+    serve_s(10, 0);
+    CU_ASSERT_EQUAL(traffic.versions.count, TRAFFIC_VERSIONS_MAX);
+    CU_ASSERT(read_recording(RECORDING_WHOLE) && recorded.is_incomplete);
+    end();
+}
+
+SUITE_MAIN("server/upgrade/traffic", SUITE_CASE(reports_that_straddle_points_give_an_even_rate),
+           SUITE_CASE(latency_is_estimated_within_its_bucket),
+           SUITE_CASE(another_tracker_counts_each_call_since_its_start_once),
+           SUITE_CASE(a_rollout_of_days_keeps_all_calls_and_its_stop_in_detail),
+           SUITE_CASE(an_open_rollout_shows_copied_and_recent_calls_once),
+           SUITE_CASE(a_recording_says_if_there_was_no_room_for_calls))
