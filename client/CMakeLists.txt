@@ -53,6 +53,7 @@ qvt_library(qvt_client
         host/homes/homes.c
         host/homes/host.c
         host/homes/identity.c
+        host/homes/lock_file.c
         host/homes/packet.c
         host/homes/peers.c
         host/homes/slot.c

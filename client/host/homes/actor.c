@@ -273,6 +273,9 @@ static void actor_return_next(struct host *host)
 static qvt_status refuse_letter(struct slot *slot, const char *actor_id, struct letter *letter)
 {
     struct actor *actor = find_actor(slot->type, actor_id);
+    if (slot->waking == WAKING_UNDER_WAY) {
+        waking_ask(slot);
+    }
     if (actor == NULL || actor->returning == 0) {
         give_back(slot, actor_id, letter);
     } else if (actor->returning < slot->type->host->options.max_waiting) {
@@ -573,8 +576,11 @@ static bool may_move(const struct host *host)
 /* False: there is nothing to do. One thread at a time returns messages, so that they keep their order. */
 static bool work_once(struct host *host)
 {
+    struct host_type *unwoken = waking_next(host);
     if (!host->is_returning && !list_is_empty(&host->returns)) {
         actor_return_next(host);
+    } else if (unwoken != NULL) {
+        waking_run(unwoken);
     } else if (may_move(host)) {
         host->has_moved_last = true;
         run_next_mover(host);

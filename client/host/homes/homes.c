@@ -246,6 +246,11 @@ static void add_to_write(struct hooks *hooks, struct silo_homes *out)
 static qvt_status add_to_registration(struct hooks *hooks, struct silo_homes *out, struct buf *request)
 {
     struct host *host = homes_of(hooks)->host;
+    const struct lock_file *file = &homes_of(hooks)->lock_file;
+    for (size_t i = 0; i < file->ended_count; i++) {
+        QVT_TRY(wire_put_bytes(request, quark_version_v1_RegisterSiloRequest_ended_instances_tag,
+                               qvt_slice_make(file->ended[i], INSTANCE_ID_BYTES)));
+    }
     out->has_lapsed = host_registers(host);
     log_unsaved(homes_of(hooks));
     return host_write_claims(host, quark_version_v1_RegisterSiloRequest_homes_tag, request);
@@ -274,6 +279,7 @@ static qvt_status on_registered(struct hooks *hooks, const struct silo_grant *gr
     if (uv_is_closing((uv_handle_t *)&homes->wake)) {
         return QVT_OK;
     }
+    lock_file_forget_ended(&homes->lock_file);
     if (local != NULL) {
         local_homes_hold(local, grant->incarnation);
     }
@@ -484,6 +490,21 @@ static qvt_status open_homes(struct homes *homes, const char *silo_address, qvt_
     return call_wait(&opening.call, QVT_OK);
 }
 
+static qvt_status open_lock_file(struct homes *homes, qvt_error *error)
+{
+    const char *path = homes->options.lock_file;
+    if (path == NULL) {
+        return QVT_OK;
+    }
+    QVT_TRY(lock_file_open(&homes->lock_file, path, homes->client->registration.instance_id, error));
+    if (homes->lock_file.why_not != NULL) {
+        const struct log log = log_of(homes->client);
+        log_write(&log, LOG_WARN, "lock file proves nothing", log_text("path", path),
+                  log_text("message", homes->lock_file.why_not));
+    }
+    return QVT_OK;
+}
+
 qvt_status homes_start(struct homes **out, qvt_client *client, const qvt_homes_options *given,
                        const struct silo_copy *silo, qvt_error *error)
 {
@@ -493,6 +514,7 @@ qvt_status homes_start(struct homes **out, qvt_client *client, const qvt_homes_o
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a silo");
     }
     homes->client = client;
+    homes->lock_file = LOCK_FILE_INIT;
     arena_init(&homes->arena, SIZE_MAX / 2);
     pthread_mutex_init(&homes->peers_lock, NULL);
     QVT_ASSERT(uv_sem_init(&homes->is_stopped, 0) == 0);
@@ -502,6 +524,7 @@ qvt_status homes_start(struct homes **out, qvt_client *client, const qvt_homes_o
         return status;
     }
     *out = homes;
+    QVT_TRY(open_lock_file(homes, error));
     return open_homes(homes, silo->options.address, error);
 }
 
@@ -563,6 +586,7 @@ void homes_free(struct homes *homes)
         return;
     }
     host_free(homes->host);
+    lock_file_close(&homes->lock_file);
     identity_free(homes->identity);
     text_map_deinit(&homes->peers, NULL);
     version_pool_deinit(&homes->versions);

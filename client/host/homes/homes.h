@@ -8,6 +8,7 @@
 #include "client/core/client.h"
 #include "client/host/homes/host.h"
 #include "client/host/homes/identity.h"
+#include "client/host/homes/lock_file.h"
 
 /* A living silo with homes that has one of this silo's homed types. */
 struct peer {
@@ -32,6 +33,7 @@ struct homes {
     qvt_homes_options options; /* its types are in the arena */
     struct arena arena;
     struct host *host;
+    struct lock_file lock_file;
     struct identity *identity; /* NULL with the local tracker, as the server */
     qvt_rpc_server *server;
     uint32_t peer_port;

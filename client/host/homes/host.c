@@ -139,6 +139,7 @@ static void extend_lease(struct host *host, int64_t until_us)
     host->lease_until_us = until_us > host->lease_until_us ? until_us : host->lease_until_us;
     if (!had_lease) {
         each_slot(host, settle_actors);
+        pthread_cond_signal(&host->has_work); /* for on_slots */
     }
 }
 
@@ -255,15 +256,116 @@ void host_see_links(struct host *host, const char *store_id, const char *actor_t
     }
 }
 
+/* --- waking actors from storage ---
+ *
+ * A thread of the application calls on_slots with all slots of a type that came without packets. The slots count as woken
+ * only if it returns OK, and the host has refused none of their messages meanwhile. Otherwise the call is repeated. If a
+ * slot moves before it is woken, its packets say so, and the target wakes it. */
+
+#define WAKING_PAUSE_US INT64_C(1000000)
+
+uint32_t qvt_homed_slot(const char *actor_type, const char *actor_id)
+{
+    return rollout_slot(qvt_slice_text(actor_type), qvt_slice_text(actor_id));
+}
+
+void waking_ask(struct slot *slot)
+{
+    struct host *host = slot->type->host;
+    if (host->options.on_slots != NULL) {
+        slot->waking = WAKING_DUE;
+        slot->type->has_unwoken = true;
+        pthread_cond_signal(&host->has_work);
+    }
+}
+
+/* Returns how many slots are due, and marks them as under way. */
+static size_t take_unwoken(struct host_type *type, uint32_t numbers[HOME_SLOTS])
+{
+    size_t count = 0;
+    type->has_unwoken = false;
+    for (struct slot *slot = type->slots; slot < type->slots + HOME_SLOTS; slot++) {
+        if (slot->waking == WAKING_DUE && slot->phase == SLOT_HELD) {
+            slot->waking = WAKING_UNDER_WAY;
+            numbers[count++] = slot_index(slot);
+        }
+    }
+    return count;
+}
+
+/* A slot that has begun to move stays due, because its packets may lack what the application posted. */
+static void end_waking(struct host_type *type, const uint32_t *numbers, size_t count, bool has_succeeded)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct slot *slot = &type->slots[numbers[i]];
+        if (slot->waking == WAKING_UNDER_WAY) {
+            slot->waking = has_succeeded && slot->phase == SLOT_HELD ? WAKING_DONE : WAKING_DUE;
+            type->has_unwoken |= slot->waking == WAKING_DUE;
+        }
+    }
+}
+
+struct host_type *waking_next(struct host *host)
+{
+    if (host->is_waking || host->is_closing) {
+        return NULL;
+    }
+    for (struct host_type *type = host->types; type < host->types + host->options.type_count; type++) {
+        if (type->has_unwoken && type->waking_again_us == 0 && host_type_may_run(type)) {
+            return type;
+        }
+    }
+    return NULL;
+}
+
+void waking_run(struct host_type *type)
+{
+    struct host *host = type->host;
+    uint32_t numbers[HOME_SLOTS];
+    const qvt_unwoken_slots slots = {type->functions->actor_type, numbers, take_unwoken(type, numbers)};
+    if (slots.count == 0) {
+        return;
+    }
+    host->is_waking = true;
+    pthread_mutex_unlock(&host->lock);
+    const qvt_status status = host->options.on_slots(host->options.data, &slots);
+    pthread_mutex_lock(&host->lock);
+    host->is_waking = false;
+    end_waking(type, numbers, slots.count, status == QVT_OK);
+    if (status != QVT_OK) {
+        type->waking_again_us = host_now_us(host) + WAKING_PAUSE_US;
+        host_advance_by(host, type->waking_again_us);
+    }
+}
+
+int64_t waking_advance(struct host *host, int64_t now_us)
+{
+    int64_t next_us = INT64_MAX;
+    for (struct host_type *type = host->types; type < host->types + host->options.type_count; type++) {
+        if (type->waking_again_us > now_us) {
+            next_us = type->waking_again_us < next_us ? type->waking_again_us : next_us;
+        } else if (type->waking_again_us != 0) {
+            type->waking_again_us = 0;
+            pthread_cond_signal(&host->has_work);
+        }
+    }
+    return next_us;
+}
+
 /* --- time --- */
 
-void host_set_due(struct host *host, struct deadlines *heap, struct deadline *item, int64_t due_us)
+void host_advance_by(struct host *host, int64_t due_us)
 {
-    deadlines_set(heap, item, due_us);
     if (host->advance_us != 0 && due_us < host->advance_us && !host->is_ended) {
         host->advance_us = 0;
         host->driver.wake(host->driver.data);
     }
+}
+
+void host_set_due(struct host *host, struct deadlines *heap, struct deadline *item, int64_t due_us)
+{
+    deadlines_set(heap, item, due_us);
+    host_advance_by(host, due_us);
 }
 
 static int64_t first_due_us(const struct deadlines *heap)
@@ -302,8 +404,9 @@ int64_t host_advance(struct host *host)
         actor_settle(timer->actor);
     }
     while (take_due_step(host, now_us)) {}
-    const int64_t next_us = host_earlier_us(first_due_us(&host->timers),
-                                            host_earlier_us(first_due_us(&host->moves), first_due_us(&host->pings)));
+    int64_t next_us = host_earlier_us(first_due_us(&host->timers),
+                                      host_earlier_us(first_due_us(&host->moves), first_due_us(&host->pings)));
+    next_us = host_earlier_us(next_us, waking_advance(host, now_us));
     host->advance_us = next_us;
     pthread_mutex_unlock(&host->lock);
     return next_us;

@@ -83,7 +83,9 @@ qvt_status packets_write(struct slot *slot)
             actor_set_state(actor, NULL);
         }
     }
-    return QVT_OK;
+    /* The target wakes a slot without packets anyway. */
+    const bool is_unwoken = slot->waking != WAKING_DONE && slot->type->host->options.on_slots != NULL;
+    return wire_put_uint(&slot->move.packets, PACKETS_FIELD_UNWOKEN, is_unwoken && slot->move.packets.len > 0);
 }
 
 /* --- reading --- */
@@ -188,7 +190,13 @@ static void open_packet(struct slot *slot, qvt_slice packet)
 
 void packets_open(struct slot *slot)
 {
+    struct wire_field fields[PACKETS_FIELD_UNWOKEN + 1];
     qvt_slice packet;
+    if (slot->move.packets.len > 0 &&
+        wire_read_fields(buf_slice(&slot->move.packets), fields, PACKETS_FIELD_UNWOKEN + 1) &&
+        fields[PACKETS_FIELD_UNWOKEN].value == 0) {
+        slot->waking = WAKING_DONE;
+    }
     for (qvt_slice rest = buf_slice(&slot->move.packets); next_element(&rest, PACKETS_FIELD_PACKETS, &packet);) {
         open_packet(slot, packet);
     }

@@ -133,12 +133,18 @@ void slot_follow(struct slot *slot, const struct home_slot *record)
     const bool is_held = next >= SLOT_HELD;
     /* Once the silo has asked for the release, the target may have run the actors. */
     const bool keeps_actors = is_held && slot->phase != SLOT_RELEASING;
+    if (!keeps_actors || slot->phase < SLOT_HELD) {
+        slot->waking = is_held ? WAKING_DUE : WAKING_DONE; /* unless packets_open finds all actors */
+    }
     if (is_moving(slot->phase)) {
         end_move(slot, record, is_held);
     }
     slot->record = *record;
     slot_enter(slot, next);
     slot_each_actor(slot, keeps_actors ? actor_settle : actor_drop);
+    if (slot->waking == WAKING_DUE) {
+        waking_ask(slot);
+    }
     if (next == SLOT_ASKING) {
         move_hurry(slot);
     }

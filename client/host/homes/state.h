@@ -52,7 +52,8 @@ struct slot {
     struct home_slot record;
     enum slot_phase phase;
     bool has_failed_save;
-    struct list actors; /* actor.in_slot, the least recently used first */
+    enum waking { WAKING_DONE, WAKING_DUE, WAKING_UNDER_WAY } waking; /* of its actors from storage, by on_slots */
+    struct list actors;                                               /* actor.in_slot, the least recently used first */
     struct move {
         struct buf packets;    /* the contract's Packets, on their way out or in */
         uint64_t total;        /* COMING: their size; 0: no chunk has come */
@@ -78,6 +79,8 @@ struct host_type {
     uint32_t held;          /* slots */
     struct census_sketch called;
     struct home_links links;
+    bool has_unwoken;        /* a slot may be WAKING_DUE */
+    int64_t waking_again_us; /* on_slots has failed, and is not called before; 0: no pause */
     struct slot slots[HOME_SLOTS];
 };
 
@@ -161,6 +164,7 @@ struct host {
     uint64_t arriving_bytes;
     struct host_counts counts;
     bool is_returning; /* a thread is inside actor_return_next */
+    bool is_waking;    /* a thread is inside on_slots */
     bool refuses_packets;
     bool is_closing;
     bool is_ended;
@@ -233,6 +237,9 @@ struct host_type *host_type_find(const struct host *host, const char *actor_type
 /* Puts the item into host.timers, host.moves or host.pings, and wakes the driver if that is needed. */
 void host_set_due(struct host *host, struct deadlines *heap, struct deadline *item, int64_t due_us);
 
+/* Wakes the driver, unless it calls host_advance by then anyway. */
+void host_advance_by(struct host *host, int64_t due_us);
+
 /* --- slot.c --- */
 
 /* Calls the function for each actor of the slot. The function may free its actor. */
@@ -285,6 +292,20 @@ void timer_fire(struct letter *timer, struct list *position);
 
 /* Call this after anything about the actor has changed. Queues it for a turn, or frees it, or does nothing. */
 void actor_settle(struct actor *actor);
+
+/* --- host.c: waking actors from storage --- */
+
+/* The application must hear of the slot, also if on_slots is being called for it now. */
+void waking_ask(struct slot *slot);
+
+/* A type for which on_slots may be called now, or NULL. */
+struct host_type *waking_next(struct host *host);
+
+/* Makes that call. Releases the lock meanwhile. */
+void waking_run(struct host_type *type);
+
+/* Ends the pauses that are over. Returns when the next one ends; INT64_MAX: there is none. */
+int64_t waking_advance(struct host *host, int64_t now_us);
 
 /* --- packet.c --- */
 

@@ -132,6 +132,13 @@ typedef struct qvt_held_slots {
     int64_t lease_until_us; /* by CLOCK_MONOTONIC; after it, other silos may get them */
 } qvt_held_slots;
 
+/* Slots that the silo got without packets. Borrowed. Made by the library; later versions may append members. */
+typedef struct qvt_unwoken_slots {
+    const char *actor_type;
+    const uint32_t *slots; /* in ascending order */
+    size_t count;
+} qvt_unwoken_slots;
+
 typedef struct qvt_homes_options {
     uint32_t size;               /* sizeof this struct */
     const qvt_homed_type *types; /* none: those that the macros declare. The silo must have a version of each */
@@ -153,11 +160,19 @@ typedef struct qvt_homes_options {
     /* Called for a type when its slots or the lease may have changed. The silo releases no slot before this has told that the
      * slot is no longer held. May be NULL. Background thread. */
     void (*on_held)(void *data, const qvt_held_slots *held);
+    /* A file that only this silo's processes use. It is made if it is missing, and locked until qvt_silo_free. The next
+     * process with this silo id then proves that this one has ended, and its slots need not wait for the lease. NULL: none. */
+    const char *lock_file;
+    /* Tells of slots that the silo got without packets, so their timers and waiting messages may be lost. Read your storage,
+     * and post a message to each actor that must run. A slot may be told more than once. After any status but OK, the
+     * call is repeated a second later. Runs inside qvt_silo_work, one call at a time, and may block. May be NULL. */
+    qvt_status (*on_slots)(void *data, const qvt_unwoken_slots *slots);
 } qvt_homes_options;
 
 #define QVT_HOMES_OPTIONS_INIT                                                                                         \
     {                                                                                                                  \
-        sizeof(qvt_homes_options), NULL, 0, NULL, NULL, NULL, NULL, 0, 4096, 10000, 256u << 20, 1u << 30, 2000, NULL   \
+        sizeof(qvt_homes_options), NULL, 0, NULL, NULL, NULL, NULL, 0, 4096, 10000, 256u << 20, 1u << 30, 2000, NULL,  \
+            NULL, NULL                                                                                                 \
     }
 
 /* Passes a message to an actor, which starts if it must. The bytes are copied. If the function returns OK, exactly one of
@@ -169,6 +184,10 @@ typedef struct qvt_homes_options {
 QVT_API QVT_MUST_CHECK qvt_status qvt_silo_post(qvt_silo *silo, const char *actor_type, const char *actor_id,
                                                 qvt_slice bytes, void *context);
 
+/* The slot of an actor, from 0 to 1023. It is the same in every process and release, so your storage may keep it. Any
+ * thread. */
+QVT_API uint32_t qvt_homed_slot(const char *actor_type, const char *actor_id);
+
 /* Runs actors on this thread until the silo has ended. Call it from each thread of your pool: without it, no actor runs
  * or moves. Moves leave one of several threads to the other actors, and half of them while calls wait. All these calls must have returned before you call qvt_silo_free. */
 QVT_API void qvt_silo_work(qvt_silo *silo);
@@ -178,7 +197,8 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_homed_pack(qvt_homed_actor *actor, const q
 
 /* Sets the actor's timer of this name, or replaces it. handle gets it after delay_ms, and then every period_ms unless that
  * is 0. If the actor is busy or moving for several periods, the timer fires once for all of them. A timer travels with the
- * time that it has left. It is lost when the actor ends or its silo dies. Only a message starts the actor again. In
+ * time that it has left. It is lost when the actor ends or its silo dies. Only a message starts the actor again
+ * (on_slots). In
  * restore, set a timer only if state is NULL, or you replace the one that travelled.
  *   INVALID_ARGUMENT if the name is empty or not UTF-8, NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_homed_set_timer(qvt_homed_actor *actor, const char *name, uint32_t delay_ms,
