@@ -38,6 +38,14 @@ bool callers_parse(struct request *out, const char *line)
     return fields == 3 && line[end] == ' ' && out->sender >= 0 && out->sender < SENDERS_MAX && out->number > 0;
 }
 
+bool callers_parse_reminder(struct request *out, const char *line)
+{
+    int end = 0;
+    int fields = sscanf(line, "%63s%*[ ]remind %9" SCNd64 "%n", out->actor_type, &out->number, &end);
+    out->actor_id = line + end + 1;
+    return fields == 2 && line[end] == ' ' && out->number >= 0;
+}
+
 void callers_answer(struct caller *caller, const char *verdict, const char *detail, const char *line)
 {
     if (caller == NULL) {
@@ -67,7 +75,7 @@ static void post_line(struct caller *caller, const char *line)
 {
     struct request request;
     atomic_fetch_add(&caller->users, 1);
-    if (!callers_parse(&request, line)) {
+    if (!callers_parse(&request, line) && !callers_parse_reminder(&request, line)) {
         callers_answer(caller, "bad", "FORMAT", line);
         return;
     }

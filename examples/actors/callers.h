@@ -26,6 +26,9 @@ void callers_serve(qvt_silo *silo);
 /* False if the line is no request. */
 bool callers_parse(struct request *out, const char *line);
 
+/* False if the line is not "TYPE remind DELAY-MS ID". The delay is in `number`. */
+bool callers_parse_reminder(struct request *out, const char *line);
+
 /* Call it once for each message. caller is NULL if the message came from another silo, which has answered already. */
 void callers_answer(struct caller *caller, const char *verdict, const char *detail, const char *line);
 

@@ -4,11 +4,76 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "callers.h"
 #include "storage.h"
 
-enum { SCHEMA = 1, IDLE_MS = 120000 };
+enum { SCHEMA = 1, IDLE_MS = 120000, RETRY_MS = 1000 };
+
+/* ---- the reminder: a timer whose time is in storage too ---- */
+
+/* The wall clock is the only one that all silos share. */
+static int64_t now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* The timer repeats until the write that ends the reminder has succeeded. */
+static qvt_status set_reminder_timer(qvt_homed_actor *actor, const struct counter *counter)
+{
+    int64_t left_ms = counter->state.remind_at_ms - now_ms();
+    return qvt_homed_set_timer(actor, "reminder", left_ms > 0 ? (uint32_t)left_ms : 0, RETRY_MS);
+}
+
+static qvt_status write_counter(qvt_homed_actor *actor, struct counter next, const struct request *cause)
+{
+    qvt_status status = storage_write(actor, &next, cause);
+    if (status == QVT_OK) {
+        *(struct counter *)actor->object = next;
+    }
+    return status;
+}
+
+static qvt_status set_reminder(qvt_homed_actor *actor, int64_t delay_ms)
+{
+    struct counter next = *(struct counter *)actor->object;
+    next.state.remind_at_ms = now_ms() + delay_ms;
+    qvt_status status = write_counter(actor, next, NULL);
+    return status == QVT_OK ? set_reminder_timer(actor, &next) : status;
+}
+
+static qvt_status fire_reminder(qvt_homed_actor *actor)
+{
+    struct counter next = *(struct counter *)actor->object;
+    next.state.remind_at_ms = 0;
+    next.state.reminded++;
+    qvt_status status = write_counter(actor, next, NULL);
+    if (status == QVT_OK) {
+        qvt_homed_cancel_timer(actor, "reminder");
+        status = qvt_homed_set_timer(actor, "idle", IDLE_MS, 0);
+    }
+    return status;
+}
+
+/* An empty message only starts the counter. restore_counter then sets its timer. */
+static qvt_status wake_counter(void *data, const char *actor_type, const char *actor_id)
+{
+    return qvt_silo_post(*(qvt_silo **)data, actor_type, actor_id, qvt_slice_text(""), NULL);
+}
+
+qvt_status counters_wake(void *data, const qvt_unwoken_slots *slots)
+{
+    qvt_status status = QVT_OK;
+    for (size_t i = 0; i < slots->count && status == QVT_OK; i++) {
+        status = storage_list_reminders(slots->actor_type, slots->slots[i], wake_counter, data);
+    }
+    return status;
+}
+
+/* ---- the four functions ---- */
 
 static qvt_status unpack_counter(struct counter *counter, const qvt_homed_state *packed)
 {
@@ -27,6 +92,9 @@ static qvt_status restore_counter(qvt_homed_actor *actor, const qvt_homed_state 
         return QVT_NO_MEMORY;
     }
     qvt_status status = packed != NULL ? unpack_counter(counter, packed) : storage_read(actor, counter);
+    if (status == QVT_OK && packed == NULL && counter->state.remind_at_ms != 0) {
+        status = set_reminder_timer(actor, counter);
+    }
     if (status != QVT_OK) {
         free(counter);
         return status;
@@ -38,17 +106,25 @@ static qvt_status restore_counter(qvt_homed_actor *actor, const qvt_homed_state 
 /* Senders repeat what was not acknowledged. Therefore a message counts only if it is the next one of its sender. */
 static qvt_status count_once(qvt_homed_actor *actor, const struct request *request)
 {
-    struct counter *counter = actor->object;
-    struct counter next = *counter;
+    struct counter next = *(struct counter *)actor->object;
     if (request->number != ++next.state.last[request->sender]) {
         return storage_note_ignored(actor, request);
     }
     next.state.count++;
-    qvt_status status = storage_write(actor, &next, request);
-    if (status == QVT_OK) {
-        *counter = next;
+    return write_counter(actor, next, request);
+}
+
+/* A counter with a reminder stays, because a retired one has no timers. */
+static qvt_status handle_timer(qvt_homed_actor *actor, const char *name)
+{
+    const struct counter *counter = actor->object;
+    if (strcmp(name, "reminder") == 0) {
+        return fire_reminder(actor);
     }
-    return status;
+    if (counter->state.remind_at_ms == 0) {
+        qvt_homed_retire(actor);
+    }
+    return QVT_OK;
 }
 
 static qvt_status handle_message(qvt_homed_actor *actor, const qvt_homed_message *message)
@@ -57,22 +133,25 @@ static qvt_status handle_message(qvt_homed_actor *actor, const qvt_homed_message
     const char *line = (const char *)message->bytes.data;
     struct request request;
     if (message->timer != NULL) {
-        qvt_homed_retire(actor);
+        return handle_timer(actor, message->timer);
+    }
+    if (line[0] == '\0') {
         return QVT_OK;
     }
-    if (!callers_parse(&request, line)) {
+    bool is_reminder = callers_parse_reminder(&request, line);
+    if (!is_reminder && !callers_parse(&request, line)) {
         callers_answer(message->context, "bad", "FORMAT", line);
         return QVT_INVALID_ARGUMENT;
     }
-    qvt_status status = count_once(actor, &request);
+    qvt_status status = is_reminder ? set_reminder(actor, request.number) : count_once(actor, &request);
     if (status != QVT_OK) {
         callers_answer(message->context, "again", qvt_status_name(status), line);
         return status;
     }
     char count[24];
     snprintf(count, sizeof count, "%" PRId64, counter->state.count);
-    callers_answer(message->context, request.number <= counter->state.last[request.sender] ? "ok" : "early", count,
-                   line);
+    bool is_done = is_reminder || request.number <= counter->state.last[request.sender];
+    callers_answer(message->context, is_done ? "ok" : "early", count, line);
     return qvt_homed_set_timer(actor, "idle", IDLE_MS, 0);
 }
 

@@ -1,5 +1,5 @@
 /* A silo whose actors move. It hosts counters until SIGTERM, and then hands them to the other silos.
- * usage: actors_host SILO-ID VERSION DATABASE; QVT_ENDPOINTS is where the tracker is. */
+ * usage: actors_host SILO-ID VERSION DATABASE [LOCK-FILE]; QVT_ENDPOINTS is where the tracker is. */
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -11,7 +11,8 @@
 
 enum { WORKERS = 4 };
 
-static qvt_silo *start_silo(const char *silo_id, const char *version, uint16_t port)
+/* *silo must outlive the threads that run the actors, because counters_wake reads it. */
+static bool start_silo(qvt_silo **silo, const char *silo_id, const char *version, uint16_t port, const char *lock_file)
 {
     qvt_actor_version counters = {.actor_type = counter_type.actor_type, .version = version};
     qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
@@ -25,18 +26,20 @@ static qvt_silo *start_silo(const char *silo_id, const char *version, uint16_t p
     homes.types = &counter_type;
     homes.type_count = 1;
     homes.on_returned = callers_return;
+    homes.on_slots = counters_wake;
+    homes.data = silo;
+    homes.lock_file = lock_file;
 
     qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
     life.silo = &who;
     life.homes = &homes;
 
-    qvt_silo *silo;
     qvt_error error;
-    if (qvt_silo_start(&silo, &life, &error) != QVT_OK) {
+    if (qvt_silo_start(silo, &life, &error) != QVT_OK) {
         fprintf(stderr, "%s: %s\n", silo_id, error.message);
-        return NULL;
+        return false;
     }
-    return silo;
+    return true;
 }
 
 static void *work(void *silo)
@@ -70,16 +73,16 @@ static void print_report(qvt_silo *silo)
 
 int main(int argc, char **argv)
 {
-    if (argc != 4) {
-        fprintf(stderr, "usage: actors_host SILO-ID VERSION DATABASE\n");
+    if (argc != 4 && argc != 5) {
+        fprintf(stderr, "usage: actors_host SILO-ID VERSION DATABASE [LOCK-FILE]\n");
         return 2;
     }
     uint16_t port;
     if (!storage_open(argv[3], argv[1]) || !callers_listen(&port)) {
         return 1;
     }
-    qvt_silo *silo = start_silo(argv[1], argv[2], port);
-    if (silo == NULL) {
+    qvt_silo *silo;
+    if (!start_silo(&silo, argv[1], argv[2], port, argv[4])) {
         return 1;
     }
     callers_serve(silo);

@@ -64,6 +64,12 @@ def stored_counts(database: Path) -> Counter[Actor]:
     return Counter({(actor_type, actor_id): struct.unpack_from("q", state)[0] for actor_type, actor_id, state in rows})
 
 
+def reminders(database: Path) -> Counter[Actor]:
+    """How many reminders have fired for each actor. That number is the end of its state."""
+    rows = query(database, "SELECT type, id, state FROM actors")
+    return Counter({(actor_type, actor_id): struct.unpack("q", state[-8:])[0] for actor_type, actor_id, state in rows})
+
+
 def check(database: Path, last_messages: Iterable[str]) -> Verdict:
     """last_messages are the lines that the senders printed at their end."""
     sent, counted, stored = last_numbers(last_messages), counted_numbers(database), stored_counts(database)

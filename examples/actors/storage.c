@@ -11,16 +11,21 @@ enum { BUSY_TIMEOUT_MS = 20000 };
 /* With NORMAL, a commit survives the death of the process. With FULL, it would survive a power cut too. */
 static const char setup_sql[] =
     "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;"
-    "CREATE TABLE IF NOT EXISTS actors (type, id, term, etag, state, PRIMARY KEY (type, id)) WITHOUT ROWID;"
+    "CREATE TABLE IF NOT EXISTS actors (type, id, term, etag, state, slot, remind_at, PRIMARY KEY (type, id))"
+    " WITHOUT ROWID;"
+    "CREATE INDEX IF NOT EXISTS reminders ON actors (type, slot) WHERE remind_at != 0;"
     "CREATE TABLE IF NOT EXISTS journal (type, id, term, silo, sender, number, outcome, time)";
 static const char read_sql[] = "SELECT etag, state FROM actors WHERE type = ?1 AND id = ?2";
-static const char write_sql[] = "INSERT INTO actors VALUES (?1, ?2, ?3, ?4 + 1, ?5) ON CONFLICT DO "
-                                "UPDATE SET term = ?3, etag = ?4 + 1, state = ?5 WHERE etag = ?4 AND term <= ?3";
+static const char write_sql[] = "INSERT INTO actors VALUES (?1, ?2, ?3, ?4 + 1, ?5, ?6, ?7) ON CONFLICT DO "
+                                "UPDATE SET term = ?3, etag = ?4 + 1, state = ?5, remind_at = ?7 "
+                                "WHERE etag = ?4 AND term <= ?3";
+static const char list_sql[] =
+    "SELECT id FROM actors INDEXED BY reminders WHERE type = ?1 AND slot = ?2 AND remind_at != 0";
 static const char note_sql[] = "INSERT INTO journal VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, strftime('%Y-%m-%d %H:%M:%f'))";
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static sqlite3 *database;
-static sqlite3_stmt *reading, *writing, *noting;
+static sqlite3_stmt *reading, *writing, *listing, *noting;
 
 static bool succeeded(int code)
 {
@@ -72,6 +77,7 @@ bool storage_open(const char *path, const char *silo_id)
            succeeded(sqlite3_busy_handler(database, wait_for_other_silo, NULL)) &&
            succeeded(sqlite3_prepare_v2(database, read_sql, -1, &reading, NULL)) &&
            succeeded(sqlite3_prepare_v2(database, write_sql, -1, &writing, NULL)) &&
+           succeeded(sqlite3_prepare_v2(database, list_sql, -1, &listing, NULL)) &&
            succeeded(sqlite3_prepare_v2(database, note_sql, -1, &noting, NULL)) &&
            succeeded(sqlite3_bind_text(noting, 4, silo_id, -1, SQLITE_STATIC));
 }
@@ -80,6 +86,7 @@ void storage_close(void)
 {
     sqlite3_finalize(reading);
     sqlite3_finalize(writing);
+    sqlite3_finalize(listing);
     sqlite3_finalize(noting);
     sqlite3_close(database);
 }
@@ -121,6 +128,8 @@ static qvt_status commit_counter(const qvt_homed_actor *actor, const struct coun
     sqlite3_bind_int64(writing, 3, (int64_t)actor->term);
     sqlite3_bind_int64(writing, 4, counter->etag);
     sqlite3_bind_blob(writing, 5, &counter->state, sizeof counter->state, SQLITE_STATIC);
+    sqlite3_bind_int64(writing, 6, qvt_homed_slot(actor->actor_type, actor->actor_id));
+    sqlite3_bind_int64(writing, 7, counter->state.remind_at_ms);
     if (run_sql("BEGIN IMMEDIATE") && run_statement(writing)) {
         bool is_written = sqlite3_changes(database) == 1;
         bool is_noted = cause == NULL || add_to_journal(actor, cause, is_written ? "counted" : "refused");
@@ -141,6 +150,22 @@ qvt_status storage_write(const qvt_homed_actor *actor, struct counter *counter, 
         counter->etag++;
     }
     return status;
+}
+
+qvt_status storage_list_reminders(const char *actor_type, uint32_t slot,
+                                  qvt_status (*wake)(void *data, const char *actor_type, const char *actor_id),
+                                  void *data)
+{
+    qvt_status status = QVT_OK;
+    pthread_mutex_lock(&lock);
+    sqlite3_bind_text(listing, 1, actor_type, -1, SQLITE_STATIC);
+    sqlite3_bind_int64(listing, 2, slot);
+    while (status == QVT_OK && sqlite3_step(listing) == SQLITE_ROW) {
+        status = wake(data, actor_type, (const char *)sqlite3_column_text(listing, 0));
+    }
+    bool is_read = succeeded(sqlite3_reset(listing));
+    pthread_mutex_unlock(&lock);
+    return is_read ? status : QVT_UNAVAILABLE;
 }
 
 qvt_status storage_note_ignored(const qvt_homed_actor *actor, const struct request *request)

@@ -98,9 +98,9 @@ static qvt_status obey_message(qvt_homed_actor *actor, const char *order)
 static qvt_status handle_hooked(qvt_homed_actor *actor, const qvt_homed_message *message)
 {
     if (message->timer != NULL) {
+        bool is_counters = strcmp(message->timer, "idle") == 0 || strcmp(message->timer, "reminder") == 0;
         print_event("timer", actor, "\"name\":\"%s\"", message->timer);
-        return print_done(actor, "timer",
-                          strcmp(message->timer, "idle") == 0 ? counter_type.handle(actor, message) : QVT_OK);
+        return print_done(actor, "timer", is_counters ? counter_type.handle(actor, message) : QVT_OK);
     }
     const char *text = (const char *)message->bytes.data;
     print_event("handle", actor, "\"stamp\":\"%s\"", stamp_of(message->bytes));

@@ -170,6 +170,7 @@ static void hook_homes(qvt_homes_options *homes)
 {
     homes->on_returned = on_returned;
     homes->on_move = on_move;
+    homes->lock_file = getenv("HOOK_LOCK_FILE");
     homes->peer_listen = getenv("HOOK_PEER_LISTEN");
     homes->peer_port = setting("HOOK_PEER_PORT", homes->peer_port);
     homes->max_waiting = setting("HOOK_MAX_WAITING", homes->max_waiting);
@@ -189,6 +190,7 @@ qvt_status __wrap_qvt_silo_start(qvt_silo **out, const qvt_life_options *options
     qvt_homed_type types[] = {hooked_type("Counter", mode), hooked_type("Twin", mode)};
     qvt_actor_version versions[] = {who.versions[0], {.actor_type = "Twin", .version = who.versions[0].version}};
     who.versions = versions;
+    who.lease_ttl_ms = setting("HOOK_LEASE_TTL_MS", who.lease_ttl_ms);
     homes.types = types;
     homes.type_count = who.version_count = setting("HOOK_TYPES", 1);
     hook_homes(&homes);

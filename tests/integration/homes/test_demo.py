@@ -14,6 +14,7 @@ class Demo(harness.TestCase):
         for silo in ("silo-1", "silo-3"):
             self.assertRegex(done.stdout, rf"stopped silo {silo}; actors: arrived \d+, left [1-9]\d\d+, saved 0, not saved 0")
         self.assertRegex(done.stdout, r"in this step +1000 +slots: silo-4 34\d, silo-5 34\d, silo-6 34\d\n")
+        self.assertRegex(done.stdout, r"timers of the killed silo [1-9]\d+, lost 0\n")
         self.assertEqual(0, done.returncode)
 
 
