@@ -104,7 +104,7 @@ function* ofRollouts() {
   }
 }
 
-/** If this is false, the tracker has no warning about the type, and need not be asked. @param {Message<'ActorTypeState'>} state */
+/** If this is false, the tracker has no warning about the type's silos, and need not be asked. @param {Message<'ActorTypeState'>} state */
 function mayLackSilos({ actorType, size = 0 }) {
   const all = versionsByType().get(actorType);
   return all && size > (all.find(version => version.state === 'VERSION_STATE_CURRENT')?.eligibleSilos ?? 0);
@@ -125,9 +125,10 @@ function* ofShares() {
     }
   }
   for (const [rollout, type] of asked) {
-    if (warningsOf(type).length === 0) continue;
+    const warnings = warningsOf(type).filter(text => /\bsilos?\b/.test(text)); // The others are about interfaces.
+    if (warnings.length === 0) continue;
     yield { tone: 'warn', title: `The current version of ${rollout.actorTypes[0].actorType}${moreTypes(rollout)} lacks silos`,
-      advice: [...firstFew(warningsOf(type).map(sentence)), 'Start silos with this version.'].join(' ') };
+      advice: [...firstFew(warnings.map(sentence)), 'Start silos with this version.'].join(' ') };
   }
 }
 

@@ -1,8 +1,8 @@
 /* The warnings in answers about rollouts and about the status of a cluster.
  *
  * Each function reads the mirror, and appends one sentence for each problem: a version has too few silos, calls
- * cannot be compared, or a policy keeps callers from the target. A warning never refuses a request. Without memory,
- * the encoder fails. */
+ * cannot be compared, an interface changes, or a policy keeps callers from the target. A warning never refuses a
+ * request. Without memory, the encoder fails. */
 #include "server/service/methods/rollout_warnings.h"
 
 #include <inttypes.h>
@@ -10,6 +10,7 @@
 #include "base/utf8.h"
 #include "rules/range.h"
 #include "server/mirror/build.h"
+#include "server/mirror/many.h"
 #include "server/mirror/type_state.h"
 #include "server/mirror/version_facts.h"
 #include "server/upgrade/versions.h"
@@ -249,6 +250,52 @@ static void warn_of_target(struct encoder *encoder, uint32_t field, const struct
     }
 }
 
+/* ---- interfaces ---- */
+
+/* False if no living silo tells the contract fingerprint of this version. */
+static bool find_fingerprint(const struct registry *registry, qvt_slice actor_type, const char *version,
+                             uint64_t *fingerprint)
+{
+    const struct registry_silo *silo;
+    struct placement_candidate offer;
+    struct semver wanted;
+    const char *why;
+    size_t cursor = 0;
+    if (semver_parse(&wanted, qvt_slice_text(version), &why) != QVT_OK) {
+        return false;
+    }
+    while ((silo = registry_next_build(registry, actor_type, &cursor)) != NULL) {
+        if (registry_candidate(registry, silo, actor_type, &offer) != NULL && offer.has_fingerprint &&
+            semver_compare(offer.version, &wanted) == 0) {
+            *fingerprint = offer.fingerprint;
+            return true;
+        }
+    }
+    return false;
+}
+
+static void warn_of_interface(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                              const rollout_message *rollout, size_t index, const void *data)
+{
+    const type_message *type = rollout->actor_types[index];
+    qvt_slice name = qvt_slice_text(type->actor_type);
+    uint64_t before, after;
+    (void)data;
+    if (find_fingerprint(registry, name, type->from_version, &before) &&
+        find_fingerprint(registry, name, rollout_target(rollout, type), &after) && before != after) {
+        WARN(encoder, field,
+             "the interface of \"%s\" changes from version %s to %s, so calls of a new method fail on actors of the "
+             "old version. First release the method, and then its callers",
+             UTF8_SHORT_TEXT(type->actor_type), type->from_version, rollout_target(rollout, type));
+    }
+}
+
+void rollout_warn_of_interfaces(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                                const rollout_message *rollout)
+{
+    warn_of_each(encoder, field, registry, rollout, warn_of_interface, NULL);
+}
+
 /* ---- types that a rollout leaves out ---- */
 
 /* Whether a silo of the target offers the type in a new version that no rollout holds back. */
@@ -428,6 +475,7 @@ void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct
         warn_of_companions(encoder, field, registry, rollout);
     }
     warn_of_each(encoder, field, registry, rollout, warn_of_type_start, &demanded);
+    rollout_warn_of_interfaces(encoder, field, registry, rollout);
 }
 
 void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct registry *registry,

@@ -13,13 +13,17 @@ void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct
 /* The same for all types of the cluster that still have silos. */
 void rollout_warn_of_types(struct encoder *encoder, uint32_t field, const struct registry *registry);
 
+/* Warns of the rollout's types whose two versions have different contract fingerprints. */
+void rollout_warn_of_interfaces(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                                const rollout_message *rollout);
+
 /* Warns if callers get no silo, and if they ask more different questions than the tracker keeps. */
 void rollout_warn_of_callers(struct encoder *encoder, uint32_t field, const struct registry *registry,
                              struct demand *demand);
 
-/* Warns if the previous version has no silos, if calls cannot be compared, and if a policy keeps callers of the
- * previous version from the target. Names the types that the rollout leaves out. asked: that of the request.
- * rollout NULL: no type needs one. */
+/* Warns if the previous version has no silos, if calls cannot be compared, if an interface changes, and if a policy
+ * keeps callers of the previous version from the target. Names the types that the rollout leaves out. asked: that of
+ * the request. rollout NULL: no type needs one. */
 void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
                            struct demand *demand, const rollout_message *asked, const rollout_message *rollout);
 

@@ -160,6 +160,19 @@ class Rollouts(harness.TestCase):
         self.assertEqual(self.refused("GET", "/v1/silos/new-1/ready"), (400, "NOT_READY"))
         self.assertTrue(self.ok("GET", "/v1/silos/new-1")["silo"]["wasReady"])
 
+    def test_another_interface_is_a_warning_while_the_rollout_is_open(self):
+        self.begin()
+        self.register("old-3", "1.0.0", contractFingerprint="1")
+        self.register("same", "2.0.0", contractFingerprint="1")
+        self.assertEqual(self.start()["warnings"], [])
+        self.control("ROLL_BACK")
+        self.assertEqual(self.start("3.0.0")["warnings"], [])
+        self.register("other", "3.0.0", contractFingerprint="2")
+        for answer in (self.rollout(), self.start("3.0.0")):
+            self.assertRegex(" ".join(answer["warnings"]), 'interface of "Order" changes from version 1.0.0 to 3.0.0')
+        self.control("ROLL_BACK")
+        self.assertEqual(self.rollout()["warnings"], [])
+
     def test_strict_policy_is_a_warning_and_a_stale_etag_a_refusal(self):
         self.begin()
         self.assertEqual(self.start()["warnings"], [])
