@@ -54,6 +54,7 @@ qvt_library(qvt_client
         host/homes/host.c
         host/homes/identity.c
         host/homes/lock_file.c
+        host/homes/load.c
         host/homes/packet.c
         host/homes/peers.c
         host/homes/slot.c

@@ -26,6 +26,8 @@ struct hooks {
 
     /* Only the homes set the rest. This one may refuse versions before they are sent: INVALID_ARGUMENT. */
     qvt_status (*check_versions)(struct hooks *hooks, const struct version_set *versions, qvt_error *error);
+    /* Appends fields to the HeartbeatRequest. NO_MEMORY. */
+    qvt_status (*append_to_heartbeat)(struct hooks *hooks, struct buf *request);
     /* Fills in what each write of the silo says of its homes. */
     void (*add_to_write)(struct hooks *hooks, struct silo_homes *out);
     /* Called after add_to_write, and may append fields to the RegisterSiloRequest. NO_MEMORY. */

@@ -182,6 +182,7 @@ qvt_status lease_encode_heartbeat(qvt_client *client, struct buf *out)
     const struct silo_pulse pulse = {has_health ? &health : NULL, has_load ? &load.totals : NULL, load.is_empty,
                                      report->number};
     QVT_TRY(silo_encode_heartbeat(out, &name, &pulse));
+    QVT_TRY(client->homes == NULL ? QVT_OK : client->homes->append_to_heartbeat(client->homes, out));
     return buf_append_slice(out, buf_slice(&report->calls));
 }
 

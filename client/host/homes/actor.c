@@ -406,6 +406,26 @@ static void count_call(struct host *host, struct actor *actor, uint64_t latency_
     }
 }
 
+/* A call counts for at least this time, because the host also has to receive and answer it. */
+#define CALL_LEAST_US 100
+
+/* For load.c. */
+static void add_to_load(struct actor *actor, int64_t took_us)
+{
+    struct slot_load *slot = &actor->slot->load;
+    const int64_t busy_us = took_us > CALL_LEAST_US ? took_us : CALL_LEAST_US;
+    const int64_t age_us = actor->began_us - actor->busy_since_us;
+    slot->busy_us += busy_us;
+    slot->calls++;
+    if (actor->busy_us == 0) {
+        actor->busy_since_us = actor->began_us;
+    } else if (age_us > 2 * LOAD_FADE_US) {
+        actor->busy_us /= age_us / LOAD_FADE_US;
+        actor->busy_since_us = actor->began_us - LOAD_FADE_US;
+    }
+    actor->busy_us += busy_us;
+}
+
 static void count_failure(struct host *host, struct actor *actor, qvt_status status)
 {
     if (status != QVT_OK) {
@@ -456,6 +476,7 @@ static void turn_handle(struct host *host, struct actor *actor, const qvt_homed_
     const int64_t took_us = host_now_us(host) - actor->began_us;
     count_call(host, actor, (uint64_t)took_us, status != QVT_OK);
     pthread_mutex_lock(&host->lock);
+    add_to_load(actor, took_us);
     actor->letter = NULL;
     if (list_is_empty(&letter->in_timers)) {
         free(letter);

@@ -22,6 +22,7 @@
 #include "client/local/homes.h"
 #include "client/local/transport.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
+#include "rules/home_load.h"
 
 /* --- the options --- */
 
@@ -91,6 +92,10 @@ static qvt_status read_options(struct homes *homes, const qvt_homes_options *giv
     }
     if (options->ping_timeout_ms == 0) {
         return qvt_error_field(error, "ping_timeout_ms", "ping_timeout_ms is 0; another silo needs time to answer");
+    }
+    if (!home_weight_is_valid(options->weight)) {
+        return qvt_error_field(error, "weight", "weight is %g; a weight is %g to %g", options->weight, HOME_WEIGHT_MIN,
+                               HOME_WEIGHT_MAX);
     }
     if (options->peer_port > UINT16_MAX) {
         return qvt_error_field(error, "peer_port", "peer_port is %u; a port is at most 65535", options->peer_port);
@@ -219,6 +224,11 @@ static void add_to_heartbeat(struct hooks *hooks, struct silo_load *load)
     load->is_empty = load->is_empty && homed.report.slots == 0 && homed.report.moving_slots == 0;
 }
 
+static qvt_status append_to_heartbeat(struct hooks *hooks, struct buf *request)
+{
+    return host_write_load(homes_of(hooks)->host, quark_version_v1_HeartbeatRequest_load_tag, request);
+}
+
 static qvt_status check_versions(struct hooks *hooks, const struct version_set *versions, qvt_error *error)
 {
     const qvt_homes_options *options = &homes_of(hooks)->options;
@@ -303,6 +313,7 @@ static qvt_status on_renewed(struct hooks *hooks, const struct silo_pulse_answer
 static const struct hooks homes_hooks = {
     .add_to_report = add_to_report,
     .add_to_heartbeat = add_to_heartbeat,
+    .append_to_heartbeat = append_to_heartbeat,
     .check_versions = check_versions,
     .add_to_write = add_to_write,
     .add_to_registration = add_to_registration,

@@ -77,6 +77,9 @@ bool host_registered(struct host *host, uint64_t incarnation, const char *store_
 /* The tracker answered a heartbeat. False: its store has not seen the claims, so the silo must register again. */
 bool host_renewed(struct host *host, const char *store_id, int64_t lease_until_us);
 
+/* Appends the LoadReport to a heartbeat, as the field with this number. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status host_write_load(struct host *host, uint32_t number, struct buf *request);
+
 /* A watch on this store delivered a record. */
 void host_see(struct host *host, const char *store_id, const char *actor_type, uint32_t block,
               const struct home_slot slots[HOME_BLOCK_SLOTS]);

@@ -11,6 +11,9 @@
 #include "client/host/homes/host.h"
 #include "client/core/text_map.h"
 
+/* In a load, older calls fade with this time constant. That is about an average over the last minute. */
+#define LOAD_FADE_US INT64_C(30000000)
+
 /*   ELSEWHERE --it moves here--> COMING --released--> HELD        ELSEWHERE --its holder is gone--> HELD
  *   HELD --it moves away--> ASKING --the target answers, or the slot has no actors--> STOPPING
  *   STOPPING --all saved--> SENDING --all taken--> RELEASING --released--> ELSEWHERE
@@ -54,6 +57,14 @@ struct slot {
     bool has_failed_save;
     enum waking { WAKING_DONE, WAKING_DUE, WAKING_UNDER_WAY } waking; /* of its actors from storage, by on_slots */
     struct list actors;                                               /* actor.in_slot, the least recently used first */
+    struct slot_load {
+        int64_t busy_us; /* since the last report */
+        uint32_t calls;  /* the same */
+        bool is_measured;
+        float average; /* microseconds of calls a second */
+        float calls_per_s;
+        int64_t measured_us; /* for how long */
+    } load;
     struct move {
         struct buf packets;    /* the contract's Packets, on their way out or in */
         uint64_t total;        /* COMING: their size; 0: no chunk has come */
@@ -126,6 +137,8 @@ struct actor {
     bool is_running;             /* between restore and end */
     bool is_saved;               /* and has handled nothing since */
     bool must_end;               /* its object is out of date. Mailbox, timers and state are for the next object */
+    int64_t busy_us;             /* the time of its calls since busy_since_us */
+    int64_t busy_since_us;
     /* Of the turn under way: */
     bool is_busy;
     int64_t began_us;
@@ -161,6 +174,7 @@ struct host {
     bool has_moved_last; /* the last turn that began was such a turn */
     size_t timer_count;  /* that are set; timers has room for them */
     int64_t advance_us;  /* when the driver calls host_advance next; 0: at once */
+    int64_t reported_us; /* when host_write_load was last called; only the driver's thread uses it */
     uint64_t arriving_bytes;
     struct host_counts counts;
     bool is_returning; /* a thread is inside actor_return_next */

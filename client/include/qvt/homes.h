@@ -167,12 +167,13 @@ typedef struct qvt_homes_options {
      * and post a message to each actor that must run. A slot may be told more than once. After any status but OK, the
      * call is repeated a second later. Runs inside qvt_silo_work, one call at a time, and may block. May be NULL. */
     qvt_status (*on_slots)(void *data, const qvt_unwoken_slots *slots);
+    double weight; /* the size of this silo, 0.001 to 1000: with twice the weight it gets twice the load; default 1 */
 } qvt_homes_options;
 
 #define QVT_HOMES_OPTIONS_INIT                                                                                         \
     {                                                                                                                  \
         sizeof(qvt_homes_options), NULL, 0, NULL, NULL, NULL, NULL, 0, 4096, 10000, 256u << 20, 1u << 30, 2000, NULL,  \
-            NULL, NULL                                                                                                 \
+            NULL, NULL, 1                                                                                              \
     }
 
 /* Passes a message to an actor, which starts if it must. The bytes are copied. If the function returns OK, exactly one of

@@ -36,6 +36,7 @@ qvt_test(client_init_test SOURCES init_test.c LINK test_support qvt_client qvt_r
 qvt_test(client_silence_test SOURCES silence_test.c LINK test_support qvt_client qvt_rpc)
 qvt_test(client_host_test SOURCES host_test.c host_scene.c LINK test_support qvt_client test_alloc)
 qvt_test(client_host_calls_test SOURCES host_calls_test.c host_scene.c LINK test_support qvt_client)
+qvt_test(client_host_load_test SOURCES host_load_test.c host_scene.c LINK test_support qvt_client)
 qvt_test(client_host_waking_test SOURCES host_waking_test.c host_scene.c LINK test_support qvt_client)
 qvt_test(client_lock_file_test SOURCES lock_file_test.c LINK test_support qvt_client)
 qvt_test(client_host_threads_test SOURCES host_threads_test.c LINK test_support qvt_client)
