@@ -630,6 +630,7 @@ void host_ping_ended(struct host *host, uint64_t incarnation, bool is_answered)
     pthread_mutex_lock(&host->lock);
     struct target *target = find_target(host, incarnation);
     const int64_t now_us = host_now_us(host);
+    QVT_ASSERT(target != NULL);
     target->is_pinged = false;
     if (is_answered) {
         take_answer(host, target);
