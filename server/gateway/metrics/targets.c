@@ -151,8 +151,11 @@ static qvt_status keep_text(struct targets *targets, qvt_slice text, char **out)
     if (copy == NULL) {
         return QVT_NO_MEMORY;
     }
+    if (text.len > 0) {
+        memcpy(copy, text.data, text.len);
+    }
     copy[text.len] = '\0';
-    *out = memcpy(copy, text.data, text.len);
+    *out = copy;
     return QVT_OK;
 }
 
