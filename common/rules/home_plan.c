@@ -207,11 +207,13 @@ static void count_slot(struct plan *plan, uint32_t index)
     }
     uint32_t holder = plan->holders[index] = index_of(plan, slot->holder);
     uint32_t goal = plan->goals[index] = slot->target != 0 ? index_of(plan, slot->target) : holder;
-    uint32_t counted = plan->counted[index] = find_counted(plan, slot, goal);
+    /* A move over a barred link will probably be given up, so no other slot moves to make up for it. */
+    uint32_t likely = slot->target != 0 && !can_reach(plan, holder, goal) ? holder : goal;
+    uint32_t counted = plan->counted[index] = find_counted(plan, slot, likely);
     plan->is_settled[index] = slot->target != 0;
     if (goal != NOBODY) {
         plan->tallies[counted].load++;
-        plan->tallies[counted].lent += counted != goal;
+        plan->tallies[counted].lent += counted != likely;
         plan->tallies[goal].arriving += slot->target != 0;
     }
     if (holder != NOBODY) {

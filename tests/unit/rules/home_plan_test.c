@@ -211,6 +211,16 @@ static void no_move_takes_a_barred_link(void)
     CU_ASSERT(plan() == 512 && held_by(3) == HOME_SLOTS);
 }
 
+static void moves_over_a_barred_link_count_for_their_holder(void)
+{
+    begin_with(2);
+    (void)add_silo(HOME_CURRENT);
+    CU_ASSERT(plan() > 0);
+    home_links_put(&scene.links, (struct home_link){1, 3, MOVE_FAILURE_UNREACHABLE});
+    home_links_put(&scene.links, (struct home_link){2, 3, MOVE_FAILURE_UNREACHABLE});
+    CU_ASSERT(plan() == 0);
+}
+
 static void a_failure_is_forgotten_when_the_slot_need_not_move(void)
 {
     begin_with(2);
@@ -305,6 +315,7 @@ SUITE_MAIN("rules/home_plan", SUITE_CASE(first_holders_get_even_runs_of_slots),
            SUITE_CASE(replacing_one_of_100_silos_changes_few_blocks),
            SUITE_CASE(slots_wait_for_the_leases_of_holder_and_target),
            SUITE_CASE(pinned_and_resting_slots_do_not_move_for_balance), SUITE_CASE(no_move_takes_a_barred_link),
+           SUITE_CASE(moves_over_a_barred_link_count_for_their_holder),
            SUITE_CASE(a_failure_is_forgotten_when_the_slot_need_not_move),
            SUITE_CASE(slots_follow_a_rollout_and_its_rollback),
            SUITE_CASE(another_version_takes_slots_only_if_it_reads_their_states),
