@@ -7,9 +7,9 @@ program=("$@")
 name=$(basename "${program[-1]}")
 here=$(dirname "${BASH_SOURCE[0]}")
 
-# $1: the first line of a block of flags; only that block
+# $1: the first line of a block of flags; only that block. awk reads to the end, or the program would die of SIGPIPE.
 flags_of() {
-    awk -v first="$1" '$0 ~ first { on = 1; next } on && !/^  -/ { exit } on' | awk -f "$here/flags.awk"
+    awk -v first="$1" 'done { next } $0 ~ first { on = 1; next } on && !/^  -/ { done = 1; next } on' | awk -f "$here/flags.awk"
 }
 
 # A sentence begins a line, as mdoc wants it.
