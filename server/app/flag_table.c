@@ -208,7 +208,7 @@ const struct flag flag_table[] = {
     DURATION("max-lease-ttl", service.limits.lease_max_ms, 100, DAY, "the longest lease time that a silo can get"),
     DURATION("home-lease", service.limits.home_lease_ms, 100, DAY,
              "the longest lease time of a silo with homed types; in a new cluster, and after the store lost data, "
-             "slots get no new holder for this time"),
+             "slots get no new holder for up to this time"),
     COUNT("moves-from-silo", service.limits.moves_from, 1, 1024,
           "how many slots of an actor type may move away from one silo at a time"),
     COUNT("moves-to-silo", service.limits.moves_to, 1, 1024,
