@@ -74,6 +74,7 @@ static void fail_over(struct world *world)
     uint64_t before = world->server.primary.head.revision;
     decision_judge_losing(&world->decisions);
     server_fail_over(&world->server, world->timeline.now_us);
+    world->server.lost_us = world->timeline.now_us;
     world->homes.is_loss_unnoticed |= world->server.primary.head.revision < before;
     for (unsigned i = 0; i < world->tracker_count; i++) {
         link_reconnect(&world->trackers[i].link);
@@ -89,6 +90,7 @@ static void empty(struct world *world)
     judge_emptying(&world->judge);
     decision_judge_losing(&world->decisions);
     server_empty(&world->server);
+    world->server.lost_us = world->timeline.now_us;
     world->homes.is_loss_unnoticed = false;
     judge_data_changed(&world->judge);
 }

@@ -12,6 +12,7 @@ enum { CALL_US = 900000 };
 /* Fields of RegisterSiloRequest, EndMovesRequest and MoveEnd. */
 enum {
     REQUEST_HOMES = 5,
+    REQUEST_ENDED_INSTANCES,
     REQUEST_MOVES = 4,
     REQUEST_REACHED = 6,
     END_SLOT = 1,
@@ -219,6 +220,7 @@ static void start_process(struct homed_silo *silo)
     silo->self.held = silo->self.incarnation = 0;
     silo->self.minor = world->newest;
     silo->self.ttl_ms = dice_mille(&world->dice, 700) ? 60000 : 2000;
+    memcpy(silo->predecessor, silo->self.instance, sizeof silo->predecessor);
     entropy_fill(&world->dice.entropy, silo->self.instance, sizeof silo->self.instance);
     world_trace(world, "%s starts", silo->self.key);
 }
@@ -237,6 +239,10 @@ static void run_pulse(struct event *event)
     if (kind == ASK_REGISTER) {
         silo->self.has_lapsed = host_registers(silo->host);
         qvt_status status = host_write_claims(silo->host, REQUEST_HOMES, &claims);
+        if (status == QVT_OK && silo->process % 2 == 0) { /* every other process has a lock file */
+            status = wire_put_bytes(&claims, REQUEST_ENDED_INSTANCES,
+                                    qvt_slice_make(silo->predecessor, sizeof silo->predecessor));
+        }
         QVT_ASSERT(status == QVT_OK);
     }
     silo->self.is_empty = host_count(silo->host).is_closed;

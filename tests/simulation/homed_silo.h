@@ -12,9 +12,10 @@ struct homed_silo {
     struct world *world;
     struct follower *watch;
     struct clock clock;
-    struct host *host; /* NULL: no process runs */
-    uint64_t process;  /* a number that no other process has */
-    struct ask self;   /* its id, instance, version and incarnation */
+    struct host *host;       /* NULL: no process runs */
+    uint64_t process;        /* a number that no other process has */
+    struct ask self;         /* its id, instance, version and incarnation */
+    uint8_t predecessor[16]; /* the instance before */
     bool is_registered;
     bool is_leaving;
     unsigned endpoint;

@@ -688,6 +688,14 @@ static const struct store_lease_ops lease_ops = {
     .count = count_leases,
 };
 
+/* As Redis with its mark, but at once. */
+static void began(struct store_log *base, store_on_began on_began, void *data)
+{
+    const struct link *link = link_of(base);
+    int64_t lost_us = link->world->server.lost_us + link->boot_us;
+    on_began(data, lost_us > link->base.began_us ? lost_us : link->base.began_us);
+}
+
 static const struct store_ops link_ops = {
     .close = close_store,
     .list = list_clusters,
@@ -696,6 +704,7 @@ static const struct store_ops link_ops = {
     .load = load,
     .append = append,
     .head = head,
+    .began = began,
     .reset = reset,
     .forget = forget,
     .publish = publish,
@@ -716,6 +725,7 @@ void link_init(struct link *link, struct world *world, unsigned replica)
     link->clock = (struct clock){wall_us, monotonic_us, link};
     link->base = (struct store){.ops = &link_ops, .clock = &link->clock, .shared = true};
     link->boot_us = dice_between(&world->dice, INT64_C(1000000), INT64_C(1000000000));
+    link->base.began_us = monotonic_us(link);
     link->offset_us = world->server.clock_us + dice_between(&world->dice, -200000, 200000);
     list_init(&link->unrelated);
     list_init(&link->logs);

@@ -47,6 +47,7 @@ struct server {
     int64_t clock_us;           /* its clock is the timeline plus this */
     int64_t hurried_us;         /* all steps of that clock forward */
     int64_t lag_us;             /* of the standby */
+    int64_t lost_us;            /* when it last failed over or was emptied, by the timeline */
     bool stepped;               /* its clock was set and nobody has ticked since */
     bool up;
     void (*on_changed)(void *data);                       /* something was appended, or the data is another one */

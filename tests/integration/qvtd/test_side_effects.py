@@ -140,6 +140,7 @@ class SideEffects(harness.TestCase):
         made = {role: new_token(role, role, "*", "orders-*", "Order*") for role in ("silo", "deployer")}
         made["admin"] = new_token("admin", "admin", "*")
         made["billing"] = new_token("billing", "silo", "*", "billing-*", "Billing")
+        made["rival"] = new_token("rival", "silo", "*", "orders-*", "Order*")
         self.tokens = {name: token for name, (token, _) in made.items()}
         path = Path(self.folder, "credentials")
         path.write_text("".join(f"{line}\n" for _, line in made.values()))
@@ -152,6 +153,21 @@ class SideEffects(harness.TestCase):
             for role in (role for role in row if row[role] != "-"):
                 with self.subTest(effect=effect, role=role):
                     self.assertEqual(row[role] == "yes", getattr(Effects, effect)(Cluster(self, f"{effect}.{role}", role)))
+
+    def test_only_its_own_team_can_say_that_a_silo_has_ended(self):
+        def start(cluster, role, *ended):
+            silo = {"siloId": "orders-1", "instanceId": base64.b64encode(os.urandom(16)).decode(), "address": "a", "port": 1,
+                    "peerPort": 2, "peerCertificate": "pem",
+                    "actorTypeVersions": {"Order": {"version": "1.0.0", "homed": "HOMED_STOP"}}}
+            return cluster.ok("POST", "silos", {"silo": silo, "endedInstances": [one["instanceId"] for one in ended]}, role)["silo"]
+
+        for role, counts in (("silo", True), ("admin", True), ("rival", False)):
+            cluster = Cluster(self, role, role)
+            first = start(cluster, "silo")
+            start(cluster, role)
+            self.assertEqual(counts, any(one.get("ended") for one in start(cluster, role, first)["predecessors"]), role)
+            path = f"silos/orders-1?homesEnded=true&incarnation={start(cluster, 'silo')['incarnation']}"
+            self.assertEqual(counts, cluster.ok("DELETE", path)["silo"].get("leaseOver", False), role)
 
     def test_a_drain_leaves_the_queue_while_another_team_drains(self):
         cluster = Cluster(self, "a", "admin")
