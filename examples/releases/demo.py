@@ -142,6 +142,11 @@ RELEASES = [
 ]
 
 
+def has_homes(cluster: Cluster, release: Release) -> bool:
+    silos = cluster.ask("silo", "list", "--type", release.actor_type).get("silos")
+    return bool(silos) and not cluster.ask("homes", release.actor_type).get("unheldSlots")
+
+
 def run_old_versions(cluster: Cluster, deadline: float) -> None:
     """Returns when the tracker has had time to learn how calls usually end."""
     for release in RELEASES:
@@ -149,9 +154,8 @@ def run_old_versions(cluster: Cluster, deadline: float) -> None:
             cluster.fault_file(release).touch()
         cluster.supervise(release, "1.0.0", release.old_fault)
         cluster.spawn(release.name, "releases_sender", release.actor_type, str(release.actors), str(release.pause_ms))
-    time.sleep(LEASE_S)  # a new cluster gives no homes before
     for release in RELEASES:
-        while cluster.ask("homes", release.actor_type).get("unheldSlots"):
+        while not has_homes(cluster, release):
             if time.monotonic() > deadline:
                 raise SystemExit(f"the actors of {release.actor_type} got no homes")
             time.sleep(ROUND_S)
@@ -200,6 +204,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder, Cluster(Path(sys.argv[1]), Path(folder)) as cluster:
         say(f"One tracker and {len(RELEASES)} actor types. Each type has {SILOS} silos with version 1, and a sender.")
         cluster.start_sqlite_tracker()
+        cluster.ask("cluster", "create", "default")
         run_old_versions(cluster, deadline)
         say(f"Each type gets {SILOS} silos with version 2, and a rollout of 1 %, 5 %, 25 % and 100 %, with {STEP_S} s a step.")
         print("Crashed silos are started again. AFTER counts from the start, or from the moment when the release broke.\n")

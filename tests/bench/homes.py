@@ -8,6 +8,7 @@ from typing import Any, Iterator
 
 import balance
 import load
+import recovery
 import table
 import tracker
 from rounds import medians
@@ -137,4 +138,5 @@ def run(bench: Any) -> list[str]:
         (f"{TYPES} types on {SILOS} silos", measure_memory_mib(bench), MEMORY_GOAL_MIB, "MiB"),
     ]:
         table.print_row(f"{name}, {unit}", COLUMNS, table.figure(value, 2), note=table.at_most(goal, value, unit))
+    recovery.run(bench)
     return balance.run(bench)
