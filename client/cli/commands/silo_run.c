@@ -23,6 +23,7 @@ struct run_options {
     Google__Protobuf__Duration *drain_timeout;
     protobuf_c_boolean homed;
     char *slots_file;
+    char *lock_file;
 };
 
 #define RUN_OPTION(kind, member) OPTION(kind, struct run_options, member)
@@ -43,6 +44,8 @@ static const struct flag run_flags[] = {
      RUN_OPTION(BOOL, homed)},
     {"--slots-file", "FILE", "with --homed: keep the slots that the silo holds in this file, as JSON",
      RUN_OPTION(STRING, slots_file)},
+    {"--lock-file", "FILE", "with --homed: proves to the next start that this one has ended, so that no slot waits",
+     RUN_OPTION(STRING, lock_file)},
     {.name = NULL},
 };
 
@@ -52,8 +55,8 @@ static bool is_blank(const char *value)
     return value != NULL && value[strspn(value, " \t\n")] == '\0';
 }
 
-/* NULL: nothing is missing. */
-static const char *find_missing(const silo_info *silo, const struct run_options *given)
+/* NULL: the flags are complete, and go together. */
+static const char *find_fault(const silo_info *silo, const struct run_options *given)
 {
     return silo->address[0] == '\0'           ? "--address is missing: where callers reach the program"
            : silo->port == 0                  ? "the port is missing: give --address ADDR:PORT"
@@ -63,6 +66,7 @@ static const char *find_missing(const silo_info *silo, const struct run_options 
            : is_blank(given->on_drain)        ? "--on-drain is empty"
            : is_blank(given->slots_file)      ? "--slots-file is empty"
            : given->slots_file != NULL && !given->homed ? "--slots-file needs --homed"
+           : given->lock_file != NULL && !given->homed  ? "--lock-file needs --homed"
                                                         : NULL;
 }
 
@@ -96,8 +100,11 @@ static qvt_silo_options describe_silo(struct arena *memory, const silo_info *inf
 static qvt_status check_options(const struct member_options *options, qvt_error *error)
 {
     const qvt_silo_options *silo = &options->silo;
+    const qvt_slice cluster = qvt_slice_text(options->client.cluster);
     qvt_client *client;
     QVT_TRY(validate_silo_id(qvt_slice_text(silo->silo_id), "SILO-ID", error));
+    QVT_TRY(validate_bare(qvt_slice_text(silo->silo_id), "SILO-ID", error));
+    QVT_TRY(cluster.len == 0 ? QVT_OK : validate_cluster(cluster, "--cluster", error));
     QVT_TRY(validate_address(qvt_slice_text(silo->address), "--address", error));
     for (size_t i = 0; i < silo->version_count; i++) {
         const qvt_actor_version *type = &silo->versions[i];
@@ -132,9 +139,13 @@ static bool read_member(struct member_options *member, const struct invocation *
         return false;
     }
     member->silo = describe_silo(invocation->memory, silo);
-    const char *fault = find_missing(silo, invocation->options);
-    if (fault != NULL || check_options(member, &error) != QVT_OK) {
-        (void)report(EXIT_USAGE, "%s", fault != NULL ? fault : error.message);
+    const char *fault = find_fault(silo, invocation->options);
+    if (fault != NULL) {
+        (void)report(EXIT_USAGE, "%s", fault);
+        return false;
+    }
+    if (check_options(member, &error) != QVT_OK) {
+        (void)report_error(&error);
         return false;
     }
     return true;
@@ -160,7 +171,8 @@ static enum exit_code run(const struct invocation *invocation)
          !slots_file_init(&slots_file, invocation->memory, given->slots_file, &member->silo))) {
         return EXIT_USAGE;
     }
-    const qvt_homes_options homes = homed_options(invocation->memory, &member->silo, member->slots_file);
+    qvt_homes_options homes = homed_options(invocation->memory, &member->silo, member->slots_file);
+    homes.lock_file = given->lock_file;
     member->homes = given->homed ? &homes : NULL;
     hide_credentials();
     return (enum exit_code)wrapper_run(&options);

@@ -31,3 +31,6 @@ qvt_script_test(integration_qvtctl_route
 qvt_script_test(integration_qvtctl_run
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_run.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_any_program
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_any_program.py"
+    LABELS integration slow)

@@ -8,6 +8,7 @@ import pty
 import signal
 import socket
 import subprocess
+import time
 from pathlib import Path
 
 from test_qvtctl import REFUSED, USAGE, harness, qvtctl
@@ -131,6 +132,7 @@ class Start(RunTestCase):
             ([*head, "--address", "host:1", *program], "--type is missing"),
             ([*self.words(version="new"), *program], "new"),
             ([*self.words(check=" "), *program], "--check is empty"),
+            ([*self.words("--cluster", "a b"), *program], "--cluster"),
             ([*self.words("--slots-file", str(self.file("slots"))), *program], "--slots-file needs --homed"),
             ([*self.words("--homed", "--slots-file", str(self.file("no/slots"))), *program], "cannot write"),
             ([*self.words("--homed", "--slots-file", self.folder), *program], "is no file"),
@@ -300,12 +302,14 @@ class Drains(RunTestCase):
 
     def test_operators_drain_is_empty_only_after_on_drain_has_passed(self):
         self.write("well", "")
-        wrapper = self.start_active("--on-drain", "cat disk && echo >>saves", check="cat well")
+        wrapper = self.start_active("--on-drain", "cat disk && echo >>saves", check="! rm hiccup && cat well")
         incarnation = self.silo()["incarnation"]
         self.ctl("silo", "drain", "a")
+        self.write("hiccup", "")  # after one failed check, the wrapper asks the tracker at once
         wrapper.logs("--on-drain ended with exit code 1")
+        wrapper.logs("--check passes")
         self.file("well").unlink()
-        wrapper.logs("--check ended")
+        wrapper.logs("cat: well")
         self.assertNotEqual("EMPTY", self.drain_phase())
         self.write("disk", "")
         harness.until(lambda: self.drain_phase() == "EMPTY")
@@ -360,6 +364,30 @@ class Homes(RunTestCase):
 
     def hold(self, **counts):
         harness.until(lambda: all(len(self.slots(silo)) == count for silo, count in counts.items()), what=str(counts))
+
+    def test_slots_leave_one_file_before_they_enter_another_and_do_not_wait_after_a_crash(self):
+        self.server = self.serve("--home-lease=10m")
+        self.ctl("cluster", "create", "default")
+        self.start_homed("a")
+        self.hold(a=1024)
+        second = self.start_homed("b", "--ttl", "10m")
+
+        def are_shared():
+            gained, kept = self.slots("b"), self.slots("a")
+            self.assertEqual(set(), gained & kept)
+            return len(gained) == len(kept) == 512
+        harness.until(are_shared)
+        self.assertGreater(json.loads(self.file("b.json").read_text())["until"], time.time() + 60)
+        second.tell("exit 1")
+        self.hold(a=1024, b=0)
+
+    def test_lock_file_spares_the_wait_after_the_wrapper_was_killed(self):
+        self.server = self.serve("--home-lease=10m")
+        self.ctl("cluster", "create", "default")
+        for _ in range(2):
+            wrapper = self.start_homed("a", "--ttl", "10m", "--lock-file", "lock")
+            self.hold(a=1024)
+            wrapper.close()
 
     def test_file_is_emptied_when_the_lease_is_lost(self):
         self.server = self.serve("--home-lease=2s")
