@@ -207,6 +207,12 @@ static void fill_heartbeat(struct call *call)
     request->incarnation = call->ask.incarnation;
     request->empty = call->ask.is_empty;
     request->report = call->ask.report;
+    if (call->ask.encoded.len > 0) {
+        const Quark__Version__V1__HeartbeatRequest *given =
+            decode(call, &quark__version__v1__heartbeat_request__descriptor);
+        request->load = given->load;
+        request->health = given->health;
+    }
     request->calls = call->counts;
     request->n_calls = call->ask.report == 0 ? 0 : 1;
 }

@@ -69,7 +69,7 @@ struct ask {
     int homed; /* Homed, for all its types */
     bool has_lapsed;
     int64_t late_us;   /* the request arrives so much later than usual */
-    qvt_slice encoded; /* a request with only its claims or its moves; borrowed until call_new returns */
+    qvt_slice encoded; /* a request with only its claims, moves or load; borrowed until call_new returns */
 
     /* Upgrades; see upgrade_ask.h. */
     bool is_careful;

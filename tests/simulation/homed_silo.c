@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "client/host/homes/state.h"
 #include "tests/simulation/world.h"
 
 enum { CALL_US = 900000 };
@@ -225,10 +226,48 @@ static void start_process(struct homed_silo *silo)
     world_trace(world, "%s starts", silo->self.key);
 }
 
+/* Calls take no virtual time, so the load is made up: a few slots have most of it. */
+static qvt_status write_load(const struct homed_silo *silo, struct buf *request)
+{
+    const struct slot *slots = silo->host->types[0].slots;
+    uint64_t total = 0, term_sum = 0;
+    size_t report, type;
+    QVT_TRY(wire_open(request, HEARTBEAT_REQUEST_FIELD_LOAD, &report));
+    QVT_TRY(wire_open(request, LOAD_REPORT_FIELD_TYPES, &type));
+    QVT_TRY(wire_put_text(request, TYPE_LOAD_FIELD_ACTOR_TYPE, qvt_slice_text(HOMED_TYPE)));
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        const bool is_held = slots[i].phase >= SLOT_HELD;
+        term_sum += is_held ? slots[i].record.term : 0;
+        if (is_held && i % 16 == 0) {
+            const uint32_t load = 1000000 / (64 + i);
+            total += load;
+            QVT_TRY(wire_put_varint(request, TYPE_LOAD_FIELD_SLOTS, i));
+            QVT_TRY(wire_put_varint(request, TYPE_LOAD_FIELD_LOADS, load));
+        }
+    }
+    QVT_TRY(wire_close(request, type));
+    QVT_TRY(wire_put_uint(request, LOAD_REPORT_FIELD_LOAD, total));
+    QVT_TRY(wire_put_uint(request, LOAD_REPORT_FIELD_CALLS_PER_MINUTE, total));
+    QVT_TRY(wire_put_fixed64(request, LOAD_REPORT_FIELD_TERM_SUM, term_sum));
+    QVT_TRY(wire_put_uint(request, LOAD_REPORT_FIELD_MEASURED_MS, 60000));
+    return wire_close(request, report);
+}
+
+/* Every third process is unhealthy for 10 s in each half minute, until the faults end. */
+static qvt_status write_health(struct homed_silo *silo, struct buf *request)
+{
+    const bool is_ill = !silo->world->calm && silo->process % 3 == 0 && now_us(silo) / 10000000 % 3 == 1;
+    size_t health;
+    QVT_TRY(wire_open(request, HEARTBEAT_REQUEST_FIELD_HEALTH, &health));
+    QVT_TRY(wire_put_double(request, HEALTH_FIELD_CPU_PERCENT, is_ill ? 100 : 0));
+    QVT_TRY(wire_put_double(request, HEALTH_FIELD_MEMORY_PERCENT, is_ill ? 100 : 0));
+    return wire_close(request, health);
+}
+
 static void run_pulse(struct event *event)
 {
     struct homed_silo *silo = LIST_ENTRY(event, struct homed_silo, pulse);
-    struct buf claims = BUF_INIT;
+    struct buf encoded = BUF_INIT;
     if (waits_while_stopped(silo, event)) {
         return;
     }
@@ -238,19 +277,22 @@ static void run_pulse(struct event *event)
     enum ask_kind kind = silo->is_leaving ? ASK_UNREGISTER : silo->is_registered ? ASK_HEARTBEAT : ASK_REGISTER;
     if (kind == ASK_REGISTER) {
         silo->self.has_lapsed = host_registers(silo->host);
-        qvt_status status = host_write_claims(silo->host, REQUEST_HOMES, &claims);
+        qvt_status status = host_write_claims(silo->host, REQUEST_HOMES, &encoded);
         if (status == QVT_OK && silo->process % 2 == 0) { /* every other process has a lock file */
-            status = wire_put_bytes(&claims, REQUEST_ENDED_INSTANCES,
+            status = wire_put_bytes(&encoded, REQUEST_ENDED_INSTANCES,
                                     qvt_slice_make(silo->predecessor, sizeof silo->predecessor));
         }
         QVT_ASSERT(status == QVT_OK);
+    } else if (kind == ASK_HEARTBEAT) {
+        bool is_written = write_load(silo, &encoded) == QVT_OK && write_health(silo, &encoded) == QVT_OK;
+        QVT_ASSERT(is_written);
     }
     silo->self.is_empty = host_count(silo->host).is_closed;
     struct ask ask = silo->self;
     ask.kind = kind;
-    ask.encoded = buf_slice(&claims);
+    ask.encoded = buf_slice(&encoded);
     silo->call = call_tracker(silo, &ask, on_answer);
-    buf_deinit(&claims);
+    buf_deinit(&encoded);
 }
 
 void homed_silo_kill(struct homed_silo *silo, int64_t down_us)

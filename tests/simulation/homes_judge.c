@@ -9,7 +9,7 @@
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
 
-enum { SEND_EVERY_US = 100000, ACTORS_A_ROUND = 8, TIMER_MS = 1000, RECENT_US = 2500000 };
+enum { SEND_EVERY_US = 100000, ACTORS_A_ROUND = 8, TIMER_MS = 1000, RECENT_US = 2500000, LOAD_REST_US = 60000000 };
 
 static int64_t now_us(const struct homes_judge *judge)
 {
@@ -161,6 +161,19 @@ static uint32_t check_owners(struct homes_judge *judge, bool is_end)
     return owned;
 }
 
+/* Rule: the tracker moves no slot because of load or health if it is pinned, or if it has just moved for such a reason. */
+static void check_balance(struct homes_judge *judge, const struct home_slot *before, const struct home_slot *now)
+{
+    const bool begins = before->target == 0 && now->target != 0 && now->term == before->term;
+    if (!begins || now->counts_for == 0 || now->is_pinned || now->is_cancelled) {
+        return;
+    }
+    judge->load_moves++;
+    if (before->is_pinned || (before->counts_for != 0 && now->target_term - now->term < LOAD_REST_US)) {
+        BROKEN(judge, "a slot that %s moves because of load", before->is_pinned ? "is pinned" : "has just moved");
+    }
+}
+
 /* Rule: the terms of a slot only grow, and its silos change only with its terms. */
 static void check_block(struct homes_judge *judge, const struct image *image)
 {
@@ -170,6 +183,7 @@ static void check_block(struct homes_judge *judge, const struct image *image)
                    home_block_read(image_value(image), now);
     QVT_ASSERT(is_read);
     for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
+        check_balance(judge, &before[i], &now[i]);
         bool has_other_silos = now[i].holder != before[i].holder || now[i].target != before[i].target;
         if (has_other_silos ? !home_slot_is_newer(&now[i], &before[i]) : home_slot_is_newer(&before[i], &now[i])) {
             BROKEN(judge, "slot %" PRIu32 " of block %s changes without a higher term", i,

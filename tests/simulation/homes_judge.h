@@ -41,7 +41,8 @@ struct homes_judge {
 
     /* What the run came to. */
     uint64_t calls;
-    uint64_t arrivals; /* actors that started from a packet */
+    uint64_t arrivals;   /* actors that started from a packet */
+    uint64_t load_moves; /* that began because of load or health */
 };
 
 void homes_judge_init(struct homes_judge *judge, struct world *world);

@@ -18,7 +18,8 @@ struct plan {
 
 static struct {
     uint64_t changes, acknowledged, refused, uncertain, expired, watched, resets, reads, steps, drained, called,
-        retirable, homed_calls, arrivals, blamed, good, bad, completed, put_back, unguarded, started, replaced, found;
+        retirable, homed_calls, arrivals, load_moves, blamed, good, bad, completed, put_back, unguarded, started,
+        replaced, found;
 } total;
 
 static bool read_number(const char *text, uint64_t *out)
@@ -97,8 +98,8 @@ static int tell(const struct plan *plan, uint64_t seed, const char *broken, cons
            total.resets, total.steps, total.drained, total.called, total.retirable);
     if (plan->story == STORY_HOMES) {
         printf("%" PRIu64 " calls of actors with homes, %" PRIu64 " actors moved, %" PRIu64
-               " stories in which trackers acted on an unnoticed loss\n",
-               total.homed_calls, total.arrivals, total.blamed);
+               " slots moved for load or health, %" PRIu64 " stories in which trackers acted on an unnoticed loss\n",
+               total.homed_calls, total.arrivals, total.load_moves, total.blamed);
     } else if (plan->story == STORY_RELEASE) {
         printf("%" PRIu64 " good releases, %" PRIu64 " bad ones, %" PRIu64 " completed, %" PRIu64
                " decisions put back, %" PRIu64 " stories in which nobody knew the rollout any more\n",
@@ -124,6 +125,7 @@ int main(int argc, char **argv)
         add(&world.judge, &world.upgrades);
         add_release(&world);
         total.homed_calls += world.homes.calls;
+        total.load_moves += world.homes.load_moves;
         total.arrivals += world.homes.arrivals;
         total.blamed += world.homes.is_store_to_blame;
         if (world.broken[0] != '\0') {
