@@ -24,7 +24,7 @@ public sealed class DrainTests : SiloTest
         gate.SetResult();
         Assert.Contains("EMPTY", await drain);
         Assert.All(await a.Ask("local", hot), answer => Assert.Equal(("b", 3), answer));
-        Assert.Equal(("a", 2), await a.Grain("worker", "stateless").Ask());
+        Assert.Equal(("b", 1), await a.Grain("worker", "stateless").Ask());
     }
 
     [Fact]

@@ -28,6 +28,11 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
 
     public int CallsInFlight => Volatile.Read(ref callsInFlight);
 
+    public RunningWork Work { get; } = new();
+
+    /// <summary>The grain has no running call, no open transaction and no open enumeration.</summary>
+    public bool IsIdle => CallsInFlight == 0 && !Work.HasSessions;
+
     public long CameMs { get; } = Environment.TickCount64;
 
     public long LastCallMs { get; private set; } = Environment.TickCount64;
@@ -56,16 +61,16 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
     }
 
     /// <summary>
-    /// Migrates the grain, or deactivates it if there is no destination. It first waits for a moment without calls: a leaving
+    /// Migrates the grain, or deactivates it if there is no destination. It first waits until the grain is idle: a leaving
     /// grain takes no new calls, so a running call that waits for a call back to this grain would time out.
     /// </summary>
-    /// <returns>Null if at that moment the grain is no longer due.</returns>
-    public async Task<MoveOutcome?> LeaveAsync(SiloAddress? destination, Func<Activation, bool> isDue, TimeSpan timeout, CancellationToken cancel)
+    /// <returns>Null if <c>mayLeave</c> says no when the grain is idle, or when the wait is over.</returns>
+    public async Task<MoveOutcome?> LeaveAsync(SiloAddress? destination, Func<Activation, bool> mayLeave, TimeSpan timeout, CancellationToken cancel)
     {
         var begun = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         Volatile.Write(ref whenIdle, () =>
         {
-            bool leaves = isDue(this);
+            bool leaves = mayLeave(this);
             if (leaves)
             {
                 BeginToLeave(destination);
@@ -83,18 +88,19 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
         return !context.Deactivated.IsCompleted ? MoveOutcome.Stuck : wasSent ? MoveOutcome.Moved : MoveOutcome.Deactivated;
     }
 
+    /// <summary>Begins a move that waits. Call it on the grain's scheduler, so that no call begins meanwhile.</summary>
+    public void LeaveIfIdle()
+    {
+        if (Volatile.Read(ref whenIdle) is not null && IsIdle)
+        {
+            Leave();
+        }
+    }
+
     void IGrainMigrationParticipant.OnDehydrate(IDehydrationContext dehydrationContext) => wasSent = true;
 
     void IGrainMigrationParticipant.OnRehydrate(IRehydrationContext rehydrationContext)
     {
-    }
-
-    private void LeaveIfIdle()
-    {
-        if (CallsInFlight == 0)
-        {
-            Leave();
-        }
     }
 
     private void Leave() => Interlocked.Exchange(ref whenIdle, null)?.Invoke();

@@ -8,6 +8,7 @@ internal sealed class Activations : IActivationWorkingSetObserver
 {
     private const long HotMs = 10_000;
     private readonly ConcurrentDictionary<object, Activation> byContext = new(ReferenceEqualityComparer.Instance);
+    private readonly ConcurrentDictionary<Activation, bool> changed = new();
 
     /// <summary>Rings when there may be grains to move.</summary>
     public Alarm Alarm { get; } = new();
@@ -17,6 +18,11 @@ internal sealed class Activations : IActivationWorkingSetObserver
     public void Add(IGrainContext context, Activation grain) => byContext[context] = grain;
 
     public Activation? Find(object context) => byContext.GetValueOrDefault(context);
+
+    /// <summary>Notes that the grain may have to move now, although the cluster is as before.</summary>
+    public void NoteChange(Activation grain) => changed[grain] = true;
+
+    public Activation[] TakeChanged() => [.. changed.Keys.Where(grain => changed.TryRemove(grain, out _))];
 
     public Activity Report()
     {
@@ -33,9 +39,13 @@ internal sealed class Activations : IActivationWorkingSetObserver
 
     void IActivationWorkingSetObserver.OnAdded(IActivationWorkingSetMember member)
     {
-        Activation? grain = Find(member);
-        grain?.WasActivated = true;
-        if (grain?.StrayedIn is not null)
+        if (Find(member) is not { WasActivated: false } grain)
+        {
+            return;
+        }
+        grain.WasActivated = true;
+        NoteChange(grain);
+        if (grain.StrayedIn is not null)
         {
             Alarm.Ring();
         }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Orleans.Runtime.Placement;
 
 namespace Quark.Version.Orleans;
@@ -7,23 +8,42 @@ namespace Quark.Version.Orleans;
 /// Says which grains should leave this silo, and where they go. This is decided before a grain is touched, because Orleans
 /// deactivates a migrating grain first, and drops its state if it then finds no other silo.
 /// </summary>
-internal sealed class Destinations(IServiceProvider services, TrackerLink link, SiloChoice choice, GrainClasses classes, PlacementStrategyResolver strategies)
+internal sealed class Destinations(
+    IServiceProvider services, TrackerLink link, SiloChoice choice, GrainClasses classes, ManifestVersions versions,
+    PlacementStrategyResolver strategies, IOptions<QuarkVersionOptions> options)
 {
     // Orleans registers its placement context under no other public type.
     private readonly Lazy<IPlacementContext> placement =
         new(() => services.GetServices<ILifecycleParticipant<ISiloLifecycle>>().OfType<IPlacementContext>().FirstOrDefault()
             ?? throw new NotSupportedException("This version of Orleans has no placement context that Quark.Version.Orleans can use"));
 
-    /// <summary>False if no grain can be misplaced, so that nobody needs to look at each.</summary>
-    public bool MayHaveMisplaced => link.IsDraining || link.IsClosed || classes.All.Any(grainClass =>
-        ViewOf(grainClass) is { Current: not null } type && ((type.Target ?? type.Overflow) is not null || type.Current != grainClass.Version));
-
     /// <summary>Fails the start of the silo, and not its first drain, if Orleans has changed.</summary>
     public void CheckOrleans() => _ = placement.Value;
 
-    // With an old snapshot, this silo could send back the grains that others send here.
-    public bool IsMisplaced(Activation grain) => link.IsDraining || (link.Watch.IsLive && !grain.Class.IsImmovable
+    /// <summary>The types that have grains which belong to another version, if one of these silos could take such grains.</summary>
+    public HashSet<string> TypesWithDestination(SiloAddress[] silos) =>
+    [
+        .. from grainClass in classes.All
+           let type = ViewOf(grainClass)
+           where type?.Current is not null
+           let wanted = new[] { type.Current, type.Target ?? type.Overflow }.Where(version => version is not null && version != grainClass.Version)
+           where wanted.Any(version => silos.Any(silo => (versions.On(silo, grainClass.ActorType) ?? type.Current) == version && choice.IsOpen(silo)))
+           select grainClass.ActorType,
+    ];
+
+    public bool IsMisplaced(Activation grain) => link.IsDraining || (!grain.Class.IsImmovable
         && (CameWhileClosed(grain) || (ViewOf(grain.Class)?.VersionOf(grain.Id.Key.ToString()!) ?? grain.Class.Version) != grain.Class.Version));
+
+    /// <summary>The grain must leave even if that ends its running work: the silo goes away, or its code is bad.</summary>
+    public bool IsUrgent(Activation grain) => link.IsDraining || ViewOf(grain.Class)?.IsRolledBack(grain.Class.Version) == true;
+
+    /// <summary>The grain stays here although it is misplaced.</summary>
+    public bool IsHeld(Activation grain) => !IsUrgent(grain) && options.Value.RolloutMovesOf(grain.Class.ActorType) switch
+    {
+        RolloutMoves.None => true,
+        RolloutMoves.All => false,
+        _ => grain.Work.HasTimers || grain.Work.HasObservers,
+    };
 
     /// <summary>Whether the tracker offers another silo for the grain. Orleans may not know that silo yet.</summary>
     public bool HasOffer(Activation grain) => ViewOf(grain.Class)?.Find(among: silo => silo.SiloId != link.Own?.SiloId).Count > 0;

@@ -9,8 +9,8 @@ namespace Quark.Version.Orleans;
 
 /// <summary>Moves misplaced grains off this silo in rounds: the coldest first, and some at a time.</summary>
 internal sealed class GrainMover(
-    Activations activations, Destinations destinations, TrackerLink link, IOptions<QuarkVersionOptions> options, IMeterFactory meters,
-    ILocalSiloDetails local, IGrainDirectoryCache cache, IOptions<GrainDirectoryOptions> directory, ILogger<GrainMover> logger)
+    Activations activations, MoveCandidates candidates, Destinations destinations, TrackerLink link, IOptions<QuarkVersionOptions> options,
+    IMeterFactory meters, ILocalSiloDetails local, IGrainDirectoryCache cache, IOptions<GrainDirectoryOptions> directory, ILogger<GrainMover> logger)
 {
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(3);
@@ -25,6 +25,8 @@ internal sealed class GrainMover(
         .CreateCounter<long>("qvt.grain.moves", description: "Grains that were asked to leave this silo, by type and outcome");
 
     private readonly ConcurrentDictionary<GrainId, long> restsUntilMs = new();
+    private readonly ConcurrentDictionary<Activation, bool> underWay = new();
+    private readonly ConcurrentQueue<MoveOutcome> unlogged = new();
     private long? drainsSinceMs;
     private long? knownSinceMs;
 
@@ -44,10 +46,8 @@ internal sealed class GrainMover(
             {
                 restsUntilMs.TryRemove(rest);
             }
-            if (destinations.MayHaveMisplaced)
-            {
-                await MoveRoundAsync(cancel);
-            }
+            await MoveRoundAsync(cancel);
+            LogOutcomes();
             if (isStopping && MayStop())
             {
                 return;
@@ -64,24 +64,48 @@ internal sealed class GrainMover(
     private bool MayStop()
     {
         knownSinceMs ??= link.Lease.IsAnnouncingDrain ? null : Environment.TickCount64;
-        return knownSinceMs is { } known && activations.All.All(grain => grain.CameMs > known || restsUntilMs.ContainsKey(grain.Id));
+        return knownSinceMs is { } known && underWay.Keys.All(grain => grain.CameMs > known) && unlogged.IsEmpty
+            && activations.All.All(grain => grain.CameMs > known || restsUntilMs.ContainsKey(grain.Id));
     }
 
     private async Task MoveRoundAsync(CancellationToken cancel)
     {
-        Activation[] due = [.. activations.All.Where(IsDue).OrderBy(grain => grain.LastCallMs)];
-        var outcomes = new ConcurrentBag<MoveOutcome>();
+        Activation[] due = [.. candidates.Take().Where(grain => IsDue(grain) && !underWay.ContainsKey(grain)).OrderBy(grain => grain.LastCallMs)];
         var atOnce = new ParallelOptions { MaxDegreeOfParallelism = options.Value.MovesAtOnce };
         await Parallel.ForEachAsync(due, atOnce, async (grain, _) =>
         {
-            // A drain may be cancelled, or a rollout rolled back, in the middle of a round.
-            if (!cancel.IsCancellationRequested && IsDue(grain) && await MoveAsync(grain, cancel) is { } outcome)
-            {
-                outcomes.Add(outcome);
-                moves.Add(1, new("type", grain.Class.ActorType), new("outcome", outcome.ToString().ToLowerInvariant()));
-            }
+            // An enumeration may never end, so grains that wait for the end of their sessions must not hold up the others.
+            bool waitsForSessions = grain.Work.UsesSessions && !grain.IsIdle;
+            Task move = MoveAndCountAsync(grain, cancel);
+            await (waitsForSessions ? Task.CompletedTask : move);
         });
-        if (!outcomes.IsEmpty)
+    }
+
+    private async Task MoveAndCountAsync(Activation grain, CancellationToken cancel)
+    {
+        underWay[grain] = true;
+        // A drain may be cancelled, or a rollout rolled back, in the middle of a round.
+        MoveOutcome? outcome = !cancel.IsCancellationRequested && MayMove(grain) ? await MoveAsync(grain, cancel) : null;
+        if (outcome is { } ended)
+        {
+            unlogged.Enqueue(ended);
+            moves.Add(1, new("type", grain.Class.ActorType), new("outcome", ended.ToString().ToLowerInvariant()));
+        }
+        underWay.TryRemove(grain, out _);
+        if (outcome is null)
+        {
+            candidates.PutOff(grain, isBusy: !grain.IsIdle);
+        }
+    }
+
+    private void LogOutcomes()
+    {
+        List<MoveOutcome> outcomes = [];
+        while (unlogged.TryDequeue(out MoveOutcome outcome))
+        {
+            outcomes.Add(outcome);
+        }
+        if (outcomes.Count > 0)
         {
             int Count(MoveOutcome outcome) => outcomes.Count(each => each == outcome);
             logger.Log(Count(MoveOutcome.Moved) == outcomes.Count ? LogLevel.Information : LogLevel.Warning,
@@ -92,7 +116,12 @@ internal sealed class GrainMover(
 
     // A grain that ends by itself may have a bad state, which must not travel.
     private bool IsDue(Activation grain) =>
-        grain is { WasActivated: true, IsLeaving: false } && destinations.IsMisplaced(grain) && !restsUntilMs.ContainsKey(grain.Id);
+        grain is { WasActivated: true, IsLeaving: false } && !destinations.IsHeld(grain) && destinations.IsMisplaced(grain);
+
+    // With an old snapshot, this silo could send back the grains that others send here.
+    private bool MayMove(Activation grain) => IsDue(grain) && (link.IsDraining || link.Watch.IsLive) && !restsUntilMs.ContainsKey(grain.Id);
+
+    private bool MayLeaveNow(Activation grain) => MayMove(grain) && (grain.IsIdle || !grain.Work.UsesSessions || destinations.IsUrgent(grain));
 
     /// <summary>Null if the grain stays.</summary>
     private async Task<MoveOutcome?> MoveAsync(Activation grain, CancellationToken cancel)
@@ -114,7 +143,7 @@ internal sealed class GrainMover(
         {
             return null;
         }
-        MoveOutcome? outcome = await grain.LeaveAsync(destination, IsDue, options.Value.MoveTimeout, cancel);
+        MoveOutcome? outcome = await grain.LeaveAsync(destination, MayLeaveNow, options.Value.MoveTimeout, cancel);
         if (outcome == MoveOutcome.Moved && !WasAccepted(grain))
         {
             outcome = MoveOutcome.Deactivated;

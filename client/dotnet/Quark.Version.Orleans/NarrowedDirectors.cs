@@ -13,6 +13,7 @@ internal sealed class NarrowedDirectors(IServiceProvider services) : IKeyedServi
     public const string DestinationKey = "qvt.destination";
 
     private readonly SiloChoice choice = services.GetRequiredService<SiloChoice>();
+    private readonly StatelessWorkers workers = services.GetRequiredService<StatelessWorkers>();
 
     public object? GetService(Type serviceType) => services.GetService(serviceType);
 
@@ -21,9 +22,9 @@ internal sealed class NarrowedDirectors(IServiceProvider services) : IKeyedServi
 
     public object GetRequiredKeyedService(Type serviceType, object? serviceKey) => Wrap(services.GetRequiredKeyedService(serviceType, serviceKey));
 
-    private object Wrap(object service) => service is IPlacementDirector director ? new Director(director, choice) : service;
+    private object Wrap(object service) => service is IPlacementDirector director ? new Director(director, choice, workers) : service;
 
-    private sealed class Director(IPlacementDirector inner, SiloChoice choice) : IPlacementDirector
+    private sealed class Director(IPlacementDirector inner, SiloChoice choice, StatelessWorkers workers) : IPlacementDirector
     {
         public Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
         {
@@ -33,12 +34,20 @@ internal sealed class NarrowedDirectors(IServiceProvider services) : IKeyedServi
             {
                 return Task.FromResult(chosen);
             }
-            // Stateless workers are in no directory. They run where their caller is.
-            return inner.OnAddActivation(strategy, target, strategy.IsUsingGrainDirectory ? new NarrowedContext(context, Narrow) : context);
+            return inner.OnAddActivation(strategy, target, new NarrowedContext(context, (grain, compatible) =>
+            {
+                // Stateless workers are in no directory.
+                SiloAddress[] allowed = strategy.IsUsingGrainDirectory ? choice.Narrow(grain, compatible).Silos : workers.Narrow(grain, compatible);
+                return allowed.Length == 0 ? compatible : IsSentToHiddenSilo(target, allowed) ? WithoutLocal(allowed, context) : allowed;
+            }));
         }
 
-        private SiloAddress[] Narrow(GrainId grain, SiloAddress[] compatible) =>
-            choice.Narrow(grain, compatible).Silos is { Length: > 0 } allowed ? allowed : compatible;
+        // Only a migration has no interface. Orleans drops the state of a migrating grain if the director chooses the grain's own silo.
+        private static bool IsSentToHiddenSilo(PlacementTarget target, SiloAddress[] allowed) => target.InterfaceType.IsDefault
+            && target.RequestContextData?.GetValueOrDefault(IPlacementDirector.PlacementHintKey) is SiloAddress hint && !allowed.Contains(hint);
+
+        private static SiloAddress[] WithoutLocal(SiloAddress[] silos, IPlacementContext context) =>
+            Array.FindAll(silos, silo => !silo.Equals(context.LocalSilo)) is { Length: > 0 } others ? others : silos;
     }
 }
 

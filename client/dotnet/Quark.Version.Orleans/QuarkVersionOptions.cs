@@ -15,10 +15,16 @@ public sealed class QuarkVersionOptions : TrackerOptions
     /// <summary>How long the tracker waits for a heartbeat before it takes the silo for dead: 2 s to 10 min.</summary>
     public TimeSpan LeaseTime { get; set; } = TimeSpan.FromSeconds(15);
 
+    /// <summary>Which active grains of this silo a rollout moves.</summary>
+    public RolloutMoves RolloutMoves { get; set; }
+
+    /// <summary>Overrides <see cref="RolloutMoves"/> for grain types, by their names in the tracker: <c>hello</c> for <c>HelloGrain</c>.</summary>
+    public IDictionary<string, RolloutMoves> RolloutMovesByType { get; } = new Dictionary<string, RolloutMoves>();
+
     /// <summary>How many grains may be on their way out of this silo at once.</summary>
     public int MovesAtOnce { get; set; } = 64;
 
-    /// <summary>How long a move waits for a moment without calls, and then how long the move itself may take.</summary>
+    /// <summary>How long a move waits until the grain is idle, and then how long the move itself may take.</summary>
     public TimeSpan MoveTimeout { get; set; } = TimeSpan.FromSeconds(15);
 
     /// <summary>How long a stopping silo may move grains. The package adds this time to the host's <c>ShutdownTimeout</c>.</summary>
@@ -52,6 +58,10 @@ public sealed class QuarkVersionOptions : TrackerOptions
         {
             throw new ArgumentException($"LeaseTime is {LeaseTime}; it must be 2 seconds to 10 minutes");
         }
+        if (!RolloutMovesByType.Values.Append(RolloutMoves).All(Enum.IsDefined))
+        {
+            throw new ArgumentException("RolloutMoves and the values of RolloutMovesByType must be Safe, None or All");
+        }
         if (MovesAtOnce < 1)
         {
             throw new ArgumentException($"MovesAtOnce is {MovesAtOnce}; it must be at least 1");
@@ -61,4 +71,6 @@ public sealed class QuarkVersionOptions : TrackerOptions
             throw new ArgumentException($"Version is \"{Version}\"; it must be a version such as 2.1.0");
         }
     }
+
+    internal RolloutMoves RolloutMovesOf(string actorType) => RolloutMovesByType.TryGetValue(actorType, out RolloutMoves moves) ? moves : RolloutMoves;
 }

@@ -37,11 +37,17 @@ public static class QuarkVersionSiloBuilderExtensions
         services.AddSingleton<TrackerLink>();
         services.AddSingleton<SiloChoice>();
         services.AddSingleton<Destinations>();
+        services.AddSingleton<MoveCandidates>();
         services.AddSingleton<GrainMover>();
+        services.AddSingleton<StatelessWorkers>();
         services.AddSingleton<Activations>();
         services.AddSingleton<IActivationWorkingSetObserver>(provider => provider.GetRequiredService<Activations>());
         services.AddSingleton<IConfigureGrainContextProvider, Arrivals>();
         services.AddSingleton<IIncomingGrainCallFilter, CallFilter>();
+        services.AddSingleton<IIncomingGrainCallFilter, WorkFilter>();
+        services.AddSingleton<IOutgoingGrainCallFilter, WorkFilter>();
+        services.AddSingleton<IIncomingGrainCallFilter, BalancerFilter>();
+        WatchedTimers.AddTo(services);
         services.AddSingleton<CallOutcomes>();
         services.AddSingleton<IActivationWorkingSetObserver, FailedStarts>();
         services.AddSingleton<UnknownMethods>();

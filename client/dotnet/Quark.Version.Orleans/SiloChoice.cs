@@ -47,6 +47,13 @@ internal sealed class SiloChoice(TrackerLink link, ManifestVersions versions, IL
             : new(Array.FindAll(compatible, silo => known.IdOf(silo) is not { } id || offered.Contains(id)), false);
     }
 
+    /// <summary>A silo without a record is schedulable.</summary>
+    public Scheduling SchedulingOf(SiloAddress silo) => link.IsStopping && silo.Equals(local.SiloAddress) ? Scheduling.Draining
+        : link.Snapshot is { } snapshot && RegisteredIn(snapshot).IdOf(silo) is { } id ? snapshot.Silo(id)!.Scheduling
+        : Scheduling.Schedulable;
+
+    public bool IsOpen(SiloAddress silo) => SchedulingOf(silo) is Scheduling.Schedulable or Scheduling.Unspecified;
+
     public bool Drains(SiloAddress silo) =>
         link.Snapshot is { } snapshot && RegisteredIn(snapshot).Draining is { Count: > 0 } draining && draining.Contains(silo.ToParsableString());
 

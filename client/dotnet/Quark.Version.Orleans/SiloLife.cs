@@ -7,8 +7,8 @@ namespace Quark.Version.Orleans;
 
 /// <summary>Ties the tracker to the start and the stop of the silo.</summary>
 internal sealed class SiloLife(
-    TrackerLink link, GrainMover mover, Destinations destinations, Activations activations, IOptions<QuarkVersionOptions> options,
-    IServiceProvider services, ILogger<SiloLife> logger) : ILifecycleParticipant<ISiloLifecycle>
+    TrackerLink link, GrainMover mover, Destinations destinations, Activations activations, StatelessWorkers workers, GrainClasses classes,
+    IOptions<QuarkVersionOptions> options, IServiceProvider services, ILogger<SiloLife> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly CancellationTokenSource stop = new();
     private Task moving = Task.CompletedTask;
@@ -30,6 +30,10 @@ internal sealed class SiloLife(
             logger.LogWarning("When a silo stops, Orleans' default grain directory also deactivates grains on other silos. "
                 + "To keep their memory, use another directory, such as UseRedisGrainDirectoryAsDefault");
         }
+        foreach (string type in options.Value.RolloutMovesByType.Keys.Where(type => classes.Find(GrainType.Create(type)) is null))
+        {
+            logger.LogWarning("RolloutMovesByType names {Type}, but this silo has no such grain type. The type of HelloGrain is hello", type);
+        }
         await link.BecomeActiveAsync(cancel);
         moving = Task.Run(() => mover.RunAsync(stop.Token), CancellationToken.None);
         following = Task.Run(FollowChangesAsync, CancellationToken.None);
@@ -46,6 +50,7 @@ internal sealed class SiloLife(
         while (true)
         {
             seen = await link.Watch.WaitAsync(snapshot => snapshot != seen, stop.Token);
+            workers.FollowChange();
             activations.Alarm.Ring();
             if (link.IsDraining)
             {
@@ -57,6 +62,7 @@ internal sealed class SiloLife(
     private async Task DrainAsync(CancellationToken cancel)
     {
         link.BeginToStop();
+        workers.FollowChange();
         activations.Alarm.Ring();
         await moving.WaitAsync(options.Value.DrainTime, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await stop.CancelAsync();

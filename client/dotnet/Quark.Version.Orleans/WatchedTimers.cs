@@ -1,0 +1,118 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Timers;
+
+namespace Quark.Version.Orleans;
+
+/// <summary>
+/// Orleans' timers, with a count of those that would not come back after a move. Orleans ends all timers of a grain that moves, and
+/// only its constructor and <c>OnActivateAsync</c> run again.
+/// </summary>
+internal sealed class WatchedTimers(ITimerRegistry inner, Activations activations) : ITimerRegistry
+{
+    /// <summary>Puts this class around the registry that the silo has so far.</summary>
+    public static void AddTo(IServiceCollection services)
+    {
+        ServiceDescriptor before = services.Last(service => service.ServiceType == typeof(ITimerRegistry));
+        services.AddSingleton<ITimerRegistry>(provider => new WatchedTimers(
+            (ITimerRegistry)(before.ImplementationInstance ?? before.ImplementationFactory?.Invoke(provider)
+                ?? ActivatorUtilities.CreateInstance(provider, before.ImplementationType!)),
+            provider.GetRequiredService<Activations>()));
+    }
+
+    public IGrainTimer RegisterGrainTimer<TState>(
+        IGrainContext grainContext, Func<TState, CancellationToken, Task> callback, TState state, GrainTimerCreationOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(callback);
+        // Orleans gives each grain that enumerates a timer, which only drops abandoned enumerators.
+        if (grainContext is SystemTarget || state is IAsyncEnumerableGrainExtension)
+        {
+            return inner.RegisterGrainTimer(grainContext, callback, state, options);
+        }
+        var timer = new Timer(grainContext, activations);
+        return timer.Start(
+            inner.RegisterGrainTimer(grainContext, (each, cancel) => timer.TickAsync(() => callback(each, cancel)), state, options), options.DueTime, options.Period);
+    }
+
+    [Obsolete("Orleans has replaced it by RegisterGrainTimer")]
+    public IDisposable RegisterTimer(IGrainContext grainContext, Func<object?, Task> callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        ArgumentNullException.ThrowIfNull(callback);
+        if (grainContext is SystemTarget)
+        {
+            return inner.RegisterTimer(grainContext, callback, state, dueTime, period);
+        }
+        var timer = new Timer(grainContext, activations);
+        return timer.Start(inner.RegisterTimer(grainContext, each => timer.TickAsync(() => callback(each)), state, dueTime, period), dueTime, period);
+    }
+
+    private sealed class Timer(IGrainContext context, Activations activations) : IGrainTimer
+    {
+        private IDisposable? inner;
+        private Activation? countedIn;
+        private bool comesBack;
+        private bool ticksAgain;
+        private bool repeats;
+
+        public Timer Start(IDisposable timer, TimeSpan dueTime, TimeSpan period)
+        {
+            inner = timer;
+            Note(dueTime, period);
+            return this;
+        }
+
+        public async Task TickAsync(Func<Task> callback)
+        {
+            ticksAgain = repeats;
+            try
+            {
+                await callback();
+            }
+            finally
+            {
+                if (!ticksAgain)
+                {
+                    CountIn(null);
+                }
+            }
+        }
+
+        public void Change(TimeSpan dueTime, TimeSpan period)
+        {
+            if (inner is IGrainTimer timer)
+            {
+                timer.Change(dueTime, period);
+                Note(dueTime, period);
+            }
+        }
+
+        public void Dispose()
+        {
+            Interlocked.Exchange(ref inner, null)?.Dispose();
+            CountIn(null);
+        }
+
+        private void Note(TimeSpan dueTime, TimeSpan period)
+        {
+            (ticksAgain, repeats) = (dueTime != Timeout.InfiniteTimeSpan, period != Timeout.InfiniteTimeSpan);
+            if (activations.Find(context) is { WasActivated: true } grain)
+            {
+                CountIn(ticksAgain && !comesBack ? grain : null);
+            }
+            else
+            {
+                comesBack = ticksAgain;
+            }
+        }
+
+        private void CountIn(Activation? grain)
+        {
+            grain?.Work.AddTimer();
+            Activation? before = Interlocked.Exchange(ref countedIn, grain);
+            before?.Work.RemoveTimer();
+            if (before is not null && grain is null)
+            {
+                activations.NoteChange(before);
+            }
+        }
+    }
+}
