@@ -5,6 +5,9 @@
 /* A replacement is over if no silo has left for so long. */
 #define REPLACING_US INT64_C(300000000)
 
+/* A silo that crashes again and again must not keep a new one waiting for ever. */
+#define LEASE_WAIT_US INT64_C(60000000)
+
 struct home_member {
     uint64_t incarnation;
     int64_t joined_us;
@@ -47,7 +50,7 @@ qvt_status home_joins_follow(struct home_joins *joins, struct home_scene *scene,
         return QVT_NO_MEMORY;
     }
     note_leavers(joins, scene, now_us);
-    const bool has_lease_to_await = awaits_lease(scene);
+    const int64_t longest_us = awaits_lease(scene) && wait_us < LEASE_WAIT_US ? LEASE_WAIT_US : wait_us;
     uint32_t count = 0, old = 0;
     for (struct home_silo *silo = scene->silos; silo < scene->silos + scene->silo_count; silo++) {
         while (old < joins->count && joins->members[old].incarnation < silo->incarnation) {
@@ -60,9 +63,9 @@ qvt_status home_joins_follow(struct home_joins *joins, struct home_scene *scene,
         struct home_member *member = &members[count++];
         *member = is_member ? joins->members[old]
                             : (struct home_member){silo->incarnation, now_us, joins->is_replacing && wait_us > 0};
-        const int64_t end_us = member->joined_us + wait_us;
-        silo->is_waiting = member->is_waiting = member->is_waiting && (end_us > now_us || has_lease_to_await);
-        if (member->is_waiting && end_us > now_us && end_us < *due_us) {
+        const int64_t end_us = member->joined_us + longest_us;
+        silo->is_waiting = member->is_waiting = member->is_waiting && end_us > now_us;
+        if (member->is_waiting && end_us < *due_us) {
             *due_us = end_us;
         }
     }

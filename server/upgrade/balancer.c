@@ -67,19 +67,24 @@ static bool begin_round(struct loads *loads, int64_t now_us)
     return is_busy;
 }
 
-static void note_slot(const struct loads *loads, const struct home_slot *slot)
+/* Neighbouring slots mostly have one holder, so it is looked up only when it changes. */
+static void note_slots(const struct loads *loads, const struct home_slot slots[HOME_SLOTS])
 {
-    struct reported_load *holder = loads_find(loads, slot->holder);
-    struct reported_load *target = slot->target == 0 ? NULL : loads_find(loads, slot->target);
-    if (holder != NULL) {
-        holder->held_term_sum += slot->term;
-        holder->planned.is_known &= slot->target == 0;
-    }
-    if (target != NULL) {
-        target->planned.is_known = false;
+    struct reported_load *holder = NULL;
+    for (const struct home_slot *slot = slots; slot < slots + HOME_SLOTS; slot++) {
+        struct reported_load *target = slot->target == 0 ? NULL : loads_find(loads, slot->target);
+        holder = slot > slots && slot->holder == slot[-1].holder ? holder : loads_find(loads, slot->holder);
+        if (holder != NULL) {
+            holder->held_term_sum += slot->term;
+            holder->planned.is_known &= slot->target == 0;
+        }
+        if (target != NULL) {
+            target->planned.is_known = false;
+        }
     }
 }
 
+/* Leaves the type out if the rule has nothing to move in it. */
 static qvt_status list_type(struct round *round, qvt_slice name)
 {
     const struct loads *loads = &round->balancer->loads;
@@ -87,12 +92,16 @@ static qvt_status list_type(struct round *round, qvt_slice name)
     struct registry_homes *homes;
     QVT_TRY(registry_homes_new(&homes, replica_registry(round->balancer->replica), name));
     loads_read_type(loads, name, homes, round->loads.slots, NULL, NULL);
+    note_slots(loads, homes->slots);
+    bool has_unhealthy = false;
+    for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
+        has_unhealthy |= homes->scene.silos[i].is_unhealthy;
+    }
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        note_slot(loads, &homes->slots[i]);
         type.load += round->loads.slots[i];
     }
     registry_homes_free(homes);
-    return buf_append(&round->types, &type, sizeof type);
+    return type.load == 0 && !has_unhealthy ? QVT_OK : buf_append(&round->types, &type, sizeof type);
 }
 
 static qvt_status survey(struct round *round)

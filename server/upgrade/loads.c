@@ -105,7 +105,7 @@ void loads_forget_old(struct loads *loads)
 {
     size_t cursor = 0;
     struct reported_load *load;
-    while ((load = table_next(&loads->silos, &cursor)) != NULL) {
+    while (loads->silos.count > 0 && (load = table_next(&loads->silos, &cursor)) != NULL) {
         if (!is_recent(loads, load)) {
             table_remove(&loads->silos, table_hash_number(load->incarnation), load);
             free_load(load);

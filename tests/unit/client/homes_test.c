@@ -176,6 +176,16 @@ static void expect_refusal(qvt_homed_type type, size_t count, const char *why)
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, why));
 }
 
+static void a_negative_weight_is_refused(void)
+{
+    qvt_homes_options homes = QVT_HOMES_OPTIONS_INIT;
+    qvt_error error;
+    qvt_silo *silo;
+    homes.weight = -1;
+    CU_ASSERT_EQUAL(start(&silo, &homes, &error), QVT_INVALID_ARGUMENT);
+    CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "weight"));
+}
+
 static void bad_types_are_refused_with_the_cause(void)
 {
     expect_refusal((qvt_homed_type){.actor_type = NULL}, 1, "no name");
@@ -207,4 +217,5 @@ SUITE_MAIN("client/homes", SUITE_CASE(pool_handles_messages_in_order_and_the_end
            SUITE_CASE(last_save_that_fails_is_logged),
            SUITE_CASE(find_says_that_the_home_is_here_if_its_version_serves),
            SUITE_CASE(local_tracker_refuses_a_second_silo_with_homes), SUITE_CASE(silo_cannot_drop_a_homed_type),
-           SUITE_CASE(bad_types_are_refused_with_the_cause), SUITE_CASE(proof_holds_only_for_its_key_sender_and_target))
+           SUITE_CASE(bad_types_are_refused_with_the_cause), SUITE_CASE(a_negative_weight_is_refused),
+           SUITE_CASE(proof_holds_only_for_its_key_sender_and_target))

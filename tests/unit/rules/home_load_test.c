@@ -394,6 +394,9 @@ static void a_new_silo_waits_for_the_slots_of_one_that_has_crashed(void)
     (void)run_for(30);
     silos[0].role = HOME_GONE;
     CU_ASSERT(run_for(10) == 0 && moves == 0 && held_by(4) == 256);
+    silos[1].role = HOME_ENDED;
+    join(HOME_CURRENT, 0);
+    CU_ASSERT(run_for(55) == 0 && run_for(5) > 0);
     home_joins_deinit(&joins);
 }
 
