@@ -8,6 +8,7 @@ from typing import Any, Iterator
 
 import balance
 import load
+import move_waits
 import recovery
 import table
 import tracker
@@ -138,5 +139,6 @@ def run(bench: Any) -> list[str]:
         (f"{TYPES} types on {SILOS} silos", measure_memory_mib(bench), MEMORY_GOAL_MIB, "MiB"),
     ]:
         table.print_row(f"{name}, {unit}", COLUMNS, table.figure(value, 2), note=table.at_most(goal, value, unit))
+    move_waits.print_table(bench)
     recovery.run(bench)
     return balance.run(bench)

@@ -77,6 +77,10 @@ class Demos(Case):
         host = f'case $1 in silo-[456]) export LD_LIBRARY_PATH="{TODAY}/lib";; esac; exec "{BEFORE}/bin/actors_host" "$@"'
         self.run_demo("actors", "200", actors_host=host, **self.of_today("qvtd"))
 
+    def test_actors_move_to_old_silos_although_these_do_not_know_pings(self):
+        host = f'case $1 in silo-[123]) export LD_LIBRARY_PATH="{TODAY}/lib";; esac; exec "{BEFORE}/bin/actors_host" "$@"'
+        self.run_demo("actors", "200", actors_host=host, **self.of_today("qvtd"))
+
 
 class OpenWork(Case):
     """The old tracker stops in the middle of its work, and the tracker of today goes on with it."""
