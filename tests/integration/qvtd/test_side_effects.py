@@ -159,7 +159,8 @@ class SideEffects(harness.TestCase):
             silo = {"siloId": "orders-1", "instanceId": base64.b64encode(os.urandom(16)).decode(), "address": "a", "port": 1,
                     "peerPort": 2, "peerCertificate": "pem",
                     "actorTypeVersions": {"Order": {"version": "1.0.0", "homed": "HOMED_STOP"}}}
-            return cluster.ok("POST", "silos", {"silo": silo, "endedInstances": [one["instanceId"] for one in ended]}, role)["silo"]
+            ids = [one["instanceId"] for one in ended]
+            return cluster.ok("POST", "silos", {"silo": silo, "endedInstances": ids}, role)["silo"]
 
         for role, counts in (("silo", True), ("admin", True), ("rival", False)):
             cluster = Cluster(self, role, role)
