@@ -62,7 +62,10 @@ class Case(harness.TestCase):
         self.start_tracker()
         return self.start_silos(count, **settings)
 
-    def start_load(self, actors=20, pause_ms=40):
+    def start_load(self, actors=20, pause_ms=40, counts_only=True):
+        """Most proofs wait for even numbers of slots, so load must not move any."""
+        if counts_only:
+            self.qvtctl("policy", "set", "Counter", "--balance", "count")
         command = [harness.BIN_DIR / "actors_sender", str(len(self.senders)), str(actors), str(pause_ms)]
         sender = subprocess.Popen(command, env=self.environment, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.addCleanup(sender.wait)

@@ -24,7 +24,7 @@ class Access(Case):
         self.start_tracker("--auth-file", f"{self.folder}/credentials")
         self.environment |= reader
         source, target = self.start_silos(environment=silo)
-        self.start_load()
+        self.start_load(counts_only=False)
         for token in (reader, silo):
             self.environment |= token
             with self.assertRaisesRegex(AssertionError, "PERMISSION_DENIED"):
