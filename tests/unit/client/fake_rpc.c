@@ -380,6 +380,12 @@ void chunks_send(void *homes, uint64_t target, const struct chunk *chunk)
     abort();
 }
 
+void chunks_ping(void *homes, uint64_t target)
+{
+    (void)homes, (void)target;
+    abort();
+}
+
 void qvt_rpc_server_shutdown(qvt_rpc_server *server, uint32_t grace_ms, void (*on_closed)(void *data), void *data)
 {
     (void)server, (void)grace_ms, (void)on_closed, (void)data;
