@@ -78,9 +78,22 @@ export const livingSilos = derived(() => silos().filter(isAlive));
 export const rollouts = derived(() => [...records.values()].flatMap(record => record.rollout ?? [])
   .sort((a, b) => byName(b.number, a.number)));
 
-/** The groups of slots that are pinned or overdue, with the numbers of their slots. */
+/** @param {{ failure?: string }} group */
+export const isUnsaved = group => group.failure === 'MOVE_FAILURE_SAVE_FAILED';
+
+/** The pairs of living silos of which the first cannot send actors to the second. Each pair comes once, whatever its types. */
+export const blockedLinks = derived(() => {
+  const failed = [...records.values()].flatMap(record => record.homes?.links ?? []).filter(link => link.failure);
+  return [...groupBy(failed, link => `${link.holder} ${link.target}`).values()].flatMap(([link]) => {
+    const [from, to] = [link.holder, link.target].map(incarnation => livingSilos().find(silo => silo.incarnation === incarnation));
+    return from && to ? [{ from, to }] : [];
+  });
+});
+
+/** The groups of slots that are pinned, overdue or kept by a failed save, with the numbers of their slots. */
 export const slotGroups = derived(() => [...records.values()].flatMap(({ key = '', homes }) => (homes?.groups ?? [])
-  .filter(group => group.pinned || group.overdue).map(({ slots = 0, ...group }) => ({ ...group, type: key.slice(3), // the key is `07/type`
+  .filter(group => group.pinned || group.overdue || isUnsaved(group))
+  .map(({ slots = 0, ...group }) => ({ ...group, type: key.slice(3), // the key is `07/type`
     slots: [...Array(BLOCK_SLOTS).keys()].filter(bit => (slots >>> bit) & 1).map(bit => parseInt(key, 10) * BLOCK_SLOTS + bit) }))));
 
 /** @param {string} key */

@@ -1,11 +1,11 @@
 // What needs attention, and what to do about it. The tone `plain` marks what is only good to know.
 import { cancelDrain, cancelMove, cordon, drain, resumeExpiry, rolloutActions, unregister } from './actions.js';
 import {
-  basisPointsOf, derived, drainOf, isAlive, isDrained, isOpen, lacksApproval, lastRollout, livingSilos, moreTypes, nameOf, overflows, progressOf,
-  rolledBackTypes, rollouts, silos, slotGroups, status, targetOf, typeStates, versions, versionsByType, warningsOf, wasRolledBack,
+  basisPointsOf, blockedLinks, derived, drainOf, isAlive, isDrained, isOpen, isUnsaved, lacksApproval, lastRollout, livingSilos, moreTypes, nameOf,
+  overflows, progressOf, rolledBackTypes, rollouts, silos, slotGroups, status, targetOf, typeStates, versions, versionsByType, warningsOf, wasRolledBack,
 } from './cluster.js';
 import { h } from './dom.js';
-import { count, duration, fingerprint, firstFew, getOrAdd, groupBy, number, percent, sentence, time, versionKey } from './format.js';
+import { count, duration, endpoint, fingerprint, firstFew, getOrAdd, groupBy, number, percent, sentence, time, versionKey } from './format.js';
 import { askedFor, callerList } from './parts.js';
 import { to } from './route.js';
 
@@ -265,8 +265,18 @@ function* ofMoves() {
     const parties = new Set(groups.flatMap(group => [group.holder, group.target]));
     yield { tone: 'bad', title: `${count(slots.length, 'move')} of ${type} ${slots.length === 1 ? 'is' : 'are'} stuck`,
       silos: silos().filter(silo => parties.has(silo.incarnation)), actions: slots.length === 1 && !groups[0].cancelled ? [cancelMove(type, slots[0])] : [],
-      advice: ['Messages for these actors wait. Check that the silos reach each other on their peer ports, or ',
+      advice: ['Messages for these actors wait. Read the logs of these silos, or ',
         h('a', { href: to('actor', { type }) }, 'cancel the moves'), '. If the holder does not react to that, stop its process.'] };
+  }
+  for (const [type, groups] of groupBy(slotGroups().filter(isUnsaved), group => group.type)) {
+    yield { tone: 'warn', title: `${count(groups.flatMap(group => group.slots).length, 'slot')} of ${type} cannot move, because saves fail`,
+      silos: silos().filter(silo => groups.some(group => group.holder === silo.incarnation)),
+      advice: 'Mend the storage, or let these actors start from what it has: qvtctl actor move TYPE --from-storage.' };
+  }
+  for (const { from, to: target } of blockedLinks()) {
+    yield { tone: 'warn', silos: [from, target],
+      title: `${from.siloId} cannot send actors to ${target.siloId} at ${endpoint({ address: target.address, port: target.peerPort })}`,
+      advice: 'The actors go on where they are. Open that port, or correct peer_port. The moves then go on by themselves.' };
   }
 }
 

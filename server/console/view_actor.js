@@ -81,7 +81,9 @@ function homes(type) {
   /** @param {string} [id] */
   const silo = id => id ? siloLink(id) : 'an ended process';
   return card(`Homes of ${type}`, note('Each actor falls into one of 1,024 slots, and runs on the silo that holds the slot.'),
-    whenAnswered(answer, ({ silos, moves, waitsFor }) => [waitsFor && h('p.notice.warn', {}, `Slots wait: ${waitsFor}`),
+    whenAnswered(answer, ({ silos, moves, waitsFor, blockedLinks }) => [waitsFor && h('p.notice.warn', {}, `Slots wait: ${waitsFor}`),
+      table('Blocked links', ['Blocked from', 'To', 'Peer port'], blockedLinks.map(({ fromSiloId, toSiloId, address, peerPort }) => [
+        silo(fromSiloId), silo(toSiloId), endpoint({ address, port: peerPort })])),
       table('Moves', ['Moving slot', 'From', 'To', 'State'], moves.map(({ slot = 0, fromSiloId, toSiloId, overdue, cancelled }) => [
         slot, silo(fromSiloId), silo(toSiloId),
         row(badge(overdue ? 'overdue' : 'moving'), cancelled ? 'The holder is asked to give up.' : buttons([cancelMove(type, slot)]))])),

@@ -170,6 +170,14 @@ scenes({
     });
     tracker.run(`${move} && ${cancel}`);
     assert.ok(await isCancelled());
+
+    const { moves, silos } = await homes();
+    const { fromSiloId, toSiloId, targetTerm } = moves.find(one => one.slot === slot);
+    await tracker.call('POST', `silos/${fromSiloId}/ended-moves`, { actorType: 'Cart', incarnation: silos.find(silo => silo.siloId === fromSiloId).incarnation,
+      moves: [{ slot, targetTerm, givenUp: true, failure: 'MOVE_FAILURE_UNREACHABLE' }] });
+    await see(page, 'Blocked from');
+    await follow(page, 'Overview');
+    await see(page, new RegExp(`${fromSiloId} cannot send actors to ${toSiloId} at .*:2`));
     clearInterval(beats);
   },
 
