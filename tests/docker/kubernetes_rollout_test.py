@@ -101,7 +101,7 @@ class Case(harness.TestCase):
         return self.kubelet.qvtctl("rollout", "status", TYPE)["rollout"]
 
     def share(self):
-        return self.kubelet.qvtctl("floor", "get", TYPE)["state"]["basisPoints"]
+        return self.kubelet.qvtctl("floor", "get", TYPE)["state"].get("basisPoints", 0)
 
     def prepare(self, steps=None):
         """Applies the manual's policy with steps of one second, or with these steps."""
