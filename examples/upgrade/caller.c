@@ -1,7 +1,11 @@
-/* A steady caller of the upgrade demo. Each thread has orders of its own. For each call, it finds the silo that has the order,
- * calls this silo, and prints a line: the revision of the cluster that the find showed, the order, and the version that served the
- * call. The version is "failed" if the call got no answer.
- * usage: upgrade_caller PAUSE-MS; QVT_ENDPOINTS is where the tracker is. It calls until its input ends. */
+/* The caller of the upgrade examples. For each call, it finds the silo that has an order, and calls this silo. The silo answers
+ * with its version. QVT_ENDPOINTS is where the tracker is.
+ *
+ *   upgrade_caller --rounds N   calls all orders N times, and prints after each round how many calls each version served.
+ *   upgrade_caller PAUSE-MS     calls on several threads until its input ends, and prints a line for each call: the revision of
+ *                               the cluster that the find showed, the order, and the version.
+ *
+ * The version is "failed" if a call got no answer. */
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <pthread.h>
@@ -37,58 +41,98 @@ static bool call(const qvt_found_silo *silo, const char *order, char version[32]
     return length > 0;
 }
 
-static void serve_order(int number)
+/* Writes the version that served the order, and returns the revision that the find showed. */
+static uint64_t serve_order(int number, char version[32])
 {
-    char order[32], version[32] = "";
+    char order[32];
     qvt_find_request find = QVT_FIND_REQUEST_INIT;
-    qvt_find_result *found;
+    qvt_find_result *found = NULL;
     snprintf(order, sizeof order, "order-%d", number);
     find.actor_type = "OrderActor";
     find.actor_id = order;
     find.caller = "shop";
-    if (qvt_client_find(&found, client, &find, NULL) != QVT_OK) {
-        printf("0 %s failed\n", order);
-        return;
+    bool is_found = qvt_client_find(&found, client, &find, NULL) == QVT_OK;
+    uint64_t revision = is_found ? qvt_find_result_answer(found)->position.revision : 0;
+    size_t count = is_found ? qvt_find_result_count(found) : 0;
+    if (count == 0 || !call(qvt_find_result_silo(found, (size_t)number % count), order, version)) {
+        snprintf(version, 32, "failed");
     }
-    size_t count = qvt_find_result_count(found);
-    const qvt_found_silo *silo = count > 0 ? qvt_find_result_silo(found, (size_t)number % count) : NULL;
-    bool is_served = silo != NULL && call(silo, order, version);
-    printf("%" PRIu64 " %s %s\n", qvt_find_result_answer(found)->position.revision, order,
-           is_served ? version : "failed");
     qvt_find_result_free(found);
+    return revision;
+}
+
+static int compare_versions(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+static void call_one_round(void)
+{
+    enum { CALLS = THREADS * ORDERS };
+    static char versions[CALLS][32];
+    for (int i = 0; i < CALLS; i++) {
+        serve_order(i, versions[i]);
+    }
+    qsort(versions, CALLS, sizeof *versions, compare_versions);
+    for (int first = 0, end = 1; end <= CALLS; end++) {
+        if (end == CALLS || strcmp(versions[end], versions[first]) != 0) {
+            printf("%s: %d calls%s", versions[first], end - first, end < CALLS ? ", " : "\n");
+            first = end;
+        }
+    }
 }
 
 static void *keep_calling(void *data)
 {
     int first = *(int *)data;
     for (int i = 0; !atomic_load(&is_over); i = (i + 1) % ORDERS) {
-        serve_order(first + i);
+        char version[32];
+        uint64_t revision = serve_order(first + i, version);
+        printf("%" PRIu64 " order-%d %s\n", revision, first + i, version);
         nanosleep(&pause_between, NULL);
     }
     return NULL;
 }
 
-int main(int argc, char **argv)
+static void call_until_input_ends(long pause_ms)
 {
-    qvt_error error;
     pthread_t threads[THREADS];
     int first[THREADS];
-    if (argc != 2 || qvt_client_new(&client, NULL, &error) != QVT_OK) {
-        fprintf(stderr, "usage: upgrade_caller PAUSE-MS\n");
-        return 2;
-    }
-    setvbuf(stdout, NULL, _IOLBF, 0);
-    pause_between.tv_nsec = strtol(argv[1], NULL, 10) * 1000000;
+    pause_between.tv_nsec = pause_ms * 1000000;
     for (int i = 0; i < THREADS; i++) {
         first[i] = i * ORDERS;
         if (pthread_create(&threads[i], NULL, keep_calling, &first[i]) != 0) {
-            return 1;
+            abort();
         }
     }
     while (getchar() != EOF) {}
     atomic_store(&is_over, true);
     for (int i = 0; i < THREADS; i++) {
         pthread_join(threads[i], NULL);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    qvt_error error;
+    bool has_rounds = argc == 3 && strcmp(argv[1], "--rounds") == 0;
+    if (!has_rounds && argc != 2) {
+        fprintf(stderr, "usage: upgrade_caller --rounds N | PAUSE-MS\n");
+        return 2;
+    }
+    if (qvt_client_new(&client, NULL, &error) != QVT_OK) {
+        fprintf(stderr, "upgrade_caller: %s\n", error.message);
+        return 1;
+    }
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    long number = strtol(argv[argc - 1], NULL, 10);
+    if (has_rounds) {
+        for (long round = 0; round < number; round++) {
+            sleep(round > 0);
+            call_one_round();
+        }
+    } else {
+        call_until_input_ends(number);
     }
     qvt_client_free(client);
     return 0;

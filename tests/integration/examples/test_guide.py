@@ -30,6 +30,7 @@ class Guide(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.grpc, self.http = "localhost:7070", "localhost:7080"
+        Path(self.folder, "build").mkdir()
         self.bash = subprocess.Popen(["bash", "-m"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                      stderr=subprocess.STDOUT, cwd=self.folder)
         self.lines = harness.LineStream(self.bash)
@@ -76,6 +77,7 @@ class Guide(harness.TestCase):
         self.assertGreaterEqual(len(expected), 5)
         for shows in expected:
             self.assertIn(shows, output)
+            output = output.split(shows, 1)[1]
 
     def test_a_secured_tracker(self):
         self.type(f"export PATH={harness.BIN_DIR}:$PATH")
@@ -97,7 +99,7 @@ class Guide(harness.TestCase):
         """With what was built for the tests, and on free ports."""
         if command.startswith("./dev"):
             return "true"
-        command = command.replace("$PWD/build/release/bin", str(harness.BIN_DIR)).replace("--step-time 10m", "--step-time 1s")
+        command = command.replace("$PWD/build/release/bin", str(harness.BIN_DIR)).replace("--step-time 10s", "--step-time 1s")
         command = command.replace("localhost:7070", self.grpc).replace("localhost:7080", self.http)
         return re.sub("^qvtd", "qvtd --grpc-listen localhost:0 --http-listen localhost:0", command)
 
