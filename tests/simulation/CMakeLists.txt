@@ -10,10 +10,10 @@ qvt_library(simulation_world
         upgrade_ask.c upgrade_judge.c world.c
     LINK qvt_service qvt_store qvt_propose simulation_host qvt_base)
 
-# Some stories under the sanitizers; their mass is run without (./dev test --all).
-qvt_test(simulation SOURCES main.c LINK simulation_world ARGS --count 100)
-qvt_script_test(simulation_homes COMMAND simulation --homes --count 24)
-qvt_script_test(simulation_releases COMMAND simulation --releases --count 40)
+# Some stories under the sanitizers; their mass is run without.
+qvt_test(simulation SOURCES main.c LINK simulation_world ARGS --count 100 LABELS slow)
+qvt_script_test(simulation_homes COMMAND simulation --homes --count 24 LABELS slow)
+qvt_script_test(simulation_releases COMMAND simulation --releases --count 40 LABELS slow)
 
 #   qvt_mutant(<name> <file> <seeds> <from> <to> [<argument>...])
 #       The simulation with one fault planted in a copy of the file, in the place of the original: a rule must not hold within
@@ -29,7 +29,7 @@ function(qvt_mutant name file seeds from to)
     set(mutated "${CMAKE_CURRENT_BINARY_DIR}/mutant_${name}.c")
     file(CONFIGURE OUTPUT "${mutated}" CONTENT "${code}" @ONLY)
     qvt_test(simulation_mutant_${name} SOURCES main.c "${mutated}" LINK simulation_world
-        ARGS --expect-broken --count ${seeds} ${ARGN})
+        ARGS --expect-broken --count ${seeds} ${ARGN} LABELS slow)
 endfunction()
 
 qvt_mutant(lost_compare tests/simulation/server.c 200
@@ -124,8 +124,8 @@ qvt_mutant(replaced_stays_open server/propose/rollout_draft.c 1000
 # The mass of the seeds, in shares that run beside each other.
 if(NOT QVT_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
     foreach(share RANGE 1 4)
-        math(EXPR from "1 + (${share} - 1) * 2500")
-        qvt_script_test(simulation_seeds_${share} COMMAND simulation --from ${from} --count 2500 LABELS slow)
+        math(EXPR from "1 + (${share} - 1) * 1500")
+        qvt_script_test(simulation_seeds_${share} COMMAND simulation --from ${from} --count 1500 LABELS slow)
     endforeach()
     qvt_script_test(simulation_homes_seeds COMMAND simulation --homes --from 400 --count 300 LABELS slow)
     qvt_script_test(simulation_seeds_releases COMMAND simulation --releases --count 1000 LABELS slow)

@@ -10,7 +10,7 @@
 #
 #   qvt_test(<name> SOURCES <file>... [LINK <target>...] [ARGS <arg>...] [LABELS <label>...])
 #       A CUnit executable, linked to dep::cunit and registered with ctest under <name>.
-#       The label `slow` keeps a test out of `./dev test`, `--all` runs it too.
+#       With the label `integration` or `slow`, a test runs only in `./dev test --all`. With `soak`, only in `./dev soak`.
 #
 #   qvt_script_test(<name> COMMAND <word>... [LABELS <label>...] [TIMEOUT <seconds>] [SERIAL])
 #       A test that is no CUnit executable. It runs at the source root with QVT_BIN_DIR (this build's bin/),

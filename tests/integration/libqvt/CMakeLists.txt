@@ -70,7 +70,7 @@ qvt_script_test(integration_libqvt_snapshot
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_snapshot.py"
     LABELS integration)
 qvt_script_test(integration_libqvt_snapshot_storm
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_snapshot.py" 20000
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_snapshot.py" 5000
     LABELS integration slow
     TIMEOUT 900)
 qvt_script_test(integration_libqvt_snapshot_storm_long

@@ -1,6 +1,6 @@
 qvt_program(rpc_peer SOURCES peer.c peer_methods.c LINK qvt_rpc qvt_base dep::uv)
 qvt_script_test(integration_rpc_server COMMAND /usr/bin/python3 tests/integration/rpc/test_server.py)
-qvt_script_test(integration_rpc_wire COMMAND /usr/bin/python3 tests/integration/rpc/test_wire.py)
+qvt_script_test(integration_rpc_wire COMMAND /usr/bin/python3 tests/integration/rpc/test_wire.py LABELS integration)
 qvt_script_test(integration_rpc_rules COMMAND /usr/bin/python3 tests/integration/rpc/test_rules.py)
 qvt_script_test(integration_rpc_abuse
     COMMAND /usr/bin/python3 tests/integration/rpc/test_abuse.py
