@@ -11,7 +11,7 @@ public sealed class HungGrainTests : SiloTest
     public async Task ARollbackRescuesGrainsThatHang()
     {
         TestSilo a = await Start("a");
-        TestSilo b = await Start("b", "2.0.0", options => (options.HangTime, options.MoveTimeout) = (TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1)));
+        TestSilo b = await Start("b", "2.0.0", options => (options.HangTime, options.MoveTimeout) = (TimeSpan.FromSeconds(2), TimeSpan.FromMilliseconds(100)));
         IRisky[] grains = await PutOnTheNewSilo(a, Keys);
         int hanging = 0;
         b.Script.OnCall = _ =>
@@ -29,6 +29,7 @@ public sealed class HungGrainTests : SiloTest
         }
         await Wait.Until(() => !b.Get<Quark.Version.Orleans.Activations>().All.Any());
         Assert.All(await Task.WhenAll(grains.Select(grain => grain.Where())), silo => Assert.Equal("a", silo));
+        Assert.Equal(0, b.Moves("stuck"));
     }
 
     [Fact]

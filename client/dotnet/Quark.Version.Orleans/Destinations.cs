@@ -35,7 +35,7 @@ internal sealed class Destinations(
         && (CameWhileClosed(grain) || (ViewOf(grain.Class)?.VersionOf(grain.Id.Key.ToString()!) ?? grain.Class.Version) != grain.Class.Version));
 
     /// <summary>The grain must leave even if that ends its running work: the silo goes away, or its code is bad.</summary>
-    public bool IsUrgent(Activation grain) => link.IsDraining || ViewOf(grain.Class)?.IsRolledBack(grain.Class.Version) == true;
+    public bool IsUrgent(Activation grain) => link.IsDraining || link.IsRolledBack(grain.Class);
 
     /// <summary>The grain stays here although it is misplaced.</summary>
     public bool IsHeld(Activation grain) => !IsUrgent(grain) && options.Value.RolloutMovesOf(grain.Class.ActorType) switch

@@ -121,7 +121,12 @@ internal sealed class GrainMover(
     // With an old snapshot, this silo could send back the grains that others send here.
     private bool MayMove(Activation grain) => IsDue(grain) && (link.IsDraining || link.Watch.IsLive) && !restsUntilMs.ContainsKey(grain.Id);
 
-    private bool MayLeaveNow(Activation grain) => MayMove(grain) && (grain.IsIdle || !grain.Work.UsesSessions || destinations.IsUrgent(grain));
+    private bool MayLeaveNow(Activation grain) =>
+        MayMove(grain) && !MayHang(grain) && (grain.IsIdle || !grain.Work.UsesSessions || destinations.IsUrgent(grain));
+
+    // HungCalls ends such a grain later. A migration that began now could time out before that, and leave the grain's address here.
+    private bool MayHang(Activation grain) => grain is { CallsInFlight: > 0, Work.HasSessions: false } && link.IsRolledBack(grain.Class)
+        && Environment.TickCount64 - grain.LastCallMs >= options.Value.MoveTimeout.TotalMilliseconds / 2;
 
     /// <summary>Null if the grain stays.</summary>
     private async Task<MoveOutcome?> MoveAsync(Activation grain, CancellationToken cancel)

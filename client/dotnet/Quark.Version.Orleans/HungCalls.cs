@@ -58,7 +58,7 @@ internal sealed class HungCalls(
     /// <summary>The host calls this just before it stops the silo. Only who stops the silo can cut Orleans' wait for grains short.</summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        if (!classes.All.Any(IsRolledBack))
+        if (!classes.All.Any(link.IsRolledBack))
         {
             return;
         }
@@ -78,8 +78,6 @@ internal sealed class HungCalls(
 
     public void Dispose() => timer.Dispose();
 
-    private bool IsRolledBack(GrainClass grainClass) => link.Snapshot?.ActorType(grainClass.ActorType).IsRolledBack(grainClass.Version) == true;
-
     private bool OnlyHungGrainsAreLeft()
     {
         HashSet<GrainId> hung = [.. givenUpMs.Keys.Where(grain => !grain.Deactivated.IsCompleted).Select(grain => grain.GrainId)];
@@ -90,7 +88,7 @@ internal sealed class HungCalls(
     {
         while (await timer.WaitForNextTickAsync())
         {
-            if (!running.IsEmpty && classes.All.Any(IsRolledBack))
+            if (!running.IsEmpty && classes.All.Any(link.IsRolledBack))
             {
                 GiveUpOverdueCalls();
             }
@@ -107,7 +105,7 @@ internal sealed class HungCalls(
         int count = 0;
         foreach (var (call, _) in running)
         {
-            if (!call.Task.IsCompleted && IsOverdue(call) && IsRolledBack(call.Class))
+            if (!call.Task.IsCompleted && IsOverdue(call) && link.IsRolledBack(call.Class))
             {
                 // In the other order, the grain would begin its next call, and hang again.
                 call.Grain.Deactivate(new(DeactivationReasonCode.ActivationUnresponsive, "A call hangs, and the grain's version was rolled back."));

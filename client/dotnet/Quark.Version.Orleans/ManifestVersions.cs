@@ -1,3 +1,4 @@
+using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Metadata;
@@ -16,9 +17,13 @@ internal sealed class ManifestVersions(IServiceProvider services, IOptions<Quark
         grain?.Properties.GetValueOrDefault(Property) is { } text && ActorVersion.TryParse(text, out ActorVersion? version) ? version : null;
 
     public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties) =>
-        properties[Property] = options.Value.Version ?? grainClass.Assembly.GetName().Version?.ToString() ?? "0";
+        properties[Property] = options.Value.Version ?? VersionOf(grainClass.Assembly).ToString();
 
     /// <summary>Null if the silo does not have the package.</summary>
     public ActorVersion? On(SiloAddress silo, string actorType) => Read(services.GetRequiredService<IClusterManifestProvider>()
         .Current.Silos.GetValueOrDefault(silo)?.Grains.GetValueOrDefault(GrainType.Create(actorType)));
+
+    // A library may lack the chosen version. That must not keep the silo from starting.
+    private ActorVersion VersionOf(Assembly assembly) =>
+        options.Value.VersionSource.Read(assembly) ?? VersionSource.Assembly.Read(assembly) ?? ActorVersion.Parse("0");
 }

@@ -9,6 +9,9 @@ public sealed class QuarkVersionOptions : TrackerOptions
     /// <summary>The version of all grain classes. Default: each class has the version of its assembly.</summary>
     public string? Version { get; set; }
 
+    /// <summary>Which version of its assembly a grain class has, unless <see cref="Version"/> is set.</summary>
+    public VersionSource VersionSource { get; set; }
+
     /// <summary>Labels for the silo's record.</summary>
     public IDictionary<string, string> Labels { get; } = new Dictionary<string, string>();
 
@@ -39,7 +42,7 @@ public sealed class QuarkVersionOptions : TrackerOptions
     /// </summary>
     public TimeSpan FastEnough { get; set; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A grain call that still runs after this time counts as failed. It should outlast your longest call.</summary>
+    /// <summary>A grain call that still runs after this time counts as failed, and a rollback gives it up. It should outlast your longest call.</summary>
     public TimeSpan HangTime { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Whether an exception of a grain call speaks against the version. Default: all but cancellations do.</summary>
@@ -65,6 +68,10 @@ public sealed class QuarkVersionOptions : TrackerOptions
         if (MovesAtOnce < 1)
         {
             throw new ArgumentException($"MovesAtOnce is {MovesAtOnce}; it must be at least 1");
+        }
+        if (!Enum.IsDefined(VersionSource))
+        {
+            throw new ArgumentException($"VersionSource is {VersionSource}; it must be Assembly, Informational or File");
         }
         if (Version is not null && !ActorVersion.TryParse(Version, out _))
         {

@@ -56,6 +56,7 @@ public static class QuarkVersionSiloBuilderExtensions
         services.AddSingleton<HungCalls>();
         services.AddHostedService(provider => provider.GetRequiredService<HungCalls>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SiloLife>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ReleaseWarnings>();
         services.Replace(ServiceDescriptor.Singleton(provider => new PlacementDirectorResolver(new NarrowedDirectors(provider))));
         services.TryAddSingleton<IGrainDirectoryCache, AddressCache>();
         services.ConfigureOptions<OrleansSettings>();

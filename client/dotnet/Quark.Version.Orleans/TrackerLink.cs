@@ -30,6 +30,8 @@ internal sealed class TrackerLink(
     // A displaced silo is DRAINING only until its next heartbeat.
     public bool IsDraining => isStopping || Own is { Scheduling: Scheduling.Draining, DisplacedBy: "" };
 
+    public bool IsRolledBack(GrainClass grainClass) => Snapshot?.ActorType(grainClass.ActorType).IsRolledBack(grainClass.Version) == true;
+
     public async Task JoinAsync(CancellationToken cancel)
     {
         lease = new SiloLease(client, record.Describe())
@@ -84,7 +86,7 @@ internal sealed class TrackerLink(
                 yield return new() { ActorType = grain.ActorType, Version = $"{grain.Version}", Finds = calls, Mode = CompatibilityMode.Major, Caller = "orleans" };
             }
             // Without a silo of the current version, the grains would come back to this bad one. So the stop check must keep one.
-            if (Snapshot?.ActorType(grain.ActorType) is { Target: null } type && type.IsRolledBack(grain.Version))
+            if (Snapshot?.ActorType(grain.ActorType) is { Target: null, Current: not null } type && type.IsRolledBack(grain.Version))
             {
                 yield return new() { ActorType = grain.ActorType, Version = $"{type.Current}", Finds = 1, Mode = CompatibilityMode.Strict, Caller = record.Id };
             }

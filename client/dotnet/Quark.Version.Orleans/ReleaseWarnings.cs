@@ -1,0 +1,80 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Metadata;
+
+namespace Quark.Version.Orleans;
+
+/// <summary>Logs what is likely to spoil a release: a version that does not tell builds apart, and an interface version that rises.</summary>
+internal sealed class ReleaseWarnings(
+    GrainClasses classes, TrackerLink link, IClusterManifestProvider manifests, IOptions<QuarkVersionOptions> options, ILogger<ReleaseWarnings> logger)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    private readonly CancellationTokenSource stop = new();
+    private readonly HashSet<(ulong Rollout, GrainInterfaceType Interface)> warned = [];
+
+    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe<ReleaseWarnings>(ServiceLifecycleStage.Active, StartAsync, _ => stop.CancelAsync());
+
+    private Task StartAsync(CancellationToken cancel)
+    {
+        if (options.Value.Version is null)
+        {
+            WarnOfVersions(options.Value.VersionSource);
+        }
+        WatchAsync().Ignore();
+        return Task.CompletedTask;
+    }
+
+    private void WarnOfVersions(VersionSource source)
+    {
+        foreach (var (assembly, version) in classes.All.Select(grainClass => (grainClass.Type.Assembly, grainClass.Version)).Distinct())
+        {
+            if (source.Read(assembly) is null)
+            {
+                logger.LogWarning("{Assembly} has no {Source} version such as 2.1.0, so its grains have its assembly version {Version}",
+                    assembly.GetName().Name, source, version);
+            }
+            else if (source == VersionSource.Assembly && VersionSource.Informational.Read(assembly) is { } built && built.CompareTo(version) > 0)
+            {
+                logger.LogWarning("The grains of {Assembly} have the version {Version}, but its informational version is {Built}. The tracker cannot tell "
+                    + "builds with one version apart. To use the informational version, set the option VersionSource", assembly.GetName().Name, version, built);
+            }
+        }
+    }
+
+    // The rollout and the manifests of the other silos may come in any order.
+    private async Task WatchAsync()
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1));
+        (ClusterSnapshot?, ClusterManifest?) seen = default;
+        while (await timer.WaitForNextTickAsync(stop.Token).ConfigureAwait(false))
+        {
+            if ((link.Snapshot, manifests.Current) is ({ } snapshot, { } cluster) && seen != (snapshot, cluster))
+            {
+                seen = (snapshot, cluster);
+                WarnOfInterfaces(snapshot, cluster);
+            }
+        }
+    }
+
+    private void WarnOfInterfaces(ClusterSnapshot snapshot, ClusterManifest cluster)
+    {
+        foreach (GrainClass grainClass in classes.All)
+        {
+            foreach (var (name, version) in grainClass.Interfaces)
+            {
+                if (snapshot.ActorType(grainClass.ActorType) is { } type && type.Target == grainClass.Version
+                    && cluster.Silos.Values.Min(silo => VersionIn(silo, name)) is { } oldest && oldest < version && warned.Add((type.Rollout, name)))
+                {
+                    logger.LogWarning("Rollout {Rollout} raises the interface {Interface} from version {Old} to {New}. Calls of a new method fail "
+                        + "on grains of the old version. First release the method, and then its callers", type.Rollout, name, oldest, version);
+                }
+            }
+        }
+    }
+
+    private static ushort? VersionIn(GrainManifest silo, GrainInterfaceType name) =>
+        silo.Interfaces.GetValueOrDefault(name)?.Properties.GetValueOrDefault(WellKnownGrainInterfaceProperties.Version) is { } text
+            ? ushort.Parse(text, CultureInfo.InvariantCulture)
+            : null;
+}
