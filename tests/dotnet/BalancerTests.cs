@@ -36,7 +36,8 @@ public sealed class BalancerTests : SiloTest
         TestSilo c = await Start("c");
         await Wait.Until(async () =>
         {
-            await CallAll("more-");
+            // The rebalancer moves grains to the emptiest silo. The repartitioner needs partners on both silos.
+            await CallAll(balancer == "rebalancer" ? "" : "more-");
             return a.Script.Left.Concat(c.Script.Left).Any();
         });
     }
