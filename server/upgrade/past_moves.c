@@ -11,19 +11,22 @@ void past_moves_init(struct past_moves *past)
     past->count = 0;
 }
 
+void past_moves_clear(struct past_moves *past)
+{
+    struct list *next;
+    for (struct list *node = past->moves.next; node != &past->moves; node = next) {
+        next = node->next;
+        free(LIST_ENTRY(node, struct past_move, node));
+    }
+    past_moves_init(past);
+}
+
 static void forget_oldest(struct past_moves *past)
 {
     struct past_move *move = LIST_ENTRY(past->moves.prev, struct past_move, node);
     list_remove(&move->node);
     free(move);
     past->count--;
-}
-
-void past_moves_clear(struct past_moves *past)
-{
-    while (past->count > 0) {
-        forget_oldest(past);
-    }
 }
 
 static struct past_move *next_of_type(const struct past_moves *past, qvt_slice actor_type, const struct past_move *move)

@@ -1,4 +1,4 @@
-"""Slots move because of load while a sender sends. They stay where they are when the tracker dies, and move on when a silo dies."""
+"""Slots move because of load while a sender sends. They stay when the tracker dies, and move on when a silo dies."""
 
 import json
 import time

@@ -21,7 +21,8 @@ class TestBalance(HomesCase):
         actor_id = "al\x1b[2J\nice"
         found = find(server, actor_id)
         holder, other = (a, b) if found.silos[0].silo_id == "a" else (b, a)
-        types = [pb.TypeLoad(actor_type=TYPE, slots=[found.home.slot], loads=[500000], actors=[pb.ActorLoad(actor_id=actor_id, load=250000)])]
+        actors = [pb.ActorLoad(actor_id=actor_id, load=250000)]
+        types = [pb.TypeLoad(actor_type=TYPE, slots=[found.home.slot], loads=[500000], actors=actors)]
         other.load = pb.LoadReport(load=100000, types=types)
         harness.until(lambda: any(silo.load for silo in homes(server).silos))
         self.assertEqual(([], []), (list(homes(server).hot_slots), list(homes(server).hot_actors)))
@@ -63,7 +64,8 @@ class TestBalance(HomesCase):
         self.settle([a, b], a=512, b=512)
         self.assertEqual((pb.BALANCE_COUNT, pb.MOVE_REASON_COUNT), (homes(server).balance, homes(server).last_moves[0].reason))
         self.assertIn("by count", self.ask(server, "homes", TYPE))
-        self.assertEqual("BALANCE_COUNT", json.loads(self.ask(server, "policy", "get", TYPE, "--output", "json"))["policy"]["balance"])
+        policy = json.loads(self.ask(server, "policy", "get", TYPE, "--output", "json"))["policy"]
+        self.assertEqual("BALANCE_COUNT", policy["balance"])
         file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "qvt.yaml"
         file.write_text(f"policies:\n  - actorType: {TYPE}\n    balance: load\n")
         self.assertIn("balance", self.ask(server, "apply", "-f", str(file)))

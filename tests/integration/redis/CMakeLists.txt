@@ -5,7 +5,7 @@ foreach(suite IN ITEMS builds clusters commands cut_off decisions drains emptied
 endforeach()
 
 # Real faults, one after the other: what breaks Redis breaks it for whoever measures time beside it.
-foreach(suite IN ITEMS faults clock topologies)
+foreach(suite IN ITEMS balance faults clock topologies)
     qvt_script_test(integration_redis_${suite}
         COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
         LABELS integration slow)
