@@ -59,6 +59,7 @@ qvt_library(qvt_client
         host/homes/peers.c
         host/homes/slot.c
         host/homes/survey.c
+        host/homes/targets.c
         host/life/callback_thread.c
         host/life/life.c
         host/life/signals.c

@@ -1,5 +1,5 @@
 # Only the host of libqvt, because other parts of the library have the same names as parts of the tracker.
-set(host actor.c host.c packet.c slot.c)
+set(host actor.c host.c packet.c slot.c targets.c)
 list(TRANSFORM host PREPEND "${CMAKE_SOURCE_DIR}/client/host/homes/")
 qvt_library(simulation_host SOURCES ${host} "${CMAKE_SOURCE_DIR}/client/core/text_map.c"
     INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base)
@@ -66,22 +66,25 @@ qvt_mutant(stay_under_old_term common/rules/home_plan.c 1000
     ".holder = slot->holder, .term = slot->term" --homes)
 qvt_mutant(release_of_any_move server/propose/homes.c 1000
     " || slot->target_term != end->target_term"
-    "" --homes --from 135)
+    "" --homes --from 147)
 qvt_mutant(no_hold server/replica/homes.c 1000
     "(int64_t)longest_ms * 1000"
-    "(int64_t)longest_ms" --homes --from 57)
+    "(int64_t)longest_ms" --homes --from 59)
 qvt_mutant(claims_ignored server/propose/homes.c 1000
     "registration->n_homes > 0"
-    "registration->n_homes > 1" --homes --from 143)
+    "registration->n_homes > 1" --homes --from 306)
 qvt_mutant(lapsed_silo_keeps_actors client/host/homes/host.c 1000
     "each_slot(host, follow_again)"
     "(void)follow_again" --homes)
 qvt_mutant(packet_of_any_move client/host/homes/slot.c 1000
     " && slot->record.target_term == move->term"
-    "" --homes --from 197)
+    "" --homes --from 222)
 qvt_mutant(memory_after_release client/host/homes/slot.c 1000
     "is_held && slot->phase != SLOT_RELEASING"
-    "is_held" --homes --from 22)
+    "is_held" --homes --from 223)
+qvt_mutant(runs_after_sending client/host/homes/slot.c 1000
+    "slot_runs_actors(slot) ? SLOT_DECLINING : SLOT_GIVING_UP"
+    "SLOT_DECLINING" --homes --from 115)
 
 # The same for stories of releases.
 qvt_mutant(time_of_step_before server/upgrade/rollout.c 1000

@@ -195,6 +195,11 @@ static inline int64_t host_earlier_us(int64_t a_us, int64_t b_us)
     return a_us < b_us ? a_us : b_us;
 }
 
+static inline int64_t host_ping_timeout_us(const struct host *host)
+{
+    return (int64_t)host->options.ping_timeout_ms * 1000;
+}
+
 static inline bool host_has_lease(const struct host *host)
 {
     return host_now_us(host) < host->lease_until_us;
@@ -268,7 +273,17 @@ void move_hurry(struct slot *slot);
 /* Takes that step. Releases the lock meanwhile. */
 void move_step(struct slot *slot);
 
+/* --- targets.c --- */
+
+/* Finds or makes the target. NULL: out of memory. */
+struct target *target_get(struct host *host, uint64_t incarnation);
 void target_free(struct host *host, struct target *target);
+
+/* Pings the target until it answers. The answer clears is_asked, and hurries the moves that are ASKING. */
+void target_ask(struct host *host, struct target *target);
+
+/* A move to the target has failed, so the tracker will not hear for a while that it answers. */
+void target_rest(struct host *host, struct target *target);
 
 /* Pings or frees the target, if that is due. Releases the lock meanwhile. */
 void target_step(struct host *host, struct target *target);
