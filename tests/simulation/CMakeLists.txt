@@ -64,6 +64,9 @@ qvt_mutant(lease_not_awaited server/replica/homes.c 1000
 qvt_mutant(stay_under_old_term common/rules/home_plan.c 1000
     ".holder = slot->holder, .term = HOME_TERM_NEW"
     ".holder = slot->holder, .term = slot->term" --homes)
+qvt_mutant(no_rest_after_load common/rules/home_load.c 1000
+    "< (uint64_t)REST_US"
+    "< 1" --homes)
 qvt_mutant(release_of_any_move server/propose/homes.c 1000
     " || slot->target_term != end->target_term"
     "" --homes --from 147)
