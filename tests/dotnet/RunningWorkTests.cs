@@ -8,6 +8,7 @@ public sealed class RunningWorkTests : SiloTest
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
     private static readonly string[] Accounts = ["read", "from", "to"];
+    private readonly TaskCompletionSource gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     [Fact]
     public async Task ARolloutEndsNoTimerAndNoObserver()
@@ -47,7 +48,7 @@ public sealed class RunningWorkTests : SiloTest
     {
         TestSilo a = await Start("a", configure: options => (options.MovesAtOnce, options.MoveTimeout) = (1, Wait.Patience));
         await Start("b", "2.0.0");
-        var (reached, gate) = (new TaskCompletionSource(), new TaskCompletionSource());
+        var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         a.Script.OnCall = key => key == "teller" && reached.TrySetResult() ? gate.Task : Task.CompletedTask;
         Task transfer = a.Get<IGrainFactory>().GetGrain<ITeller>("teller").Transfer();
         await await Task.WhenAny(reached.Task, transfer);
@@ -124,6 +125,12 @@ public sealed class RunningWorkTests : SiloTest
         await AreOn("a", a, "plain", "new");
 
         Assert.Contains("Safe, None or All", Assert.Throws<ArgumentException>(new QuarkVersionOptions { RolloutMoves = (RolloutMoves)7 }.Validate).Message);
+    }
+
+    public override Task DisposeAsync()
+    {
+        gate.TrySetResult(); // If a test has failed, its silo would wait for the call for good.
+        return base.DisposeAsync();
     }
 
     protected override void Configure(ISiloBuilder silo, string version) => silo.UseTransactions()
