@@ -89,7 +89,7 @@ bool acks_keep_fresh(struct acks *acks, int64_t now_us)
     return acks->heard_us >= now_us - FRESH_US;
 }
 
-bool acks_others_know_overflow(const struct acks *acks)
+bool acks_others_are_new(const struct acks *acks)
 {
     return !store_is_shared(acks->store) || (acks->heard_us != INT64_MIN && acks->older_count == 0);
 }

@@ -40,8 +40,9 @@ int64_t acks_deadline_us(const struct acks *acks);
 /* Asks the other trackers each second while it is called. Returns whether they were heard in the last few seconds. */
 bool acks_keep_fresh(struct acks *acks, int64_t now_us);
 
-/* Whether every other tracker on the store knew overflows (PLACEMENT_OVERFLOW) when they were last heard. */
-bool acks_others_know_overflow(const struct acks *acks);
+/* Whether every other tracker on the store knew overflows (PLACEMENT_OVERFLOW) and balance by load when they were last
+ * heard. Both came with one release. */
+bool acks_others_are_new(const struct acks *acks);
 
 /* Looks at the callers of this tracker. */
 void acks_look(struct acks *acks);

@@ -122,7 +122,7 @@ static void look_at_shares(struct actor_types *types, const struct registry_type
 {
     const struct registry *registry = replica_registry(types->replica);
     struct type_shares shares = type_shares_make(registry, state, true);
-    bool may_overflow = acks_others_know_overflow(types->acks);
+    bool may_overflow = acks_others_are_new(types->acks);
     if (shares.overflow_version.len > 0 && store_is_shared(types->store)) {
         bool is_known = acks_keep_fresh(types->acks, now_us);
         wake_at(types, now_us + (is_known ? RETRY_US : ASK_EVERY_US));

@@ -170,7 +170,7 @@ static bool has_homes(const struct balancer *balancer)
     return registry_has_homes(replica_registry(balancer->replica));
 }
 
-void balancer_turn(struct balancer *balancer, int64_t now_us)
+void balancer_turn(struct balancer *balancer, struct acks *acks, int64_t now_us)
 {
     const struct registry *registry = replica_registry(balancer->replica);
     if (!has_homes(balancer)) {
@@ -178,12 +178,14 @@ void balancer_turn(struct balancer *balancer, int64_t now_us)
         return;
     }
     exchange_turn(&balancer->loads.exchange, now_us, EXCHANGE_EVERY_US);
+    acks_keep_fresh(acks, now_us);
     if (balancer->next_us > now_us) {
         return;
     }
     const bool may_plan = replica_may_plan_homes(balancer->replica);
     balancer->next_us = now_us + (may_plan || registry_homes_are_on_hold(registry) ? ROUND_US : RETRY_US);
-    if (may_plan && (begin_round(&balancer->loads, now_us) || has_unhealthy_silo(registry))) {
+    if (may_plan && acks_others_are_new(acks) &&
+        (begin_round(&balancer->loads, now_us) || has_unhealthy_silo(registry))) {
         run_round(balancer);
     }
 }

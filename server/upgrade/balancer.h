@@ -2,6 +2,7 @@
 #ifndef QVT_SERVER_UPGRADE_BALANCER_H
 #define QVT_SERVER_UPGRADE_BALANCER_H
 
+#include "server/upgrade/acks.h"
 #include "server/upgrade/loads.h"
 
 struct balancer {
@@ -15,7 +16,8 @@ struct balancer {
 void balancer_init(struct balancer *balancer, struct replica *replica, struct store *store, const char *tracker);
 void balancer_deinit(struct balancer *balancer);
 
-void balancer_turn(struct balancer *balancer, int64_t now_us);
+/* Moves nothing while the acks show an older tracker, because that one would move the slots back. */
+void balancer_turn(struct balancer *balancer, struct acks *acks, int64_t now_us);
 int64_t balancer_deadline_us(const struct balancer *balancer);
 
 #endif

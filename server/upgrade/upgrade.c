@@ -128,7 +128,7 @@ void upgrade_turn(struct upgrade *upgrade, int64_t now_us)
     builds_turn(&upgrade->builds, now_us);
     actor_types_turn(&upgrade->types, now_us);
     drains_turn(&upgrade->drains, now_us);
-    balancer_turn(&upgrade->balancer, now_us);
+    balancer_turn(&upgrade->balancer, &upgrade->drains.acks, now_us);
 }
 
 static int64_t earlier(int64_t a_us, int64_t b_us)

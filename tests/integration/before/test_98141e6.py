@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 from every_release import Data, Libraries, Trackers
@@ -196,6 +197,17 @@ class OneRedis(Case):
         self.assertEqual(200, self.today.curl("POST", "/v1/rollouts", replace).status)
         self.assertEqual("FORMAT", self.old.curl("PUT", "/v1/policy", {"policy": {"minReady": 1}}).reason)
         qvtctl(BEFORE, self.today, "rollout", "list")
+
+    def test_an_unhealthy_silo_keeps_its_slots_because_the_old_tracker_would_move_them_back(self):
+        homes_case.create(self.today)
+        silos = {name: homes_case.Silo(self.today, name) for name in "ab"}
+        for silo in silos.values():
+            self.addCleanup(silo.silence)
+        homes_case.HomesCase.settle(self, list(silos.values()), a=512, b=512)
+        silos["a"].health = homes_case.pb.Health(cpu_percent=100, memory_percent=99, latency_ms=5000)
+        until(lambda: self.today.curl("GET", "/v1/silos/a").json["silo"].get("unhealthy"))
+        time.sleep(6)  # the tracker looks at load and health every 5 s
+        self.assertEqual([], list(homes_case.homes(self.today).moves))
 
     def test_each_step_is_taken_once(self):
         self.start_rollout(BEFORE, self.old, "10%:1h,20%:1s,30%:1s,50%:1s,100%:1s")
