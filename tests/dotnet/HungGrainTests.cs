@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
 
 namespace Tests;
 
@@ -61,7 +62,8 @@ public sealed class HungGrainTests : SiloTest
         }
     }
 
-    protected override void Configure(ISiloBuilder silo, string version) => silo.Services.AddSingleton<ILoggerProvider>(log);
+    protected override void Configure(ISiloBuilder silo, string version) =>
+        silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = Wait.Patience).Services.AddSingleton<ILoggerProvider>(log);
 
     private async Task<IRisky[]> PutOnTheNewSilo(TestSilo caller, string[] keys)
     {

@@ -40,6 +40,21 @@ public sealed class ReleaseTests : SiloTest
         Assert.All(await Where(a, "counted"), silo => Assert.Equal("b", silo));
     }
 
+    // The tracker waits for calls only if it expects 8 actors in the share. Clients may call workers only through old silos.
+    [Fact]
+    public async Task AllStatelessWorkersOfATypeCountAsOneActor()
+    {
+        TestSilo a = await Start("a");
+        await a.Ask("worker", Keys);
+
+        // A heartbeat that knows of this grain comes after the calls.
+        await a.Grain("plain", "last").Ask();
+        a.Get<TrackerLink>().Lease.RenewNow();
+        await Wait.Until(async () => await RecordOf("a") is { Activity.Actors: 1 });
+        await Qvtctl("rollout start worker 2.0.0 --step-time 1h");
+        Assert.Equal(1u, (await RolloutOf("worker")).Rollout.ActorTypes[0].Baseline.Actors);
+    }
+
     [Fact]
     public async Task ARolloutThatRaisesAnInterfaceVersionWarns()
     {

@@ -13,8 +13,10 @@ internal sealed class CallFilter(GrainClasses classes, Activations activations, 
     private async Task CountAsync(IIncomingGrainCallContext context, GrainClass grainClass, Activation? grain)
     {
         CallCounter counter = grain?.Counter ?? link.Lease.Calls(grainClass.ActorType);
+        // Shares do not steer stateless workers. They count as one actor, so that the tracker does not wait for their calls.
+        GrainId actor = grain is null ? default : context.TargetId;
         bool isWork = CallOutcomes.IsWork(context);
-        RunningCall? timed = isWork && !CallOutcomes.IsEnumeration(context) ? counter.Begin(context.TargetId) : null;
+        RunningCall? timed = isWork && !CallOutcomes.IsEnumeration(context) ? counter.Begin(actor) : null;
         bool? failed = false;
         grain?.BeginCall();
         try
@@ -31,7 +33,7 @@ internal sealed class CallFilter(GrainClasses classes, Activations activations, 
         {
             if (isWork && failed is not null)
             {
-                (timed ?? counter.Begin(context.TargetId)).End(failed.Value);
+                (timed ?? counter.Begin(actor)).End(failed.Value);
             }
             grainClass.NoteCall();
             grain?.EndCall();
