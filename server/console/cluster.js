@@ -13,14 +13,15 @@ const OVERFLOW = '4294967295'; // in place of the number of a rollout
 let records = new Map();
 /** The same map, except during a walk: the page shows the old records until the new ones are complete. */
 let incoming = records;
-let edition = 0;
+/** Counts the changes of the records. */
+export let edition = 0;
 let control = new AbortController();
 
 /** @type {{ state: 'connecting' | 'live' | 'lost', heardAt?: Date, storeId?: string }} */
 export const connection = { state: 'connecting' };
 
 /** @param {Message<'RecordKey'>} record */
-const keyOf = record => `${record.kind} ${record.key}`;
+const keyOf = record => `${record.kind} ${record.key ?? ''}`;
 
 /** @param {Message<'WatchResponse'>} message */
 function apply({ reset, record, removed, walkEnd, change, position }) {
@@ -98,6 +99,8 @@ export const slotGroups = derived(() => [...records.values()].flatMap(({ key = '
 
 /** @param {string} key */
 export const siloNamed = key => records.get(keyOf({ kind: 'RECORD_KIND_SILO', key }))?.silo;
+/** @param {string} key an actor type, or empty for the cluster's default */
+export const policyNamed = key => records.get(keyOf({ kind: 'RECORD_KIND_POLICY', key }))?.policy;
 /** @param {string} key */
 export const typeState = key => records.get(keyOf({ kind: 'RECORD_KIND_ACTOR_TYPE', key }))?.actorType;
 
@@ -192,7 +195,7 @@ export const zoneOf = silo => silo.zoneId ?? 'no zone';
 
 /** Everything that is special about a silo, the most urgent first, or else `active`. @param {Silo} silo */
 export function statesOf(silo) {
-  if (!isAlive(silo)) return ['dead'];
+  if (!isAlive(silo)) return silo.suspect ? ['dead', 'fell silent'] : ['dead'];
   const special = [silo.suspect && 'suspect', silo.unhealthy && 'unhealthy',
     silo.status !== 'SILO_STATUS_ACTIVE' && words(silo.status),
     silo.scheduling !== 'SCHEDULING_SCHEDULABLE' && (isDrained(silo) ? 'drained' : words(silo.scheduling))].flatMap(state => state || []);

@@ -2,7 +2,7 @@
 
 export const byName = new Intl.Collator('en', { numeric: true }).compare;
 
-const ENUM = /^(SILO_STATUS|SCHEDULING|\w+?_(STATE|PHASE|RESULT|EVENT|REASON|MODE)|OTHER_CONTENTS|BAD_VERSION_ACTION|VERDICT|SELECTOR)_/;
+const ENUM = /^(SILO_STATUS|SCHEDULING|\w+?_(STATE|PHASE|RESULT|EVENT|REASON|MODE)|OTHER_CONTENTS|BAD_VERSION_ACTION|VERDICT|SELECTOR|BALANCE)_/;
 
 /** `SILO_STATUS_SHUTTING_DOWN` becomes `shutting down`. @param {string | number} name a number if the tracker has no name for it */
 export const words = (name = '') => String(name).replace(ENUM, '').replaceAll('_', ' ').toLowerCase();
@@ -23,7 +23,8 @@ export const percent = (basisPoints = 0) => `${Math.round(basisPoints) / 100}%`;
 export function duration(text = '0s') {
   const seconds = Math.ceil(parseFloat(text));
   if (seconds < 120) return `${seconds} s`;
-  return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 360) / 10} h`;
+  if (seconds < 7200) return `${Math.round(seconds / 60)} min`;
+  return seconds < 172800 ? `${Math.round(seconds / 360) / 10} h` : `${Math.round(seconds / 8640) / 10} d`;
 }
 
 /** @param {Message<'RolloutStep'>} step */
@@ -44,8 +45,15 @@ export const time = when => when && DATE.format(new Date(when));
 /** The time of day. It takes milliseconds since 1970. */
 export const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' }).format;
 
+export const HOUR_MS = 3600000;
+
+/** Whether less than so much time has passed since then. @param {number} ms @param {string} [when] */
+export const isWithin = (ms, when = '') => Date.now() - Date.parse(when) < ms;
+
 /** @param {string} [when] */
-export const ago = when => when && `${duration(`${Math.max(0, Date.now() - Date.parse(when)) / 1000}`)} ago`;
+export const age = when => when && duration(`${Math.max(0, Date.now() - Date.parse(when)) / 1000}`);
+/** @param {string} [when] */
+export const ago = when => when && `${age(when)} ago`;
 
 /** @param {{ address?: string, port?: number }} silo */
 export const endpoint = ({ address = '', port }) => /^[^[]*:/.test(address) ? `[${address}]:${port}` : `${address}:${port}`;

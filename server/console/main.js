@@ -16,11 +16,14 @@ import { rolloutView } from './view_rollout.js';
 import { drainsView, rolloutsView } from './view_rollouts.js';
 import { siloView } from './view_silo.js';
 import { silosView } from './view_silos.js';
+import { typesView, typeView } from './view_type.js';
 
 const VIEWS = [
   { name: 'overview', title: 'Overview', show: overview },
   { name: 'silos', title: 'Silos', show: silosView },
   { name: 'silo', title: 'Silo', show: siloView, under: 'silos' },
+  { name: 'types', title: 'Types', show: typesView },
+  { name: 'type', title: 'Actor type', show: typeView, under: 'types' },
   { name: 'rollouts', title: 'Rollouts', show: rolloutsView },
   { name: 'rollout', title: 'Rollout', show: rolloutView, under: 'rollouts' },
   { name: 'drains', title: 'Drains', show: drainsView },

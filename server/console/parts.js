@@ -1,6 +1,6 @@
 // The pieces that several views use.
 import { clusterName } from './api.js';
-import { identity, statesOf, versionsByType } from './cluster.js';
+import { identity, statesOf, versionsByType, wasRolledBack } from './cluster.js';
 import { h } from './dom.js';
 import { number, shellWord, versionKey, words } from './format.js';
 import { boundTo, parameter, setParameters, to } from './route.js';
@@ -12,10 +12,26 @@ const TONES = {
   active: 'good', completed: 'good', safe: 'good', empty: 'good', 'not worse': 'good', current: 'good', live: 'good',
   joining: 'busy', running: 'busy', draining: 'busy', staged: 'busy', 'shutting down': 'busy',
   announced: 'busy', unreachable: 'busy', emptying: 'busy', moving: 'busy', overdue: 'bad', 'target of a rollout': 'busy',
-  unhealthy: 'warn', cordoned: 'warn', paused: 'warn', degraded: 'warn', 'rolled back': 'warn', forced: 'warn', 'other build': 'bad',
+  cordoned: 'held', unhealthy: 'warn', paused: 'warn', degraded: 'warn', 'rolled back': 'warn', forced: 'warn', 'other build': 'bad',
   suspect: 'bad', frozen: 'bad', blocked: 'bad', 'timed out': 'bad', 'fails more': 'bad', slower: 'bad', lost: 'bad',
   'gets no silo': 'bad', crashes: 'bad', stalled: 'warn', 'under suspicion': 'warn', 'waits for approval': 'warn',
+  crashed: 'bad', 'fell silent': 'bad', 'saves fail': 'warn', 'rollout running': 'busy', 'rollout paused': 'warn', 'rollout frozen': 'bad',
+  "the type's policy": 'busy',
 };
+
+/** @type {Record<string, string>} */
+const REASONS = {
+  'not active': 'It is joining or shutting down.', version: "The policy does not accept its version for the caller's.",
+  prerelease: 'Its version is a pre-release.', fingerprint: 'It has another contract.', selector: 'The selector of the policy prefers other versions.',
+  rollout: 'The actor belongs to another version.', 'state schema': 'It cannot read the saved states.',
+  'unknown type': 'No silo has this type.', 'no compatible version': "No silo has a version that the policy accepts for the caller's.",
+  'all draining': 'All silos of the type are draining.', 'all staged': 'All silos of the type are staged.', 'all dead': 'All silos of the type are dead.',
+  'none eligible': 'No silo of the type takes new actors.',
+  'no home': 'No living silo holds its slot. The tracker gives the slot away when no earlier lease can hold.',
+};
+
+/** Why a find is empty, or why it leaves a silo out. @param {string} [name] */
+export const emptyReason = name => REASONS[words(name)] ?? `It is ${words(name)}.`;
 
 /** @param {string} state */
 export const toneOf = state => TONES[state] ?? 'plain';
@@ -25,6 +41,8 @@ export const badge = state => h(`span.badge.${toneOf(state)}`, {}, state);
 export const siloBadges = silo => statesOf(silo).map(state => [badge(state), ' ']);
 /** @param {string} id */
 export const siloLink = id => h('a', { href: to('silo', { id }), title: id }, id);
+/** @param {string} name */
+export const typeLink = name => h('a', { href: to('type', { name }) }, name);
 /** @param {Content[]} text */
 export const note = (...text) => h('p.muted', {}, text);
 /** @param {Content[]} content */
@@ -57,6 +75,13 @@ export function colourOf(type, version) {
 /** @param {string} type @param {string} version */
 export const versionChip = (type, version = '') => h(`span.version.${colourOf(type, version)}`, {}, version);
 
+/** @param {Message<'ActorTypeVersion'>} entry */
+export const versionState = ({ actorType, version, state }) => badge(
+  wasRolledBack(actorType, version) ? 'rolled back' : words(state).replace('ramping', 'target of a rollout'));
+
+/** A small bar beside a number. @param {number} part from 0 to 1 @param {string} text */
+export const meter = (part, text) => h('span.meter', { '--done': part }, text);
+
 export const legend = () => row(h('span.key.older0', {}, 'older'), h('span.key.current', {}, 'current'), h('span.key.newer0', {}, 'newer'),
   h('span.key.plain', {}, 'not offered'));
 
@@ -65,10 +90,10 @@ export const bar = parts => h('div', {},
   h('div.bar', {}, parts.map(part => h(`span.${part.colour}`, { '--size': part.size }))),
   row(parts.map(({ colour, href, text }) => h(`a.key.${colour}`, { href }, text))));
 
-/** @param {string} label @param {string[]} columns @param {Content[][]} rows @param {string} [ifEmpty] */
-export function table(label, columns, rows, ifEmpty) {
+/** @param {string} label @param {string[]} columns @param {Content[][]} rows @param {string} [ifEmpty] @param {number} atFirst so many rows */
+export function table(label, columns, rows, ifEmpty, atFirst = ROWS_AT_ONCE) {
   if (rows.length === 0) return ifEmpty && note(ifEmpty);
-  const most = Number(parameter('rows')) || ROWS_AT_ONCE;
+  const most = Number(parameter('rows')) || atFirst;
   return [
     h('div.scroll', { tabindex: 0, role: 'group', 'aria-label': label }, h('table', {},
       h('thead', {}, h('tr', {}, columns.map(column => h('th', { scope: 'col' }, column)))),

@@ -1,17 +1,20 @@
 // What needs attention, and what to do about it. The tone `plain` marks what is only good to know.
 import { cancelDrain, cancelMove, cordon, drain, resumeExpiry, rolloutActions, unregister } from './actions.js';
 import {
-  basisPointsOf, blockedLinks, derived, drainOf, isAlive, isDrained, isOpen, isUnsaved, lacksApproval, lastRollout, livingSilos, moreTypes, nameOf,
-  overflows, progressOf, rolledBackTypes, rollouts, silos, slotGroups, status, targetOf, typeStates, versions, versionsByType, warningsOf, wasRolledBack,
+  basisPointsOf, blockedLinks, derived, drainOf, isAlive, isDrained, isOpen, isStopped, isUnsaved, lacksApproval, lastRollout, livingSilos, moreTypes,
+  nameOf, overflows, progressOf, rolledBackTypes, rollouts, silos, slotGroups, status, targetOf, typeStates, versions, versionsByType, warningsOf,
+  wasRolledBack,
 } from './cluster.js';
 import { h } from './dom.js';
-import { count, duration, endpoint, fingerprint, firstFew, getOrAdd, groupBy, number, percent, sentence, time, versionKey } from './format.js';
-import { askedFor, callerList } from './parts.js';
+import {
+  count, duration, endpoint, fingerprint, firstFew, getOrAdd, groupBy, HOUR_MS, isWithin, number, percent, sentence, time, versionKey,
+} from './format.js';
+import { askedFor, typeLink } from './parts.js';
 import { to } from './route.js';
 
 /** @type {Tone[]} */
 const URGENCY = ['bad', 'warn', 'plain'];
-const HOUR_MS = 3600000;
+const FRESH_MS = 600000; // so long a dead silo needs attention
 
 /** For each actor type, when a silo with it last died. */
 const lastDeaths = derived(() => new Map(silos().flatMap(silo => silo.deadSince ? { silo, at: Date.parse(silo.deadSince) } : [])
@@ -74,7 +77,7 @@ const pageLink = (rollout, text) => h('a', { href: to('rollout', { number: rollo
 
 /** Whether a finding has rolled it back within the last hour, and no later release has followed. @param {Rollout} rollout */
 const isJustRolledBack = rollout => rollout.state === 'ROLLOUT_STATE_ROLLED_BACK' && rollout.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK'
-  && decisionOf(rollout) && Date.now() - Date.parse(rollout.changedAt ?? '') < HOUR_MS && lastRollout(rollout.actorTypes[0].actorType) === rollout;
+  && decisionOf(rollout) && isWithin(HOUR_MS, rollout.changedAt) && lastRollout(rollout.actorTypes[0].actorType) === rollout;
 
 /** @returns {Generator<Problem>} */
 function* ofRollouts() {
@@ -101,6 +104,22 @@ function* ofRollouts() {
       yield { tone: 'warn', title: `${name} waits for silos`,
         advice: `Start ${count(targetSilosNeeded - targetSilos, 'more silo')} with this version, or roll back.` };
     }
+  }
+}
+
+/** Silos that were suspect when they died, and crashes that have not stopped their rollout yet. @returns {Generator<Problem>} */
+function* ofCrashes() {
+  const silent = silos().filter(silo => !isAlive(silo) && silo.suspect && isWithin(HOUR_MS, silo.deadSince));
+  if (silent.length > 0) {
+    yield { tone: silent.some(silo => isWithin(FRESH_MS, silo.deadSince)) ? 'warn' : 'plain', silos: silent,
+      title: `${count(silent.length, 'silo has', 'silos have')} crashed or lost the network in the last hour`,
+      advice: 'Heartbeats were missing before the end. Read the log of the process, and start it again.' };
+  }
+  for (const rollout of rollouts().filter(one => isOpen(one) && !isStopped(one))) {
+    const { count: crashes = 0, accepted = 0, siloId } = rollout.crashes ?? {};
+    if (crashes <= accepted) continue;
+    yield { tone: 'warn', title: `${siloId} crashed in the rollout of ${nameOf(rollout)}`, silos: silos().filter(silo => silo.siloId === siloId),
+      advice: [crashesOf(rollout), ' Read its log. ', pageLink(rollout, 'See the rollout')] };
   }
 }
 
@@ -150,7 +169,8 @@ function* ofCallers() {
   const unserved = all.filter(one => one.unserved && parseFloat(one.unservedAgo ?? '0s') < 60
     && (versionsByType().get(one.actorType)?.some(version => version.eligibleSilos) ?? one.unserved === 'EMPTY_REASON_UNKNOWN_TYPE'));
   if (unserved.length > 0) {
-    const examples = unserved.slice(0, 3).map(one => `${callerList(one.callers.slice(0, 1))} asks for ${one.actorType ?? 'other types'}, ${askedFor(one)}. `);
+    const examples = unserved.slice(0, 3).map(one => [h('strong', {}, one.callers[0]?.name ?? 'An unnamed caller'), ' asks for ',
+      one.actorType ? typeLink(one.actorType) : 'other types', `, ${askedFor(one)}. `]);
     yield { tone: 'bad', title: 'Callers get no silo', advice: [...examples, 'Start silos that can serve them, or change the policy. ', link, '.'] };
   }
   if (all.some(one => one.rest)) {
@@ -253,7 +273,7 @@ function* ofSilos() {
 function* ofZones() {
   for (const [zone, members] of groupBy(silos(), silo => silo.zoneId)) {
     if (!zone || members.some(isAlive)) continue;
-    yield { tone: members.some(silo => Date.now() - Date.parse(silo.deadSince ?? '') < HOUR_MS) ? 'warn' : 'plain', silos: members,
+    yield { tone: members.some(silo => isWithin(HOUR_MS, silo.deadSince)) ? 'warn' : 'plain', silos: members,
       title: `The zone ${zone} has no living silo`, advice: 'The other zones carry its load. Start silos there, unless you have given the zone up.' };
   }
 }
@@ -266,7 +286,7 @@ function* ofMoves() {
     yield { tone: 'bad', title: `${count(slots.length, 'move')} of ${type} ${slots.length === 1 ? 'is' : 'are'} stuck`,
       silos: silos().filter(silo => parties.has(silo.incarnation)), actions: slots.length === 1 && !groups[0].cancelled ? [cancelMove(type, slots[0])] : [],
       advice: ['Messages for these actors wait. Read the logs of these silos, or ',
-        h('a', { href: to('actor', { type }) }, 'cancel the moves'), '. If the holder does not react to that, stop its process.'] };
+        h('a', { href: to('type', { name: type }) }, 'cancel the moves'), '. If the holder does not react to that, stop its process.'] };
   }
   for (const [type, groups] of groupBy(slotGroups().filter(isUnsaved), group => group.type)) {
     yield { tone: 'warn', title: `${count(groups.flatMap(group => group.slots).length, 'slot')} of ${type} cannot move, because saves fail`,
@@ -281,7 +301,7 @@ function* ofMoves() {
 }
 
 /** The most urgent first. */
-export const problems = () => [...ofTracker(), ...ofRollouts(), ...ofShares(), ...ofTypes(), ...ofCallers(), ...ofLostTypes(),
+export const problems = () => [...ofTracker(), ...ofRollouts(), ...ofCrashes(), ...ofShares(), ...ofTypes(), ...ofCallers(), ...ofLostTypes(),
   ...ofContents(), ...ofMoves(), ...ofSilos(), ...ofZones()].sort((a, b) => URGENCY.indexOf(a.tone) - URGENCY.indexOf(b.tone));
 
 /** @param {Problem} problem */

@@ -35,7 +35,7 @@ declare global {
 
   interface Tag { name: string, attributes: Record<string, unknown>, children: Content[] }
   type Content = Tag | string | number | false | undefined | Content[];
-  type Tone = 'good' | 'warn' | 'bad' | 'busy' | 'plain';
+  type Tone = 'good' | 'warn' | 'bad' | 'busy' | 'held' | 'plain';
 
   /** One write, as a request and as a command of qvtctl. */
   interface Write {

@@ -1,29 +1,15 @@
 // Where an actor lives, and why.
 import { cancelMove, freeSlot, moveActor } from './actions.js';
-import { ask, askFor } from './answers.js';
+import { ask } from './answers.js';
 import { inCluster, read } from './api.js';
-import { homedTypes, overflows, slotGroups, typeState, versionsByType } from './cluster.js';
+import { overflows, slotGroups, typeState, versionsByType } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
-import { endpoint, percent, words } from './format.js';
-import { badge, card, command, field, heading, note, options, row, siloLink, table, versionChip, whenAnswered } from './parts.js';
+import { endpoint, percent } from './format.js';
+import { badge, card, command, emptyReason, field, heading, note, options, siloLink, table, typeLink, versionChip, whenAnswered } from './parts.js';
 import { boundTo, parameter, setParameters } from './route.js';
 
-/** @type {Record<string, string>} */
-const REASONS = {
-  'not active': 'It is joining or shutting down.', version: "The policy does not accept its version for the caller's.",
-  prerelease: 'Its version is a pre-release.', fingerprint: 'It has another contract.', selector: 'The selector of the policy prefers other versions.',
-  rollout: 'The actor belongs to another version.', 'state schema': 'It cannot read the saved states.',
-  'unknown type': 'No silo has this type.', 'no compatible version': "No silo has a version that the policy accepts for the caller's.",
-  'all draining': 'All silos of the type are draining.', 'all staged': 'All silos of the type are staged.', 'all dead': 'All silos of the type are dead.',
-  'none eligible': 'No silo of the type takes new actors.',
-  'no home': 'No living silo holds its slot. The tracker gives the slot away when no earlier lease can hold.',
-};
-
 let submits = 0;
-
-/** @param {string} [name] */
-const reason = name => REASONS[words(name)] ?? `It is ${words(name)}.`;
 
 /** @param {string} type @param {number} slot */
 const isPinned = (type, slot) => slotGroups().some(group => group.pinned && group.type === type && group.slots.includes(slot));
@@ -35,7 +21,7 @@ const homeActions = (type, id, holder, { slot = 0, moving }) => moving ? [cancel
 /** @param {string} type @param {Message<'Home'>} home */
 function whyHome(type, { slot = 0, term, targetSiloId }) {
   return [`Its id falls into slot ${slot} of 1,024, and this silo holds the slot (term ${term}). `,
-    isPinned(type, slot) ? 'An operator has pinned the slot.' : 'The tracker spreads the slots evenly over the eligible silos.',
+    isPinned(type, slot) ? 'An operator has pinned the slot.' : 'The tracker spreads the slots over the eligible silos.',
     targetSiloId && [' The slot is moving to ', siloLink(targetSiloId), ', and messages wait until it is there.']];
 }
 
@@ -51,8 +37,8 @@ function whyVersion(type, { silos, otherVersion, home }) {
 
 /** @param {string} type @param {string} id @param {Message<'FindCompatibleSilosResponse'>} found */
 function place(type, id, found) {
-  const { silos, home, emptyReason } = found;
-  if (silos.length === 0) return card(`No silo can serve ${id}`, h('p.notice.bad', {}, reason(emptyReason)));
+  const { silos, home } = found;
+  if (silos.length === 0) return card(`No silo can serve ${id}`, h('p.notice.bad', {}, emptyReason(found.emptyReason)));
   return card(home ? `${id} lives on ${silos[0].siloId}` : `${id} may run on these silos`,
     h('p', {}, home ? whyHome(type, home) : 'For this type, your actor framework chooses among them, and the tracker does not learn which one.',
       ' ', whyVersion(type, found)),
@@ -69,27 +55,9 @@ function result(type, actorId, version) {
     () => read(inCluster('actor-types', type, 'compatible-silos'), { actorId, version, explain: 'true', caller: 'console' }), version ? [] : ['change']);
   return [
     whenAnswered(answer, found => [place(type, actorId, found), found.dropped.length > 0 && card('Why not elsewhere', table('Silos that were ruled out',
-      ['Silo', 'Version', 'Reason'], found.dropped.map(silo => [siloLink(silo.siloId), versionChip(type, silo.version), reason(silo.reason)])))]),
+      ['Silo', 'Version', 'Reason'], found.dropped.map(silo => [siloLink(silo.siloId), versionChip(type, silo.version), emptyReason(silo.reason)])))]),
     command('find', [type], { 'actor-id': actorId, version, explain: true }),
   ];
-}
-
-/** Who holds the slots of a type, and which are moving. @param {string} type */
-function homes(type) {
-  /** @type {Answer<Message<'GetHomesResponse'>>} */
-  const answer = askFor('actor-types', type, 'homes');
-  /** @param {string} [id] */
-  const silo = id => id ? siloLink(id) : 'an ended process';
-  return card(`Homes of ${type}`, note('Each actor falls into one of 1,024 slots, and runs on the silo that holds the slot.'),
-    whenAnswered(answer, ({ silos, moves, waitsFor, blockedLinks }) => [waitsFor && h('p.notice.warn', {}, `Slots wait: ${waitsFor}`),
-      table('Blocked links', ['Blocked from', 'To', 'Peer port'], blockedLinks.map(({ fromSiloId, toSiloId, address, peerPort }) => [
-        silo(fromSiloId), silo(toSiloId), endpoint({ address, port: peerPort })])),
-      table('Moves', ['Moving slot', 'From', 'To', 'State'], moves.map(({ slot = 0, fromSiloId, toSiloId, overdue, cancelled }) => [
-        slot, silo(fromSiloId), silo(toSiloId),
-        row(badge(overdue ? 'overdue' : 'moving'), cancelled ? 'The holder is asked to give up.' : buttons([cancelMove(type, slot)]))])),
-      table('Holders', ['Silo', 'Version', 'Slots', 'Leaving', 'Arriving', 'Pinned'], silos.map(one => [
-        silo(one.siloId), versionChip(type, one.version), one.slots ?? 0, one.leaving, one.arriving, one.pinned]))]),
-    command('homes', [type]));
 }
 
 /** @param {Event & { target: HTMLFormElement }} event */
@@ -110,6 +78,6 @@ export function actorView() {
       field("Caller's version (optional)", h('input', { name: 'version', value: version })), h('button.primary', {}, 'Find')),
     note('The tracker counts this as a find by the caller "console". With a version, the answer is not live: press Find again.')),
     type && id && result(type, id, version.trim()),
-    homedTypes().includes(type || types[0]) && homes(type || types[0]),
+    type && h('p', {}, 'The page of ', typeLink(type), ' shows its versions, silos and homes.'),
   ];
 }

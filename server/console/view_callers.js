@@ -1,19 +1,16 @@
 // Who asks for which version.
-import { versions, wasRolledBack } from './cluster.js';
+import { versions } from './cluster.js';
 import { h } from './dom.js';
-import { byName, number, words } from './format.js';
-import { askedFor, badge, callerList, command, heading, note, search, table, versionChip } from './parts.js';
+import { byName, number } from './format.js';
+import { askedFor, badge, callerList, command, heading, note, search, table, typeLink, versionChip, versionState } from './parts.js';
 import { searchTest, to } from './route.js';
-
-/** @param {string} type @param {string} version @param {string} state */
-const stateText = (type, version, state) => wasRolledBack(type, version) ? 'rolled back' : state.replace('ramping', 'target of a rollout');
 
 /** @param {Message<'ActorTypeVersion'>} entry */
 function cellsOf(entry) {
-  const { actorType = 'other types', version, state, silos, eligibleSilos, callers, unserved } = entry;
+  const { actorType, version, silos, eligibleSilos, callers, unserved } = entry;
   return [
-    actorType, version ? versionChip(actorType, version) : askedFor(entry),
-    [version && badge(stateText(actorType, version, words(state))), ' ', unserved && badge('gets no silo')],
+    actorType ? typeLink(actorType) : 'other types', version ? versionChip(actorType, version) : askedFor(entry),
+    [version && versionState(entry), ' ', unserved && badge('gets no silo')],
     version && h('a', { href: to('silos', { q: `${actorType} ${version}` }) }, `${number(eligibleSilos)} of ${number(silos)}`),
     callerList(callers) || note('nobody asked for this version')];
 }

@@ -5,7 +5,7 @@ import { drainOf, isAlive, siloNamed } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
 import { ago, count, duration, endpoint, fingerprint, time, words } from './format.js';
-import { badge, card, command, facts, heading, note, siloBadges, siloLink, table, versionChip } from './parts.js';
+import { badge, card, command, facts, heading, note, siloBadges, siloLink, table, typeLink, versionChip } from './parts.js';
 import { problems } from './problems.js';
 import { parameter, to } from './route.js';
 import { stopCheck } from './stop.js';
@@ -42,7 +42,7 @@ export function siloView() {
       isAlive(silo) && card('May I stop this silo?', stopCheck([silo.siloId]), command('silo can-stop', [silo.siloId]))),
     card('Actor types', table('Actor types', ['Type', 'Version', 'Contract fingerprint', 'Build', 'State schema'],
       Object.entries(silo.actorTypeVersions).map(([type, { version, contractFingerprint, buildId, stateSchema: schema }]) => [
-        type, versionChip(type, version), h('code', {}, fingerprint(contractFingerprint)), buildId ?? silo.buildId,
+        typeLink(type), versionChip(type, version), h('code', {}, fingerprint(contractFingerprint)), buildId ?? silo.buildId,
         schema && `reads ${schema.readsMin ?? 0} to ${schema.readsMax ?? 0}, writes ${schema.writes ?? 0}`]), 'It has registered no versions.')),
   ];
 }

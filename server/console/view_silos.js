@@ -1,48 +1,86 @@
-// The matrix of silos and actor types. Only the cells in sight are in the document.
-import { derived, isAlive, silos, statesOf, zoneOf } from './cluster.js';
+// The matrix of silos and actor types: one table for each service, in one box that scrolls. Only the cells in sight are in the document.
+import { services, versionOf } from './builds.js';
+import { crashList, derived, edition, isAlive, isOpen, rollouts, silos, statesOf, zoneOf } from './cluster.js';
 import { h, redraw } from './dom.js';
-import { byName, count, endpoint, number } from './format.js';
-import { badge, card, command, heading, legend, note, options, search, siloBadges, siloLink, versionChip } from './parts.js';
+import { age, byName, count, endpoint, groupBy, number, time } from './format.js';
+import { askLoads } from './loads.js';
+import { badge, card, command, heading, legend, meter, note, options, search, siloBadges, siloLink, typeLink, versionChip } from './parts.js';
 import { hasOtherBuild } from './problems.js';
 import { boundTo, parameter, searchWords, setParameters } from './route.js';
 import { stopCheck } from './stop.js';
+
+/** @typedef {{ key: string, name: string, rows: Silo[], columns: string[][] }} Section the types of a column have the same versions */
+/** @typedef {{ name: string, px: number, cell: (silo: Silo) => Content }} Detail a column before those of the types */
 
 const ROW_PX = 34;
 const LETTER_PX = 7.5;
 const SPARE = 4; // rows and columns that are drawn out of sight, so that the Tab key finds a next row
 const STEP_PX = 240; // the drawn cells change only after so much scrolling
+const TYPES_APART = 4; // if a service has more types, those with the same versions share a column
 
 let drawnFor = '';
 
 /** @param {(silo: Silo) => string | string[]} valuesOf */
 const distinct = valuesOf => derived(() => [...new Set(silos().flatMap(valuesOf))].sort(byName));
-const allTypes = distinct(silo => Object.keys(silo.actorTypeVersions));
 const allZones = distinct(zoneOf);
 const allStates = distinct(statesOf);
+const crashedIds = derived(() => new Set(rollouts().filter(isOpen).flatMap(crashList).map(crash => crash.siloId)));
 
 /** @param {Silo} silo */
-const textOf = silo => [silo.siloId, zoneOf(silo), endpoint(silo), ...statesOf(silo),
+const textOf = silo => [silo.siloId, zoneOf(silo), endpoint(silo), silo.buildId, ...statesOf(silo),
   ...Object.entries(silo.labels).map(label => label.join('='))].join(' ').toLowerCase();
 
-/** Words that are part of a type's name choose the columns. A silo must have each word, in its own text or in these columns. */
-function select() {
-  const [wanted, zone, state] = [searchWords(), parameter('zone'), parameter('state')];
-  const named = allTypes().filter(type => wanted.some(word => !/^[\d.]+$/.test(word) && type.toLowerCase().includes(word)));
-  const types = named.length > 0 ? named : allTypes();
-  /** @param {Silo} silo @param {string} word */
-  const has = (silo, word) => textOf(silo).includes(word) || named.some(type => silo.actorTypeVersions[type]?.version && type.toLowerCase().includes(word))
-    || types.some(type => silo.actorTypeVersions[type]?.version?.toLowerCase().startsWith(word));
-  const rows = silos().filter(silo => (!zone || zoneOf(silo) === zone) && (!state || statesOf(silo).includes(state))
-    && wanted.every(word => has(silo, word)));
-  return { types, rows };
+/** @param {Silo[]} rows @param {string[]} types */
+function columnsOf(rows, types) {
+  const filled = types.filter(type => rows.some(silo => versionOf(silo, type)));
+  return [...groupBy(filled, type => filled.length > TYPES_APART ? rows.map(silo => versionOf(silo, type)).join() : type).values()];
 }
+
+/**
+ * Words that are part of a type's name choose the columns. A silo must have each word, in its own text or in these columns.
+ * @param {import('./builds.js').Service} service @returns {Section}
+ */
+function select({ key, name, types, silos: members }) {
+  const [wanted, zone, state] = [searchWords(), parameter('zone'), parameter('state')];
+  const named = types.filter(type => wanted.some(word => !/^[\d.]+$/.test(word) && type.toLowerCase().includes(word)));
+  const shown = named.length > 0 ? named : types;
+  /** @param {Silo} silo @param {string} word */
+  const has = (silo, word) => textOf(silo).includes(word) || named.some(type => versionOf(silo, type) && type.toLowerCase().includes(word))
+    || shown.some(type => versionOf(silo, type)?.toLowerCase().startsWith(word));
+  const rows = members.filter(silo => (!zone || zoneOf(silo) === zone) && (!state || statesOf(silo).includes(state))
+    && wanted.every(word => has(silo, word)));
+  return { key, name, rows, columns: columnsOf(rows, shown) };
+}
+
+const selection = derived(() => services().filter(({ name }) => [name, ''].includes(parameter('service'))).map(select).filter(({ rows }) => rows.length > 0),
+  () => `${edition} ${location.hash}`);
 
 /** The width of a column that fits the longest of these names, within limits. @param {string[]} names */
 const widthFor = names => Math.min(260, 12 + LETTER_PX * names.reduce((most, name) => Math.max(most, name.length), 9));
 
+/** A column is left out if no silo has a value for it. @param {Silo[]} rows @returns {Detail[]} */
+function detailsOf(rows) {
+  const loadOf = askLoads();
+  /** @param {string} name @param {number} px @param {(silo: Silo) => Content} cell */
+  const ifAny = (name, px, cell) => rows.some(cell) ? [{ name, px, cell }] : [];
+  /** @param {string} name @param {(silo: Silo) => string | undefined} cell */
+  const ofText = (name, cell) => ifAny(name, 8 + widthFor(rows.map(silo => cell(silo) ?? '')), cell);
+  /** @param {import('./loads.js').Load} load */
+  const processor = ({ cpuPercent }) => cpuPercent !== undefined && meter(cpuPercent / 100, `${Math.round(cpuPercent)}%`);
+  /** @param {import('./loads.js').Load} load */
+  const actors = ({ actors: all }) => all !== undefined && number(all);
+  return [
+    { name: 'State', px: 180, cell: silo => [
+      hasOtherBuild(silo) && [badge('other build'), ' '], isAlive(silo) && crashedIds().has(silo.siloId) && [badge('crashed'), ' '], siloBadges(silo)] },
+    ...ofText('Zone', silo => silo.zoneId), ...ofText('Build', silo => silo.buildId),
+    ...ifAny('Processor', 125, silo => isAlive(silo) && processor(loadOf(silo))), ...ifAny('Actors', 75, silo => isAlive(silo) && actors(loadOf(silo))),
+    ...ifAny('Age', 70, silo => isAlive(silo) && h('span', { title: time(silo.registeredAt) }, age(silo.registeredAt))),
+  ];
+}
+
 /**
  * The rows or columns that are drawn, and how many are left out before and after them.
- * @template T @param {T[]} items @param {number} itemPx @param {number} scrolledPx @param {number} windowPx
+ * @template T @param {T[]} items @param {number} itemPx @param {number} scrolledPx below 0 if the items begin later @param {number} windowPx
  */
 function inSight(items, itemPx, scrolledPx, windowPx) {
   const most = Math.ceil((windowPx + STEP_PX) / itemPx) + SPARE;
@@ -57,33 +95,55 @@ function scrolled() {
 
 const onscroll = () => scrolled().join() === drawnFor || redraw();
 
-/** @param {Silo[]} silos @param {string[]} types */
-function matrix(silos, types) {
-  const [scrollTop, scrollLeft] = scrolled();
-  drawnFor = [scrollTop, scrollLeft].join();
-  const typePx = widthFor(types);
-  const rows = inSight(silos, ROW_PX, scrollTop, innerHeight);
-  const columns = inSight(types, typePx, scrollLeft, innerWidth);
-  /** @param {string} tag @param {number} px */
-  const gap = (tag, px) => px > 0 && h(tag, { 'aria-hidden': 'true', '--size': `${px}px` });
-  /** @param {(type: string, place: Tag['attributes']) => Tag} cell */
+/** @param {string} tag @param {number} px */
+const gap = (tag, px) => px > 0 && h(tag, { 'aria-hidden': 'true', '--size': `${px}px` });
+
+/** @param {string[]} types */
+const othersText = types => types.length > 1 ? ` +${number(types.length - 1)}` : '';
+
+/**
+ * @param {Section} section @param {Detail[]} details
+ * @param {{ siloPx: number, typePx: number, top: number, left: number }} layout `top` and `left` say how far its versions are scrolled
+ */
+function serviceTable({ key, name, rows: members, columns: all }, details, { siloPx, typePx, top, left }) {
+  const rows = inSight(members, ROW_PX, top, innerHeight);
+  const columns = inSight(all, typePx, left, innerWidth);
+  /** The last cell takes the room that is left. @param {(types: string[], place: Tag['attributes']) => Tag} cell */
   const cells = cell => [gap('td', columns.before * typePx),
-    columns.drawn.map((type, index) => cell(type, { key: `type ${type}`, 'aria-colindex': columns.before + index + 4 })), gap('td', columns.after * typePx)];
-  /** @param {string} name @param {Tag['attributes']} place @param {number} px */
-  const head = (name, place, px = typePx) => h('th', { scope: 'col', title: name, '--size': `${px}px`, ...place }, name);
+    columns.drawn.map((types, index) => cell(types, { key: `type ${types[0]}`, 'aria-colindex': columns.before + index + details.length + 2 })),
+    gap('td', columns.after * typePx), h('td.rest', { 'aria-hidden': 'true' })];
   /** @param {Silo} silo @param {number} index */
   const siloRow = (silo, index) => h(isAlive(silo) ? 'tr' : 'tr.dead', { key: `silo ${silo.siloId}`, 'aria-rowindex': rows.before + index + 2 },
-    h('th', { scope: 'row' }, siloLink(silo.siloId)),
-    h('td', {}, hasOtherBuild(silo) && [badge('other build'), ' '], siloBadges(silo)), h('td', {}, silo.zoneId),
-    cells((type, place) => {
-      const version = silo.actorTypeVersions[type]?.version;
-      return h(version?.length * LETTER_PX > typePx - 8 ? 'td.long' : 'td', { title: version, ...place }, version && versionChip(type, version));
+    h('th', { scope: 'row' }, siloLink(silo.siloId)), details.map(({ name: key, cell }) => h('td.detail', { key }, cell(silo))),
+    cells(([type], place) => {
+      const version = versionOf(silo, type) ?? '';
+      return h(version.length * LETTER_PX > typePx - 8 ? 'td.long' : 'td', { title: version, ...place }, version && versionChip(type, version));
     }));
-  return h('div.matrix', { tabindex: 0, role: 'group', 'aria-label': 'Versions by silo and actor type', onscroll, '--size': `${ROW_PX}px` },
-    h('table', { 'aria-rowcount': silos.length + 1, 'aria-colcount': types.length + 3 },
-      h('thead', {}, h('tr', { 'aria-rowindex': 1 },
-        head('Silo', {}, 30 + widthFor(silos.map(silo => silo.siloId))), head('State', {}, 180), head('Zone', {}, 115), cells(head))),
-      h('tbody', {}, gap('tr', rows.before * ROW_PX), rows.drawn.map(siloRow), gap('tr', rows.after * ROW_PX))));
+  return h('table', { key, 'aria-label': name, 'aria-rowcount': members.length + 1, 'aria-colcount': all.length + details.length + 1 },
+    h('thead', {}, h('tr', { 'aria-rowindex': 1 },
+      h('th', { scope: 'col', title: name, '--size': `${siloPx}px` }, h('strong', {}, name), ` · ${number(members.length)}`),
+      details.map(({ name: key, px }) => h('th.detail', { key, scope: 'col', '--size': `${px}px` }, key)),
+      cells((types, place) => h('th', { scope: 'col', title: types.join(', '), '--size': `${typePx}px`, ...place }, typeLink(types[0]), othersText(types))))),
+    h('tbody', {}, gap('tr', rows.before * ROW_PX), rows.drawn.map(siloRow), gap('tr', rows.after * ROW_PX)));
+}
+
+/** A table that is far out of sight is only a gap. @param {Section[]} sections @param {Silo[]} rows of all sections */
+function matrix(sections, rows) {
+  const [scrollTop, scrollLeft] = scrolled();
+  drawnFor = [scrollTop, scrollLeft].join();
+  const details = detailsOf(rows);
+  const siloPx = 30 + widthFor([...rows.map(silo => silo.siloId), ...sections.map(section => `${section.name} · ${section.rows.length}`)]);
+  const typePx = widthFor(sections.flatMap(section => section.columns.map(types => types[0] + othersText(types))));
+  const beforePx = details.reduce((sum, { px }) => sum + px, siloPx);
+  const sizes = { '--size': `${ROW_PX}px`, '--width': `${beforePx + typePx * Math.max(...sections.map(section => section.columns.length))}px` };
+  let end = 0;
+  return h('div.matrix', { tabindex: 0, role: 'group', 'aria-label': 'Versions by silo and actor type', onscroll, ...sizes },
+    sections.map(section => {
+      const [top, px] = [scrollTop - end, (section.rows.length + 1) * ROW_PX];
+      end += px;
+      return top > px + STEP_PX || -top > innerHeight + 2 * STEP_PX ? gap('div', px)
+        : serviceTable(section, details, { siloPx, typePx, top, left: scrollLeft - beforePx });
+    }));
 }
 
 /** @param {string} name @param {string[]} values */
@@ -91,15 +151,16 @@ const filter = (name, values) => h('select', { 'aria-label': name, ...boundTo(na
   h('option', { value: '' }, `Every ${name}`), options([...values, parameter(name)].filter(Boolean)));
 
 export function silosView() {
-  const { types, rows } = select();
+  const rows = selection().flatMap(section => section.rows);
   const ids = rows.filter(isAlive).map(silo => silo.siloId);
   const mayAsk = ids.length > 0 && rows.length < silos().length;
   const asks = mayAsk && parameter('stop') !== '';
   return [
-    heading('Silos', search('Silo, type, version or label'), filter('zone', allZones()), filter('state', allStates())),
+    heading('Silos', search('Silo, type, version, build or label'),
+      filter('service', services().map(service => service.name)), filter('zone', allZones()), filter('state', allStates())),
     h('div.row.heading', {}, h('p.muted', { role: 'status' }, `${number(rows.length)} of ${count(silos().length, 'silo')}`),
       mayAsk && h('button', { 'aria-expanded': String(asks), onclick: () => setParameters({ stop: asks ? '' : 'yes' }) }, 'May I stop these?'), legend()),
     asks && card(`May I stop ${count(ids.length, 'silo', 'silos together')}?`, stopCheck(ids), command('silo can-stop', ids)),
-    rows.length > 0 ? matrix(rows, types) : card('No silo matches', note('Search for less, or choose every zone and state.')),
+    rows.length > 0 ? matrix(selection(), rows) : card('No silo matches', note('Search for less, or choose every service, zone and state.')),
   ];
 }

@@ -11,7 +11,9 @@ export const launch = () => chromium.launch({
   args: ['--disable-gpu', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
 });
 export const WINDOW = { viewport: { width: 1360, height: 860 }, locale: 'en-GB', timezoneId: 'UTC' };
+export const PHONE = { width: 360, height: 740 };
 
+export const card = (page, title) => page.locator('.card').filter({ has: page.getByRole('heading', { name: title, exact: true }) });
 export const see = (scope, text) => scope.getByText(text).first().waitFor();
 export const seeNo = (scope, text) => scope.getByText(text).first().waitFor({ state: 'detached' });
 export const press = (scope, name) => scope.getByRole('button', { name, exact: true }).first().click();
@@ -30,6 +32,10 @@ export async function act(page, name, fill) {
   return command;
 }
 
+async function assertFits(page, name) {
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is wider than the window`);
+}
+
 /** In both themes: writes a screenshot to build/console, and lets axe judge the page. */
 export async function inspect(page, name) {
   await page.locator('[aria-busy]').first().waitFor({ state: 'detached' });
@@ -41,7 +47,15 @@ export async function inspect(page, name) {
       { runOnly, preload: false, resultTypes: ['violations'] });
     assert.deepEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html} ${nodes[0].failureSummary}`), [], `${name}, ${colorScheme}`);
   }
-  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is wider than the window`);
+  await assertFits(page, name);
+}
+
+/** Writes a screenshot at the width of a phone. The page must fit. */
+export async function inspectOnPhone(page, name) {
+  await page.setViewportSize(PHONE);
+  await page.screenshot({ path: join(ROOT, `build/console/${name}-phone.png`), fullPage: true, caret: 'initial' });
+  await assertFits(page, name);
+  await page.setViewportSize(WINDOW.viewport);
 }
 
 /** Runs one scene. It fails if the page logs an error that the scene has not allowed, or calls another host. */

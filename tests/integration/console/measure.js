@@ -39,7 +39,7 @@ async function round(browser, tracker) {
   const times = {
     'first view: overview': await firstView('', '.bar'),
     'first view: matrix': await firstView('#silos', '.matrix'),
-    'a change shows': await timed(() => schedule('SCHEDULING_CORDONED'), '.matrix .warn'),
+    'a change shows': await timed(() => schedule('SCHEDULING_CORDONED'), '.matrix .held'),
     'a frame of scrolling': await page.evaluate(scroll),
     'a search': await timed(() => page.locator('[type=search]').fill('silo-99'), '[title=silo-999]'),
   };

@@ -150,8 +150,9 @@ scenes({
     await see(page, `cart-7 lives on ${siloId}`);
     await see(page, `slot ${slot} of 1,024`);
     const move = await act(page, 'Move cart-7', dialog => dialog.getByRole('combobox').selectOption({ index: 1 }));
-    await see(page, 'overdue');
     await inspect(page, 'home');
+    await follow(page, /^Cart$/);
+    await see(page, 'overdue');
     await follow(page, 'Overview');
     await see(page, /moves? of Cart (is|are) stuck/); // the tracker may move another slot back, for balance
     await inspect(page, 'stuck-move');
@@ -166,7 +167,7 @@ scenes({
         const { incarnation } = silos.find(silo => silo.siloId === fromSiloId);
         await tracker.call('POST', `silos/${fromSiloId}/ended-moves`, { actorType: 'Cart', incarnation, moves: [{ slot, targetTerm, givenUp: cancelled }] });
       }
-      return moves.length === 0 && (await page.title()).startsWith('Find an actor');
+      return moves.length === 0 && (await page.title()).startsWith('Actor type');
     });
     tracker.run(`${move} && ${cancel}`);
     assert.ok(await isCancelled());

@@ -1,17 +1,12 @@
 // The page of a rollout.
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { act, follow, inspect, press, scenes, see } from './browser.js';
-import { temporaryFolder, until } from './tracker.js';
+import { act, card, follow, inspect, PHONE, press, scenes, see } from './browser.js';
+import { calls, temporaryFolder, until } from './tracker.js';
 
-const PHONE = { width: 360, height: 740 };
 const TEXT = '<img src=x onerror=alert(1)>\'"/?#&%41';
 
-const card = (page, title) => page.locator('.card').filter({ has: page.getByRole('heading', { name: title, exact: true }) });
 const crashLoop = (tracker, id, versions) => () => tracker.register(id, versions, { instanceId: randomBytes(16).toString('base64') });
-
-/** All calls take 16 to 32 ms. */
-const calls = (actorType, version, ok, failed = 0) => ({ actorType, version, ok, failed, latencyBuckets: [0, 0, 0, 0, 0, ok + failed] });
 
 scenes({
   async 'the page follows a release live, says why it was stopped, and outlasts the tracker'({ start, open, allow }) {

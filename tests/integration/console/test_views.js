@@ -106,7 +106,7 @@ scenes({
     await page.keyboard.press('/');
     await page.keyboard.type('orderactor 2.1');
     await rowsAre(page, ['orders-7', 'orders-8']);
-    assert.deepEqual(await page.locator('thead th').allTextContents(), ['Silo', 'State', 'Zone', 'OrderActor']);
+    assert.deepEqual(await page.locator('thead th').allTextContents(), ['orders · 2', 'State', 'Zone', 'Age', 'OrderActor']);
     await page.getByRole('searchbox').fill('billing');
     await page.getByLabel('zone').selectOption('eu-west-b');
     await page.reload();
@@ -141,15 +141,15 @@ scenes({
     const page = await open(tracker);
     await see(page, '1,000 living silos · 50 actor types');
     await follow(page, 'Silos');
-    await page.locator('a[title=silo-20]').focus();
-    for (let n = 21; n <= 45; n++) {
-      await page.locator(`a[title=silo-${n}]`).waitFor();
+    const silo = place => page.locator(`[aria-rowindex="${place + 1}"] a`);
+    await silo(20).focus();
+    for (let place = 21; place <= 45; place++) {
+      await silo(place).waitFor();
       await page.keyboard.press('Tab');
     }
-    assert.equal(await page.locator(':focus').textContent(), 'silo-45');
+    assert.equal(await page.locator(':focus').textContent(), await silo(45).textContent());
     await page.locator('.matrix').evaluate(matrix => matrix.scrollTo(matrix.scrollWidth, matrix.scrollHeight));
-    await see(page, 'silo-999');
-    assert.equal(await page.locator('tbody tr').last().locator('td').last().textContent(), '1.49.1');
+    await see(page.locator('[aria-rowindex="1001"]'), '1.49.');
     assert.ok(await page.locator('td').count() < 1500);
     await page.locator('[type=search]').fill('silo-12');
     await see(page, '11 of 1,000 silos');
@@ -169,7 +169,7 @@ scenes({
     tracker.run(command);
     const { entries } = await tracker.call('GET', 'clusters/shop/audit');
     assert.deepEqual(entries.map(({ key, why }) => [key, why]), [[text, text], [text, undefined], [text, text]]);
-    for (const view of ['Overview', 'Silos', 'Callers', 'Audit log']) {
+    for (const view of ['Overview', 'Silos', 'Types', 'Callers', 'Audit log']) {
       await follow(page, view);
       await see(page.locator('[aria-current=page]'), view);
       await see(page.locator('main a, main td'), text);

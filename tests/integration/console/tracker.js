@@ -52,6 +52,9 @@ export async function startProgram(name, args, ready) {
   return { child, stop, match: ready.exec(output) };
 }
 
+/** All calls take 16 to 32 ms. */
+export const calls = (actorType, version, ok, failed = 0) => ({ actorType, version, ok, failed, latencyBuckets: [0, 0, 0, 0, 0, ok + failed] });
+
 export class Tracker {
   ports = 11000;
 

@@ -1,0 +1,126 @@
+// The list of actor types, and the page of one type: who gets no silo, its versions, callers, traffic, silos, homes and policy.
+import { ask } from './answers.js';
+import { inCluster, read } from './api.js';
+import { services, versionOf } from './builds.js';
+import { crashList, derived, homedTypes, isAlive, isOpen, lastRollout, silos, typeState, versions, versionsByType } from './cluster.js';
+import { h } from './dom.js';
+import { byName, count, groupBy, HOUR_MS, isWithin, number, versionKey, words } from './format.js';
+import {
+  askedFor, badge, card, colourOf, command, emptyReason, heading, note, row, search, table, typeLink, versionChip, versionState, whenAnswered,
+} from './parts.js';
+import { crashesOf } from './problems.js';
+import { parameter, searchTest, to } from './route.js';
+import { tiles } from './tiles.js';
+import { trafficCharts } from './traffic.js';
+import { homesCard } from './type_homes.js';
+import { askPolicy, modeText, policyCard } from './type_policy.js';
+import { rolloutSummary } from './view_rollouts.js';
+
+const CALLERS_NAMED = 3; // in the headline
+const FEW = 10; // rows of a table at first
+
+/** What the tracker says of each type, also of those that callers ask for and no silo has. */
+const entriesByType = derived(() => groupBy((versions().value ?? []).filter(entry => entry.actorType), entry => entry.actorType), () => versions().value);
+
+/** Those that get no silo come first, and then those that ask most. @param {string} type */
+const callersOf = type => (entriesByType().get(type) ?? []).flatMap(entry => entry.callers.map(caller => ({ ...caller, entry })))
+  .sort((a, b) => Number(!a.unserved) - Number(!b.unserved) || Number(b.finds ?? 0) - Number(a.finds ?? 0));
+
+/** @param {string} type */
+const offeredVersions = type => (versionsByType().get(type) ?? []).filter(one => one.silos);
+
+/** @param {string} type */
+const servicesOf = type => services().filter(service => service.types.includes(type))
+  .map(({ name }) => h('a', { href: to('silos', { service: name }) }, name));
+
+/** @param {string} type */
+function unservedNotice(type) {
+  const unserved = callersOf(type).filter(caller => caller.unserved);
+  const { policy } = askPolicy(type).value ?? {};
+  const offered = offeredVersions(type).filter(one => one.eligibleSilos).map(one => one.version);
+  return unserved.length > 0 && h('div.notice.bad.headline', {}, h('h2', {}, `${count(unserved.length, 'caller gets', 'callers get')} no silo`),
+    unserved.slice(0, CALLERS_NAMED).map(({ name, entry, unserved: why }) => h('p', {},
+      h('strong', {}, name ?? 'An unnamed caller'), ` asks for ${askedFor(entry)}. ${emptyReason(why)}`)),
+    policy && offered.length > 0 && h('p', {}, `Silos offer ${offered.join(', ')}. The policy's mode is ${words(policy.mode)}. ${modeText(policy)}`));
+}
+
+/** @param {string} type */
+function rolloutCard(type) {
+  const rollout = lastRollout(type);
+  return rollout && h('section.card', {}, h('h2', {}, isOpen(rollout) ? 'Open rollout' : 'Last rollout'), h('ul.bars', {}, rolloutSummary(rollout)),
+    crashesOf(rollout) && h('p.notice.warn', {}, crashesOf(rollout)));
+}
+
+/** @param {string} type */
+function versionsCard(type) {
+  const floor = typeState(type)?.stateFloor;
+  const rows = (versionsByType().get(type) ?? []).map(one => [
+    versionChip(type, one.version), versionState(one), `${number(one.eligibleSilos)} of ${number(one.silos)}`, number(one.finds)]);
+  return card('Versions', table('Versions', ['Version', 'State', 'Schedulable silos', 'Finds'], rows, 'No silo has this type.', FEW),
+    floor !== undefined && note(`Every silo must be able to read the state schema ${floor}.`));
+}
+
+/** @param {string} type */
+const callersCard = type => card('Callers in the last 10 minutes', table('Callers', ['Caller', 'Asks for', 'Finds', 'Result'],
+  callersOf(type).map(({ name = 'unnamed', entry, finds, unserved }) => [
+    name, entry.version ? versionChip(type, entry.version) : askedFor(entry), number(finds), unserved ? badge('gets no silo') : 'gets a silo']),
+  'Nobody has asked for this type.', FEW));
+
+/** @param {string} type */
+function trafficCard(type) {
+  /** @type {Answer<Message<'GetTrafficResponse'>>} */
+  const answer = ask(['traffic', type], () => read(inCluster('actor-types', type, 'traffic')), ['time']);
+  return card('Traffic', whenAnswered(answer,
+    traffic => trafficCharts(traffic, traffic.series.map(({ version }) => ({ name: version, colour: colourOf(type, version) })))));
+}
+
+/** Living silos by version, and those that ended in the last hour. @param {string} type */
+function silosCard(type) {
+  const rollout = lastRollout(type);
+  const crashes = groupBy(rollout ? crashList(rollout).filter(crash => isOpen(rollout) || isWithin(HOUR_MS, crash.time)) : [], crash => crash.siloId);
+  const members = silos().filter(silo => versionOf(silo, type) && (isAlive(silo) || isWithin(HOUR_MS, silo.deadSince)));
+  const sides = [...groupBy(members, silo => versionKey(versionOf(silo, type) ?? ''))].sort(([a], [b]) => byName(a, b)).map(([key, same]) => {
+    const version = versionOf(same[0], type) ?? '';
+    return h(`div.side.${colourOf(type, version)}`, { key },
+      row(versionChip(type, version), note(`${count(same.filter(isAlive).length, 'silo')} alive`)),
+      tiles(same, new Map([...crashes].filter(([id]) => same.some(silo => silo.siloId === id))), `${type} ${version}`));
+  });
+  return sides.length > 0 && card('Silos', h('div.columns.sides', {}, sides));
+}
+
+export function typeView() {
+  const type = parameter('name');
+  if (!entriesByType().has(type) && servicesOf(type).length === 0) {
+    return [heading('Unknown actor type'), note(`No silo of this cluster has the type "${type}", and nobody asks for it.`)];
+  }
+  const isHomed = homedTypes().includes(type);
+  return [
+    heading([type, ' ', isHomed && badge('has homes')], servicesOf(type).length > 0 && row(note('Served by'), servicesOf(type), note('·')),
+      h('a', { href: to('actor', { type }) }, 'Find one of its actors'), note('·'), h('a', { href: to('audit', { type }) }, 'Its history')),
+    unservedNotice(type), rolloutCard(type),
+    h('div.columns', {}, versionsCard(type), callersCard(type)),
+    trafficCard(type), silosCard(type), isHomed && homesCard(type), policyCard(type, isHomed),
+  ];
+}
+
+/** @param {string} type */
+function summaryCells(type) {
+  const callers = callersOf(type);
+  const unserved = callers.filter(caller => caller.unserved).length;
+  const rollout = lastRollout(type);
+  return [row(typeLink(type), homedTypes().includes(type) && badge('has homes')), row(servicesOf(type)),
+    row(offeredVersions(type).reverse().map(one => versionChip(type, one.version)), rollout && isOpen(rollout) && badge(`rollout ${words(rollout.state)}`)),
+    number(offeredVersions(type).reduce((sum, one) => sum + (one.silos ?? 0), 0)),
+    row(number(new Set(callers.map(caller => caller.name)).size), unserved > 0 && h('span.badge.bad', {}, `${count(unserved, 'gets', 'get')} no silo`))];
+}
+
+export function typesView() {
+  /** @param {string} type */
+  const isServed = type => Number(!entriesByType().get(type)?.some(entry => entry.unserved));
+  const types = [...entriesByType().keys()].filter(searchTest()).sort((a, b) => isServed(a) - isServed(b) || byName(a, b));
+  return [
+    heading('Actor types', search('Type')),
+    h('div.card', {}, table('Actor types', ['Actor type', 'Service', 'Versions', 'Silos', 'Callers'], types.map(summaryCells), 'No type matches.')),
+    command('versions'),
+  ];
+}
