@@ -38,24 +38,28 @@ function commonName(members) {
   return first.slice(0, end < 0 ? undefined : end).join('');
 }
 
-/** @param {Silo} silo @param {string[]} telling the types that tell the builds of its service apart @param {number} typeCount of the service */
-function buildName(silo, telling, typeCount) {
+/** @param {Silo} silo @param {string[]} telling the types that tell its build from others @param {string[]} all those of its service */
+function describeBuild(silo, telling, all) {
   const types = telling.filter(type => versionOf(silo, type));
-  const versions = [...new Set(types.map(type => versionOf(silo, type)))];
-  if (types.length === 0) return silo.buildId ?? (telling.length > 0 ? `without ${telling[0]}` : 'no versions');
-  const name = versions.length === 1 && (types.length > 1 || typeCount === 1) ? `${versions[0]}`
-    : `${types[0]} ${versions[0]}${types.length > 1 ? ` and ${count(types.length - 1, 'more type')}` : ''}`;
-  return silo.buildId ? `${name} (${silo.buildId})` : name;
+  const type = types[0] ?? typesOf(silo)[0] ?? '';
+  const version = versionOf(silo, type) ?? '';
+  const isUniform = typesOf(silo).every(one => versionOf(silo, one) === version) && (types.length > 1 || all.length === 1);
+  let name = isUniform ? version : `${type} ${version}${types.length > 1 ? ` and ${count(types.length - 1, 'more type')}` : ''}`;
+  if (types.length === 0) name = type ? `without ${telling[0]}` : 'no versions';
+  return { type, version, name: silo.buildId ? `${name} (${silo.buildId})` : name };
 }
 
-/** The builds of living silos, the lowest version first. @param {Silo[]} members @param {string[]} types @returns {Build[]} */
+/**
+ * The builds of living silos, the lowest version first. Each is named by how it differs from the one with the most silos.
+ * @param {Silo[]} members @param {string[]} types @returns {Build[]}
+ */
 function buildsOf(members, types) {
-  const groups = [...groupBy(members.filter(isAlive), silo => keysOf(silo).build).values()];
-  const differing = types.filter(type => groups.some(([silo]) => versionOf(silo, type) !== versionOf(groups[0][0], type)));
-  const telling = differing.length > 0 ? differing : types;
-  return groups.map(same => {
-    const type = telling.find(one => versionOf(same[0], one)) ?? types.find(one => versionOf(same[0], one)) ?? '';
-    return { name: buildName(same[0], telling, types.length), silos: same, type, version: versionOf(same[0], type) ?? '' };
+  const groups = [...groupBy(members.filter(isAlive), silo => keysOf(silo).build).values()].sort((a, b) => b.length - a.length);
+  /** @param {Silo[][]} some */
+  const differences = some => types.filter(type => some.some(([silo]) => versionOf(silo, type) !== versionOf(groups[0][0], type)));
+  return groups.map((same, index) => {
+    const telling = differences(index === 0 ? groups : [same]);
+    return { ...describeBuild(same[0], telling.length > 0 ? telling : types, types), silos: same };
   }).sort((a, b) => byName(a.version, b.version) || byName(a.name, b.name));
 }
 

@@ -38,6 +38,11 @@ scenes({
     await fillCompany(tracker);
     await tracker.call('PUT', 'policy', { policy: { mode: 'COMPATIBILITY_MODE_MINOR', minReady: 3 } });
     await tracker.call('PUT', 'actor-types/OrderActor/policy', { policy: { minReady: 0 } });
+    const report = async () => {
+      await tracker.heartbeat('orders-1', { calls: [calls('OrderActor', '2.0.0', 30)] });
+      await tracker.heartbeat('orders-7', { calls: [calls('OrderActor', '2.1.0', 10)] });
+    };
+    await report(); // calls take some seconds to show
     const page = await open(tracker);
     await see(page, 'mobile-api asks for OrderActor, 1.9.0');
     await see(page, 'orders-8 crashed in the rollout');
@@ -67,11 +72,7 @@ scenes({
     await see(row(page, /^Mode minor/), "the cluster's default");
     await see(row(page, 'Least ready silos 0'), "the type's policy");
     await see(row(page, 'Selector all'), 'built in');
-    await until(async () => {
-      await tracker.heartbeat('orders-1', { calls: [calls('OrderActor', '2.0.0', 30)] });
-      await tracker.heartbeat('orders-7', { calls: [calls('OrderActor', '2.1.0', 10)] });
-      return page.getByRole('img', { name: /^Calls per second, at most: 2.0.0 [\d.]+, 2.1.0 / }).isVisible();
-    });
+    await until(() => report().then(() => page.getByRole('img', { name: /^Calls per second, at most: 2.0.0 [\d.]+, 2.1.0 / }).isVisible()));
     await inspect(page, 'type');
     await inspectOnPhone(page, 'type');
     tracker.run('qvtctl policy set OrderActor --range ">=1"');

@@ -162,7 +162,7 @@ scenes({
     await tracker.register(text, { [text]: '1.0.0', constructor: '1.0.0' }, { cluster: 'shop', zoneId: text, buildId: text, labels: { note: text } });
     await tracker.register('__proto__', { Order: '1.0.0' }, { cluster: 'shop' });
     const page = await open(tracker, '#silos');
-    await follow(page, text);
+    await follow(page.locator('tbody'), text);
     await see(page, `note=${text}`);
     const command = await act(page, `Cordon ${text}`, dialog => dialog.getByLabel('Why').fill(text));
     await act(page, `Uncordon ${text}`);
@@ -198,6 +198,7 @@ scenes({
     await tracker.fillShop();
     const page = await open(tracker);
     await see(page, '12 living silos');
+    await see(page, 'TaxActor 1.0.3 on 1 silo');
     await tracker.stop();
     await see(page, 'The connection to the tracker is lost');
     await seeNo(page, 'Nothing needs attention');
