@@ -16,7 +16,7 @@ public sealed partial record ActorVersion : IComparable<ActorVersion>
     }
 
     [GeneratedRegex(@"^[vV]?(?<part>[0-9]+)(?:\.(?<part>[0-9]+)){0,3}(?:-(?<pre>[0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?\z")]
-    private static partial Regex Form { get; }
+    private static partial Regex Form();
 
     /// <summary>Reads a version.</summary>
     /// <exception cref="FormatException">The text is no version.</exception>
@@ -26,9 +26,10 @@ public sealed partial record ActorVersion : IComparable<ActorVersion>
     /// <summary>Reads every version that the tracker accepts. The tracker is stricter about pre-releases.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out ActorVersion? version)
     {
-        Match match = Form.Match(text);
+        Match match = Form().Match(text);
         uint[] parts = new uint[4];
-        bool fits = match.Success && match.Groups["part"].Captures.Index().All(part => uint.TryParse(part.Item.ValueSpan, out parts[part.Index]));
+        CaptureCollection numbers = match.Groups["part"].Captures;
+        bool fits = match.Success && Enumerable.Range(0, numbers.Count).All(index => uint.TryParse(numbers[index].ValueSpan, out parts[index]));
         version = fits ? new ActorVersion(parts, match.Groups["pre"].Value) : null;
         return fits;
     }

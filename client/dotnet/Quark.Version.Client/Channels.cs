@@ -29,7 +29,7 @@ internal static partial class Channels
         + (options.TlsCert is null ? "" : OptionFile.Read(nameof(options.TlsCert), options.TlsCert, File.ReadAllText));
 
     [GeneratedRegex(@"^(?:https?://[^/?#]+/?|(?<bare>[^/?#]+:[0-9]+))$", RegexOptions.IgnoreCase)]
-    private static partial Regex AddressForm { get; }
+    private static partial Regex AddressForm();
 
     private static Uri ParseAddress(string text, bool wantsTls)
     {
@@ -37,7 +37,7 @@ internal static partial class Channels
         {
             throw new ArgumentException("Endpoints has a user or a password in an address; use TokenFile instead");
         }
-        Match form = AddressForm.Match(text);
+        Match form = AddressForm().Match(text);
         string url = form.Groups["bare"].Success ? $"{(wantsTls ? "https" : "http")}://{text}" : text;
         if (!form.Success || !Uri.TryCreate(url, UriKind.Absolute, out Uri? address) || address.Port == 0)
         {
@@ -88,6 +88,7 @@ internal static partial class Channels
         {
             SslOptions = tls,
             UseProxy = false,
+            ActivityHeadersPropagator = null, // otherwise HttpClient makes a trace span for each heartbeat
             ConnectTimeout = options.CallTimeout,
             // Without pings, new calls would use a connection to a machine that is gone until TCP gives up.
             KeepAlivePingDelay = TimeSpan.FromSeconds(10),

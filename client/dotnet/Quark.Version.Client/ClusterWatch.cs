@@ -75,6 +75,7 @@ public sealed class ClusterWatch : IAsyncDisposable
 
     private async Task KeepWatchingAsync()
     {
+        using var untraced = Untraced.Begin();
         while (!stop.IsCancellationRequested)
         {
             try

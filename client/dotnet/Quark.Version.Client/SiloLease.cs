@@ -154,6 +154,7 @@ public sealed class SiloLease : IAsyncDisposable
 
     private async Task KeepRenewingAsync(TimeSpan pause)
     {
+        using var untraced = Untraced.Begin();
         while (true)
         {
             await alarm.SleepAsync(pause, stop.Token);

@@ -18,7 +18,7 @@ internal sealed class NarrowedDirectors(IServiceProvider services) : IKeyedServi
     public object? GetService(Type serviceType) => services.GetService(serviceType);
 
     public object? GetKeyedService(Type serviceType, object? serviceKey) =>
-        services.GetKeyedService(serviceType, serviceKey) is { } service ? Wrap(service) : null;
+        ((IKeyedServiceProvider)services).GetKeyedService(serviceType, serviceKey) is { } service ? Wrap(service) : null;
 
     public object GetRequiredKeyedService(Type serviceType, object? serviceKey) => Wrap(services.GetRequiredKeyedService(serviceType, serviceKey));
 

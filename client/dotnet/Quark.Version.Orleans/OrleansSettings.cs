@@ -6,18 +6,12 @@ using static Orleans.Configuration.GrainDirectoryOptions;
 namespace Quark.Version.Orleans;
 
 /// <summary>The options of Orleans and of the host that the package changes. docs/guide/orleans.md lists them.</summary>
-internal sealed class OrleansSettings
+internal sealed class OrleansSettings(IOptions<QuarkVersionOptions> quarkOptions)
     : IPostConfigureOptions<SiloMessagingOptions>, IPostConfigureOptions<GrainDirectoryOptions>, IPostConfigureOptions<HostOptions>
 {
     // A call follows its grain: from an old address to the grain, and on with each move. Orleans allows two such hops.
     private const int LeastForwardCount = 6;
-    private readonly QuarkVersionOptions own;
-
-    public OrleansSettings(IOptions<QuarkVersionOptions> options)
-    {
-        own = options.Value;
-        own.Validate();
-    }
+    private readonly QuarkVersionOptions own = quarkOptions.Value;
 
     public void PostConfigure(string? name, SiloMessagingOptions options)
     {

@@ -1,8 +1,11 @@
 namespace Quark.Version.Orleans;
 
-/// <summary>How an Orleans silo uses the tracker.</summary>
+/// <summary>How an Orleans silo uses the tracker. The silo reads the section <c>QuarkVersions</c> of its configuration first, and then runs your code.</summary>
 public sealed class QuarkVersionOptions : TrackerOptions
 {
+    /// <summary>If false, the silo runs as it would without the package. It needs no tracker, and it stops without a drain.</summary>
+    public bool Enabled { get; set; } = true;
+
     /// <summary>The silo's id in the tracker. No other running silo may have it. Default: Orleans' <c>SiloName</c>.</summary>
     public string? SiloId { get; set; }
 

@@ -1,5 +1,9 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Metadata;
 using Orleans.Runtime.GrainDirectory;
 using Orleans.Runtime.Placement;
@@ -18,7 +22,7 @@ public static class QuarkVersionSiloBuilderExtensions
     public static ISiloBuilder UseQuarkVersions(this ISiloBuilder silo, string endpoints, Action<QuarkVersionOptions>? configure = null) =>
         silo.Configure<QuarkVersionOptions>(options => options.Endpoints = endpoints).UseQuarkVersions(configure);
 
-    /// <summary>The same with the trackers of the options, or else those of QVT_ENDPOINTS.</summary>
+    /// <summary>The same with the trackers of the options or the configuration, or else those of QVT_ENDPOINTS.</summary>
     public static ISiloBuilder UseQuarkVersions(this ISiloBuilder silo, Action<QuarkVersionOptions>? configure = null)
     {
         IServiceCollection services = silo.Services;
@@ -30,9 +34,30 @@ public static class QuarkVersionSiloBuilderExtensions
         {
             return silo;
         }
+        OrleansRelease.Check();
+        AddOptions(services);
+        AddParts(services);
+        AddHooks(services);
+        return silo;
+    }
+
+    private static void AddOptions(IServiceCollection services)
+    {
+        // This step comes first, so that the application's code overrides the configuration wherever it sets an option.
+        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<QuarkVersionOptions>, OptionsFromConfiguration>());
+        services.AddOptions<QuarkVersionOptions>().PostConfigure<IConfiguration>((options, configuration) =>
+        {
+            if (options.Enabled)
+            {
+                options.Validate();
+                options.Endpoints = ServiceAddresses.Resolve(options.Endpoints, configuration);
+            }
+        });
+    }
+
+    private static void AddParts(IServiceCollection services)
+    {
         services.AddSingleton<GrainClasses>();
-        services.AddSingleton<ManifestVersions>();
-        services.AddSingleton<IGrainPropertiesProvider, ManifestVersions>();
         services.AddSingleton<SiloRecord>();
         services.AddSingleton<TrackerLink>();
         services.AddSingleton<SiloChoice>();
@@ -40,26 +65,32 @@ public static class QuarkVersionSiloBuilderExtensions
         services.AddSingleton<MoveCandidates>();
         services.AddSingleton<GrainMover>();
         services.AddSingleton<StatelessWorkers>();
-        services.AddSingleton<Activations>();
-        services.AddSingleton<IActivationWorkingSetObserver>(provider => provider.GetRequiredService<Activations>());
-        services.AddSingleton<IConfigureGrainContextProvider, Arrivals>();
-        services.AddSingleton<IIncomingGrainCallFilter, CallFilter>();
-        services.AddSingleton<IIncomingGrainCallFilter, WorkFilter>();
-        services.AddSingleton<IOutgoingGrainCallFilter, WorkFilter>();
-        services.AddSingleton<IIncomingGrainCallFilter, BalancerFilter>();
-        WatchedTimers.AddTo(services);
         services.AddSingleton<CallOutcomes>();
-        services.AddSingleton<IActivationWorkingSetObserver, FailedStarts>();
-        services.AddSingleton<UnknownMethods>();
-        services.AddSingleton<ITypeConverter>(provider => provider.GetRequiredService<UnknownMethods>());
-        services.AddSingleton<IOutgoingGrainCallFilter>(provider => provider.GetRequiredService<UnknownMethods>());
-        services.AddSingleton<HungCalls>();
-        services.AddHostedService(provider => provider.GetRequiredService<HungCalls>());
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SiloLife>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ReleaseWarnings>();
-        services.Replace(ServiceDescriptor.Singleton(provider => new PlacementDirectorResolver(new NarrowedDirectors(provider))));
-        services.TryAddSingleton<IGrainDirectoryCache, AddressCache>();
-        services.ConfigureOptions<OrleansSettings>();
-        return silo;
+    }
+
+    /// <summary>Adds all that Orleans, the host or the application calls.</summary>
+    private static void AddHooks(IServiceCollection services)
+    {
+        services.AddHook<IGrainPropertiesProvider, ManifestVersions>();
+        services.AddHook<IActivationWorkingSetObserver, Activations>();
+        services.AddHook<IActivationWorkingSetObserver, FailedStarts>();
+        services.AddHook<IConfigureGrainContextProvider, Arrivals>();
+        services.AddHook<IIncomingGrainCallFilter, CallFilter>();
+        services.AddHook<IIncomingGrainCallFilter, WorkFilter>();
+        services.AddHook<IIncomingGrainCallFilter, BalancerFilter>();
+        services.AddHook<IOutgoingGrainCallFilter, WorkFilter>();
+        services.AddHook<IOutgoingGrainCallFilter, UnknownMethods>();
+        services.AddHook<ITypeConverter, UnknownMethods>();
+        services.AddHook<IHostedService, HungCalls>();
+        services.AddHook<ILifecycleParticipant<ISiloLifecycle>, SiloLife>();
+        services.AddHook<ILifecycleParticipant<ISiloLifecycle>, ReleaseWarnings>();
+        services.AddHook<IPostConfigureOptions<SiloMessagingOptions>, OrleansSettings>();
+        services.AddHook<IPostConfigureOptions<GrainDirectoryOptions>, OrleansSettings>();
+        services.AddHook<IPostConfigureOptions<HostOptions>, OrleansSettings>();
+        services.AddHook<IQuarkSilo, QuarkSilo>();
+        WatchedTimers.AddTo(services);
+        services.Replace(ServiceDescriptor.Singleton(provider => new PlacementDirectorResolver(provider.IsOn() ? new NarrowedDirectors(provider) : provider)));
+        // If Orleans gets no cache, it makes its own.
+        services.TryAddSingleton<IGrainDirectoryCache>(provider => provider.IsOn() ? ActivatorUtilities.CreateInstance<AddressCache>(provider) : null!);
     }
 }

@@ -35,7 +35,7 @@ internal sealed class SiloRecord(ILocalSiloDetails local, GrainClasses classes, 
             ActorTypeVersions = { classes.All.ToDictionary(grain => grain.ActorType, Describe) },
         };
         silo.Labels[AddressLabel] = local.SiloAddress.ToParsableString();
-        foreach (var (index, interfaces) in Interfaces(classes.All).Chunk(InterfacesInLabel).Index())
+        foreach (var (interfaces, index) in Interfaces(classes.All).Chunk(InterfacesInLabel).Select((chunk, index) => (chunk, index)))
         {
             silo.Labels[index == 0 ? InterfacesLabel : $"{InterfacesLabel}.{index + 1}"] = string.Join(' ', interfaces);
         }

@@ -12,6 +12,7 @@ internal sealed class TrackerLink(
     private readonly TrackerClient client = new(options.Value, logger);
     private SiloLease? lease;
     private ClusterWatch? watch;
+    private volatile bool hasStarted;
     private volatile bool isStopping;
 
     public SiloLease Lease => lease ?? throw new InvalidOperationException("The silo has not started");
@@ -21,6 +22,10 @@ internal sealed class TrackerLink(
     public ClusterSnapshot? Snapshot => watch?.Snapshot;
 
     public SiloInfo? Own => record.FindIn(Snapshot);
+
+    public bool HasStarted => hasStarted;
+
+    public bool IsConnected => lease is { IsConfirmed: true } && watch is { IsLive: true };
 
     /// <summary>The host stops. The silo then empties itself, even if no tracker knows of it.</summary>
     public bool IsStopping => isStopping;
@@ -45,10 +50,11 @@ internal sealed class TrackerLink(
         await WaitUntilSeenAsync(V1.SiloStatus.Joining, cancel);
     }
 
-    public Task BecomeActiveAsync(CancellationToken cancel)
+    public async Task BecomeActiveAsync(CancellationToken cancel)
     {
         Lease.Advance(V1.SiloStatus.Active);
-        return WaitUntilSeenAsync(V1.SiloStatus.Active, cancel);
+        await WaitUntilSeenAsync(V1.SiloStatus.Active, cancel);
+        hasStarted = true;
     }
 
     public void BeginToStop()

@@ -13,10 +13,12 @@ internal sealed class WatchedTimers(ITimerRegistry inner, Activations activation
     public static void AddTo(IServiceCollection services)
     {
         ServiceDescriptor before = services.Last(service => service.ServiceType == typeof(ITimerRegistry));
-        services.AddSingleton<ITimerRegistry>(provider => new WatchedTimers(
-            (ITimerRegistry)(before.ImplementationInstance ?? before.ImplementationFactory?.Invoke(provider)
-                ?? ActivatorUtilities.CreateInstance(provider, before.ImplementationType!)),
-            provider.GetRequiredService<Activations>()));
+        services.AddSingleton(provider =>
+        {
+            var registry = (ITimerRegistry)(before.ImplementationInstance ?? before.ImplementationFactory?.Invoke(provider)
+                ?? ActivatorUtilities.CreateInstance(provider, before.ImplementationType!));
+            return provider.IsOn() ? new WatchedTimers(registry, provider.GetRequiredService<Activations>()) : registry;
+        });
     }
 
     public IGrainTimer RegisterGrainTimer<TState>(

@@ -1,0 +1,66 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Metadata;
+using Orleans.Serialization;
+
+namespace Quark.Version.Orleans;
+
+/// <summary>
+/// Carries out the option <see cref="QuarkVersionOptions.Enabled"/>. Options are known only after all services are registered.
+/// So the package always registers its hooks, and each of them does nothing if the package is off.
+/// </summary>
+internal static class PackageSwitch
+{
+    public static bool IsOn(this IServiceProvider services) => services.GetRequiredService<IOptions<QuarkVersionOptions>>().Value.Enabled;
+
+    /// <summary>Registers a part of the package under an interface. <see cref="Off"/> must implement that interface too.</summary>
+    public static void AddHook<THook, TPart>(this IServiceCollection services) where THook : class where TPart : class, THook
+    {
+        services.TryAddSingleton<TPart>();
+        services.AddSingleton(provider => provider.IsOn() ? provider.GetRequiredService<TPart>() : (THook)(object)new Off());
+    }
+
+    private sealed class Off : IGrainPropertiesProvider, IActivationWorkingSetObserver, IConfigureGrainContextProvider, IIncomingGrainCallFilter,
+        IOutgoingGrainCallFilter, ITypeConverter, IHostedService, ILifecycleParticipant<ISiloLifecycle>, IQuarkSilo,
+        IPostConfigureOptions<SiloMessagingOptions>, IPostConfigureOptions<GrainDirectoryOptions>, IPostConfigureOptions<HostOptions>
+    {
+        public SiloState State => SiloState.Disabled;
+
+        public bool IsConnected => false;
+
+        public Task Invoke(IIncomingGrainCallContext context) => context.Invoke();
+
+        public Task Invoke(IOutgoingGrainCallContext context) => context.Invoke();
+
+        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public void Participate(ISiloLifecycle lifecycle) { }
+
+        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties) { }
+
+        public void PostConfigure(string? name, SiloMessagingOptions options) { }
+
+        public void PostConfigure(string? name, GrainDirectoryOptions options) { }
+
+        public void PostConfigure(string? name, HostOptions options) { }
+
+        public bool TryGetConfigurator(GrainType grainType, GrainProperties properties, [NotNullWhen(true)] out IConfigureGrainContext? configurator) =>
+            Decline(out configurator);
+
+        public bool TryFormat(Type type, out string formatted) => Decline(out formatted);
+
+        public bool TryParse(string formatted, out Type type) => Decline(out type);
+
+        private static bool Decline<T>(out T result)
+        {
+            result = default!;
+            return false;
+        }
+    }
+}
