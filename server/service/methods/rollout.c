@@ -21,6 +21,8 @@
 
 enum { WAIT_TEXT_MAX = 1024 };
 
+#define WAYS_OUT "; run `qvtctl rollout rollback TYPE` to undo it, or `qvtctl rollout resume TYPE` to go on"
+
 /* ---- what an open rollout waits for, in words ---- */
 
 static const char *describe_calls(int verdict)
@@ -32,17 +34,18 @@ static void describe_frozen(char out[WAIT_TEXT_MAX], const rollout_message *roll
 {
     const comparison_message *decision = rollout->decision;
     if (rollout->reason[0] != '\0') {
-        utf8_format(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen: %s", rollout->reason);
+        utf8_format(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen: %s" WAYS_OUT, rollout->reason);
         return;
     }
     if (decision != NULL && (int)decision->verdict == COMPARISON_CRASHES) {
-        utf8_format(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen, because silos of version %s crash",
+        utf8_format(out, WAIT_TEXT_MAX,
+                    "an operator: the rollout is frozen, because silos of version %s crash" WAYS_OUT,
                     rollout->target_version);
         return;
     }
     if (decision != NULL) {
         utf8_format(out, WAIT_TEXT_MAX,
-                    "an operator: the rollout is frozen, because calls of \"%s\" %s at version %s than before",
+                    "an operator: the rollout is frozen, because calls of \"%s\" %s at version %s than before" WAYS_OUT,
                     UTF8_SHORT_TEXT(decision->actor_type), describe_calls((int)decision->verdict),
                     rollout_target(rollout, rollout_find_type(rollout, qvt_slice_text(decision->actor_type))));
         return;
@@ -53,22 +56,28 @@ static void describe_frozen(char out[WAIT_TEXT_MAX], const rollout_message *roll
             utf8_format(
                 out, WAIT_TEXT_MAX,
                 "an operator: the rollout is frozen, because version %s of \"%s\" cannot read the states that version "
-                "%s saves; roll back, and start again with one_way if actors may be stranded",
+                "%s saves; run `qvtctl rollout rollback TYPE`, and start again with one_way if actors may be stranded",
                 type->from_version, UTF8_SHORT_TEXT(type->actor_type), rollout_target(rollout, type));
             return;
         }
     }
-    utf8_format(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen, and can be resumed");
+    utf8_format(out, WAIT_TEXT_MAX, "an operator: the rollout is frozen" WAYS_OUT);
 }
 
 static void describe_silos(char out[WAIT_TEXT_MAX], const rollout_message *rollout, const struct rollout_view *view)
 {
     const struct rollout_plan *plan = &view->plan;
     bool has_passed = view->question.has_passed || plan->next == ROLLOUT_GROWS;
-    utf8_format(out, WAIT_TEXT_MAX, "silos: \"%s\" has %" PRIu32 " eligible %s at version %s, and %s needs %" PRIu32,
-                UTF8_SHORT_TEXT(rollout->actor_types[plan->type]->actor_type), plan->silos,
-                plan->silos == 1 ? "silo" : "silos", rollout_target(rollout, rollout->actor_types[plan->type]),
-                has_passed ? "the next step" : "this step", plan->needed);
+    uint32_t basis_points = has_passed ? view->question.next_basis_points : view->question.step_basis_points;
+    struct rollout_plan_type without_min_ready = view->types[plan->type];
+    without_min_ready.min_ready = 0;
+    bool is_for_min_ready = rollout_silos_needed(&without_min_ready, basis_points) < plan->needed;
+    utf8_format(
+        out, WAIT_TEXT_MAX,
+        "silos: \"%s\" has %" PRIu32 " eligible %s at version %s, and %s needs %" PRIu32 "; start %" PRIu32 " more%s",
+        UTF8_SHORT_TEXT(rollout->actor_types[plan->type]->actor_type), plan->silos, plan->silos == 1 ? "silo" : "silos",
+        rollout_target(rollout, rollout->actor_types[plan->type]), has_passed ? "the next step" : "this step",
+        plan->needed, plan->needed - plan->silos, is_for_min_ready ? ", or lower min_ready in the policy" : "");
 }
 
 static void describe_suspicion(char out[WAIT_TEXT_MAX], const rollout_message *rollout, const struct rollout_view *view)

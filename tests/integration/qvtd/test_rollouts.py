@@ -105,14 +105,16 @@ class Rollouts(harness.TestCase):
         self.begin("--stalled-after=1s")
         self.start(steps=steps(10, 100))
         self.assertEqual(self.rollout()["progress"]["waitsFor"],
-                         'silos: "Order" has 0 eligible silos at version 2.0.0, and this step needs 2')
+                         'silos: "Order" has 0 eligible silos at version 2.0.0, and this step needs 2; '
+                         'start 2 more, or lower min_ready in the policy')
         harness.until(lambda: self.rollout()["progress"].get("stalled"))
         self.assertEqual(self.rollout()["progress"]["stepLeft"], "1s")
         for i in range(2):
             self.register(f"new-{i}", "2.0.0")
         harness.until(lambda: self.rollout()["rollout"]["stepState"].get("basisPoints") == 6666)
         progress = self.rollout()["progress"]
-        self.assertEqual(progress["waitsFor"], 'silos: "Order" has 2 eligible silos at version 2.0.0, and the next step needs 3')
+        self.assertEqual(progress["waitsFor"],
+                         'silos: "Order" has 2 eligible silos at version 2.0.0, and the next step needs 3; start 1 more')
         self.assertEqual(progress["targetSilosNeeded"], 3)
         self.register("new-2", "2.0.0")
         self.until_state("COMPLETED")
@@ -211,7 +213,8 @@ class Rollouts(harness.TestCase):
         self.assertEqual(int(decision["target"]["calls"]), 5 * int(decision["target"]["failed"]))
         self.assertEqual(
             self.rollout()["progress"]["waitsFor"],
-            'an operator: the rollout is frozen, because calls of "Order" fail more often at version 2.0.0 than before',
+            'an operator: the rollout is frozen, because calls of "Order" fail more often at version 2.0.0 than before; '
+            'run `qvtctl rollout rollback TYPE` to undo it, or `qvtctl rollout resume TYPE` to go on',
         )
         warnings = self.ok("POST", "/v1/actor-types/Order/rollout", {"action": "ROLLOUT_ACTION_ADVANCE"})["warnings"]
         self.assertRegex(warnings[0], "was frozen")
