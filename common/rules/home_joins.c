@@ -74,3 +74,13 @@ qvt_status home_joins_follow(struct home_joins *joins, struct home_scene *scene,
     joins->count = count;
     return QVT_OK;
 }
+
+bool home_joins_is_waiting(const struct home_joins *joins, uint64_t incarnation)
+{
+    for (uint32_t i = 0; i < joins->count; i++) {
+        if (joins->members[i].incarnation == incarnation) {
+            return joins->members[i].is_waiting;
+        }
+    }
+    return false;
+}

@@ -23,4 +23,7 @@ void home_joins_deinit(struct home_joins *joins);
 QVT_MUST_CHECK qvt_status home_joins_follow(struct home_joins *joins, struct home_scene *scene, int64_t wait_us,
                                             int64_t now_us, int64_t *due_us);
 
+/* Whether the silo was waiting at the last home_joins_follow. */
+bool home_joins_is_waiting(const struct home_joins *joins, uint64_t incarnation);
+
 #endif

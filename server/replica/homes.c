@@ -175,15 +175,22 @@ static void last_leases_note(struct replica *replica, const struct registry_silo
     last_leases_put(leases, lease, now_us);
 }
 
-/* A predecessor whose process has ended runs no actor, so its lease no longer counts. */
+/* How long the slots of a predecessor wait for a successor that is JOINING. */
+#define SUCCESSOR_WAIT_US INT64_C(1000000)
+
+/* A predecessor whose process has ended runs no actor, so its lease no longer counts. But libqvt registers as JOINING, and
+ * is ACTIVE a moment later. Without a short wait for that, the slots would go to the other silos and then come back. */
 static void last_leases_note_proofs(struct replica *replica, const struct registry_silo *silo)
 {
     int64_t now_us = replica_now_us(replica);
+    int64_t longest_us = silo->status == SILO_STATUS_JOINING ? SUCCESSOR_WAIT_US : 0;
     qvt_slice rest = image_value(silo->image);
     struct silo_predecessor predecessor;
     while (registry_silo_homed(silo) != HOMED_NOT && silo_view_next_predecessor(&rest, &predecessor)) {
         if (predecessor.has_ended) {
-            last_leases_put(&replica->last_leases, (struct last_lease){predecessor.incarnation, now_us}, now_us);
+            int64_t wait_us = earlier_us(longest_us, replica_last_lease_left_us(replica, predecessor.incarnation));
+            last_leases_put(&replica->last_leases, (struct last_lease){predecessor.incarnation, now_us + wait_us},
+                            now_us);
         }
     }
 }
@@ -480,6 +487,13 @@ bool replica_has_resting_slots(const struct replica *replica, qvt_slice actor_ty
     const struct planned_type *type =
         table_find(&replica->planner.types, table_hash(actor_type, 0), has_name, &actor_type);
     return type != NULL && type->has_rests;
+}
+
+bool replica_is_silo_waiting(const struct replica *replica, qvt_slice actor_type, uint64_t incarnation)
+{
+    const struct planned_type *type =
+        table_find(&replica->planner.types, table_hash(actor_type, 0), has_name, &actor_type);
+    return type != NULL && home_joins_is_waiting(&type->joins, incarnation);
 }
 
 /* ---- turns ---- */

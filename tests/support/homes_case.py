@@ -73,11 +73,11 @@ def delete(server):
 class Silo:
     """Sends heartbeats until it is silenced. lease_end is the end of its lease by its own clock."""
 
-    def __init__(self, server, silo_id, ended=(), **kind):
+    def __init__(self, server, silo_id, ended=(), status=None, **kind):
         self.server, self.id = server, silo_id
         self.info = pb.SiloInfo(
             silo_id=silo_id, instance_id=os.urandom(16), address=f"{silo_id}.test", port=1, peer_port=2,
-            peer_certificate="pem", actor_type_versions=versions(**kind))
+            peer_certificate="pem", status=status, actor_type_versions=versions(**kind))
         self.info.lease_ttl.seconds = LEASE_S if kind.get("homed") == 0 else 60
         self.health = self.load = None
         self.register(ended_instances=[silo.info.instance_id for silo in ended])

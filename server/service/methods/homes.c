@@ -1,5 +1,6 @@
 /* The methods about homes: GetHomes, EndMoves and MoveActor. */
 #include "base/check.h"
+#include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/homes.h"
 #include "server/mirror/many.h"
@@ -10,6 +11,8 @@
 #include "server/service/write.h"
 
 /* ---- reads ---- */
+
+enum { WAIT_TEXT_MAX = 512 };
 
 /* How many slots a silo has. */
 struct share {
@@ -91,6 +94,25 @@ static void encode_blocked_links(struct read *read, const struct home_links *lin
     }
 }
 
+/* Describes the first new silo that waits without any slot. Returns "" if there is none. */
+static const char *describe_new_silo(char out[WAIT_TEXT_MAX], const struct read *read, qvt_slice actor_type,
+                                     const struct registry_homes *homes)
+{
+    for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
+        const uint64_t incarnation = homes->scene.silos[i].incarnation;
+        const struct share share = share_of(homes, incarnation);
+        if (homes->scene.silos[i].role == HOME_TAKES && share.held + share.arriving == 0 &&
+            replica_is_silo_waiting(read->cluster->replica, actor_type, incarnation)) {
+            utf8_format(out, WAIT_TEXT_MAX,
+                        "the end of --replace-wait: \"%s\" joined soon after another silo left, so it first waits for "
+                        "the slots of the next one that leaves",
+                        UTF8_SHORT(registry_silo_with(read->registry, incarnation)->id));
+            return out;
+        }
+    }
+    return "";
+}
+
 static void encode_homes(struct read *read, qvt_slice actor_type, const struct registry_homes *homes)
 {
     static const char *const NO_TAKER = "a silo that can take the slots: it must be ACTIVE, SCHEDULABLE, not suspect, "
@@ -130,6 +152,8 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct r
                        replica_hold_left_us(read->cluster->replica));
         waits_for = "the end of the hold: the cluster is new or its store lost data, so unknown silos may hold slots";
     }
+    char text[WAIT_TEXT_MAX];
+    waits_for = waits_for[0] != '\0' ? waits_for : describe_new_silo(text, read, actor_type, homes);
     encode_bytes(&read->encoder, GET_HOMES_RESPONSE_FIELD_WAITS_FOR, qvt_slice_text(waits_for));
 }
 

@@ -3,11 +3,12 @@
 
 import json
 import tempfile
+import time
 from pathlib import Path
 
 from test_qvtctl import DONE, harness, qvtctl
 
-from homes_case import TYPE, HomesCase, find, homes, pb, slots
+from homes_case import TYPE, HomesCase, create, find, homes, pb, slots
 
 
 class TestBalance(HomesCase):
@@ -79,11 +80,31 @@ class TestBalance(HomesCase):
         self.settle([a, b, c], b=512, c=512)
         of_c = {number: slot for number, slot in slots(server).items() if slot.holder == c.incarnation}
         d = self.silo(server, "d")
+        harness.until(lambda: '--replace-wait: "d" joined' in self.ask(server, "homes", TYPE))
         b.schedule(pb.SCHEDULING_DRAINING)
         self.settle([b, c, d], c=512, d=512)
         self.assertLessEqual(of_c.items(), slots(server).items())
+        self.assertEqual("", homes(server).waits_for)
         last = homes(server).last_moves[0]
         self.assertEqual(("b", "d", pb.MOVE_REASON_LEAVING), (last.from_silo_id, last.to_silo_id, last.reason))
+
+    def test_an_active_successor_with_a_proof_gets_the_slots_of_its_predecessor(self):
+        server, a, b = self.pair("--replace-wait=1h")
+        of_b = {number: slot for number, slot in slots(server).items() if slot.holder == b.incarnation}
+        a.silence()
+        successor = self.silo(server, "a", ended=[a])
+        harness.until(lambda: {slot.holder for slot in slots(server).values()} == {b.incarnation, successor.incarnation})
+        self.assertEqual(of_b, {number: slot for number, slot in slots(server).items() if slot.holder == b.incarnation})
+
+    def test_the_slots_wait_a_moment_for_a_successor_that_is_joining(self):
+        server = self.tracker(lease_s=60)
+        create(server)
+        a, b = self.silo(server, "a"), self.silo(server, "b")
+        self.settle([a, b], a=512, b=512)
+        began = time.monotonic()
+        self.silo(server, "a", ended=[a], status=pb.SILO_STATUS_JOINING)
+        self.settle([b], b=1024)
+        self.assertGreater(time.monotonic() - began, 0.9)
 
     def test_an_overflow_takes_the_slots_of_the_silo_that_leaves(self):
         server, a, b = self.pair("--replace-wait=1h")
