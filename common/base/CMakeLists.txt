@@ -12,6 +12,7 @@ qvt_library(qvt_base
         entropy.c
         environment.c
         error.c
+        file_lock.c
         file_stamp.c
         hex.c
         histogram.c

@@ -40,9 +40,8 @@ static const struct flag run_flags[] = {
     {"--check-timeout", "DURATION", "how long --check and --calls may take (5s)", RUN_OPTION(MESSAGE, check_timeout)},
     {"--drain-timeout", "DURATION", "how long the signal waits for the drain and --on-drain (60s)",
      RUN_OPTION(MESSAGE, drain_timeout)},
-    {"--homed", NULL, "give each key to one silo; this is affinity, and a lock only with --slots-file",
-     RUN_OPTION(BOOL, homed)},
-    {"--slots-file", "FILE", "with --homed: keep the slots that the silo holds in this file, as JSON",
+    {"--homed", NULL, "give each key to one silo; this is affinity, not a lock", RUN_OPTION(BOOL, homed)},
+    {"--slots-file", "FILE", "with --homed: keep the slots that the silo holds in this JSON file; one for each silo",
      RUN_OPTION(STRING, slots_file)},
     {"--lock-file", "FILE", "with --homed: proves to the next start that this one has ended, so that no slot waits",
      RUN_OPTION(STRING, lock_file)},
@@ -59,7 +58,6 @@ static bool is_blank(const char *value)
 static const char *find_fault(const silo_info *silo, const struct run_options *given)
 {
     return silo->address[0] == '\0'           ? "--address is missing: where callers reach the program"
-           : silo->port == 0                  ? "the port is missing: give --address ADDR:PORT"
            : silo->n_actor_type_versions == 0 ? "--type is missing: what the program serves, such as Order=1.0.0"
            : is_blank(given->check)           ? "--check is empty"
            : is_blank(given->calls)           ? "--calls is empty"
@@ -106,6 +104,9 @@ static qvt_status check_options(const struct member_options *options, qvt_error 
     QVT_TRY(validate_bare(qvt_slice_text(silo->silo_id), "SILO-ID", error));
     QVT_TRY(cluster.len == 0 ? QVT_OK : validate_cluster(cluster, "--cluster", error));
     QVT_TRY(validate_address(qvt_slice_text(silo->address), "--address", error));
+    if (silo->port == 0) {
+        return qvt_error_field(error, "--address", "the port is missing: give --address ADDR:PORT");
+    }
     for (size_t i = 0; i < silo->version_count; i++) {
         const qvt_actor_version *type = &silo->versions[i];
         QVT_TRY(validate_actor_type(qvt_slice_text(type->actor_type), "--type", error));

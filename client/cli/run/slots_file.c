@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/file_lock.h"
 #include "client/cli/output/report.h"
 #include "json/writer.h"
 
@@ -66,6 +67,23 @@ static bool write_slots(struct slots_file *file, int64_t until_ms)
     return is_written;
 }
 
+/* The file itself cannot carry the lock, because each write replaces it. The descriptor stays open until the process ends.
+ * False: the failure was reported. */
+static bool become_only_writer(struct arena *memory, const char *path)
+{
+    const size_t size = strlen(path) + sizeof ".writer";
+    char *lock_path = command_alloc(memory, size);
+    snprintf(lock_path, size, "%s.writer", path);
+    const int descriptor = open(lock_path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    const int failure = descriptor < 0 ? errno : file_lock_take(descriptor);
+    if (failure == EWOULDBLOCK) {
+        (void)report(EXIT_DONE, "--slots-file: another `silo run` writes %s; give each silo its own file", path);
+    } else if (failure != 0) {
+        (void)report(EXIT_DONE, "--slots-file: cannot write %s: %s", lock_path, strerror(failure));
+    }
+    return failure == 0;
+}
+
 bool slots_file_init(struct slots_file *file, struct arena *memory, const char *path, const qvt_silo_options *silo)
 {
     const size_t size = strlen(path) + sizeof ".4294967295";
@@ -78,7 +96,7 @@ bool slots_file_init(struct slots_file *file, struct arena *memory, const char *
     file->held = command_alloc(memory, silo->version_count * sizeof *file->held);
     file->temporary = command_alloc(memory, size);
     snprintf(file->temporary, size, "%s.%u", path, (unsigned)getpid());
-    return write_slots(file, 0);
+    return become_only_writer(memory, path) && write_slots(file, 0);
 }
 
 void slots_file_set(struct slots_file *file, const qvt_held_slots *held)

@@ -19,7 +19,8 @@ struct slots_file {
     bool has_complained;
 };
 
-/* Writes a file without slots. path and silo are borrowed. False: it cannot be written, and that was reported. */
+/* Writes a file without slots. path and silo are borrowed. False: it cannot be written, or another process writes it.
+ * That was reported. */
 bool slots_file_init(struct slots_file *file, struct arena *memory, const char *path, const qvt_silo_options *silo);
 
 /* If the file cannot be written, it is deleted. */

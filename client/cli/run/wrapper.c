@@ -30,6 +30,7 @@
 
 enum {
     FAILURES_TO_WITHDRAW = 2, /* checks in a row */
+    ZEROS_TO_WARN = 30,       /* readings of --calls */
     PORT_PAUSE_MS = 100,
     START_PATIENCE_MS = 3000, /* so long, the log does not mention that a new program is not ready */
     EXIT_CANNOT_RUN = 126,    /* this and the next one as in a shell */
@@ -53,6 +54,7 @@ struct wrapper {
     int64_t deadline_ms;       /* of DRAINING and EVICTING; INT64_MAX: none */
     struct caught_signal stop; /* what began DRAINING */
     unsigned failures;         /* of the check, in a row */
+    unsigned zeros;            /* readings of --calls before the first call */
     bool is_ready;             /* the last check has passed */
     bool was_ready;
     bool has_named_port; /* in the log */
@@ -161,6 +163,10 @@ static void count_calls(struct wrapper *wrapper)
     } else if (result == CHORE_PASSED) {
         chore->has_complained = false;
         report_calls(wrapper, calls);
+        if (wrapper->totals.calls == 0 && ++wrapper->zeros == ZEROS_TO_WARN) {
+            (void)report(EXIT_DONE, "warning: --calls still prints 0 calls, so the guard cannot judge this version; "
+                                    "if the program gets requests, check the command");
+        }
     }
 }
 

@@ -13,11 +13,10 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/file_lock.h"
 #include "base/hex.h"
 
 #define MAGIC "qvt lock "
@@ -27,26 +26,11 @@ enum {
     HEAD_MAX = 128,
     LINE_BYTES = 2 * INSTANCE_ID_BYTES + 1,
     FILE_MAX = HEAD_MAX + (LOCK_FILE_ENDED_MAX + 1) * LINE_BYTES,
-    LOCK_TRIES = 100,
-    LOCK_PAUSE_NS = 10 * 1000 * 1000,
 };
 
 static qvt_status refuse(const char *path, const char *why, qvt_error *error)
 {
     return qvt_error_field(error, "lock_file", "the lock file \"%s\" cannot be used: %s", path, why);
-}
-
-/* A process that was just killed needs a moment to end. The lock of fcntl would not do, because a process loses it when
- * it closes any descriptor of the file. Returns 0 or an errno. */
-static int take_lock(int fd)
-{
-    for (int tries = 1; flock(fd, LOCK_EX | LOCK_NB) != 0; tries++) {
-        if (errno != EWOULDBLOCK || tries == LOCK_TRIES) {
-            return errno;
-        }
-        (void)nanosleep(&(struct timespec){0, LOCK_PAUSE_NS}, NULL);
-    }
-    return 0;
 }
 
 /* Returns the length of the first line. 0: the kernel does not say who it is. */
@@ -130,7 +114,7 @@ qvt_status lock_file_open(struct lock_file *file, const char *path, const uint8_
     if (!S_ISREG(status.st_mode)) {
         return refuse(path, "it is no regular file", error);
     }
-    const int failure = take_lock(file->fd);
+    const int failure = file_lock_take(file->fd);
     if (failure == EWOULDBLOCK) {
         file->why_not = "another process has the lock";
         return QVT_OK;

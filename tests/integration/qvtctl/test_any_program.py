@@ -52,6 +52,9 @@ class Guide(harness.TestCase):
                                                 'http_requests_total{path="/a b",status="503"} 7.0\nother_total 5\n')
         flag = re.findall(r"^--calls (.*)$", GUIDE, re.MULTILINE)[0].replace("localhost:8001", f"file://{self.folder}")
         self.assertEqual("3000000007 7", subprocess.check_output(f"sh -c {flag}", shell=True, text=True))
+        for wrong in (flag.replace("http_requests", "other_name"), flag.replace("/metrics", "/missing")):
+            done = subprocess.run(f"sh -c {wrong}", shell=True, capture_output=True)
+            self.assertEqual((1, b""), (done.returncode, done.stdout))
 
 
 if __name__ == "__main__":

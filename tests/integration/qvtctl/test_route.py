@@ -3,17 +3,21 @@
 
 import collections
 import contextlib
+import json
 import signal
 import socket
+import subprocess
 import threading
 import time
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import grpc
 
 from test_qvtctl import DONE, REFUSED, UNREACHABLE, USAGE, harness, qvtctl
 
+import certificates
 import homes_case
 from drain_case import DrainCase
 from example_routes import silos_of
@@ -274,6 +278,50 @@ class Failures(RouteCase):
         fails(REFUSED, "lacks the backend qvt.Cart", actor_type="Cart")
         fails(REFUSED, "lacks the map of the backend bare", "--backend=bare")
         fails(REFUSED, "cluster", "--cluster=a b")
+
+
+class Secured(RouteCase):
+    def issue_tokens(self):
+        """Replaces the token of each role. The tracker's file then has only the new ones."""
+        lines = []
+        for role, *scope in (("silo", "--silos=*"), ("reader",)):
+            made = json.loads(qvtctl("token", "new", f"--name={role}", f"--role={role}", *scope, "-o", "json")[1])
+            self.replace(role, made["token"])
+            lines.append(made["line"])
+        self.replace("credentials", "\n".join(lines))
+
+    def replace(self, name, text):
+        Path(self.folder, "new").write_text(text + "\n")
+        Path(self.folder, "new").rename(Path(self.folder, name))
+
+    def run_silo(self, name, *flags):
+        words = ["silo", "run", name, f"--endpoint={self.server.grpc}", f"--address=127.0.0.1:{self.service(name).port}",
+                 "--type=Order=1.0.0", f"--token-file={self.folder}/silo", "--ttl=10m", "--timeout=1m",
+                 "--drain-timeout=10m", *flags]
+        process = subprocess.Popen([harness.BIN_DIR / "qvtctl", *words, "--", "sleep", "600"])
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def test_wrapper_and_router_work_with_tls_and_with_tokens_that_change(self):
+        authority = certificates.Authority(self.folder, "authority")
+        files = authority.sign("tracker", addresses=["127.0.0.1"])
+        tls = f"--tls-ca={authority.files.certificate}"
+        self.issue_tokens()
+        self.begin(f"--tls-cert={files.certificate}", f"--tls-key={files.key}", f"--auth-file={self.folder}/credentials",
+                   "--cache-ttl=10m")
+        a, b = self.run_silo("a", tls), self.run_silo("b", tls)
+        self.route("Order", tls, f"--token-file={self.folder}/reader")
+        until(lambda: set(self.places().values()) == {"a", "b"})
+        a.terminate()  # the drain ends only if the router may acknowledge it
+        self.assertEqual(128 + signal.SIGTERM, a.wait(PATIENCE_S))
+        self.assertEqual({"b"}, set(self.places().values()))
+
+        self.issue_tokens()
+        self.server.process.send_signal(signal.SIGHUP)
+        until(lambda: "CREDENTIAL_REVOKED" in self.server.log())
+        b.terminate()  # HAProxy learns of this only if both commands use their new tokens
+        until(lambda: self.get("x") == 503)
 
 
 if __name__ == "__main__":

@@ -128,6 +128,7 @@ class Start(RunTestCase):
             (["silo", "run", *self.words()[3:], *program], "missing: SILO-ID"),
             ([*head, "--type", "Order=1", *program], "--address is missing"),
             ([*head, "--type", "Order=1", "--address", "host", *program], "the port is missing"),
+            ([*head, "--type", "Order=1", "--address", "http://127.0.0.1:1", *program], "URL"),
             ([*head, "--type", "Order=1", "--address", "0.0.0.0:1", *program], "0.0.0.0"),
             ([*head, "--address", "host:1", *program], "--type is missing"),
             ([*self.words(version="new"), *program], "new"),
@@ -354,6 +355,13 @@ class Guard(RunTestCase):
         counted = {"calls": "100", "failed": "30"}
         harness.until(lambda: counted in [row.get("target") for row in self.status()["progress"].get("comparisons", [])])
 
+    def test_totals_that_stay_at_zero_get_one_warning(self):
+        wrapper = self.start("--calls", "echo 0 0; echo >>runs")
+        wrapper.logs("--calls still prints 0 calls")
+        runs = self.file("runs").stat().st_size
+        harness.until(lambda: self.file("runs").stat().st_size >= runs + 3)
+        self.assertEqual(1, wrapper.log().count("--calls"))
+
 
 class Homes(RunTestCase):
     def start_homed(self, silo, *flags):
@@ -388,6 +396,15 @@ class Homes(RunTestCase):
             wrapper = self.start_homed("a", "--ttl", "10m", "--lock-file", "lock")
             self.hold(a=1024)
             wrapper.close()
+
+    def test_second_wrapper_cannot_share_the_file(self):
+        self.server = self.serve("--home-lease=10m")
+        self.ctl("cluster", "create", "default")
+        self.start_homed("a", "--ttl", "10m")
+        self.hold(a=1024)
+        code, _, err = qvtctl(*self.words("--homed", "--slots-file", str(self.file("a.json")), silo="b"), "--", "true")
+        self.assertEqual((USAGE, {}, 1024), (code, self.silo("b"), len(self.slots("a"))), err)
+        self.assertIn("give each silo its own file", err)
 
     def test_file_is_emptied_when_the_lease_is_lost(self):
         self.server = self.serve("--home-lease=2s")
