@@ -51,14 +51,18 @@ function describeBuild(silo, telling, all) {
 
 /**
  * The builds of living silos, the lowest version first. Each is named by how it differs from the one with the most silos.
+ * The name begins with the version that the fewest other builds have.
  * @param {Silo[]} members @param {string[]} types @returns {Build[]}
  */
 function buildsOf(members, types) {
   const groups = [...groupBy(members.filter(isAlive), silo => keysOf(silo).build).values()].sort((a, b) => b.length - a.length);
   /** @param {Silo[][]} some */
   const differences = some => types.filter(type => some.some(([silo]) => versionOf(silo, type) !== versionOf(groups[0][0], type)));
+  const byVersion = new Map(types.map(type => [type, groupBy(groups, ([silo]) => versionOf(silo, type))]));
   return groups.map((same, index) => {
-    const telling = differences(index === 0 ? groups : [same]);
+    /** @param {string} type */
+    const buildsAlike = type => byVersion.get(type)?.get(versionOf(same[0], type))?.length ?? 0;
+    const telling = differences(index === 0 ? groups : [same]).sort((a, b) => buildsAlike(a) - buildsAlike(b));
     return { ...describeBuild(same[0], telling.length > 0 ? telling : types, types), silos: same };
   }).sort((a, b) => byName(a.version, b.version) || byName(a.name, b.name));
 }

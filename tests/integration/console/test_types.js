@@ -109,11 +109,11 @@ scenes({
     await until(async () => (await tracker.call('GET', `${path}/homes`)).silos[0]?.slots === 1024);
     await join('carts-2');
     const { home: { slot = 0 } } = await tracker.call('GET', `${path}/compatible-silos?actorId=${encodeURIComponent(TEXT)}`);
-    const page = await open(tracker, '#types');
-    await follow(page, TEXT);
     const types = [{ actorType: TEXT, slots: [slot], loads: [600000], actors: [{ actorId: TEXT, load: 500000 }] }];
     const beats = setInterval(() => Promise.allSettled([ // the tracker forgets old reports
       tracker.heartbeat('carts-1', { load: { load: 900000, types } }), tracker.heartbeat('carts-2', { load: { load: 300000 } })]), 300).unref();
+    const page = await open(tracker, '#types');
+    await follow(page, TEXT);
     await row(page, /^carts-1 .* 1.50 × 90% 60% 1$/).waitFor();
     await see(page.getByRole('group', { name: 'Hottest actors' }), '50%');
     await see(page.getByRole('group', { name: 'Hottest slots' }), '60%');

@@ -140,6 +140,7 @@ scenes({
     await tracker.fillLarge();
     const page = await open(tracker);
     await see(page, '1,000 living silos · 50 actor types');
+    await see(page, /^Actor3 1\.3\.1 and \d+ more types on 143 silos/);
     await follow(page, 'Silos');
     const silo = place => page.locator(`[aria-rowindex="${place + 1}"] a`);
     await silo(20).focus();
@@ -153,6 +154,8 @@ scenes({
     assert.ok(await page.locator('td').count() < 1500);
     await page.locator('[type=search]').fill('silo-12');
     await see(page, '11 of 1,000 silos');
+    await page.locator('.matrix').evaluate(matrix => matrix.scrollTo(0, 0)); // axe takes a link that is scrolled away for a skip link
+    await see(page.locator('thead'), 'Actor0');
     await inspect(page, 'silos-large');
   },
 
