@@ -34,7 +34,7 @@ async function round(browser, tracker) {
     await page.evaluate(whenShown, selector);
     return performance.now() - began;
   }
-  const schedule = scheduling => tracker.call('PATCH', 'silos/silo-3', { silo: { scheduling } });
+  const schedule = scheduling => tracker.call('PATCH', 'silos/silo-0', { silo: { scheduling } }); // the first row
   await schedule('SCHEDULING_SCHEDULABLE');
   const times = {
     'first view: overview': await firstView('', '.bar'),
