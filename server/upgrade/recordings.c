@@ -149,6 +149,7 @@ static void follow_rollout(struct recordings *recordings, const struct image *im
         begin_recording(recordings, &recorded->stop, start_us > first_us ? start_us : first_us, end_us);
     }
     recorded->is_stopped = is_stopped(state);
+    recordings->next_us = recordings->next_us == INT64_MAX ? now_us : recordings->next_us;
 }
 
 void recordings_note(struct recordings *recordings, const struct change *change)
@@ -238,7 +239,7 @@ void recordings_turn(struct recordings *recordings, int64_t now_us)
     }
     /* The calls of other trackers need some more time to get here. */
     int64_t final_us = traffic_align_us(recordings->traffic, now_us - 2 * TRAFFIC_SPAN_MAX_US);
-    recordings->next_us = now_us + COPY_EVERY_US;
+    recordings->next_us = INT64_MAX;
     for (struct recorded_rollout **link = &recordings->first; *link != NULL;) {
         const struct image *image = registry_rollout(registry_of(recordings), (*link)->number);
         if (image == NULL || !is_of(*link, image_message(image))) {
@@ -246,6 +247,9 @@ void recordings_turn(struct recordings *recordings, int64_t now_us)
         } else {
             copy_recording(recordings, &(*link)->whole, image_message(image), final_us);
             copy_recording(recordings, &(*link)->stop, image_message(image), final_us);
+            if (!is_finished(&(*link)->whole) || !is_finished(&(*link)->stop)) {
+                recordings->next_us = now_us + COPY_EVERY_US;
+            }
             link = &(*link)->next;
         }
     }

@@ -12,7 +12,7 @@ struct recordings {
     struct traffic *traffic;
     struct recorded_rollout *first; /* the oldest first */
     size_t series_count;
-    int64_t next_us; /* when to copy from the traffic again */
+    int64_t next_us; /* when to copy from the traffic again; INT64_MAX: all recordings are finished */
 };
 
 /* The traffic is borrowed. */

@@ -127,7 +127,7 @@ static void tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one(voi
     fixture_advance_ms(&fixture, 3 * MINUTE_MS + 100); /* the step waits for silos */
     CU_ASSERT_TRUE(service_deadline_us(fixture.service) - fixture.clock.monotonic_us > 500000);
     CONTROL(ROLL_BACK);
-    fixture_advance_ms(&fixture, 1000);
+    fixture_advance_ms(&fixture, 5 * MINUTE_MS); /* the recording of its traffic goes on for a while */
     CU_ASSERT_TRUE(service_deadline_us(fixture.service) - fixture.clock.monotonic_us > INT64_C(1000) * MINUTE_MS);
     fixture_close(&fixture);
 }
