@@ -226,6 +226,7 @@ static bool is_the_trackers(uint32_t number)
     case SILO_INFO_FIELD_WAS_READY:
     case SILO_INFO_FIELD_LEASE_OVER:
     case SILO_INFO_FIELD_TEAM:
+    case SILO_INFO_FIELD_PREDECESSORS:
     case SILO_INFO_FIELD_LAST_HEARTBEAT:
     case SILO_INFO_FIELD_HEALTH:
     case SILO_INFO_FIELD_ACTIVITY:

@@ -123,7 +123,8 @@ class TestHomes(HomesCase):
         self.assertIn("no silo has reported", self.ends(REFUSED, "actor move Cart --from-storage"))
         self.ends(DONE, "rollout rollback Cart")
         harness.until(fail_saves)
-        self.assertRegex(self.ends(DONE, "rollout status Cart"), "left behind +128 slots of Cart still run 1.1.0.*\n.*--from-storage")
+        self.assertRegex(self.ends(DONE, "rollout status Cart"),
+                         "left behind +128 slots of Cart still run 1.1.0.*\n.*--from-storage")
         self.assertRegex(self.ends(DONE, "homes Cart"), "saves fail +new keeps 128 slots")
         self.assertIn("only the actor type", self.ends(USAGE, "actor move Cart alice --from-storage"))
         self.assertIn("128 slots may move", self.ends(DONE, "actor move Cart --from-storage --why bug"))

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What the tracker serves of the calls and crashes of silos: GetTraffic, the metrics by version, and the names of crashed silos."""
+"""The calls and crashes of silos: GetTraffic, the metrics by version, and the names of crashed silos."""
 
 import base64
 import sys
@@ -15,7 +15,8 @@ class Traffic(harness.TestCase):
         self.server = self.serve(harness.LONG_LEASES)
         self.register("old", "9.0.0")
         self.register("new", "v10")
-        self.ok("POST", "/v1/rollouts", {"rollout": {"targetVersion": "10.0.0", "actorTypes": [{"actorType": "Order", "fromVersion": "9.0.0"}]}})
+        types = [{"actorType": "Order", "fromVersion": "9.0.0"}]
+        self.ok("POST", "/v1/rollouts", {"rollout": {"targetVersion": "10.0.0", "actorTypes": types}})
 
     def ok(self, method, path, body=None):
         answer = self.server.curl(method, path, body)
@@ -23,7 +24,8 @@ class Traffic(harness.TestCase):
         return answer.json
 
     def register(self, silo_id, version, instance=1):
-        self.ok("POST", "/v1/silos", {"silo": {"siloId": silo_id, "address": silo_id, "port": 1, "actorTypeVersions": {"Order": {"version": version}},
+        self.ok("POST", "/v1/silos", {"silo": {"siloId": silo_id, "address": silo_id, "port": 1,
+                                               "actorTypeVersions": {"Order": {"version": version}},
                                                "instanceId": base64.b64encode(bytes([instance]) * 16).decode()}})
 
     def report(self, silo_id, version, number):
@@ -31,19 +33,24 @@ class Traffic(harness.TestCase):
         self.ok("POST", f"/v1/silos/{silo_id}/heartbeat", {"calls": [calls], "report": number})
 
     def test_metrics_count_each_report_once_and_only_for_versions_that_the_silo_offers(self):
-        for silo_id, version, number in (("old", "9.0.0", 1), ("old", "9.0.0", 1), ("old", "9", 2), ("old", "7.0.0", 3), ("new", "v10", 1)):
-            self.report(silo_id, version, number)
+        for version, number in (("9.0.0", 1), ("9.0.0", 1), ("9", 2), ("7.0.0", 3)):
+            self.report("old", version, number)
+        self.report("new", "v10", 1)
         lines = [line for line in self.server.curl("GET", "/metrics").body.splitlines() if line.startswith("qvt_actor_")]
         labels = 'cluster="default",actor_type="Order",version="9.0.0"'
         for expected in (f"calls_total{{{labels}}} 20", f"failed_calls_total{{{labels}}} 4",
-                         f'call_duration_seconds_bucket{{{labels},le="0.002"}} 0', f'call_duration_seconds_bucket{{{labels},le="0.004"}} 18',
-                         f'call_duration_seconds_bucket{{{labels},le="32.768"}} 18', f"call_duration_seconds_count{{{labels}}} 20"):
+                         f'call_duration_seconds_bucket{{{labels},le="0.002"}} 0',
+                         f'call_duration_seconds_bucket{{{labels},le="0.004"}} 18',
+                         f'call_duration_seconds_bucket{{{labels},le="32.768"}} 18',
+                         f"call_duration_seconds_count{{{labels}}} 20"):
             self.assertIn(f"qvt_actor_{expected}", lines)
         self.assertEqual([], [line for line in lines if "7.0.0" in line])
-        self.assertEqual(["10", "9.0.0"], [series["version"] for series in self.ok("GET", "/v1/actor-types/Order/traffic")["series"]])
+        traffic = self.ok("GET", "/v1/actor-types/Order/traffic")
+        self.assertEqual(["10", "9.0.0"], [series["version"] for series in traffic["series"]])
 
     def test_bad_questions_are_refused_and_unknown_types_have_no_series(self):
-        for path, status, words in (("rollouts/2/traffic", 404, "no rollout 2"), ("rollouts/1/traffic?actorType=Cart", 404, "with this actor type"),
+        for path, status, words in (("rollouts/2/traffic", 404, "no rollout 2"),
+                                    ("rollouts/1/traffic?actorType=Cart", 404, "with this actor type"),
                                     ("rollouts/0/traffic", 400, "actor_type"), ("rollouts/1/traffic?period=9", 400, "period"),
                                     ("actor-types/Order/traffic?period=STOP", 400, "needs the number of a rollout"),
                                     ("clusters/none/rollouts/1/traffic", 404, "no rollout 1")):

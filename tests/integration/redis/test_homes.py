@@ -40,7 +40,8 @@ class TestHomes(redis_harness.TestCase, HomesCase, OnEveryStore, OnDurableStores
         self.settle([a], a=1024)
         self.silo(two, "b")
         a.end_moves(until(lambda: homes(one).moves), given_up=True, failure=pb.MOVE_FAILURE_NO_PROGRESS)
-        blocked = pb.BlockedLink(from_silo_id="a", to_silo_id="b", address="b.test", peer_port=2, failure=pb.MOVE_FAILURE_NO_PROGRESS)
+        blocked = pb.BlockedLink(from_silo_id="a", to_silo_id="b", address="b.test", peer_port=2,
+                                 failure=pb.MOVE_FAILURE_NO_PROGRESS)
         self.assertEqual([blocked], list(homes(two).blocked_links))
 
     def test_slots_wait_for_a_renewal_that_a_fail_over_may_have_lost(self):
