@@ -42,8 +42,10 @@ public sealed class OldestTests : PackageTest
     private async Task<string> BuildHello(string orleans, string version)
     {
         string project = Regex.Replace(Project.Replace("net10.0", "net8.0"), "(?<=Orleans.Server\" Version=\")[^\"]+", orleans);
-        string assembly = await Build($"hello{version[0]}", project, Block("csharp", "class HelloGrain").Replace("11111", port),
+        string assembly = await Build("hello", project, Block("csharp", "class HelloGrain").Replace("11111", port),
             $"-p:Version={version}", "--self-contained", "--use-current-runtime", "-p:DisableTransitiveFrameworkReferenceDownloads=true");
-        return Path.ChangeExtension(assembly, null);
+        string folder = $"{Tracker.Folder}/{version}";
+        Directory.Move(Path.GetDirectoryName(assembly)!, folder);
+        return $"{folder}/hello";
     }
 }
