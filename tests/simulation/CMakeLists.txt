@@ -17,7 +17,7 @@ qvt_script_test(simulation_releases COMMAND simulation --releases --count 40 LAB
 
 #   qvt_mutant(<name> <file> <seeds> <from> <to> [<argument>...])
 #       The simulation with one fault planted in a copy of the file, in the place of the original: a rule must not hold within
-#       so many seeds. No object of a product knows of it.
+#       so many seeds. --from names a seed that has found the fault before, to save time. No object of a product knows of it.
 function(qvt_mutant name file seeds from to)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${CMAKE_SOURCE_DIR}/${file}")
     file(READ "${CMAKE_SOURCE_DIR}/${file}" code)
@@ -37,7 +37,7 @@ qvt_mutant(lost_compare tests/simulation/server.c 200
     "if (append->expected == NULL) {")
 qvt_mutant(expiry_without_condition server/replica/commit.c 400
     "replica->lapsed[replica->append.lapsed_count++] = silo->incarnation"
-    "replica->lapsed[0] = silo->incarnation")
+    "replica->lapsed[0] = silo->incarnation" --from 13)
 qvt_mutant(resume_off_by_one server/service/watch/watch.c 200
     "watcher->seen.revision + 1"
     "watcher->seen.revision + (watcher->given == 0 ? 2 : 1)")
@@ -52,42 +52,42 @@ qvt_mutant(actor_goes_back common/rules/rollout.c 1000
     "return rollout_rank(number + basis_points, slot)" --from 416)
 qvt_mutant(drain_without_check server/service/methods/drain.c 400
     "check.result == STOP_BLOCKED && may_refuse"
-    "check.result == STOP_BLOCKED && may_refuse && request->force" --from 13)
+    "check.result == STOP_BLOCKED && may_refuse && request->force" --from 18)
 qvt_mutant(asked_for_and_retirable server/upgrade/versions.c 400
     "version->finds > 0 ? VERSION_IN_USE : "
-    "")
+    "" --from 100)
 
-# Stories with homes take longer, so each search begins at a seed that has found the fault before.
+# The same for stories with homes.
 qvt_mutant(lease_not_awaited server/replica/homes.c 1000
     "is_over ? now_us :"
-    "is_over || ends ? now_us :" --homes --from 6)
+    "is_over || ends ? now_us :" --homes --from 10)
 qvt_mutant(stay_under_old_term common/rules/home_plan.c 1000
     ".holder = slot->holder, .term = HOME_TERM_NEW"
     ".holder = slot->holder, .term = slot->term" --homes)
 qvt_mutant(no_rest_after_load common/rules/home_load.c 1000
     "< (uint64_t)REST_US"
-    "< 1" --homes)
+    "< 1" --homes --from 26)
 qvt_mutant(release_of_any_move server/propose/homes.c 1000
     " || slot->target_term != end->target_term"
-    "" --homes --from 147)
+    "" --homes --from 158)
 qvt_mutant(no_hold server/replica/homes.c 1000
     "(int64_t)longest_ms * 1000"
-    "(int64_t)longest_ms" --homes --from 59)
+    "(int64_t)longest_ms" --homes --from 69)
 qvt_mutant(claims_ignored server/propose/homes.c 1000
     "registration->n_homes > 0"
-    "registration->n_homes > 1" --homes --from 306)
+    "registration->n_homes > 1" --homes --from 316)
 qvt_mutant(lapsed_silo_keeps_actors client/host/homes/host.c 1000
     "each_slot(host, follow_again)"
     "(void)follow_again" --homes)
 qvt_mutant(packet_of_any_move client/host/homes/slot.c 1000
     " && slot->record.target_term == move->term"
-    "" --homes --from 222)
+    "" --homes --from 387)
 qvt_mutant(memory_after_release client/host/homes/slot.c 1000
     "is_held && slot->phase != SLOT_RELEASING"
-    "is_held" --homes --from 223)
+    "is_held" --homes --from 241)
 qvt_mutant(runs_after_sending client/host/homes/slot.c 1000
     "slot_runs_actors(slot) ? SLOT_DECLINING : SLOT_GIVING_UP"
-    "SLOT_DECLINING" --homes --from 115)
+    "SLOT_DECLINING" --homes --from 813)
 
 # The same for stories of releases.
 qvt_mutant(time_of_step_before server/upgrade/rollout.c 1000
@@ -101,25 +101,25 @@ qvt_mutant(crashes_unseen server/propose/rollout_draft.c 1000
     "!has_crashed(draft, NULL, now)" --releases --from 10)
 qvt_mutant(one_crash_stops common/rules/crashes.c 1000
     "target->count >= CRASHES_TO_STOP"
-    "target->count >= 1" --releases --from 13)
+    "target->count >= 1" --releases --from 19)
 qvt_mutant(share_without_silos common/rules/rollout_plan.c 1000
     "carried < share ? carried : share"
     "carried > share ? carried : share" --releases --from 37)
 qvt_mutant(crash_shrinks_share server/propose/rollout_draft.c 1000
     "rollout->step_state->passed = false"
-    "rollout->step_state = NULL" --releases --from 20)
+    "rollout->step_state = NULL" --releases --from 72)
 qvt_mutant(always_ready server/propose/ready.c 1000
     "type->target.living <"
     "0 <" --releases)
 qvt_mutant(too_few_ready server/propose/ready.c 1000
     "type->target.living <"
-    "type->target.living + 1 <" --releases --from 3)
+    "type->target.living + 1 <" --releases --from 5)
 qvt_mutant(stop_stays_lost server/propose/put_back.c 1000
     "return stored == ROLLOUT_STATE_ROLLED_BACK ||"
-    "return !went_on ||" --releases --from 95)
+    "return !went_on ||" --releases --from 99)
 qvt_mutant(cordon_stays_lost server/propose/put_back.c 1000
     "lost->has_scheduling ? put_dead_silo(draft, edit.known)"
-    "lost->has_drain ? put_dead_silo(draft, edit.known)" --releases --from 73)
+    "lost->has_drain ? put_dead_silo(draft, edit.known)" --releases --from 145)
 qvt_mutant(each_silo_starts server/propose/build.c 1000
     "version_order(offer->text, state->target_version) > 0"
     "version_order(offer->text, state->target_version) >= 0" --releases --from 6)
