@@ -153,6 +153,7 @@ static const struct bind_row silo_rows[] = {
     {SILO_INFO_FIELD_ACTIVITY, SKIPPED},
     {SILO_INFO_FIELD_LEASE_REMAINING_MS, SKIPPED},
     {SILO_INFO_FIELD_SHARES_ADDRESS_WITH, SKIPPED},
+    {SILO_INFO_FIELD_CRASHED_AT, SKIPPED},
 };
 const struct bind_table silo_fields = {TABLE(qvt_silo_info, silo_rows)};
 

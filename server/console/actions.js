@@ -85,7 +85,7 @@ const control = (rollout, label, action, effect) => ({
 function rollBack(rollout) {
   const before = new Set(rollout.actorTypes.map(type => type.fromVersion));
   return control(rollout, 'Roll back', 'ROLLOUT_ACTION_ROLL_BACK',
-    `Finds send all actors to ${before.size > 1 ? 'their old versions' : [...before]} again at once. Running actors may stay until you drain their silos.${
+    `All actors go to ${before.size > 1 ? 'their old versions' : [...before]} again at once. Running actors may stay until you drain their silos.${
       rollout.oneWay ? ' This rollout is one-way: the old version may be unable to read the saved states.' : ''}`);
 }
 

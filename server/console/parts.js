@@ -21,10 +21,10 @@ const TONES = {
 
 /** @type {Record<string, string>} */
 const REASONS = {
-  'not active': 'It is joining or shutting down.', version: "The policy does not accept its version for the caller's.",
+  'not active': 'It is joining or shutting down.', version: 'The policy does not accept its version for this caller.',
   prerelease: 'Its version is a pre-release.', fingerprint: 'It has another contract.', selector: 'The selector of the policy prefers other versions.',
   rollout: 'The actor belongs to another version.', 'state schema': 'It cannot read the saved states.',
-  'unknown type': 'No silo has this type.', 'no compatible version': "No silo has a version that the policy accepts for the caller's.",
+  'unknown type': 'No silo has this type.', 'no compatible version': 'No silo has a version that the policy accepts for this caller.',
   'all draining': 'All silos of the type are draining.', 'all staged': 'All silos of the type are staged.', 'all dead': 'All silos of the type are dead.',
   'none eligible': 'No silo of the type takes new actors.',
   'no home': 'No living silo holds its slot. The tracker gives the slot away when no earlier lease can hold.',

@@ -14,7 +14,6 @@ import { to } from './route.js';
 
 /** @type {Tone[]} */
 const URGENCY = ['bad', 'warn', 'plain'];
-const FRESH_MS = 600000; // so long a dead silo needs attention
 
 /** For each actor type, when a silo with it last died. */
 const lastDeaths = derived(() => new Map(silos().flatMap(silo => silo.deadSince ? { silo, at: Date.parse(silo.deadSince) } : [])
@@ -107,13 +106,12 @@ function* ofRollouts() {
   }
 }
 
-/** Silos that were suspect when they died, and crashes that have not stopped their rollout yet. @returns {Generator<Problem>} */
+/** Silos that crashed lately, and crashes that have not stopped their rollout yet. @returns {Generator<Problem>} */
 function* ofCrashes() {
-  const silent = silos().filter(silo => !isAlive(silo) && silo.suspect && isWithin(HOUR_MS, silo.deadSince));
-  if (silent.length > 0) {
-    yield { tone: silent.some(silo => isWithin(FRESH_MS, silo.deadSince)) ? 'warn' : 'plain', silos: silent,
-      title: `${count(silent.length, 'silo has', 'silos have')} crashed or lost the network in the last hour`,
-      advice: 'Heartbeats were missing before the end. Read the log of the process, and start it again.' };
+  const crashed = silos().filter(silo => isWithin(HOUR_MS, silo.crashedAt));
+  if (crashed.length > 0) {
+    yield { tone: 'warn', title: `${count(crashed.length, 'silo')} crashed in the last hour`, silos: crashed,
+      advice: 'A process died, or lost the network for longer than its lease. Read its log. If the silo is dead, start it again.' };
   }
   for (const rollout of rollouts().filter(one => isOpen(one) && !isStopped(one))) {
     const { count: crashes = 0, accepted = 0, siloId } = rollout.crashes ?? {};
@@ -162,6 +160,12 @@ function* ofTypes() {
   }
 }
 
+/** @param {string} type */
+function offersOf(type) {
+  const offered = versionsByType().get(type)?.flatMap(one => one.eligibleSilos ? one.version : []) ?? [];
+  return offered.length > 0 && `Silos offer ${offered.slice(0, 3).join(', ')}${offered.length > 3 ? ' and others' : ''}. `;
+}
+
 /** A type without any eligible silo has a problem of its own. Callers that stopped asking were probably replaced. @returns {Generator<Problem>} */
 function* ofCallers() {
   const all = versions().value ?? [];
@@ -170,7 +174,7 @@ function* ofCallers() {
     && (versionsByType().get(one.actorType)?.some(version => version.eligibleSilos) ?? one.unserved === 'EMPTY_REASON_UNKNOWN_TYPE'));
   if (unserved.length > 0) {
     const examples = unserved.slice(0, 3).map(one => [h('strong', {}, one.callers[0]?.name ?? 'An unnamed caller'), ' asks for ',
-      one.actorType ? typeLink(one.actorType) : 'other types', `, ${askedFor(one)}. `]);
+      one.actorType ? typeLink(one.actorType) : 'other types', `, ${askedFor(one)}. `, offersOf(one.actorType)]);
     yield { tone: 'bad', title: 'Callers get no silo', advice: [...examples, 'Start silos that can serve them, or change the policy. ', link, '.'] };
   }
   if (all.some(one => one.rest)) {
@@ -254,7 +258,7 @@ const SILO_PROBLEMS = [
     advice: 'You may stop the process now.' },
   { tone: 'plain', what: 'still on a version that was rolled back', actions: [drain],
     has: silo => silo.scheduling !== 'SCHEDULING_DRAINING' && rolledBackTypes().some(type => wasRolledBack(type, silo.actorTypeVersions[type]?.version)),
-    advice: 'Finds send actors to the old version again. Actors that already run here may stay until you drain the silo.' },
+    advice: 'The tracker sends callers to the old version again. Actors that already run here may stay until you drain the silo.' },
   { tone: 'plain', what: 'cordoned', has: silo => silo.scheduling === 'SCHEDULING_CORDONED', actions: [],
     advice: 'New actors go elsewhere. The audit log says when this began, and any reason that was given.' },
 ];

@@ -64,7 +64,7 @@ function timelineTable(rollout, entries) {
     { at: crash.time, what: 'silo crashed', more: [`${crash.siloId}, of the ${crash.isNew ? 'new' : 'old'} version`] }));
   const changes = entries.map(entry => {
     const { what, change, why } = inWords(entry);
-    return { at: entry.time, what, more: [change, entry.who && `by ${entry.who}`, why] };
+    return { at: entry.time, what, more: [what.endsWith(change) ? '' : change, entry.who && `by ${entry.who}`, why] };
   });
   const rows = [...crashes, ...changes].sort((a, b) => Date.parse(a.at ?? '') - Date.parse(b.at ?? ''))
     .map(({ at, what, more }) => [time(at), [h('strong', {}, what), more.map(text => text && ` · ${text}`)]]);

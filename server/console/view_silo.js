@@ -15,6 +15,13 @@ import { problemItem } from './view_overview.js';
 const healthText = ({ score = 0, cpuPercent = 0, memoryPercent = 0, latencyMs = 0 }) => `${Math.round(score)} of 100 (processor ${
   Math.round(cpuPercent)}%, memory ${Math.round(memoryPercent)}%, latency ${Math.round(latencyMs)} ms)`;
 
+/** A record that a snapshot brought back has never registered, so nobody knows how its process ended. @param {Silo} silo */
+function endOf({ registeredAt, deadSince, crashedAt, suspect }) {
+  if (!deadSince || !registeredAt) return undefined;
+  if (crashedAt === deadSince) return 'It crashed.';
+  return suspect ? 'It fell silent before it ended.' : 'It stopped in good order, or an operator unregistered it.';
+}
+
 /** @param {Silo} silo */
 function details(silo) {
   /** @type {Silo} */
@@ -24,10 +31,11 @@ function details(silo) {
     Address: endpoint(silo), 'Same address as': sharesAddressWith && siloLink(sharesAddressWith),
     Region: silo.regionId, Zone: silo.zoneId, Build: silo.buildId,
     Registered: time(silo.registeredAt), 'Last heartbeat': ago(lastHeartbeat), 'Dead since': time(silo.deadSince),
+    End: endOf(silo), 'Last crash': time(silo.crashedAt),
     Lease: duration(silo.leaseTtl), Drain: drain && badge(words(drain.phase)), Health: health && healthText(health),
     Activity: activity && `${count(activity.actors, 'actor')}, ${count(activity.callsInFlight, 'call')} running`,
     Labels: Object.entries(silo.labels).map(label => label.join('=')).join(', '),
-    History: h('a', { href: to('audit', { q: silo.siloId }) }, 'Audit log of this silo'),
+    History: h('a', { href: to('audit', { silo: silo.siloId }) }, 'Audit log of this silo'),
   });
 }
 

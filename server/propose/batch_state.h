@@ -228,7 +228,7 @@ QVT_MUST_CHECK qvt_status draft_check_types(const struct draft *draft, const str
 
 /* ---- rollout_draft.c ---- */
 
-/* For draft_commit: if the draft ends crashed silos, counts them in the open rollouts. */
+/* For draft_commit: if the draft ends crashed silos, notes the time in their records, and counts them in the open rollouts. */
 QVT_MUST_CHECK qvt_status draft_follow_crashes(struct draft *draft, uint32_t event);
 
 /* ---- rollout_start.c ---- */

@@ -9,7 +9,7 @@
 #include "server/mirror/homes.h"
 #include "server/propose/audit.h"
 
-/* How much longer a patch may make a record: flags, the etag, the time when the silo died. */
+/* How much longer a patch may make a record: flags, the etag, the times when the silo died and crashed. */
 #define PATCH_GROWTH 64u
 
 /* Whether the bulk change has room for one more silo that adds so many bytes; at least one always fits. */

@@ -244,6 +244,7 @@ static qvt_status propose(struct draft *draft, struct registration *registration
         predecessors_follow(draft, request, silo, &registration->silo);
     }
     registration->silo.was_ready = silo != NULL && stays_ready(silo, &registration->silo);
+    registration->silo.crashed_at_us = silo == NULL ? 0 : silo->crashed_at_us;
     registration->silo.mod_revision = draft->change.position.revision;
     registration->silo.etag = draft->etag;
     registration->silo.team = caller_is_limited(draft->caller) ? draft->caller->name : NULL;

@@ -728,11 +728,25 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
                      silos > 0 ? silos : 1, has_expired);
 }
 
+/* Sets crashed_at in the silo's record that the draft puts at `index`. The record keeps its place in the change. */
+static qvt_status note_crash(struct draft *draft, size_t index)
+{
+    struct change *change = &draft->change;
+    struct image *old = change->puts[index];
+    const struct silo_patch patch = {.crashed_at_us = draft->now_us};
+    QVT_TRY(silo_patch_encode(old, &patch, change->position.revision, draft->etag, draft_value(draft)));
+    QVT_TRY(draft_put_silo(draft, image_key(old)));
+    size_t last = change->put_count - 1;
+    change->puts[index] = change->puts[last];
+    change->puts[last] = old;
+    draft_take_back(draft, last);
+    return QVT_OK;
+}
+
 qvt_status draft_follow_crashes(struct draft *draft, uint32_t event)
 {
     struct crashed_rollout *list = NULL;
-    if ((event != CHANGE_EVENT_SILO_EXPIRED && event != CHANGE_EVENT_SILO_REGISTERED && !draft->is_crash) ||
-        draft->batch->registry->type_states == 0) {
+    if (event != CHANGE_EVENT_SILO_EXPIRED && event != CHANGE_EVENT_SILO_REGISTERED && !draft->is_crash) {
         return QVT_OK;
     }
     for (size_t i = 0; i < draft->change.put_count; i++) {
@@ -741,6 +755,7 @@ qvt_status draft_follow_crashes(struct draft *draft, uint32_t event)
         if (now == NULL || !has_crashed(draft, before, now)) {
             continue;
         }
+        QVT_TRY(note_crash(draft, i));
         qvt_slice versions = before->versions;
         struct silo_view_version version;
         /* While expiry is paused, the silos of a machine that died stay suspect until their successors come. */

@@ -175,6 +175,11 @@ static qvt_status put_predecessor(struct buf *out, const struct silo_predecessor
     return wire_close(out, offset);
 }
 
+static qvt_status put_crashed_at(struct buf *out, int64_t crashed_at_us)
+{
+    return crashed_at_us == 0 ? QVT_OK : wire_put_time_us(out, SILO_INFO_FIELD_CRASHED_AT, crashed_at_us);
+}
+
 qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
 {
     const struct incarnation *incarnation = &silo->incarnation;
@@ -203,7 +208,7 @@ qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
     for (size_t i = 0; i < silo->predecessor_count; i++) {
         QVT_TRY(put_predecessor(out, &silo->predecessors[i]));
     }
-    return QVT_OK;
+    return put_crashed_at(out, silo->crashed_at_us);
 }
 
 /* ---- a patch ---- */
@@ -228,15 +233,16 @@ static qvt_status put_patch(struct buf *out, const struct silo_patch *patch, uin
                           (uint64_t)after_drain(patch->scheduling, patch->operator_scheduling)));
     QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_DISPLACED_BY, patch->displaced_by));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_WAS_READY, patch->was_ready));
-    return wire_put_uint(out, SILO_INFO_FIELD_LEASE_OVER, true);
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_LEASE_OVER, true));
+    return put_crashed_at(out, patch->crashed_at_us);
 }
 
-static bool has_bit(uint32_t numbers, uint32_t number)
+static bool has_bit(uint64_t numbers, uint32_t number)
 {
-    return number < 32 && (numbers >> number & 1u) != 0;
+    return number < 64 && (numbers >> number & 1u) != 0;
 }
 
-static bool next_of(qvt_slice *rest, uint32_t numbers, struct wire_field *field)
+static bool next_of(qvt_slice *rest, uint64_t numbers, struct wire_field *field)
 {
     while (wire_next(rest, field)) {
         if (has_bit(numbers, field->number)) {
@@ -255,7 +261,7 @@ static void append_field(struct buf *out, const struct wire_field *field)
 
 /* Appends the old fields whose numbers have no bit, and the new ones whose numbers have one. Both come in ascending
  * order, and so does the result. */
-static qvt_status merge(struct buf *out, qvt_slice old, qvt_slice new, uint32_t numbers)
+static qvt_status merge(struct buf *out, qvt_slice old, qvt_slice new, uint64_t numbers)
 {
     struct wire_field kept;
     struct wire_field put;
@@ -277,9 +283,10 @@ qvt_status silo_patch_encode(const struct image *old, const struct silo_patch *p
                              const char *etag, struct buf *out)
 {
     struct buf fields = BUF_INIT;
-    uint32_t numbers = patch->fields | 1u << SILO_INFO_FIELD_MOD_REVISION | 1u << SILO_INFO_FIELD_ETAG;
+    uint64_t numbers = patch->fields | 1u << SILO_INFO_FIELD_MOD_REVISION | 1u << SILO_INFO_FIELD_ETAG;
     numbers |= has_bit(numbers, SILO_INFO_FIELD_STATUS) ? 1u << SILO_INFO_FIELD_DEAD_SINCE : 0;
     numbers |= has_bit(numbers, SILO_INFO_FIELD_SCHEDULING) ? 1u << SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN : 0;
+    numbers |= patch->crashed_at_us != 0 ? UINT64_C(1) << SILO_INFO_FIELD_CRASHED_AT : 0;
     qvt_status status = put_patch(&fields, patch, mod_revision, etag);
     if (status == QVT_OK) {
         status = merge(out, image_value(old), buf_slice(&fields), numbers);

@@ -45,6 +45,7 @@ struct new_silo {
     const char *team; /* NULL: none */
     struct silo_predecessor predecessors[SILO_PREDECESSORS_MAX];
     size_t predecessor_count;
+    int64_t crashed_at_us; /* wall clock; 0: none */
 };
 
 /* Appends the encoded SiloInfo. Equal silos give equal bytes. The versions must be valid. NO_MEMORY. */
@@ -80,6 +81,7 @@ struct silo_patch {
     struct map versions;
     qvt_slice displaced_by;
     bool was_ready;
+    int64_t crashed_at_us; /* wall clock. It has no bit in `fields`: 0 keeps what the record has */
 };
 
 /* Appends the record's value with these fields, mod_revision and etag replaced, and keeps the rest byte for byte. A

@@ -53,6 +53,7 @@ static void read_bytes(struct registry_silo *out, const struct wire_field *field
     case SILO_INFO_FIELD_ETAG: out->etag = field->bytes; break;
     case SILO_INFO_FIELD_DISPLACED_BY: out->displaced_by = field->bytes; break;
     case SILO_INFO_FIELD_TEAM: out->team = silo_view_team(field->bytes); break;
+    case SILO_INFO_FIELD_CRASHED_AT: out->crashed_at_us = wire_read_time_us(field->bytes); break;
     case SILO_INFO_FIELD_DEAD_SINCE: out->dead_since_us = wire_read_time_us(field->bytes); break;
     default: break;
     }

@@ -33,6 +33,7 @@ struct registry_silo {
     uint64_t address_hash; /* of address and port, however they were written; 0: none */
     int64_t registered_at_us;
     int64_t dead_since_us; /* wall clock, while DEAD */
+    int64_t crashed_at_us; /* wall clock; 0: no process with this id has crashed */
     uint32_t port;
     uint32_t peer_port; /* 0: none, so the silo has no homed types */
     uint32_t lease_ttl_ms;

@@ -111,7 +111,7 @@ static void add_type(struct table *table, const char *actor_type, const Quark__V
 
 static void add_head(struct table *table, const Quark__Version__V1__SiloInfo *silo)
 {
-    char address[SHOW_ADDRESS_MAX];
+    char address[SHOW_ADDRESS_MAX], crashed_at[SHOW_TIME_MAX];
     table_add_pair(table, "silo", silo->silo_id);
     table_add(table, "status");
     show_status_cell(table, silo, ", ");
@@ -123,6 +123,7 @@ static void add_head(struct table *table, const Quark__Version__V1__SiloInfo *si
     table_add_pair(table, "shares address with", silo->shares_address_with);
     table_add(table, "incarnation");
     table_add_format(table, "%" PRIu64, silo->incarnation);
+    table_add_pair(table, "last crash", show_time(silo->crashed_at, crashed_at));
     add_lease(table, silo);
 }
 

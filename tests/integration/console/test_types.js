@@ -44,7 +44,7 @@ scenes({
     };
     await report(); // calls take some seconds to show
     const page = await open(tracker);
-    await see(page, 'mobile-api asks for OrderActor, 1.9.0');
+    await see(page, 'mobile-api asks for OrderActor, 1.9.0. Silos offer 2.');
     await see(page, 'orders-8 crashed in the rollout');
     assert.deepEqual(await page.locator('.services h3').allTextContents(), ['billing', 'orders', 'search', 'shipping', 'users']);
     await see(page, '2.1.0 on 3 silos');
@@ -66,7 +66,7 @@ scenes({
     await follow(page, 'Types');
     await see(row(page, 'OrderActor'), '1 gets no silo');
     await follow(page, 'OrderActor');
-    await see(page, "mobile-api asks for 1.9.0. No silo has a version that the policy accepts for the caller's.");
+    await see(page, 'mobile-api asks for 1.9.0. No silo has a version that the policy accepts for this caller.');
     await see(row(page, 'checkout'), 'gets a silo');
     assert.match(await page.locator('.side.newer0 li').first().textContent(), /^orders-8crashed 1 time/);
     await see(row(page, /^Mode minor/), "the cluster's default");
@@ -81,20 +81,23 @@ scenes({
     await seeNo(page, 'gets no silo');
   },
 
-  async 'a common type joins no services, a new type splits none, and a silo that died in silence is named'({ start, open }) {
+  async 'a common type joins no services, a new type splits none, and a silo that crashed is named'({ start, open }) {
     const tracker = await start();
     const build = (version, ...types) => Object.fromEntries(['Shared', ...types].map(type => [type, version]));
     await tracker.register('shop-7f9c-a', build('1.0.0', 'A', 'B', 'C', 'D'), { buildId: 'abc' });
     await tracker.register('shop-80d1-b', build('1.1.0', 'A', 'B', 'C', 'D', 'New'), { buildId: 'def' });
     await tracker.register('x', build('1.0.0', 'Mail'));
-    const { port } = await tracker.register('y', build('1.0.0', 'Mail'));
+    await tracker.register('y', build('1.0.0', 'Mail'));
     await tracker.register('bare', {});
     const page = await open(tracker);
     await see(page, '1.1.0 (def) on 1 silo');
     assert.deepEqual(await page.locator('.services h3').allTextContents(), ['bare', 'Mail', 'shop']);
-    await tracker.register('z', build('1.0.0', 'Mail'), { port }); // takes the place of y, which becomes suspect
-    tracker.run('qvtctl silo unregister x && qvtctl silo unregister y');
-    await page.locator('.problem', { hasText: '1 silo has crashed or lost the network' }).getByRole('link', { name: 'y', exact: true }).waitFor();
+    await tracker.register('z', build('1.0.0', 'Mail'));
+    tracker.run('qvtctl silo unregister x');
+    await tracker.call('DELETE', 'silos/y?crashed=true');
+    await follow(page.locator('.problem', { hasText: '1 silo crashed in the last hour' }), /^y$/);
+    await see(page, 'It crashed.');
+    await page.goBack();
     await follow(page.locator('.services'), 'shop');
     await see(page, '2 of 6 silos');
     assert.deepEqual(await page.locator('thead th').allTextContents(), ['shop · 2', 'State', 'Build', 'Age', 'A +4', 'New']);

@@ -71,6 +71,29 @@ class Trouble(harness.TestCase):
             self.assertEqual(409, self.server.curl("POST", "/v1/silos/a/heartbeat", {"incarnation": first}).status)
         self.expect_contested("a")
 
+    def test_the_record_keeps_the_time_of_the_last_crash(self):
+        def record():
+            return self.ok("GET", "silos/a")["silo"]
+
+        self.register("a", instanceId=instance())
+        self.ok("DELETE", "silos/a")
+        self.register("a", instanceId=instance())
+        self.register("a", "2.0.0", instanceId=instance())  # a deployment
+        self.assertNotIn("crashedAt", record())
+        self.assertNotIn("last crash", self.ctl("silo", "get", "a"))
+
+        self.register("a", "2.0.0", instanceId=instance())
+        restarted = record()
+        self.assertEqual(restarted["registeredAt"], restarted["crashedAt"])
+        self.ok("DELETE", "silos/a?crashed=true")
+        reported = record()
+        self.assertEqual(reported["deadSince"], reported["crashedAt"])
+
+        self.register("a", instanceId=instance())
+        self.ok("DELETE", "silos/a")
+        self.assertEqual(reported["crashedAt"], record()["crashedAt"])
+        self.assertRegex(self.ctl("silo", "get", "a"), f"last crash +{reported['crashedAt'][:19]}")
+
     def test_restarts_contest_nothing(self):
         for _ in range(5):
             last = self.register("a", instanceId=instance())

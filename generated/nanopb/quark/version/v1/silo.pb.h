@@ -167,6 +167,10 @@ typedef struct _quark_version_v1_SiloInfo {
     uint32_t lease_remaining_ms;
     /* Output only: the id of another living silo with the same address and port. */
     pb_callback_t shares_address_with;
+    /* Output only: when the tracker last noticed that a process with this id had crashed. The next incarnations keep it.
+ If it equals dead_since, the crash is why the silo is DEAD. */
+    bool has_crashed_at;
+    google_protobuf_Timestamp crashed_at;
 } quark_version_v1_SiloInfo;
 
 typedef struct _quark_version_v1_SiloInfo_LabelsEntry {
@@ -213,7 +217,7 @@ extern "C" {
 #define quark_version_v1_Health_init_default     {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_default   {0, 0, 0, 0, 0}
 #define quark_version_v1_Predecessor_init_default {{{NULL}, NULL}, 0, 0}
-#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}}
+#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
 #define quark_version_v1_StateSchema_init_zero   {0, 0, 0}
@@ -221,7 +225,7 @@ extern "C" {
 #define quark_version_v1_Health_init_zero        {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_zero      {0, 0, 0, 0, 0}
 #define quark_version_v1_Predecessor_init_zero   {{{NULL}, NULL}, 0, 0}
-#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}}
+#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
 
@@ -282,6 +286,7 @@ extern "C" {
 #define quark_version_v1_SiloInfo_activity_tag   32
 #define quark_version_v1_SiloInfo_lease_remaining_ms_tag 33
 #define quark_version_v1_SiloInfo_shares_address_with_tag 34
+#define quark_version_v1_SiloInfo_crashed_at_tag 35
 #define quark_version_v1_SiloInfo_LabelsEntry_key_tag 1
 #define quark_version_v1_SiloInfo_LabelsEntry_value_tag 2
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_key_tag 1
@@ -365,7 +370,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  last_heartbeat,   30) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  health,           31) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  activity,         32) \
 X(a, STATIC,   OPTIONAL, UINT32,   lease_remaining_ms,  33) \
-X(a, CALLBACK, SINGULAR, STRING,   shares_address_with,  34)
+X(a, CALLBACK, SINGULAR, STRING,   shares_address_with,  34) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  crashed_at,       35)
 #define quark_version_v1_SiloInfo_CALLBACK pb_default_field_callback
 #define quark_version_v1_SiloInfo_DEFAULT NULL
 #define quark_version_v1_SiloInfo_lease_ttl_MSGTYPE google_protobuf_Duration
@@ -377,6 +383,7 @@ X(a, CALLBACK, SINGULAR, STRING,   shares_address_with,  34)
 #define quark_version_v1_SiloInfo_last_heartbeat_MSGTYPE google_protobuf_Timestamp
 #define quark_version_v1_SiloInfo_health_MSGTYPE quark_version_v1_Health
 #define quark_version_v1_SiloInfo_activity_MSGTYPE quark_version_v1_Activity
+#define quark_version_v1_SiloInfo_crashed_at_MSGTYPE google_protobuf_Timestamp
 
 #define quark_version_v1_SiloInfo_LabelsEntry_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   key,               1) \

@@ -802,7 +802,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__actor_type_versi
   (ProtobufCMessageInit) quark__version__v1__silo_info__actor_type_versions_entry__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[34] =
+static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[35] =
 {
   {
     "silo_id",
@@ -1212,12 +1212,25 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descr
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "crashed_at",
+    35,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloInfo, crashed_at),
+    &google__protobuf__timestamp__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
   31,   /* field[31] = activity */
   14,   /* field[14] = actor_type_versions */
   3,   /* field[3] = address */
   15,   /* field[15] = build_id */
+  34,   /* field[34] = crashed_at */
   20,   /* field[20] = dead_since */
   16,   /* field[16] = deploy_epoch */
   22,   /* field[22] = displaced_by */
@@ -1252,7 +1265,7 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__silo_info__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 34 }
+  { 0, 35 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
 {
@@ -1262,7 +1275,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
   "Quark__Version__V1__SiloInfo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SiloInfo),
-  34,
+  35,
   quark__version__v1__silo_info__field_descriptors,
   quark__version__v1__silo_info__field_indices_by_name,
   1,  quark__version__v1__silo_info__number_ranges,

@@ -225,6 +225,12 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
         at = wire_write_text(at, 34, text_34);
         out->len = (size_t)(at - out->data);
     }
+    if (message->crashed_at != NULL) {
+        size_t offset = 0;
+        QVT_TRY(wire_open(out, 35, &offset));
+        QVT_TRY(put_google_protobuf_timestamp(out, message->crashed_at));
+        QVT_TRY(wire_close(out, offset));
+    }
     return QVT_OK;
 }
 

@@ -85,6 +85,7 @@ static const struct json_field quark_version_v1_silo_info_fields[] = {
     {"activity", ",\"activity\":", &quark_version_v1_activity_json_type, NULL},
     {"leaseRemainingMs", ",\"leaseRemainingMs\":", NULL, NULL},
     {"sharesAddressWith", ",\"sharesAddressWith\":", NULL, NULL},
+    {"crashedAt", ",\"crashedAt\":", &google_protobuf_timestamp_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_silo_info_json_type = {
     &quark__version__v1__silo_info__descriptor, quark_version_v1_silo_info_fields, false, NULL, NULL};
