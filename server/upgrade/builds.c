@@ -21,10 +21,19 @@ static bool changes_rules(const struct change *change)
     return false;
 }
 
+/* Another tracker may have made the change while its own steps were held. */
+static bool may_bring_build(const struct builds *builds, const struct change *change)
+{
+    return store_is_shared(builds->store) &&
+           (change->event == CHANGE_EVENT_SILO_REGISTERED || change->event == CHANGE_EVENT_SILO_VERSIONS_REGISTERED ||
+            change->event == CHANGE_EVENT_SILO_UPDATED);
+}
+
 /* While steps are held, registrations start nothing. */
 void builds_note(struct builds *builds, const struct change *change)
 {
-    if ((change == NULL || changes_rules(change) || !replica_may_step(builds->replica)) &&
+    if ((change == NULL || changes_rules(change) || may_bring_build(builds, change) ||
+         !replica_may_step(builds->replica)) &&
         builds->due_us == INT64_MAX && registry_follows_builds(replica_registry(builds->replica))) {
         builds->due_us = store_monotonic_us(builds->store);
     }
