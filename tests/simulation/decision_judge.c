@@ -40,10 +40,22 @@ static void decide(struct decision_judge *judge, enum decision_kind kind, qvt_sl
     (void)snprintf(decision->subject, sizeof decision->subject, "%.*s", (int)subject.len, (const char *)subject.data);
 }
 
+/* A lost start does not come back after a later one. */
+static void lift_earlier_starts(struct decision_judge *judge, unsigned minor)
+{
+    for (size_t i = judge->count; i-- > 0;) {
+        const struct decision *decision = &judge->decisions[i];
+        if (decision->kind == DECISION_START && !decision->is_stored && release_minor(decision->subject) < minor) {
+            judge->decisions[i] = judge->decisions[--judge->count];
+        }
+    }
+}
+
 static void follow_rollout(struct decision_judge *judge, const struct change *change, const struct image *image)
 {
     const qvt_slice target = qvt_slice_text(((const rollout_message *)image_message(image))->target_version);
     if (release_starts_rollout(&judge->world->release, change, image)) {
+        lift_earlier_starts(judge, release_minor((const char *)target.data));
         decide(judge, DECISION_START, target);
     } else if (change->event == CHANGE_EVENT_ROLLOUT_PAUSED || change->event == CHANGE_EVENT_ROLLOUT_FROZEN) {
         decide(judge, DECISION_STOP, target);

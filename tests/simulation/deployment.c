@@ -99,6 +99,9 @@ static void on_probed(void *data, const struct ask *ask, const struct reply *rep
     } else if (reply->status != QVT_UNAVAILABLE && reply->status != QVT_DEADLINE_EXCEEDED) {
         pod->is_ready = pod->is_ready && ++pod->refusals < REFUSALS_TO_FAIL;
     }
+    if (pod->is_ready && !was_ready) {
+        release_judge_pod_ready(&pod->silo.world->releases, pod);
+    }
     if (pod->is_ready != was_ready) {
         world_trace(pod->silo.world, "pod %s is %s", ask->key, pod->is_ready ? "ready" : "not ready");
     }
@@ -206,6 +209,7 @@ static void scale(struct deployment *deployment)
     const unsigned newer = count_pods(deployment, only(NEW_MINOR)).all,
                    older = count_pods(deployment, only(OLD_MINOR)).all;
     deployment->replicas = asked < REPLICAS_MIN ? REPLICAS_MIN : asked > REPLICAS_MAX ? REPLICAS_MAX : asked;
+    deployment->scale_ins += deployment->replicas < before;
     deployment->scales_us = now(deployment) + dice_between(dice, 10000000, 40000000);
     world_trace(deployment->world, "the autoscaler wants %u pods", deployment->replicas);
     if (newer > 0 && older > 0 && deployment->world->release.releaser.minor != FIX_MINOR) {

@@ -34,7 +34,8 @@ struct deployment {
     unsigned max_unavailable;
     unsigned created;
     uint32_t ttl_ms;
-    int64_t scales_us; /* when the autoscaler acts next; INT64_MAX: there is none */
+    unsigned scale_ins; /* how often the autoscaler has lowered the number of pods */
+    int64_t scales_us;  /* when the autoscaler acts next; INT64_MAX: there is none */
 };
 
 void deployment_init(struct deployment *deployment, struct world *world);

@@ -76,6 +76,7 @@ static void fail_over(struct world *world)
     server_fail_over(&world->server, world->timeline.now_us);
     world->server.lost_us = world->timeline.now_us;
     world->homes.is_loss_unnoticed |= world->server.primary.head.revision < before;
+    world->releases.recounts += world->releases.harmed > 0 && world->server.primary.head.revision < before;
     for (unsigned i = 0; i < world->tracker_count; i++) {
         link_reconnect(&world->trackers[i].link);
     }
@@ -90,6 +91,7 @@ static void empty(struct world *world)
     judge_emptying(&world->judge);
     decision_judge_losing(&world->decisions);
     server_empty(&world->server);
+    world->releases.emptied_us = world->timeline.now_us;
     world->server.lost_us = world->timeline.now_us;
     world->homes.is_loss_unnoticed = false;
     judge_data_changed(&world->judge);

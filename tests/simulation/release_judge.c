@@ -12,6 +12,19 @@ void release_judge_pod_harmed(struct release_judge *judge, const struct pod *pod
     judge->harmed += pod->silo.minor != OLD_MINOR;
 }
 
+/* A tracker that started after the store was emptied does not know that silos are missing. */
+void release_judge_pod_ready(struct release_judge *judge, const struct pod *pod)
+{
+    const struct world *world = judge->world;
+    const int64_t lease_us = (int64_t)world->release.deployment.ttl_ms * 1000;
+    if (pod->silo.minor != OLD_MINOR && judge->emptied_us != 0 &&
+        world->timeline.now_us - judge->emptied_us < lease_us) {
+        for (unsigned i = 0; i < world->tracker_count; i++) {
+            judge->was_ready_early |= world->trackers[i].started_us > judge->emptied_us;
+        }
+    }
+}
+
 /* A process that leaves may reach no tracker. Its lease then expires. */
 void release_judge_pod_deleted(struct release_judge *judge, const struct pod *pod)
 {
@@ -45,7 +58,7 @@ static void check_finding(struct release_judge *judge, const rollout_message *ro
     bool is_for_crashes = rollout->decision != NULL && (int)rollout->decision->verdict == COMPARISON_CRASHES;
     bool looks_undone = rollout->automatic && rollout->decision == NULL &&
                         (judge->harmed > 0 || release_minor(rollout->target_version) < release->releaser.minor);
-    if (is_good && !(is_for_crashes && judge->harmed > 1) && !looks_undone) {
+    if (is_good && !(is_for_crashes && (judge->harmed > 1 || judge->recounts > 1)) && !looks_undone) {
         BROKEN(judge, "a tracker stops a good version for its %s; its pods were harmed %u times",
                is_for_crashes ? "crashes" : "calls", judge->harmed);
     }
@@ -70,7 +83,7 @@ void release_judge_append(struct release_judge *judge, const struct change *chan
 }
 
 /* Rule: while no pod is harmed, no pod carries more than twice its even share. An autoscaler or maxUnavailable may
- * take one more pod away, and no tracker has a say in that. */
+ * take one more pod away, the autoscaler each time that it scales in. No tracker has a say in that. */
 static void check_load(struct release_judge *judge, unsigned minor)
 {
     const struct release *release = &judge->world->release;
@@ -79,7 +92,8 @@ static void check_load(struct release_judge *judge, unsigned minor)
     const unsigned running = deployment_running_all(deployment);
     const unsigned all = running < deployment->replicas ? running : deployment->replicas;
     const double share = release_share(release, minor);
-    const unsigned rounded_off = deployment->scales_us != INT64_MAX || deployment->max_unavailable > 0;
+    const bool may_round = deployment->scales_us != INT64_MAX || deployment->max_unavailable > 0;
+    const unsigned rounded_off = deployment->scale_ins > 1 ? deployment->scale_ins : may_round;
     const int64_t now_us = judge->world->timeline.now_us;
     /* The share does not follow suspect silos, and they need a lease time to recover. */
     const bool may_have_suspects = now_us - judge->suspected_us < (int64_t)deployment->ttl_ms * 1000;
@@ -105,7 +119,7 @@ void release_judge_turn(struct release_judge *judge)
         return;
     }
     judge->highest_share = share;
-    if (!release->harms_pods && !crashes && !judge->was_rolled_back) {
+    if (!release->harms_pods && !crashes && !judge->was_rolled_back && !judge->was_ready_early) {
         check_load(judge, OLD_MINOR);
         check_load(judge, NEW_MINOR);
     }

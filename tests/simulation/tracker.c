@@ -112,6 +112,7 @@ void tracker_start(struct tracker *tracker)
         .observer = {on_wake, on_ready, tracker},
     };
     world_trace(world, "%s starts", tracker->name);
+    tracker->started_us = world->timeline.now_us;
     qvt_status status = service_new(&tracker->service, &options);
     QVT_ASSERT(status == QVT_OK);
     on_wake(tracker);

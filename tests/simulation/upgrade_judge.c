@@ -347,6 +347,8 @@ static void check_drain(struct upgrade_judge *judge, const struct change *change
         }
     } else if (after.phase == DRAIN_PHASE_UNREACHABLE) {
         drain->unreachable_us = now(judge);
+    } else if (after.phase == DRAIN_PHASE_QUEUED) {
+        drain->unreachable_us = 0; /* it was that of an earlier drain, which was cancelled */
     }
     drain->phase = (int)after.phase;
     judge->drained += after.phase == DRAIN_PHASE_EMPTY ? 1 : 0;
