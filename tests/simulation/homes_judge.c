@@ -175,7 +175,7 @@ static void check_balance(struct homes_judge *judge, const struct home_slot *bef
 }
 
 /* Rule: the terms of a slot only grow, and its silos change only with its terms. */
-static void check_block(struct homes_judge *judge, const struct image *image)
+static void check_block(struct homes_judge *judge, const struct change *change, const struct image *image)
 {
     const struct image *old = server_record(&judge->world->server, RECORD_KIND_HOMES, image_key(image));
     struct home_slot before[HOME_BLOCK_SLOTS], now[HOME_BLOCK_SLOTS];
@@ -183,7 +183,10 @@ static void check_block(struct homes_judge *judge, const struct image *image)
                    home_block_read(image_value(image), now);
     QVT_ASSERT(is_read);
     for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
-        check_balance(judge, &before[i], &now[i]);
+        /* The claims of a registration only repeat lost moves, which were checked when they began. */
+        if (change->event != CHANGE_EVENT_SILO_REGISTERED) {
+            check_balance(judge, &before[i], &now[i]);
+        }
         bool has_other_silos = now[i].holder != before[i].holder || now[i].target != before[i].target;
         if (has_other_silos ? !home_slot_is_newer(&now[i], &before[i]) : home_slot_is_newer(&before[i], &now[i])) {
             BROKEN(judge, "slot %" PRIu32 " of block %s changes without a higher term", i,
@@ -197,7 +200,7 @@ void homes_judge_append(struct homes_judge *judge, const struct change *change)
     judge->is_store_to_blame |= judge->is_loss_unnoticed;
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_HOMES) {
-            check_block(judge, change->puts[i]);
+            check_block(judge, change, change->puts[i]);
         }
     }
 }

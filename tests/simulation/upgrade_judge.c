@@ -41,7 +41,7 @@ void upgrade_judge_asked(struct upgrade_judge *judge, const struct ask *ask)
 {
     uint64_t number = world_request_number(qvt_slice_text(ask->request_id));
     QVT_ASSERT(number < UPGRADE_JUDGE_REQUESTS);
-    judge->is_careful[number] = ask->kind == ASK_DRAIN && ask->is_careful && !ask->is_forced;
+    judge->careful_us[number] = ask->kind == ASK_DRAIN && ask->is_careful && !ask->is_forced ? now(judge) : 0;
 }
 
 static size_t type_index(qvt_slice actor_type)
@@ -318,14 +318,14 @@ static bool serves(const struct registry_silo *silo, size_t type, size_t minor)
     return false;
 }
 
-/* Whether every replica was asked this question. Replicas close a cluster some seconds after its records are gone, and forget then
- * who asked. */
-static bool is_known(const struct upgrade_judge *judge, const struct upgrade_question *question)
+/* Whether every replica was asked this question by this time. Replicas close a cluster some seconds after its records
+ * are gone, and forget then who asked. */
+static bool is_known(const struct upgrade_judge *judge, const struct upgrade_question *question, int64_t by_us)
 {
     int64_t kept_us = judge->forgot_us == 0 ? 0 : judge->forgot_us + CLOSED_US;
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
-        if (question->first_us[i] == 0 || question->last_us[i] < now(judge) - COUNTED_US + WINDOW_US ||
-            question->last_us[i] < kept_us) {
+        if (question->first_us[i] == 0 || question->first_us[i] > by_us ||
+            question->last_us[i] < now(judge) - COUNTED_US + WINDOW_US || question->last_us[i] < kept_us) {
             return false;
         }
     }
@@ -356,13 +356,15 @@ static void check_question(struct upgrade_judge *judge, qvt_slice silo_id, size_
     }
 }
 
-/* Rule: a drain that was to be careful begins only if every question that has a silo keeps one. */
+/* Rule: a drain that was to be careful begins only if every question that has a silo keeps one. A question
+ * that is first asked while the request is under way may come after the stop check. */
 static void check_begin(struct upgrade_judge *judge, const struct change *change, const struct registry_drain *drain)
 {
-    bool is_careful = change->request_id.len == 0 || judge->is_careful[world_request_number(change->request_id)];
-    for (size_t type = 0; is_careful && !drain->forced && type < UPGRADE_JUDGE_TYPES; type++) {
+    const int64_t sent_us =
+        change->request_id.len == 0 ? now(judge) : judge->careful_us[world_request_number(change->request_id)];
+    for (size_t type = 0; sent_us != 0 && !drain->forced && type < UPGRADE_JUDGE_TYPES; type++) {
         for (size_t minor = 0; minor <= WORLD_MINORS; minor++) {
-            if (is_known(judge, &judge->questions[type][minor])) {
+            if (is_known(judge, &judge->questions[type][minor], sent_us)) {
                 check_question(judge, drain->silo_id, type, minor);
             }
         }

@@ -60,7 +60,7 @@ struct upgrade_judge {
     size_t state_count[UPGRADE_JUDGE_TYPES];
     struct upgrade_actor actors[UPGRADE_JUDGE_TYPES][CALLER_ACTORS];
     int64_t step_began_us[UPGRADE_JUDGE_ROLLOUTS]; /* by number */
-    bool is_careful[UPGRADE_JUDGE_REQUESTS];       /* by number of the request */
+    int64_t careful_us[UPGRADE_JUDGE_REQUESTS];    /* when each request was first sent; 0: it is no careful drain */
     int64_t stepped_us;                            /* when the store's clock was set last; 0: never */
     int64_t silo_put_us;                           /* when the record of a silo last changed */
     uint64_t epoch;                                /* of the judge, in which all this was learnt */
