@@ -56,6 +56,11 @@ bool replica_may_step(const struct replica *replica)
            replica->steps_held_us <= replica_now_us(replica) && !has_just_reconnected(replica);
 }
 
+bool replica_is_recovering(const struct replica *replica)
+{
+    return replica->put_back.store_id_before[0] != '\0' && !replica_may_step(replica);
+}
+
 static bool begins_a_drain(const struct drain_steps *steps)
 {
     for (size_t i = 0; i < steps->count; i++) {

@@ -86,6 +86,9 @@ bool replica_has_lost_history(const struct replica *replica, const char *store_i
  * is false, commands that would take such a step are refused with UNAVAILABLE. */
 bool replica_may_step(const struct replica *replica);
 
+/* Whether the store has lost data, and other trackers may not have noticed that yet. */
+bool replica_is_recovering(const struct replica *replica);
+
 /* error NULL: the mirror shows it, or the position is of another history. */
 typedef void (*replica_on_synced)(void *data, qvt_status status, const qvt_error *error);
 

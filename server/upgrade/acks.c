@@ -41,6 +41,10 @@ static void hear_acks(void *data, const struct store_value *values, size_t count
     struct acks *acks = data;
     struct acks_state *others = &acks->others;
     *others = (struct acks_state){UINT64_MAX, INT64_MIN, INT64_MIN};
+    /* The notes of other trackers may be missing, or may count the revisions of the lost history. */
+    if (replica_is_recovering(acks->exchange.replica)) {
+        others->revision = 0;
+    }
     acks->heard_us = store_monotonic_us(acks->store);
     acks->older_count = count;
     for (size_t i = 0; i < count; i++) {

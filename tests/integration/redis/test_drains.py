@@ -3,6 +3,7 @@
 
 import json
 import sys
+import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
@@ -44,6 +45,18 @@ class TestDrains(redis_harness.TestCase, DrainCase):
         until(both_have_told)
         redis.cli("FLUSHALL")
         harness.until(both_have_told, 18)  # without a loss, they tell only every 20 s
+
+    def test_after_a_loss_a_drain_gives_other_trackers_time_to_tell_of_their_callers(self):
+        redis = self.use(RedisServer())
+        tracker = self.start(harness.LONG_LEASES, "--cache-ttl=10m", store=redis.url)
+        self.register(tracker, "a")
+        emptied = time.monotonic()
+        redis.cli("FLUSHALL")
+        until(lambda: "history lost" in tracker.log())
+        self.register(tracker, "a")
+        self.schedule(tracker, "a", "SCHEDULING_DRAINING")
+        self.until_drain(tracker, "a", "UNREACHABLE")
+        self.assertGreaterEqual(time.monotonic() - emptied, 3.5)
 
     def test_the_queue_moves_on_once_and_without_a_tracker_that_died(self):
         one, two = self.trackers("--cache-ttl=100ms")
