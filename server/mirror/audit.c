@@ -4,6 +4,7 @@
 #include "quark/version/v1/upgrade.fields.h"
 #include "rules/drain.h"
 #include "rules/rollout_plan.h"
+#include "server/mirror/lineup.h"
 #include "server/mirror/state.h"
 #include "server/record/silo_view.h"
 
@@ -163,24 +164,51 @@ qvt_slice audit_rollout_service(qvt_slice rollout)
     return field_of(rollout, ROLLOUT_FIELD_SERVICE).bytes;
 }
 
-uint64_t audit_rollout_build(qvt_slice rollout)
-{
-    return field_of(field_of(rollout, ROLLOUT_FIELD_TARGET_BUILD).bytes, BUILD_FIELD_KEY).value;
-}
-
 bool audit_rollout_is_automatic(qvt_slice rollout)
 {
     return field_of(rollout, ROLLOUT_FIELD_AUTOMATIC).value != 0;
 }
 
-bool audit_next_rollout_type(qvt_slice *rest, qvt_slice *actor_type)
+/* The next RolloutType of an encoded Rollout; empty: no more. */
+static qvt_slice next_type(qvt_slice *rest)
 {
     struct wire_field field;
     while (wire_next(rest, &field)) {
         if (field.number == ROLLOUT_FIELD_ACTOR_TYPES) {
-            *actor_type = field_of(field.bytes, ROLLOUT_TYPE_FIELD_ACTOR_TYPE).bytes;
-            return true;
+            return field.bytes;
         }
     }
-    return false;
+    return qvt_slice_make(NULL, 0);
+}
+
+bool audit_next_rollout_type(qvt_slice *rest, qvt_slice *actor_type)
+{
+    const qvt_slice type = next_type(rest);
+    *actor_type = field_of(type, ROLLOUT_TYPE_FIELD_ACTOR_TYPE).bytes;
+    return type.len > 0;
+}
+
+struct audit_targets audit_targets_of(qvt_slice rollout)
+{
+    const uint64_t build = field_of(field_of(rollout, ROLLOUT_FIELD_TARGET_BUILD).bytes, BUILD_FIELD_KEY).value;
+    return (struct audit_targets){
+        .owner = {build != 0 ? RECORD_KIND_SERVICE : RECORD_KIND_ACTOR_TYPE, audit_rollout_service(rollout)},
+        .key = build,
+        .rest = rollout,
+        .version = field_of(rollout, ROLLOUT_FIELD_TARGET_VERSION).bytes,
+    };
+}
+
+bool audit_targets_next(struct audit_targets *targets)
+{
+    if (targets->owner.kind == RECORD_KIND_SERVICE) {
+        const bool is_first = targets->rest.len > 0;
+        targets->rest.len = 0;
+        return is_first;
+    }
+    const qvt_slice type = next_type(&targets->rest);
+    const qvt_slice own_version = field_of(type, ROLLOUT_TYPE_FIELD_TARGET_VERSION).bytes;
+    targets->owner.key = field_of(type, ROLLOUT_TYPE_FIELD_ACTOR_TYPE).bytes;
+    targets->key = version_text_key(targets->owner.key, own_version.len > 0 ? own_version : targets->version);
+    return type.len > 0;
 }

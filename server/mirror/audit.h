@@ -67,10 +67,19 @@ bool audit_next_rollout_type(qvt_slice *rest, qvt_slice *actor_type);
 /* The service of an encoded Rollout; empty: it has none. */
 qvt_slice audit_rollout_service(qvt_slice rollout);
 
-/* The key of its target build; 0: it has no service. */
-uint64_t audit_rollout_build(qvt_slice rollout);
-
 /* Whether it started by itself. */
 bool audit_rollout_is_automatic(qvt_slice rollout);
+
+/* Reads the targets of an encoded Rollout: the build of its service, or else a version of each of its actor types. */
+struct audit_targets {
+    struct change_key owner; /* the record of the service or the actor type */
+    uint64_t key;            /* of the build or the version */
+    qvt_slice rest;          /* private, like `version` */
+    qvt_slice version;
+};
+
+/* Call audit_targets_next before each target, also before the first one. It returns false after the last one. */
+struct audit_targets audit_targets_of(qvt_slice rollout);
+bool audit_targets_next(struct audit_targets *targets);
 
 #endif

@@ -13,6 +13,7 @@
 #include "server/mirror/audit.h"
 #include "server/mirror/drain.h"
 #include "server/mirror/homes.h"
+#include "server/mirror/lineup.h"
 #include "server/mirror/rollout.h"
 #include "server/mirror/service.h"
 #include "server/mirror/state.h"
@@ -75,6 +76,7 @@ static void drop_rollout(struct decisions *decisions, struct lost_rollout *lost)
 {
     image_unref(lost->image);
     images_deinit(&lost->states);
+    images_deinit(&lost->rejections);
     decisions->rollout_count--;
     memmove(lost, lost + 1, (size_t)(decisions->rollouts + decisions->rollout_count - lost) * sizeof *lost);
 }
@@ -144,35 +146,27 @@ bool decisions_are_waiting(const struct decisions *decisions)
 
 /* ---- what overrules a lost decision ---- */
 
-/* Notes an entry about another rollout, and returns whether nothing is left to put back. A later rollout of the service
- * overrules a lost rollback only if it tries the same build again. If the build was rejected, an operator must have
- * started or resumed that rollout. */
-static bool overrule_by_service(struct lost_rollout *lost, const struct audit_view *entry)
+/* Notes an entry about another rollout, and returns whether nothing is left to put back. A later rollout overrules a
+ * lost rollback only where it tries the same target again. If that target was rejected, an operator must have started
+ * or resumed the later rollout. */
+static bool overrule_by_another(struct lost_rollout *lost, const struct audit_view *entry)
 {
-    const rollout_message *rollout = image_message(lost->image);
-    const bool is_same_service = qvt_slice_equal(audit_rollout_service(entry->after), qvt_slice_text(rollout->service));
-    lost->is_followed = lost->is_followed || is_same_service;
-    if (lost->rejects && audit_rollout_is_automatic(entry->after) && audit_effect_on_rollout(entry) != AUDIT_LIFTS) {
-        return false;
+    const bool is_by_hand = !audit_rollout_is_automatic(entry->after) || audit_effect_on_rollout(entry) == AUDIT_LIFTS;
+    bool follows = false, tries_again = false;
+    for (struct audit_targets target = audit_targets_of(entry->after); audit_targets_next(&target);) {
+        const uint64_t lost_key = rollout_target_key(image_message(lost->image), target.owner);
+        follows = follows || lost_key != 0;
+        tries_again = tries_again || lost_key == target.key;
+        images_remove(&lost->states, target.owner.kind, target.owner.key);
+        if (lost_key == target.key && is_by_hand) {
+            images_remove(&lost->rejections, target.owner.kind, target.owner.key);
+        }
     }
-    return is_same_service && (rollout_state_of(lost->image) != ROLLOUT_STATE_ROLLED_BACK ||
-                               audit_rollout_build(entry->after) == rollout->target_build->key);
-}
-
-/* The same for actor types: a later rollout overrules a lost rollback only for the types that it has itself. */
-static bool overrule_by_types(struct lost_rollout *lost, const struct audit_view *entry)
-{
-    qvt_slice rest = entry->after;
-    qvt_slice actor_type;
-    bool shares_a_type = false;
-    const bool has_service = audit_rollout_build(entry->after) != 0;
-    while (!has_service && audit_next_rollout_type(&rest, &actor_type)) {
-        shares_a_type = shares_a_type || rollout_has_type(lost->image, actor_type);
-        images_remove(&lost->states, RECORD_KIND_ACTOR_TYPE, actor_type);
+    lost->is_followed = lost->is_followed || follows;
+    if (rollout_state_of(lost->image) != ROLLOUT_STATE_ROLLED_BACK) {
+        return follows;
     }
-    lost->is_followed = lost->is_followed || shares_a_type;
-    return shares_a_type &&
-           (rollout_state_of(lost->image) != ROLLOUT_STATE_ROLLED_BACK || lost->states.table.count == 0);
+    return tries_again && lost->states.table.count == 0 && lost->rejections.table.count == 0;
 }
 
 /* Notes an entry that is not older than the rollout's last one. Returns whether nothing is left to put back. */
@@ -187,9 +181,7 @@ static bool overrule_rollout(struct lost_rollout *lost, const struct audit_view 
     }
     enum audit_effect effect = audit_effect_on_rollout(entry);
     if (audit_rollout_identity(entry->after) != lost->identity) {
-        return effect != AUDIT_LEAVES &&
-               (rollout_has_service(image_message(lost->image)) ? overrule_by_service(lost, entry)
-                                                                : overrule_by_types(lost, entry));
+        return effect != AUDIT_LEAVES && overrule_by_another(lost, entry);
     }
     bool is_rolled_back = rollout_state_of(lost->image) == ROLLOUT_STATE_ROLLED_BACK;
     return effect == AUDIT_LIFTS || (effect == AUDIT_DECIDES && !is_rolled_back);
@@ -439,16 +431,26 @@ static bool has_rollout(const struct registry *registry, uint64_t identity)
     return image != NULL;
 }
 
-static bool rejects_target(const struct registry *registry, qvt_slice rollout)
+/* The record of the target's service or actor type, if it rejects the target. */
+static struct image *find_rejection(const struct registry *registry, const struct audit_targets *target)
 {
-    const struct registry_service *service = registry_service(registry, audit_rollout_service(rollout));
-    const uint64_t key = audit_rollout_build(rollout);
-    for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
-        if (service->message->builds[i]->key == key) {
-            return (int)service->message->builds[i]->standing == STANDING_REJECTED;
+    const struct record *owner = records_find(registry, target->owner.kind, target->owner.key);
+    return owner != NULL && record_rejects(owner->image, target->key) ? owner->image : NULL;
+}
+
+static qvt_status keep_rejections(const struct loss_search *loss, struct lost_rollout *lost)
+{
+    const rollout_message *rollout = image_message(lost->image);
+    if (rollout_state_of(lost->image) != ROLLOUT_STATE_ROLLED_BACK || rollout->undone) {
+        return QVT_OK;
+    }
+    for (struct audit_targets target = audit_targets_of(image_value(lost->image)); audit_targets_next(&target);) {
+        struct image *owner = find_rejection(loss->before, &target);
+        if (owner != NULL) {
+            QVT_TRY(images_put(&lost->rejections, owner));
         }
     }
-    return false;
+    return QVT_OK;
 }
 
 /* Keeps the rollout if the store has lost a decision about it. If the start of a rollout is put back, the end of the
@@ -477,12 +479,10 @@ static qvt_status keep_rollout_if_lost(const struct loss_search *loss, struct lo
     if (lost == NULL) {
         return QVT_NO_MEMORY;
     }
-    lost->rejects = rollout_state_of(known->image) == ROLLOUT_STATE_ROLLED_BACK && !rollout->undone &&
-                    rejects_target(loss->before, image_value(known->image));
     lost->trail = known->trail;
     lost->states = known->states;
     known->states = (struct images){.table = {NULL, 0, 0}};
-    return QVT_OK;
+    return keep_rejections(loss, lost);
 }
 
 /* Whether the entry is all that tells of a lost rejection. A rejection that came back behind a later rollout has no
@@ -493,8 +493,11 @@ static bool is_bare_rejection(const struct loss_search *loss, const struct audit
         return false;
     }
     const uint64_t identity = audit_rollout_identity(entry->after);
-    return rejects_target(loss->before, entry->after) && !rejects_target(loss->after, entry->after) &&
-           decisions_find_rollout(&loss->all, identity) == NULL && !has_rollout(loss->after, identity);
+    bool is_gone = false;
+    for (struct audit_targets target = audit_targets_of(entry->after); !is_gone && audit_targets_next(&target);) {
+        is_gone = find_rejection(loss->before, &target) != NULL && find_rejection(loss->after, &target) == NULL;
+    }
+    return is_gone && decisions_find_rollout(&loss->all, identity) == NULL && !has_rollout(loss->after, identity);
 }
 
 /* Keeps the rollout that the audit entry shows, if the entry is a bare rejection. */
@@ -513,8 +516,8 @@ static qvt_status keep_rejection_if_lost(const struct loss_search *loss, struct 
         return QVT_NO_MEMORY;
     }
     lost->trail.last_us = entry.time_us;
-    lost->is_followed = lost->rejects = true;
-    return QVT_OK;
+    lost->is_followed = true;
+    return keep_rejections(loss, lost);
 }
 
 /* Keeps the silo's scheduling and its drain if the store has lost them. A refill has no silos, so the store may have the

@@ -22,11 +22,11 @@ struct decision_trail {
 
 struct lost_rollout {
     struct image *image;
-    uint64_t identity;    /* as audit_rollout_identity */
-    struct images states; /* of the service or the actor types whose last rollout it was */
+    uint64_t identity;        /* as audit_rollout_identity */
+    struct images states;     /* of the service or the actor types whose last rollout it was */
+    struct images rejections; /* of those that reject its target, unless an operator has tried it again since */
     struct decision_trail trail;
     bool is_followed; /* the store has a later rollout for its service or one of its types */
-    bool rejects;     /* it rejected a build of a service, and the tracker knows no later start of that build */
     bool keeps_floor; /* an operator has set a state floor since then */
 };
 

@@ -63,6 +63,21 @@ static void open_rollout(struct lineup *lineup, const rollout_message *rollout, 
                                                 .is_by_hand = !rollout->automatic});
 }
 
+/* Trusts the build that a completed rollout came from, because that rollout is rolled back. A later rollout can be open
+ * only if the store had lost the rollback, and it stays open. */
+static void return_to(struct lineup *lineup, uint64_t from, int64_t now_us)
+{
+    struct build *build = lineup_find(lineup, from);
+    if (build == NULL || build->standing == STANDING_REJECTED) {
+        return;
+    }
+    if (lineup_is_open(lineup)) {
+        build->standing = STANDING_PROVEN;
+    } else {
+        lineup_complete(lineup, from, now_us);
+    }
+}
+
 void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout, uint64_t target, uint64_t from,
                            int64_t now_us)
 {
@@ -77,9 +92,8 @@ void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout
     } else if (state == ROLLOUT_STATE_REPLACED || rollout->undone) {
         lineup_give_up(lineup, now_us);
     } else {
-        if (!lineup_is_open(lineup) && lineup_current(lineup) == lineup_find(lineup, target) &&
-            lineup_find(lineup, from) != NULL) {
-            lineup_complete(lineup, from, now_us);
+        if (lineup_current(lineup) == lineup_find(lineup, target)) {
+            return_to(lineup, from, now_us);
         }
         lineup_reject(lineup, target, rollout->absolute && lineup_has_proven_silos(lineup, target), now_us);
     }
@@ -243,6 +257,35 @@ uint64_t version_text_key(qvt_slice actor_type, qvt_slice version)
 {
     struct semver parsed;
     return version.len > 0 && semver_read(&parsed, version) ? version_key(actor_type, &parsed) : 0;
+}
+
+uint64_t rollout_target_key(const rollout_message *rollout, struct change_key owner)
+{
+    if (rollout_has_service(rollout) != (owner.kind == RECORD_KIND_SERVICE)) {
+        return 0;
+    }
+    if (rollout_has_service(rollout)) {
+        return qvt_slice_equal(owner.key, qvt_slice_text(rollout->service)) ? rollout->target_build->key : 0;
+    }
+    const rollout_type_message *type = rollout_find_type(rollout, owner.key);
+    return type == NULL ? 0 : version_text_key(owner.key, qvt_slice_text(rollout_target(rollout, type)));
+}
+
+bool record_rejects(const struct image *owner, uint64_t key)
+{
+    bool rejects = false;
+    if (image_kind(owner) == RECORD_KIND_SERVICE) {
+        const service_message *service = image_message(owner);
+        for (size_t i = 0; !rejects && i < service->n_builds; i++) {
+            rejects = service->builds[i]->key == key && (int)service->builds[i]->standing == STANDING_REJECTED;
+        }
+    } else {
+        const type_state_message *state = image_message(owner);
+        for (size_t i = 0; !rejects && i < state->n_rolled_back_versions; i++) {
+            rejects = version_text_key(image_key(owner), qvt_slice_text(state->rolled_back_versions[i])) == key;
+        }
+    }
+    return rejects;
 }
 
 /* Adds a version that the type's record names. NULL: the lineup has it already. */

@@ -61,6 +61,12 @@ uint64_t version_key(qvt_slice actor_type, const struct semver *version);
 /* 0: the text is no version. */
 uint64_t version_text_key(qvt_slice actor_type, qvt_slice version);
 
+/* The key of the rollout's target for this service or actor type; 0: the rollout is about others. */
+uint64_t rollout_target_key(const rollout_message *rollout, struct change_key owner);
+
+/* Whether the record of a service or an actor type lists the build or version with this key as rejected. */
+bool record_rejects(const struct image *owner, uint64_t key);
+
 /* The version that is current, also if another one carries its actors. */
 static inline char *type_state_current(const type_state_message *state)
 {

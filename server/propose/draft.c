@@ -279,6 +279,12 @@ struct image *draft_own_image(const struct draft *draft, uint32_t kind, qvt_slic
     return image;
 }
 
+const struct image *draft_image(const struct draft *draft, uint32_t kind, qvt_slice key)
+{
+    const struct image *image = draft_own_image(draft, kind, key);
+    return image != NULL ? image : batch_image(draft->batch, kind, key);
+}
+
 size_t draft_find_put(const struct draft *draft, uint32_t kind, qvt_slice key)
 {
     const struct image *image = draft_own_image(draft, kind, key);

@@ -9,8 +9,7 @@
 
 static const void *find_message(const struct draft *draft, uint32_t kind, qvt_slice key)
 {
-    const struct image *image = draft_own_image(draft, kind, key);
-    image = image != NULL ? image : batch_image(draft->batch, kind, key);
+    const struct image *image = draft_image(draft, kind, key);
     return image == NULL ? NULL : image_message(image);
 }
 

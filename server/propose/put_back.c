@@ -203,7 +203,7 @@ static qvt_status put_type_state(struct draft *draft, const struct lost_rollout 
 }
 
 /* Puts the record of the rollout's service. That is the known record, if the rollout is still the last one of the
- * service. Otherwise the store's record learns only that the rollout has ended, or that its build was rejected. */
+ * service. Otherwise the store's record learns only that the rollout has ended. */
 static qvt_status put_service(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
                               bool is_followed)
 {
@@ -215,12 +215,9 @@ static qvt_status put_service(struct draft *draft, const struct lost_rollout *lo
         service.rollout = service.rollout == 0 ? 0 : rollout->number;
         return draft_put_anew(draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, name, &service.base);
     }
-    const bool is_rejected = rollout_state_of(lost->image) == ROLLOUT_STATE_ROLLED_BACK && !rollout->undone;
     const bool has_ended =
         stored != NULL && stored->rollout == rollout->number && !rollout_is_open(rollout_state_of(lost->image));
-    const bool is_tried_again = stored != NULL && is_followed && stored->target == rollout->target_build->key;
-    return has_ended || (is_rejected && !is_tried_again) ? service_follow_rollout(draft, rollout, LINEUP_PUT_ALWAYS)
-                                                         : QVT_OK;
+    return has_ended ? service_follow_rollout(draft, rollout, LINEUP_PUT_ALWAYS) : QVT_OK;
 }
 
 /* The highest number that a rollout has taken, and the highest that a rollout or a rollback has taken. */
@@ -300,21 +297,20 @@ static qvt_status keep_joined_types(struct draft *draft, rollout_message *rollou
     return QVT_OK;
 }
 
-/* The service's last rollout, if it started by itself for the build of this rejection and still needs a rollback. */
-static struct image *find_retry(const struct draft *draft, const rollout_message *rejection)
+/* The last rollout of the service or the actor type, if it has the target of this rejection and is open or complete. */
+static struct image *find_retry(const struct draft *draft, const rollout_message *rejection, struct change_key owner)
 {
-    char key[ROLLOUT_KEY_MAX];
-    struct image *image = batch_service_rollout(draft->batch, qvt_slice_text(rejection->service));
-    const rollout_message *last = image == NULL ? NULL : image_message(image);
-    const bool is_retry = last != NULL && last->automatic && last->target_build->key == rejection->target_build->key &&
-                          rollout_state_of(image) != ROLLOUT_STATE_ROLLED_BACK;
-    return is_retry && draft_own_image(draft, RECORD_KIND_ROLLOUT, rollout_key(key, last->number)) == NULL ? image
-                                                                                                           : NULL;
+    struct image *last = owner.kind == RECORD_KIND_SERVICE ? batch_service_rollout(draft->batch, owner.key)
+                                                           : batch_last_rollout(draft->batch, owner.key);
+    const bool is_retry = last != NULL && rollout_state_of(last) != ROLLOUT_STATE_ROLLED_BACK &&
+                          rollout_state_of(last) != ROLLOUT_STATE_REPLACED &&
+                          rollout_target_key(image_message(last), owner) == rollout_target_key(rejection, owner);
+    return is_retry && draft_own_image(draft, RECORD_KIND_ROLLOUT, image_key(last)) == NULL ? last : NULL;
 }
 
 static qvt_status put_retry(struct rollout_draft *edit, const rollout_message *rejection, uint64_t rolled_back_as)
 {
-    static char why[] = "the build was rejected before, and the store had lost that";
+    static char why[] = "the target was rejected before, and the store had lost that";
     char room[ROLLOUT_KEY_MAX];
     struct draft *draft = edit->draft;
     const qvt_slice key = rollout_key(room, edit->rollout->number);
@@ -325,12 +321,12 @@ static qvt_status put_retry(struct rollout_draft *edit, const rollout_message *r
     edit->changed_at = timestamp_of(draft->now_us);
     edit->rollout->changed_at = &edit->changed_at;
     QVT_TRY(draft_put_message(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, key, &edit->rollout->base));
-    QVT_TRY(service_follow_rollout(draft, edit->rollout, LINEUP_PUT_ALWAYS));
+    QVT_TRY(owners_follow_rollout(draft, edit->rollout, LINEUP_PUT_ALWAYS));
     return audit_put_by_tracker(draft, CHANGE_EVENT_ROLLOUT_ROLLED_BACK,
                                 draft_own_image(draft, RECORD_KIND_ROLLOUT, key), why);
 }
 
-/* Rolls back a rollout that could start only because the store had lost the rejection of its build. */
+/* Rolls back a rollout that could start only because the store had lost the rejection of its target. */
 static qvt_status roll_back_retry(struct draft *draft, struct image *retry, const rollout_message *rejection,
                                   struct rollout_numbers *numbers)
 {
@@ -340,6 +336,45 @@ static qvt_status roll_back_retry(struct draft *draft, struct image *retry, cons
     status = status == QVT_OK ? put_retry(&edit, rejection, ++numbers->last) : status;
     rollout_draft_deinit(&edit);
     return status;
+}
+
+/* Lets the service or the actor type reject the rollout's target again, if its record does not do that yet. */
+static qvt_status put_rejection(struct draft *draft, const rollout_message *rollout, struct change_key owner,
+                                struct rollout_numbers *numbers)
+{
+    const struct image *stored = draft_image(draft, owner.kind, owner.key);
+    if (stored == NULL || record_rejects(stored, rollout_target_key(rollout, owner))) {
+        return QVT_OK;
+    }
+    struct image *retry = find_retry(draft, rollout, owner);
+    if (retry != NULL) {
+        return audit_rollout_is_automatic(image_value(retry)) ? roll_back_retry(draft, retry, rollout, numbers)
+                                                              : QVT_OK;
+    }
+    return rollout_has_service(rollout)
+               ? service_follow_rollout(draft, rollout, LINEUP_PUT_ALWAYS)
+               : type_follow_rollout(draft, rollout, rollout_find_type(rollout, owner.key), LINEUP_PUT_ALWAYS);
+}
+
+/* Puts the rollout's service, or the states of its types. */
+static qvt_status put_owners(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
+                             bool is_followed, struct rollout_numbers *numbers)
+{
+    const struct image *owner;
+    size_t cursor = 0;
+    if (rollout_has_service(rollout)) {
+        QVT_TRY(put_service(draft, lost, rollout, is_followed));
+    }
+    for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
+        QVT_TRY(put_type_state(draft, lost, rollout, rollout->actor_types[i]));
+    }
+    while ((owner = table_next(&lost->rejections.table, &cursor)) != NULL) {
+        qvt_status status =
+            put_rejection(draft, rollout, (struct change_key){image_kind(owner), image_key(owner)}, numbers);
+        /* A type with too many versions must not keep the other decisions from coming back. */
+        QVT_TRY(status == QVT_RESOURCE_EXHAUSTED ? QVT_OK : status);
+    }
+    return QVT_OK;
 }
 
 static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lost, struct rollout_numbers *numbers)
@@ -373,14 +408,7 @@ static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lo
         QVT_TRY(draft_put_message(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
                                   &rollout->base));
     }
-    for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
-        QVT_TRY(put_type_state(draft, lost, rollout, rollout->actor_types[i]));
-    }
-    struct image *retry = lost->rejects && lost->is_followed ? find_retry(draft, rollout) : NULL;
-    if (retry != NULL) {
-        return roll_back_retry(draft, retry, rollout, numbers);
-    }
-    return rollout_has_service(rollout) ? put_service(draft, lost, rollout, is_followed) : QVT_OK;
+    return put_owners(draft, lost, rollout, is_followed, numbers);
 }
 
 /* ---- the change ---- */

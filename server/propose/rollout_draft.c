@@ -266,8 +266,8 @@ static void raise_floor(const struct draft *draft, type_state_message *state, qv
     }
 }
 
-static qvt_status type_follow_rollout(struct draft *draft, const rollout_message *rollout,
-                                      const rollout_type_message *type, enum lineup_put when)
+qvt_status type_follow_rollout(struct draft *draft, const rollout_message *rollout, const rollout_type_message *type,
+                               enum lineup_put when)
 {
     const qvt_slice actor_type = qvt_slice_text(type->actor_type), from = qvt_slice_text(type->from_version);
     const qvt_slice target = qvt_slice_text(rollout_target(rollout, type));
@@ -295,6 +295,14 @@ static qvt_status type_follow_rollout(struct draft *draft, const rollout_message
     return lineup_edit_put(&edit, when);
 }
 
+qvt_status owners_follow_rollout(struct draft *draft, const rollout_message *rollout, enum lineup_put when)
+{
+    for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
+        QVT_TRY(type_follow_rollout(draft, rollout, rollout->actor_types[i], when));
+    }
+    return rollout_has_service(rollout) ? service_follow_rollout(draft, rollout, when) : QVT_OK;
+}
+
 /* Puts the rollout, and the service or the types that follow it. A note keeps the rollout's etag, and puts the others
  * only if their shares change. */
 static qvt_status put_records(struct rollout_draft *edit, bool is_note)
@@ -313,11 +321,7 @@ static qvt_status put_records(struct rollout_draft *edit, bool is_note)
     }
     QVT_TRY(draft_put_note(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
                            &rollout->base));
-    const enum lineup_put when = is_note ? LINEUP_PUT_MOVES : LINEUP_PUT_ALWAYS;
-    for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
-        QVT_TRY(type_follow_rollout(draft, rollout, rollout->actor_types[i], when));
-    }
-    return rollout_has_service(rollout) ? service_follow_rollout(draft, rollout, when) : QVT_OK;
+    return owners_follow_rollout(draft, rollout, is_note ? LINEUP_PUT_MOVES : LINEUP_PUT_ALWAYS);
 }
 
 /* Marks the rollout's types as required if one old silo has all of them, because the rollout is then about one

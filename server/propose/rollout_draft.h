@@ -73,6 +73,14 @@ void rollout_draft_begin_step(struct rollout_draft *edit, uint32_t step);
 /* Ends the rollout as ROLLED_BACK, under a new number. */
 void rollout_draft_roll_back(struct rollout_draft *edit);
 
+/* Puts the state of one of the rollout's types as the rollout leaves it. */
+QVT_MUST_CHECK qvt_status type_follow_rollout(struct draft *draft, const rollout_message *rollout,
+                                              const rollout_type_message *type, enum lineup_put when);
+
+/* The same for all its types, or for its service. */
+QVT_MUST_CHECK qvt_status owners_follow_rollout(struct draft *draft, const rollout_message *rollout,
+                                                enum lineup_put when);
+
 /* Puts the rollout first, then its service or the states of its types, then the rollouts that it replaces. Deletes the oldest closed rollouts if there
  * are too many. */
 QVT_MUST_CHECK qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event event);

@@ -349,7 +349,7 @@ static void a_rollout_whose_number_was_given_again_gets_the_next_one(void)
     scene_deinit(&store);
 }
 
-static void a_later_start_takes_only_its_own_types_from_a_rollback(void)
+static void a_later_start_goes_on_from_the_version_before_a_lost_rollback(void)
 {
     struct scene tracker, store;
     begin(&tracker);
@@ -360,12 +360,11 @@ static void a_later_start_takes_only_its_own_types_from_a_rollback(void)
     start(&store, "Cart", NULL, "3.0.0");
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
-    /* No silo has 2.0.0, so 1.0.0 carries its actors. */
     scene_expect_rollout(&store, "Cart", "2 RUNNING 0 1000 1.0.0>3.0.0 0");
     EXPECT_TEXT(
         ((const type_state_message *)image_message(registry_type_state(store.registry, qvt_slice_text("Cart"))->image))
             ->short_version,
-        "2.0.0");
+        "");
     scene_deinit(&store);
 }
 
@@ -771,7 +770,7 @@ SUITE_MAIN("server/mirror/decisions", SUITE_CASE(a_stop_comes_back_although_the_
            SUITE_CASE(a_lost_resume_does_not_end_a_pause_that_the_store_kept),
            SUITE_CASE(a_later_pause_does_not_undo_a_rollback),
            SUITE_CASE(a_rollout_whose_number_was_given_again_gets_the_next_one),
-           SUITE_CASE(a_later_start_takes_only_its_own_types_from_a_rollback),
+           SUITE_CASE(a_later_start_goes_on_from_the_version_before_a_lost_rollback),
            SUITE_CASE(a_rejection_comes_back_beside_later_builds_of_its_service),
            SUITE_CASE(a_replacement_comes_back_with_the_target_of_each_type),
            SUITE_CASE(a_type_that_joined_after_the_loss_leaves_with_the_rollback),

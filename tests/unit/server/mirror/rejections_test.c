@@ -1,7 +1,8 @@
-/* A lost rejection meets a store that has another rollout, of the same build or of another service. */
+/* A lost rejection meets a store that has another rollout, of the same target or of another one. */
 #include <CUnit/CUnit.h>
 
 #include "server/mirror/audit.h"
+#include "server/mirror/type_state.h"
 #include "server/mirror/rollout.h"
 #include "server/mirror/service.h"
 #include "tests/support/suite.h"
@@ -54,8 +55,7 @@ static void begin(void)
     deploy(&store, "bad");
 }
 
-/* The tracker puts back what it knows. Checks the store's first rollout and the build "bad". */
-static void end_with(enum proto_rollout_state state, enum proto_standing standing)
+static void put_back(void)
 {
     struct decisions decisions = {.rollout_count = 0};
     bool is_whole = false;
@@ -63,6 +63,13 @@ static void end_with(enum proto_rollout_state state, enum proto_standing standin
     const struct store_loss loss = {.was_emptied = true};
     CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, loss), QVT_OK);
     CU_ASSERT_EQUAL(scene_run(later(&store), &command), QVT_OK);
+    decisions_deinit(&decisions);
+}
+
+/* The tracker puts back what it knows. Checks the store's first rollout and the build "bad". */
+static void end_with(enum proto_rollout_state state, enum proto_standing standing)
+{
+    put_back();
     CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(store.registry, 1)), state);
     const service_message *service = registry_service(store.registry, qvt_slice_text("orders"))->message;
     const build_message *bad = service->builds[service->n_builds - 1];
@@ -70,7 +77,6 @@ static void end_with(enum proto_rollout_state state, enum proto_standing standin
     EXPECT_TEXT(bad->build_id, "bad");
     CU_ASSERT_EQUAL((enum proto_standing)bad->standing, standing);
     CU_ASSERT_EQUAL(bad->slots == 0, standing == STANDING_REJECTED);
-    decisions_deinit(&decisions);
     scene_deinit(&tracker);
     scene_deinit(&store);
 }
@@ -106,6 +112,106 @@ static void a_start_by_hand_ends_the_rejection_before_and_after_the_loss(void)
     end_with(ROLLOUT_STATE_ROLLED_BACK, STANDING_UNTRIED);
 }
 
+static void add_silo(struct scene *scene, const char *silo_id, const char *types)
+{
+    CU_ASSERT_EQUAL(scene_register(later(scene), silo_id, 0, types), QVT_OK);
+}
+
+static void release_types(struct scene *scene, int64_t delay_us)
+{
+    scene_init(scene);
+    scene->now_us += delay_us;
+    CU_ASSERT_EQUAL(scene_set_steps(scene, "", 1000), QVT_OK);
+    add_silo(scene, "old", "Cart=5.0.0 Order=1.0.0");
+    add_silo(scene, "bad", "Cart=6.0.0 Order=2.0.0");
+}
+
+/* As `begin`, without a service. If the store was not emptied, it has lost only the rollback. */
+static void begin_with_types(bool was_emptied)
+{
+    release_types(&tracker, 0);
+    control(&tracker, ACTION(ROLL_BACK));
+    release_types(&store, was_emptied ? 60 * SECOND_US : 0);
+    store.now_us += 60 * SECOND_US;
+}
+
+/* rejected: the type's only rolled-back version, or "". */
+static void expect_type(const char *actor_type, const char *current, const char *target, const char *rejected)
+{
+    const type_state_message *state =
+        image_message(registry_type_state(store.registry, qvt_slice_text(actor_type))->image);
+    EXPECT_TEXT(type_state_current(state), current);
+    EXPECT_TEXT(type_state_is_open(state) ? state->target_version : "", target);
+    CU_ASSERT(state->n_rolled_back_versions <= 1);
+    EXPECT_TEXT(state->n_rolled_back_versions > 0 ? state->rolled_back_versions[0] : "", rejected);
+}
+
+/* The tracker puts back what it knows. Cart must stay rolled back, whatever has happened to Order. */
+static void end_with_order(const char *current, const char *target, const char *rejected)
+{
+    put_back();
+    expect_type("Cart", "5.0.0", "", "6.0.0");
+    expect_type("Order", current, target, rejected);
+    scene_deinit(&tracker);
+    scene_deinit(&store);
+}
+
+static void complete_in_store(void)
+{
+    control(&store, ACTION(ADVANCE));
+    control(&store, ACTION(ADVANCE));
+}
+
+static void versions_that_started_again_by_themselves_are_rolled_back(void)
+{
+    begin_with_types(true);
+    end_with_order("1.0.0", "", "2.0.0");
+
+    begin_with_types(true);
+    complete_in_store();
+    end_with_order("1.0.0", "", "2.0.0");
+}
+
+static void a_rollout_to_another_version_goes_on_beside_the_rejection(void)
+{
+    for (int was_emptied = 0; was_emptied <= 1; was_emptied++) {
+        begin_with_types(was_emptied);
+        add_silo(&store, "fix", "Cart=5.0.0 Order=3.0.0");
+        end_with_order("1.0.0", "3.0.0", "2.0.0");
+
+        begin_with_types(was_emptied);
+        complete_in_store();
+        add_silo(&store, "fix", "Order=3.0.0");
+        end_with_order("1.0.0", "3.0.0", "2.0.0");
+    }
+}
+
+static void the_rollback_of_the_next_version_skips_the_rejected_one(void)
+{
+    begin_with_types(false);
+    complete_in_store();
+    add_silo(&store, "fix", "Order=3.0.0");
+    put_back();
+    complete_in_store();
+    control(&store, ACTION(ROLL_BACK));
+    scene_expect_rollout(&store, "Order", "2 ROLLED_BACK 1 0 1.0.0> 0");
+    scene_deinit(&tracker);
+    scene_deinit(&store);
+}
+
+static void a_start_by_hand_ends_the_rejection_only_for_its_types(void)
+{
+    struct start start;
+    begin_with_types(true);
+    scene_deinit(&store);
+    scene_init(&store);
+    store.now_us += 60 * SECOND_US;
+    add_silo(&store, "old", "Cart=5.0.0 Order=1.0.0");
+    given_start(&start, "2.0.0", "Order");
+    CU_ASSERT_EQUAL(scene_start(later(&store), &start), QVT_OK);
+    end_with_order("1.0.0", "2.0.0", "");
+}
+
 static uint64_t identity_in(const char *service)
 {
     Google__Protobuf__Timestamp started = GOOGLE__PROTOBUF__TIMESTAMP__INIT;
@@ -127,4 +233,8 @@ static void rollouts_of_two_services_differ_if_they_start_at_once(void)
 SUITE_MAIN("server/mirror/rejections", SUITE_CASE(rollouts_of_two_services_differ_if_they_start_at_once),
            SUITE_CASE(a_rollout_that_started_by_itself_is_rolled_back),
            SUITE_CASE(the_rejection_also_holds_if_that_rollout_has_ended),
-           SUITE_CASE(a_start_by_hand_ends_the_rejection_before_and_after_the_loss))
+           SUITE_CASE(a_start_by_hand_ends_the_rejection_before_and_after_the_loss),
+           SUITE_CASE(versions_that_started_again_by_themselves_are_rolled_back),
+           SUITE_CASE(a_rollout_to_another_version_goes_on_beside_the_rejection),
+           SUITE_CASE(the_rollback_of_the_next_version_skips_the_rejected_one),
+           SUITE_CASE(a_start_by_hand_ends_the_rejection_only_for_its_types))

@@ -51,27 +51,6 @@ static qvt_status check_ready(const char *silo_id)
     return scene_run(&scene, &(const struct command){.kind = COMMAND_NOTE_READY, .note_ready = &request});
 }
 
-/* first 0: the policy has an empty list of steps. Else it has a step with this share, and one of 100 %. */
-static qvt_status set_steps(const char *actor_type, uint32_t first)
-{
-    Quark__Version__V1__SetPolicyRequest request;
-    quark__version__v1__set_policy_request__init(&request);
-    Quark__Version__V1__Policy policy;
-    quark__version__v1__policy__init(&policy);
-    Quark__Version__V1__RolloutPolicy steps;
-    quark__version__v1__rollout_policy__init(&steps);
-    struct start room;
-    given_start(&room, "", "");
-    given_step(&room, first, 60);
-    given_step(&room, 10000, 60);
-    steps.steps = room.steps;
-    steps.n_steps = first == 0 ? 0 : 2;
-    policy.rollout = &steps;
-    request.actor_type = text(actor_type);
-    request.policy = &policy;
-    return scene_run(&scene, &(const struct command){.kind = COMMAND_SET_POLICY, .set_policy = &request});
-}
-
 static void catch_up(void)
 {
     do {
@@ -238,16 +217,16 @@ static void the_new_target_must_read_the_states_of_the_replaced_one(void)
 static void begin_with_steps(void)
 {
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_steps("", 100), QVT_OK);
+    CU_ASSERT_EQUAL(scene_set_steps(&scene, "", 100), QVT_OK);
     scene_register_many(&scene, "old", 4, "Order=1.0.0 Cart=1.0.0 Audit=1.0.0");
 }
 
 static void steps_in_a_policy_are_checked(void)
 {
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_steps("", 0), QVT_INVALID_ARGUMENT);
+    CU_ASSERT_EQUAL(scene_set_steps(&scene, "", 0), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "policy.rollout.steps");
-    CU_ASSERT_EQUAL(set_steps("", 10000), QVT_INVALID_ARGUMENT);
+    CU_ASSERT_EQUAL(scene_set_steps(&scene, "", 10000), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "policy.rollout.steps[1].basis_points");
     scene_deinit(&scene);
 }
@@ -256,7 +235,7 @@ static void a_higher_version_starts_one_rollout_and_a_lower_one_none(void)
 {
     begin_with_steps();
     expect_current("Order", "1.0.0");
-    CU_ASSERT_EQUAL(set_steps("Order", 500), QVT_OK);
+    CU_ASSERT_EQUAL(scene_set_steps(&scene, "Order", 500), QVT_OK);
     add("older", "Order=0.9.0 Cart=0.9.0");
     expect_nothing_new(1);
     for (uint8_t process = 1; process <= 3; process++) {
@@ -279,7 +258,7 @@ static void only_types_with_steps_and_only_schedulable_silos_count(void)
     struct given_silo given;
     scene_init(&scene);
     add("old", "Order=1.0.0 Cart=1.0.0");
-    CU_ASSERT_EQUAL(set_steps("Order", 100), QVT_OK);
+    CU_ASSERT_EQUAL(scene_set_steps(&scene, "Order", 100), QVT_OK);
     given_silo(&given, "new");
     given_types(&given, "Order=2.0.0 Cart=2.0.0");
     given.silo.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_STAGED;
@@ -335,7 +314,7 @@ static void a_replaced_version_that_takes_the_overflow_starts_nothing_and_is_not
 static void a_later_release_of_another_type_does_not_skip_the_steps_that_have_passed(void)
 {
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_steps("", 500), QVT_OK);
+    CU_ASSERT_EQUAL(scene_set_steps(&scene, "", 500), QVT_OK);
     add("a", "Cart=1.0.0 Order=1.0.0");
     add("b", "Cart=1.0.0 Order=2.0.0");
     control(ACTION(ADVANCE));
@@ -383,7 +362,7 @@ static void a_new_version_of_another_type_does_not_undo_a_rollback(void)
 static void a_start_that_would_be_refused_begins_frozen_at_zero(void)
 {
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_steps("", 100), QVT_OK);
+    CU_ASSERT_EQUAL(scene_set_steps(&scene, "", 100), QVT_OK);
     scene_register_schema(&scene, "old", "1.0.0", 1, 1);
     scene_register_schema(&scene, "new", "2.0.0", 2, 2);
     scene_expect_rollout(&scene, "Order", "1 FROZEN 0 0 1.0.0>2.0.0 0");
@@ -428,7 +407,7 @@ static void a_higher_version_gets_no_actors_while_the_current_one_may_be_lost(vo
 {
     scene_init(&scene);
     scene.holds_builds = true;
-    CU_ASSERT_EQUAL(set_steps("", 100), QVT_OK);
+    CU_ASSERT_EQUAL(scene_set_steps(&scene, "", 100), QVT_OK);
     add("old", "Order=1.0.0 Lib=1.0.0");
     CU_ASSERT_PTR_NULL(registry_type_state(scene.registry, qvt_slice_text("Order")));
     scene_register_many(&scene, "new", 2, "Order=1.1.0 Lib=1.0.0");

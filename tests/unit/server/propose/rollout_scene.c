@@ -37,6 +37,26 @@ void given_step(struct start *start, uint32_t basis_points, int64_t seconds)
     start->time[i].seconds = seconds;
 }
 
+qvt_status scene_set_steps(struct scene *scene, const char *actor_type, uint32_t first)
+{
+    Quark__Version__V1__SetPolicyRequest request;
+    quark__version__v1__set_policy_request__init(&request);
+    Quark__Version__V1__Policy policy;
+    quark__version__v1__policy__init(&policy);
+    Quark__Version__V1__RolloutPolicy steps;
+    quark__version__v1__rollout_policy__init(&steps);
+    struct start room;
+    given_start(&room, "", "");
+    given_step(&room, first, 60);
+    given_step(&room, 10000, 60);
+    steps.steps = room.steps;
+    steps.n_steps = first == 0 ? 0 : 2;
+    policy.rollout = &steps;
+    request.actor_type = text(actor_type);
+    request.policy = &policy;
+    return scene_run(scene, &(const struct command){.kind = COMMAND_SET_POLICY, .set_policy = &request});
+}
+
 qvt_status scene_start(struct scene *scene, const struct start *start)
 {
     const struct command command = {.kind = COMMAND_START_ROLLOUT, .start_rollout = &start->request};
