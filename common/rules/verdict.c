@@ -177,9 +177,18 @@ static struct comparison_sides last_30_s(const struct verdict_memory *memory, co
     return comparison_since(&question->counts->step, &memory->samples[0]);
 }
 
+static bool may_be_bad(const struct comparison_calls *calls)
+{
+    return calls->failed > 0 || comparison_count_timed(calls) > 0;
+}
+
 static bool suspects(const struct verdict_memory *memory, const struct verdict_question *question,
                      enum comparison_verdict kind, struct comparison *out)
 {
+    /* This saves time in a large build, where most types have no calls. */
+    if (!may_be_bad(&question->counts->step.target) && !may_be_bad(&memory->carried.target)) {
+        return false;
+    }
     const struct comparison_sides last = last_30_s(memory, question);
     struct comparison_sides whole = comparison_since(&question->counts->step, &memory->cleared);
     comparison_join_sides(&whole, &memory->carried);

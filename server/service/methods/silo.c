@@ -163,12 +163,21 @@ static bool list_silo(struct read *read, const struct silo_filter *filter, struc
     return page_takes(page, offset, silo->id);
 }
 
+/* Whether other requests are due, after a turn has looked at so many silos and has encoded from `offset` on. Silos with
+ * many actor types end a turn by their bytes. */
+static bool is_turn_over(const struct read *read, uint32_t silos, size_t offset)
+{
+    enum { BYTES_A_TURN = 512 * 1024 };
+    return silos >= read->service->silos_a_turn || read->encoder.out->len - offset >= BYTES_A_TURN;
+}
+
 static qvt_status list_some(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
 {
     struct listing *listing = (struct listing *)rest;
     (void)error;
     listing->page.encoder = &read->encoder;
-    for (uint32_t i = 0; i < read->service->silos_a_turn && !*is_done; i++) {
+    const size_t offset = read->encoder.out->len;
+    for (uint32_t i = 0; !*is_done && !is_turn_over(read, i, offset); i++) {
         *is_done = listing->next == listing->count ||
                    !list_silo(read, &listing->filter, &listing->page, listing->silos[listing->next++]);
     }
@@ -213,7 +222,7 @@ static qvt_status list_silos(struct read *read, const void *message, qvt_error *
         if (!list_silo(read, &filter, &page, silo)) {
             return QVT_OK;
         }
-        if (++i == read->service->silos_a_turn) {
+        if (is_turn_over(read, ++i, 0)) {
             return list_on(read, &filter, &page, silo->id, error);
         }
     }
