@@ -177,7 +177,7 @@ struct rollout_evidence {
     qvt_slice lacked_type;  /* the target of a service lacks it, and callers still use it; empty: there is none */
     bool lacks_reports;
     bool holds_steps;                    /* the tracker takes no steps, because the store may have lost a decision */
-    bool may_lack_silos;                 /* the store was emptied, and not all silos may have registered again */
+    bool may_lack_silos;                 /* the store has lost data, and may lack silos that are ready */
     struct rollout_type_evidence *types; /* one for each of the rollout's types */
 };
 

@@ -197,6 +197,15 @@ bool replica_may_lack_silos(const struct replica *replica)
            (replica->beginning.follows_loss && began_within(replica, (int64_t)replica->limits.lease_default_ms * 1000));
 }
 
+bool replica_may_lack_ready_silos(const struct replica *replica)
+{
+    const struct replica_put_back *put_back = &replica->put_back;
+    const bool is_recent =
+        replica_now_us(replica) - put_back->lost_us < (int64_t)replica->limits.lease_default_ms * 1000;
+    return replica_may_lack_silos(replica) || decisions_are_waiting(&put_back->decisions) ||
+           (put_back->decisions.awaited.table.count > 0 && is_recent);
+}
+
 bool replica_has_lost_history(const struct replica *replica, const char *store_id)
 {
     return strcmp(store_id, replica->put_back.store_id_before) == 0;
@@ -305,7 +314,7 @@ static qvt_status keep_lost(struct replica *replica, const struct store_snapshot
     }
     if (strcmp(mine->store_id, snapshot->head.store_id) != 0) {
         memcpy(put_back->store_id_before, mine->store_id, sizeof put_back->store_id_before);
-        put_back->forget_us = replica_now_us(replica) + (int64_t)replica->limits.lease_max_ms * 1000;
+        put_back->lost_us = replica_now_us(replica);
         put_back->hides_mirror = decisions_are_waiting(&put_back->decisions);
     }
     return QVT_OK;
@@ -373,7 +382,8 @@ void replica_put_back(struct replica *replica)
 {
     struct replica_put_back *put_back = &replica->put_back;
     int64_t now_us = replica_now_us(replica);
-    if (put_back->forget_us <= now_us && put_back->decisions.awaited.table.count > 0) {
+    if (put_back->decisions.awaited.table.count > 0 &&
+        now_us - put_back->lost_us >= (int64_t)replica->limits.lease_max_ms * 1000) {
         images_deinit(&put_back->decisions.awaited);
     }
     if (replica_next_put_back_us(replica) > now_us) {

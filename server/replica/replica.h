@@ -78,6 +78,10 @@ uint32_t replica_mirror_age_ms(const struct replica *replica);
  * it was emptied. Nobody is told when it ends, so ask again after a moment. */
 bool replica_may_lack_silos(const struct replica *replica);
 
+/* The same for silos that are ready. It is also true if a fail-over has lost one that this replica knew, until that silo
+ * is ready again or a lease time has passed. */
+bool replica_may_lack_ready_silos(const struct replica *replica);
+
 /* Whether the history with this store id was the last one that the store lost. A reset by an operator is no loss. */
 bool replica_has_lost_history(const struct replica *replica, const char *store_id);
 

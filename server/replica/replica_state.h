@@ -43,7 +43,7 @@ struct replica_put_back {
     bool hides_mirror;                      /* as replica_is_putting_back */
     int64_t again_us;                       /* when to try again after a failed command */
     int64_t awaited_us;                     /* when a drain stops waiting for its silo; 0: none waits */
-    int64_t forget_us;                      /* when decisions.awaited is forgotten */
+    int64_t lost_us;                        /* when the replica noticed the last loss */
 };
 
 struct replica {

@@ -394,7 +394,7 @@ static const struct rollout_evidence *measure_evidence(struct measure *measure, 
     measure->evidence.lacked_type =
         cut_off_lacked_type(registry_of(measure), measure->demand, &measure->calls->traffic, rollout);
     measure->evidence.holds_steps = !replica_may_step(measure->calls->exchange.replica);
-    measure->evidence.may_lack_silos = replica_may_lack_silos(measure->calls->exchange.replica);
+    measure->evidence.may_lack_silos = replica_may_lack_ready_silos(measure->calls->exchange.replica);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         judge_type(measure, i);
     }

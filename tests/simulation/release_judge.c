@@ -105,8 +105,8 @@ static bool has_suspects(const struct truth *truth)
 }
 
 /* Rule: while no pod is harmed, no pod carries more than twice its even share. An autoscaler or maxUnavailable may
- * take one more pod away, and no tracker has a say in that. After a larger scale-in, and after silos were suspect, a
- * tracker must correct the shares as soon as it can. */
+ * take one more pod away, and no tracker has a say in that. After a larger scale-in, after silos were suspect,
+ * and after the store has lost a corrected share, a tracker must correct the shares as soon as it can. */
 static void check_load(struct release_judge *judge, unsigned minor)
 {
     const struct release *release = &judge->world->release;
@@ -122,9 +122,12 @@ static void check_load(struct release_judge *judge, unsigned minor)
                                    has_suspects(&judge->world->server.primary);
     const int64_t balanced_us = judge->balanced_us[minor];
     judge->excused_us = may_have_suspects ? now_us : judge->excused_us;
-    const bool needs_tracker = deployment->scaled_us >= balanced_us || judge->excused_us >= balanced_us;
+    const bool has_lost_share = judge->world->server.lost_us >= balanced_us && share > judge->balanced_share[minor];
+    const bool needs_tracker =
+        deployment->scaled_us >= balanced_us || has_lost_share || judge->excused_us >= balanced_us;
     if (share * all <= 2.001 * (own + rounded_off) || may_have_suspects) {
         judge->balanced_us[minor] = now_us;
+        judge->balanced_share[minor] = share;
     } else if (needs_tracker ? decision_judge_may_have_followed(&judge->world->decisions, balanced_us)
                              : now_us - balanced_us > FOLLOW_US) {
         BROKEN(judge, "%u of %u pods have 1.%u.0, and carry %.0f %% of the actors", own, running, minor, 100 * share);

@@ -192,6 +192,17 @@ class TestOneTracker(DecisionCase):
         self.register(self.server, "new", "2.0.0")
         until(lambda: self.read(self.server, "/v1/silos/new")["silo"].get("wasReady"), what="the silo's readiness")
 
+    def test_a_ready_silo_that_a_fail_over_has_lost_keeps_its_place(self):
+        self.redis.cli("SAVE")
+        self.register(self.server, "lost", "2.0.0")
+        self.ask(self.server, "GET", "/v1/silos/lost/ready")
+        self.redis.restart()
+        self.until_history_lost(self.server)
+        self.register(self.server, "next", "2.0.0")
+        self.assertIn("waits for silos to register again", self.server.curl("GET", "/v1/silos/next/ready").body)
+        self.register(self.server, "lost", "2.0.0")
+        until(lambda: self.server.curl("GET", "/v1/silos/next/ready").status == 200, what="the next place")
+
 
 class TestThreeTrackers(DecisionCase):
     def setUp(self):
