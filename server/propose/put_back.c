@@ -9,6 +9,7 @@
 #include "base/message.h"
 #include "rules/address.h"
 #include "server/mirror/audit.h"
+#include "server/mirror/build.h"
 #include "server/mirror/rollout.h"
 #include "server/propose/audit.h"
 #include "server/propose/rollout_draft.h"
@@ -170,6 +171,33 @@ static bool is_in_another_rollout(const type_state_message *state, uint64_t numb
     return type_state_is_open(state) && state->rollout != number;
 }
 
+static bool names_version(const type_state_message *state, qvt_slice version)
+{
+    bool is_named = version_order(version, type_state_current(state)) == 0 ||
+                    version_order(version, state->target_version) == 0 || type_state_has_rolled_back(state, version);
+    for (size_t i = 0; !is_named && i < state->n_versions; i++) {
+        is_named = version_order(version, state->versions[i]->build_id) == 0;
+    }
+    return is_named;
+}
+
+/* Adds the versions that the store rejects and that the tracker never knew. Another tracker may have put them back. */
+static void keep_rejected_versions(type_state_message *known, const type_state_message *stored,
+                                   char *list[ROLLED_BACK_MAX])
+{
+    size_t count = 0;
+    for (; count < known->n_rolled_back_versions && count < ROLLED_BACK_MAX; count++) {
+        list[count] = known->rolled_back_versions[count];
+    }
+    for (size_t i = 0; i < stored->n_rolled_back_versions && count < ROLLED_BACK_MAX; i++) {
+        if (!names_version(known, qvt_slice_text(stored->rolled_back_versions[i]))) {
+            list[count++] = stored->rolled_back_versions[i];
+        }
+    }
+    known->rolled_back_versions = list;
+    known->n_rolled_back_versions = count;
+}
+
 /* Puts the state of one of the rollout's types. If the rollout was not the last one of the type, the state only stops
  * naming it. `rollout` has the number under which it comes back. */
 static qvt_status put_type_state(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
@@ -196,10 +224,32 @@ static qvt_status put_type_state(struct draft *draft, const struct lost_rollout 
         state->target_version = state->short_version = nothing;
         state->rollout = state->basis_points = 0;
     }
+    char *rolled_back[ROLLED_BACK_MAX];
+    keep_rejected_versions(state, stored, rolled_back);
     if (lost->keeps_floor) {
         state->state_floor = stored->state_floor;
     }
     return draft_put_anew(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, actor_type, &state->base);
+}
+
+/* Does for the builds of a service what keep_rejected_versions does. */
+static void keep_rejected_builds(service_message *known, const service_message *stored,
+                                 build_message *list[LINEUP_BUILDS_MAX], build_message copies[LINEUP_BUILDS_MAX])
+{
+    for (size_t i = 0; stored != NULL && i < stored->n_builds && known->n_builds < LINEUP_BUILDS_MAX; i++) {
+        bool is_known = false;
+        for (size_t k = 0; k < known->n_builds; k++) {
+            is_known = is_known || known->builds[k]->key == stored->builds[i]->key;
+            list[k] = known->builds[k];
+        }
+        if (!is_known && (int)stored->builds[i]->standing == STANDING_REJECTED) {
+            build_message *build = list[known->n_builds] = &copies[known->n_builds];
+            *build = *stored->builds[i];
+            build->first_rank = build->slots = 0;
+            known->builds = list;
+            known->n_builds++;
+        }
+    }
 }
 
 /* Puts the record of the rollout's service. That is the known record, if the rollout is still the last one of the
@@ -212,6 +262,8 @@ static qvt_status put_service(struct draft *draft, const struct lost_rollout *lo
     const struct image *known = images_find(&lost->states, RECORD_KIND_SERVICE, name);
     if (known != NULL && !is_followed) {
         service_message service = *(const service_message *)image_message(known);
+        build_message *list[LINEUP_BUILDS_MAX], copies[LINEUP_BUILDS_MAX];
+        keep_rejected_builds(&service, stored, list, copies);
         service.rollout = service.rollout == 0 ? 0 : rollout->number;
         return draft_put_anew(draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, name, &service.base);
     }

@@ -212,6 +212,29 @@ static void a_start_by_hand_ends_the_rejection_only_for_its_types(void)
     end_with_order("1.0.0", "2.0.0", "");
 }
 
+/* The store has a rejection from another tracker. This tracker knows only a later start. */
+static void a_lost_start_leaves_a_rejection_that_its_tracker_never_knew(void)
+{
+    scene_init(&store);
+    deploy(&store, "a");
+    deploy(&store, "bad");
+    control(&store, ACTION(ROLL_BACK));
+    scene_init(&tracker);
+    tracker.now_us += 60 * SECOND_US;
+    deploy(&tracker, "a");
+    deploy(&tracker, "next");
+    end_with(ROLLOUT_STATE_ROLLED_BACK, STANDING_REJECTED);
+
+    release_types(&store, 0);
+    control(&store, ACTION(ROLL_BACK));
+    scene_init(&tracker);
+    tracker.now_us += 60 * SECOND_US;
+    CU_ASSERT_EQUAL(scene_set_steps(&tracker, "", 1000), QVT_OK);
+    add_silo(&tracker, "old", "Order=1.0.0");
+    add_silo(&tracker, "fix", "Order=3.0.0");
+    end_with_order("1.0.0", "3.0.0", "2.0.0");
+}
+
 static uint64_t identity_in(const char *service)
 {
     Google__Protobuf__Timestamp started = GOOGLE__PROTOBUF__TIMESTAMP__INIT;
@@ -237,4 +260,5 @@ SUITE_MAIN("server/mirror/rejections", SUITE_CASE(rollouts_of_two_services_diffe
            SUITE_CASE(versions_that_started_again_by_themselves_are_rolled_back),
            SUITE_CASE(a_rollout_to_another_version_goes_on_beside_the_rejection),
            SUITE_CASE(the_rollback_of_the_next_version_skips_the_rejected_one),
+           SUITE_CASE(a_lost_start_leaves_a_rejection_that_its_tracker_never_knew),
            SUITE_CASE(a_start_by_hand_ends_the_rejection_only_for_its_types))
