@@ -206,6 +206,11 @@ static void measure_follow(struct measure *measure, struct image *image)
     measure->image = image_ref(image);
     if (is_new_step) {
         begin_step(measure, false);
+    } else if (rollout_noted_us(rollout) - measure->evidence.time_us > EXCHANGE_EVERY_US) {
+        /* This tracker has missed a part of the step, in which the target had silos and should have answered. */
+        for (size_t i = 0; i < rollout->n_actor_types; i++) {
+            measure->types[i].memory.served = measure->types[i].memory.seen;
+        }
     }
     if (is_new_step || has_crashed || is_new_history || rollout_noted_us(rollout) > measure->evidence.time_us) {
         measure->evidence.time_us = rollout_noted_us(rollout);
