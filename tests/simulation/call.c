@@ -445,13 +445,18 @@ static void run_timeout(struct event *event)
     release(call);
 }
 
-/* Whether a request that has waited for a stopped tracker is not carried out. It ends with that process. A tracker that
- * wakes drops it if the caller has closed its connection. Only stories with pods have that, because behind a proxy the
- * tracker may not see it. */
+/* Only stories with pods have this, because behind a proxy the tracker may not see that a connection was closed. */
+bool call_has_caller_gone(const qvt_rpc_unary *unary)
+{
+    const struct call *call = (const struct call *)unary;
+    return (call->world->has_release || call->world->has_services) && !call->waited_for;
+}
+
+/* Whether a request that has waited for a stopped tracker is not carried out. It ends with that process, or with its
+ * caller. */
 static bool is_abandoned(const struct call *call)
 {
-    const bool has_pods = call->world->has_release || call->world->has_services;
-    const bool is_dropped = has_pods && !call->waited_for && call->ask.kind != ASK_UNREGISTER;
+    const bool is_dropped = call_has_caller_gone(&call->unary) && call->ask.kind != ASK_UNREGISTER;
     return call->boot != 0 && (call->boot != call->tracker->boot || is_dropped);
 }
 

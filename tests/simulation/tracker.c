@@ -110,6 +110,7 @@ void tracker_start(struct tracker *tracker)
         .progress_interval_ms = 4000,
         .watch_stall_ms = 60000,
         .find_cache_bytes = 1 << 16,
+        .has_caller_gone = call_has_caller_gone,
         .observer = {on_wake, on_ready, tracker},
     };
     world_trace(world, "%s starts", tracker->name);
