@@ -162,8 +162,13 @@ static void check_standings(struct service_judge *judge, const struct change *ch
 {
     const struct team *team = &judge->world->teams[index_of(judge, qvt_slice_text(service->name))];
     struct service_case *known = case_of(judge, team);
-    known->was_forgotten |=
-        team_service(team) == NULL && team->builds > 1 && !change_restores(change) && has_stranger(judge, team);
+    const bool is_missing = team_service(team) == NULL;
+    if (is_missing && !change_restores(change)) {
+        known->is_from_stranger = has_stranger(judge, team);
+    }
+    /* Beginning anew takes a lease time, and the second build may be deployed meanwhile. */
+    const bool begins = is_missing ? !change_restores(change) : service->settling;
+    known->was_forgotten |= begins && known->is_from_stranger && team->builds > 1;
     for (size_t i = 0; i < service->n_builds; i++) {
         const build_message *record = service->builds[i];
         const unsigned build = ask_build_number(record->build_id);

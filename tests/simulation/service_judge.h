@@ -30,6 +30,7 @@ struct service_case {
     bool follows_good[TEAM_BUILDS];          /* a good build served when its last rollout started */
     uint32_t allowed[TEAM_BUILDS];           /* the highest share that the steps of its last rollout have allowed */
     uint64_t boots[DECISION_JUDGE_TRACKERS]; /* the last process of each tracker that has seen the service's record */
+    bool is_from_stranger;                   /* a tracker that did not know the service may have made its record */
     bool was_forgotten;                      /* a tracker that did not know the service began it anew */
     int64_t right_us;                        /* when the shares last kept the rules */
     struct roster roster;
