@@ -148,7 +148,8 @@ static qvt_status home_edit_put(struct home_edit *edit)
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         struct home_slot *slot = &edit->slots[i];
         slot->term = slot->term == HOME_TERM_NEW ? term : slot->term;
-        slot->target_term = slot->target_term == HOME_TERM_NEW ? term : slot->target_term;
+        /* One plan may give a slot to an heir, and also move it on because of load. */
+        slot->target_term = slot->target_term == HOME_TERM_NEW ? higher(term, slot->term + 1) : slot->target_term;
     }
     for (uint32_t block = 0; block < HOME_BLOCKS; block++) {
         QVT_TRY(put_block(edit, block));
