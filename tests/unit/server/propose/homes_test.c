@@ -33,6 +33,25 @@ static uint64_t give_slot(struct scene *scene, uint64_t holder)
     return slots[0].term;
 }
 
+static void a_move_gets_a_higher_term_than_a_new_holder_of_the_same_plan(void)
+{
+    static struct home_slot slots[HOME_SLOTS];
+    static struct given_silo given;
+    const struct command plan = {.kind = COMMAND_PLAN_HOMES,
+                                 .planned_homes = {qvt_slice_text("A"), slots, &is_outdated, false}};
+    struct scene scene;
+    scene_init(&scene);
+    given_homed(&given, "a");
+    register_given(&scene, &given);
+    end_hold(&scene);
+    slots[0] = (struct home_slot){.holder = 1, .term = HOME_TERM_NEW, .target = 2, .target_term = HOME_TERM_NEW};
+    CU_ASSERT_EQUAL(scene_run(&scene, &plan), QVT_OK);
+    CU_ASSERT_EQUAL(registry_home(scene.registry, qvt_slice_text("A"), 0, &slots[0]), QVT_OK);
+    CU_ASSERT(slots[0].target_term > slots[0].term);
+    CU_ASSERT(give_slot(&scene, 1) > slots[0].target_term);
+    scene_deinit(&scene);
+}
+
 static void silos_of_one_batch_do_not_mix_either(void)
 {
     static struct given_silo given[2];
@@ -95,5 +114,6 @@ static void each_registration_of_a_holder_grants_a_lease_that_is_no_shorter(void
 }
 
 SUITE_MAIN("server/propose/homes", SUITE_CASE(silos_of_one_batch_do_not_mix_either),
+           SUITE_CASE(a_move_gets_a_higher_term_than_a_new_holder_of_the_same_plan),
            SUITE_CASE(terms_grow_after_the_records_were_deleted_and_the_clock_was_set_back),
            SUITE_CASE(each_registration_of_a_holder_grants_a_lease_that_is_no_shorter))
