@@ -141,14 +141,13 @@ static qvt_status put_block(struct home_edit *edit, uint32_t block)
     return draft_put(draft, RECORD_KIND_HOMES, RECORD_FIELD_HOMES, key, slots);
 }
 
-/* Replaces HOME_TERM_NEW with the next term, and puts the blocks that have changed or are missing. */
+/* Puts the changed or missing blocks. HOME_TERM_NEW becomes the next term; a target gets a higher one than its holder. */
 static qvt_status home_edit_put(struct home_edit *edit)
 {
     uint64_t term = higher(edit->last_term + 1, (uint64_t)edit->draft->now_us);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         struct home_slot *slot = &edit->slots[i];
         slot->term = slot->term == HOME_TERM_NEW ? term : slot->term;
-        /* One plan may give a slot to an heir, and also move it on because of load. */
         slot->target_term = slot->target_term == HOME_TERM_NEW ? higher(term, slot->term + 1) : slot->target_term;
     }
     for (uint32_t block = 0; block < HOME_BLOCKS; block++) {
