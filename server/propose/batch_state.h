@@ -166,7 +166,7 @@ size_t draft_find_put(const struct draft *draft, uint32_t kind, qvt_slice key);
 /* The image of that put; NULL: it has none. */
 struct image *draft_own_image(const struct draft *draft, uint32_t kind, qvt_slice key);
 
-/* The record as the batch and the draft's own puts leave it; NULL: there is none. */
+/* Returns the newest image of the record: from this draft, or else from the batch. NULL: there is none. */
 const struct image *draft_image(const struct draft *draft, uint32_t kind, qvt_slice key);
 
 /* Takes back the put with this index. */
