@@ -1,3 +1,3 @@
-foreach(layer IN ITEMS record mirror propose identity store replica upgrade service gateway app)
+foreach(layer IN ITEMS record mirror propose identity store replica control api gateway app)
     add_subdirectory(${layer})
 endforeach()

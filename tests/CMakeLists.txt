@@ -22,8 +22,8 @@ set(suites
     unit/server/identity
     unit/server/store
     unit/server/replica
-    unit/server/service
-    unit/server/upgrade
+    unit/server/api
+    unit/server/control
     unit/server/gateway
     unit/server/app
     unit/client

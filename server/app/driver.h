@@ -7,7 +7,7 @@
 
 #include "server/app/standstill.h"
 #include "server/gateway/turn.h"
-#include "server/service/service.h"
+#include "server/api/api.h"
 
 /* The caller owns it. It must not move from driver_init until the loop has ended. */
 struct driver {

@@ -9,7 +9,7 @@
 #include "server/app/flag_table.h"
 #include "server/gateway/gateway.h"
 #include "server/identity/authorizer.h"
-#include "server/service/service.h"
+#include "server/api/api.h"
 
 /* Filled by flags_parse. Texts are in `texts`, config_text or static storage; NULL: not set. */
 struct settings {

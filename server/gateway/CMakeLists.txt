@@ -25,6 +25,6 @@ qvt_library(qvt_gateway
         metrics/traffic.c
         metrics/targets.c
         ${embedded}
-    LINK qvt_identity qvt_service qvt_json_messages dep::microhttpd dep::uv)
+    LINK qvt_identity qvt_api qvt_json_messages dep::microhttpd dep::uv)
 
 target_compile_definitions(qvt_gateway PUBLIC "QVT_VERSION=\"${PROJECT_VERSION}\"")

@@ -7,7 +7,7 @@
 
 #include "qvt/error.h"
 #include "qvt/rpc/tls.h"
-#include "server/service/service.h"
+#include "server/api/api.h"
 
 struct gateway;
 

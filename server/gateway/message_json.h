@@ -5,7 +5,7 @@
 #include "base/buf.h"
 #include "json/type.h"
 #include "qvt/error.h"
-#include "server/service/watch/watch.h"
+#include "server/api/watch/watch.h"
 
 /* Appends the message as one line. NO_MEMORY; INVALID_ARGUMENT for a value that JSON cannot express. */
 QVT_MUST_CHECK qvt_status message_json_write(struct buf *out, const struct json_message_type *type, qvt_slice message);

@@ -13,8 +13,8 @@
 
 #include "base/check.h"
 #include "server/gateway/message_json.h"
-#include "server/service/answer.h"
-#include "server/service/watch/watch.h"
+#include "server/api/answer.h"
+#include "server/api/watch/watch.h"
 
 /* QUEUED_MAX: the watcher waits while the queue has more bytes than this. BLOCK: MHD reads so many at once. */
 enum { QUEUED_MAX = 64 * 1024, BLOCK = 8 * 1024 };

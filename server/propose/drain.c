@@ -2,7 +2,7 @@
  * that stops itself.
  *
  * The first part keeps that record in step with the silo, within the same change. The second part has the commands.
- * A drain is announced at once, or a careful one waits in the queue. server/upgrade/drain.c decides when the next
+ * A drain is announced at once, or a careful one waits in the queue. server/control/drain.c decides when the next
  * step is due.
  *
  * DrainSilo is refused if the timeout is out of range, if the silo is unknown, superseded or DEAD, or if the etag

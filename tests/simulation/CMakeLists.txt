@@ -8,7 +8,7 @@ qvt_library(simulation_world
     SOURCES admin.c build_judge.c call.c caller.c chunks.c decision_judge.c deployment.c faults.c follower.c homed_silo.c
         homes_judge.c judge.c link.c operator.c release.c release_judge.c releaser.c server.c service_judge.c silo.c team.c
         timeline.c tracker.c upgrade_ask.c upgrade_judge.c world.c
-    LINK qvt_service qvt_store qvt_propose simulation_host qvt_base)
+    LINK qvt_api qvt_store qvt_propose simulation_host qvt_base)
 
 # Some stories under the sanitizers; their mass is run without.
 qvt_test(simulation SOURCES main.c LINK simulation_world ARGS --count 100 LABELS slow)
@@ -59,7 +59,7 @@ qvt_mutant(lost_compare tests/simulation/server.c
 qvt_mutant(expiry_without_condition server/replica/commit.c
     "replica->lapsed[replica->append.lapsed_count++] = silo->incarnation"
     "replica->lapsed[0] = silo->incarnation")
-qvt_mutant(resume_off_by_one server/service/watch/watch.c
+qvt_mutant(resume_off_by_one server/api/watch/watch.c
     "watcher->seen.revision + 1"
     "watcher->seen.revision + (watcher->given == 0 ? 2 : 1)")
 qvt_mutant(stale_refusal server/replica/commit.c
@@ -71,10 +71,10 @@ qvt_mutant(retry_applied_twice server/propose/batch.c
 qvt_mutant(actor_goes_back common/rules/rollout.c
     "return rollout_rank(number, slot)"
     "return rollout_rank(number + basis_points, slot)")
-qvt_mutant(drain_without_check server/service/methods/drain.c
+qvt_mutant(drain_without_check server/api/methods/drain.c
     "check.result == STOP_BLOCKED && may_refuse"
     "check.result == STOP_BLOCKED && may_refuse && request->force")
-qvt_mutant(asked_for_and_retirable server/upgrade/versions.c
+qvt_mutant(asked_for_and_retirable server/control/versions.c
     "version->finds > 0 ? VERSION_IN_USE : "
     "")
 
@@ -111,7 +111,7 @@ qvt_mutant(runs_after_sending client/host/homes/slot.c
     "SLOT_DECLINING" --homes)
 
 # The same for stories of releases.
-qvt_mutant(time_of_step_before server/upgrade/rollout.c
+qvt_mutant(time_of_step_before server/control/rollout.c
     "if (is_new_step || has_crashed ||"
     "if (has_crashed ||" --releases)
 qvt_mutant(silence_passes common/rules/rollout_plan.c

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "server/service/handlers.h"
+#include "server/api/handlers.h"
 #include "tests/simulation/upgrade_ask.h"
 #include "tests/simulation/world.h"
 

@@ -6,7 +6,7 @@
 #include "base/list.h"
 #include "qvt/blob.h"
 #include "rules/position.h"
-#include "server/service/watch/watch.h"
+#include "server/api/watch/watch.h"
 #include "tests/simulation/timeline.h"
 
 #define FOLLOWER_RECORDS 256u

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "server/service/service_impl.h"
+#include "server/api/api_impl.h"
 #include "tests/simulation/world.h"
 
 static int64_t now(const struct tracker *tracker)

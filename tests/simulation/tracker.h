@@ -3,7 +3,7 @@
 #ifndef QVT_TESTS_SIMULATION_TRACKER_H
 #define QVT_TESTS_SIMULATION_TRACKER_H
 
-#include "server/service/service.h"
+#include "server/api/api.h"
 #include "tests/simulation/link.h"
 
 struct world;

@@ -1,6 +1,6 @@
 #include "tests/simulation/upgrade_ask.h"
 
-#include "server/service/handlers.h"
+#include "server/api/handlers.h"
 
 bool upgrade_ask_is(enum ask_kind kind)
 {

@@ -14,7 +14,7 @@ CORE = ["common/base", "common/rules"]
 RPC = ["common/rpc/include", "common/rpc/wire", "common/rpc/http2", "common/rpc/net", "common/rpc/call", "common/rpc/codec"]
 REGISTRY = ["server/record", "server/mirror", "server/propose"]
 MESSAGES = CORE + ["common/rpc/include", "generated"]
-BELOW_SERVICE = CORE + RPC + REGISTRY + ["common/credentials", "generated", "server/identity", "server/store", "server/replica"]
+BELOW_API = CORE + RPC + REGISTRY + ["common/credentials", "generated", "server/identity", "server/store", "server/replica"]
 BELOW_CLIENT = CORE + RPC + ["generated", "client/include"]
 THIN_CLIENT = BELOW_CLIENT + ["client/codec", "client/cache", "client/core"]
 MAY_INCLUDE = {
@@ -38,10 +38,10 @@ MAY_INCLUDE = {
     "server/store": CORE + REGISTRY + ["generated", "common/rpc/include", "common/rpc/net"],
     "server/identity": CORE + RPC + REGISTRY + ["common/credentials", "generated"],
     "server/replica": MESSAGES + REGISTRY + ["server/store"],
-    "server/upgrade": MESSAGES + REGISTRY + ["server/store", "server/replica"],
-    "server/service": BELOW_SERVICE + ["server/upgrade"],
-    "server/gateway": BELOW_SERVICE + ["common/json", "server/service"],
-    "server/app": BELOW_SERVICE + ["common/json", "server"],
+    "server/control": MESSAGES + REGISTRY + ["server/store", "server/replica"],
+    "server/api": BELOW_API + ["server/control"],
+    "server/gateway": BELOW_API + ["common/json", "server/api"],
+    "server/app": BELOW_API + ["common/json", "server"],
     "client/include": ["common/base/include"],
     "client/codec": BELOW_CLIENT,
     # These two include each other: the core owns the cache, which watches through the core.

@@ -26,7 +26,7 @@ HEADERS = [
     "server/mirror/state.h",
     "server/propose/command.h",
     "server/store/store.h",
-    "server/service/find.h",
+    "server/api/find.h",
     "server/app/app.h",
     "client/include/qvt/client.h",
     "client/host/activity.h",
@@ -106,7 +106,7 @@ class Layers(Scratch):
         self.expect_fault("server/mirror/a.c", '"server/store/store.h"', "must not include server/store")
 
     def test_store_does_not_include_the_service(self):
-        self.expect_fault("server/store/a.c", '"server/service/find.h"', "must not include server/service")
+        self.expect_fault("server/store/a.c", '"server/api/find.h"', "must not include server/api")
 
     def test_client_does_not_include_the_server(self):
         self.expect_fault("client/core/a.c", '"server/mirror/state.h"', "must not include server/mirror")
@@ -137,7 +137,7 @@ class Layers(Scratch):
         self.assertEqual(layers.check(self.root), ["server/extra/a.c:1: in no layer"])
 
     def test_arrows_downward_are_clean(self):
-        self.expect_clean("server/app/a.c", '"server/service/find.h"', '"rpc/call/call.h"', "<uv.h>", "<time.h>")
+        self.expect_clean("server/app/a.c", '"server/api/find.h"', '"rpc/call/call.h"', "<uv.h>", "<time.h>")
         self.expect_clean("server/mirror/a.c", '"base/buf.h"', '"qvt/status.h"', '"generated/silo.pb-c.h"')
         self.expect_clean("client/core/a.c", '"qvt/client.h"', '"qvt/rpc/server.h"', '"rules/semver.h"')
 
@@ -170,10 +170,10 @@ class Reasons(Scratch):
         self.write("docs/reference/errors.md", "| NOT_FOUND | 404 | `GONE` | told |\n| | | `NEVER` | told |\n")
         self.write("docs/reference/security.md", "| UNAUTHENTICATED | 401 | `WHO` | told |\n")
         given = 'return qvt_error_set(error, QVT_NOT_FOUND,\n    "{}", "words");\n'
-        self.write("server/service/a.c", "".join(given.format(reason) for reason in ("GONE", "WHO", "SECRET")))
+        self.write("server/api/a.c", "".join(given.format(reason) for reason in ("GONE", "WHO", "SECRET")))
         self.assertEqual(
             reasons.check(self.root),
-            ["server/service/a.c: reason SECRET is in no document", "docs/reference/errors.md: nobody gives the reason NEVER"],
+            ["server/api/a.c: reason SECRET is in no document", "docs/reference/errors.md: nobody gives the reason NEVER"],
         )
 
 

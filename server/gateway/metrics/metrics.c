@@ -8,7 +8,7 @@
 
 #include "server/gateway/metrics/process_stats.h"
 #include "server/identity/authorizer.h"
-#include "server/service/problems/counts.h"
+#include "server/api/problems/counts.h"
 
 /* ---- calls ---- */
 

@@ -1,6 +1,6 @@
 /* The metrics of the last rollout and of the current version of each actor type, and of the builds of each service. */
 #include "server/gateway/metrics/metrics.h"
-#include "server/service/metrics.h"
+#include "server/api/metrics.h"
 
 /* The labels that name one side of the rollout of a type. */
 #define SIDE_LABELS(type, side)                                                                                        \

@@ -1,6 +1,6 @@
 /* The metrics of the calls that silos reported to this tracker, by actor type and version or build. */
 #include "server/gateway/metrics/metrics.h"
-#include "server/service/metrics.h"
+#include "server/api/metrics.h"
 
 /* A row has either a version, or a service and a build. The other texts are NULL. */
 struct traffic_row {

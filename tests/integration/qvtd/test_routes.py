@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""GetRoutes over gRPC and HTTP. tests/unit/server/service/routes_test.c has the rules of waiting."""
+"""GetRoutes over gRPC and HTTP. tests/unit/server/api/routes_test.c has the rules of waiting."""
 
 import sys
 from concurrent.futures import ThreadPoolExecutor

@@ -241,7 +241,7 @@ static int by_id(const void *a, const void *b)
     return qvt_slice_compare((*left)->silo->id, (*right)->silo->id);
 }
 
-/* The tracker's way, as server/service answers. */
+/* The tracker's way, as server/api answers. */
 static void ask_registry(const struct registry *registry, const qvt_find_request *request, char *out, size_t size)
 {
     static struct placement_candidate candidates[HOSTS_MAX];

@@ -1,0 +1,49 @@
+#include "server/api/advice.h"
+
+#include "base/shell_word.h"
+
+static void append_word(struct encoder *encoder, qvt_slice word)
+{
+    encode_note(encoder, shell_word_append(encoder->out, word));
+}
+
+static void append_flags(struct encoder *encoder, const struct advice *advice, const char *cluster)
+{
+    if (advice->flag != NULL) {
+        append_word(encoder, qvt_slice_text(advice->flag));
+    }
+    if (advice->value.len > 0) {
+        append_word(encoder, advice->value);
+    }
+    append_word(encoder, qvt_slice_text("--cluster"));
+    append_word(encoder, qvt_slice_text(cluster));
+}
+
+/* qvtctl takes an argument that begins with '-' for a flag, unless it stands behind "--". */
+void advice_append(struct encoder *encoder, const struct advice *advice, const char *cluster)
+{
+    size_t count = 0;
+    bool has_dash = false;
+    for (; count < ADVICE_ARGUMENTS_MAX && advice->arguments[count].len > 0; count++) {
+        has_dash = has_dash || advice->arguments[count].data[0] == '-';
+    }
+    encode_note(encoder, buf_printf(encoder->out, "qvtctl %s", advice->words));
+    if (has_dash) {
+        append_flags(encoder, advice, cluster);
+        append_word(encoder, qvt_slice_text("--"));
+    }
+    for (size_t i = 0; i < count; i++) {
+        append_word(encoder, advice->arguments[i]);
+    }
+    if (!has_dash) {
+        append_flags(encoder, advice, cluster);
+    }
+}
+
+void advice_append_within(struct encoder *encoder, const char *before, const struct advice *advice, const char *cluster,
+                          const char *after)
+{
+    encode_note(encoder, buf_printf(encoder->out, "%s`", before));
+    advice_append(encoder, advice, cluster);
+    encode_note(encoder, buf_printf(encoder->out, "`%s", after));
+}

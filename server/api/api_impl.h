@@ -1,0 +1,236 @@
+/* Private to server/api: the service, its clusters, and how they are reached. */
+#ifndef QVT_SERVER_API_API_IMPL_H
+#define QVT_SERVER_API_API_IMPL_H
+
+#include "base/buf.h"
+#include "base/list.h"
+#include "server/record/table.h"
+#include "server/propose/request_check.h"
+#include "server/replica/replica.h"
+#include "server/api/find/answer_cache.h"
+#include "server/api/find/routes.h"
+#include "server/api/change_log.h"
+#include "server/api/encode.h"
+#include "server/api/api.h"
+#include "base/deadlines.h"
+#include "server/control/control.h"
+
+/* A failure that lasts. It is logged once, after a while. */
+struct outage {
+    int64_t since_us; /* 0: it works */
+    bool told;
+};
+
+/* A silo id that two processes use. */
+struct contested_id {
+    int64_t until_us; /* monotonic: it counts until then */
+    char silo_id[SILO_ID_MAX + 1];
+};
+
+/* A cluster with a replica. Invariant: in service->clusters, sorted by name. */
+struct cluster {
+    struct service *service;
+    struct replica *replica;
+    struct upgrade *upgrade;
+    char name[CLUSTER_NAME_MAX + 1];
+    char store_id[STORE_ID_LEN + 1]; /* of the mirror that was loaded last */
+    uint64_t generation;             /* grows whenever a read may get another answer, or one with an age */
+    bool listed;                     /* opened because the store has it */
+    bool known_empty;    /* the store did not have it at the last listing: until it is loaded, it reads as empty */
+    bool woken;          /* it needs a turn */
+    struct list touched; /* in service->touched, if its next deadline may have changed */
+    struct list in_turn; /* in service->turning */
+    struct deadline due; /* in service->due, as it was after its last turn */
+    bool degraded;       /* the log says that the store is out of reach */
+    int64_t renewed_us;  /* the log says that the leases began anew then */
+    struct outage load_outage;
+    int64_t asked_us; /* when somebody last asked for the cluster, which may not exist; 0: never */
+    size_t reading;   /* reads that wait until the mirror is current */
+    size_t submitted; /* writes whose outcome is not known */
+
+    struct list waiting;     /* struct write.in_cluster: writes that wait until the new cluster is loaded */
+    int64_t waiting_till_us; /* then they fail */
+
+    struct change_log changes;
+    struct table logged;    /* struct image: the records that rollout_log_note compares changes with */
+    uint64_t silos_expired; /* since this tracker started */
+
+    struct contested_id *contested; /* silo_conflicts.c */
+    size_t contested_count;
+
+    struct list watchers; /* struct watcher.in_cluster */
+    int64_t left_us;      /* when a watcher that answers finds last left, monotonic; INT64_MIN: never */
+    bool has_news;        /* there are changes that the watchers were not offered yet */
+    uint64_t round;       /* how often changes were offered to all watchers */
+};
+
+/* The text form of a position. All zero: that of a cluster that nobody created, which has none. */
+struct position_text {
+    uint64_t revision;
+    uint64_t token;
+    unsigned len;
+    char text[POSITION_TEXT_MAX];
+};
+
+struct service {
+    struct service_options options;
+    struct registry *empty; /* clusters that nobody created are read from it */
+    char tracker[17];       /* the name of this process among the trackers on the store: 16 random hex digits */
+    struct cluster **clusters;
+    size_t cluster_count;
+    struct list touched;  /* struct cluster.touched: they take part in the service's next turn */
+    struct list turning;  /* struct cluster.in_turn: they take part in the current turn */
+    struct deadlines due; /* of all clusters */
+    uint64_t visits;      /* how many turns clusters had */
+    struct service_metrics metrics;
+
+    bool listing;  /* the store is being asked for its clusters */
+    bool listed;   /* it has told them */
+    bool ready;    /* they are loaded */
+    bool draining; /* no new watches */
+    bool turn_wanted;
+    qvt_error fault;  /* why a cluster could not be loaded; OK: there is no fault */
+    int64_t list_us;  /* when to ask again, because other replicas create clusters too; INT64_MAX: never */
+    int64_t heard_us; /* when the store last told its clusters */
+    struct outage list_outage;
+    bool store_fails;   /* the log says that the store refuses writes */
+    bool foreign_noted; /* the log says that the store has invalid names of clusters */
+
+    uint64_t finds_placed; /* finds that were answered, but not from the cache */
+    uint64_t finds_seen;   /* all finds until the last call of service_found_us */
+    int64_t found_us;      /* when that number last grew; INT64_MIN: never */
+
+    struct answer_cache cache;
+    int64_t finds_counted_us;           /* when the finds that the cache answered were last counted */
+    struct position_text position_text; /* of the last answer */
+    struct buf scratch;                 /* the answer or message that is being made */
+    struct encode_shares shares;        /* its shared parts */
+    struct buf page_token;              /* of the list that is being made, decoded */
+    struct buf candidates;              /* of the find that is being answered */
+    uint32_t silos_a_turn;              /* a read looks at so many silos before others are served */
+    struct list slow_reads;             /* struct slow_read: reads that need more turns */
+    struct list late_reads;             /* struct slow_read: they wait until one of slow_reads has ended */
+    size_t slow_read_count;             /* in slow_reads */
+
+    struct route_waits route_waits;
+
+    struct list ticking; /* struct watcher.in_service */
+    struct list filters; /* struct watch_filter */
+
+    struct list cluster_lists; /* calls of ListClusters that wait for the store */
+    uint64_t listings;         /* how often the store was asked for its clusters */
+
+    quark_version_v1_version_tracker_handlers grpc_handlers;
+    quark_version_v1_version_tracker_service grpc;
+    size_t closing; /* replicas that are being closed, a listing, and service_close itself */
+    void (*on_closed)(void *data);
+    void *on_closed_data;
+};
+
+/* ---- cluster.c ---- */
+
+/* The cluster with this name, or NULL: nobody created it. Touches it, because whoever looks for a cluster may change it. */
+struct cluster *cluster_find(const struct service *service, const char *name);
+
+/* The cluster that a request names ("": "default"), or NULL as cluster_find. *name is borrowed from the request.
+ * INVALID_ARGUMENT; UNAVAILABLE: the store's clusters are not known yet. */
+QVT_MUST_CHECK qvt_status cluster_look_up(const struct service *service, const char *requested, const char **name,
+                                          struct cluster **out, qvt_error *error);
+
+/* The silo as the mirror of an open cluster shows it now, or NULL. Borrowed until the next apply. */
+const struct registry_silo *cluster_peek_silo(const struct service *service, const char *cluster_name,
+                                              const char *silo_id);
+
+enum cluster_use {
+    CLUSTER_LOAD, /* the store has it */
+    CLUSTER_WATCH,
+    CLUSTER_WRITE
+};
+
+/* Finds or opens the cluster. Other trackers see a new one when its first change is committed.
+ *
+ * RESOURCE_EXHAUSTED for CLUSTER_WATCH: too many clusters are open that nobody created. For CLUSTER_WRITE: too many
+ * exist. CLUSTER_LOAD has no limit. A shared store may have a cluster that this tracker does not know yet, so there
+ * it is opened anyway, and cluster_check_write decides. */
+QVT_MUST_CHECK qvt_status cluster_open(struct service *service, const char *name, enum cluster_use use,
+                                       struct cluster **out, qvt_error *error);
+
+/* Removes the cluster from the service and closes its replica. When that is done, service_closed_one is called. */
+void cluster_close(struct cluster *cluster);
+
+/* Whether a write may go to the cluster, which is loaded or loading. RESOURCE_EXHAUSTED: the write would create one
+ * more cluster than the limit allows. */
+QVT_MUST_CHECK qvt_status cluster_check_write(const struct cluster *cluster, qvt_error *error);
+
+/* Lets the cluster take part in the service's next turn, because its deadline may have changed. */
+void cluster_touch(struct cluster *cluster);
+
+/* Asks for a turn of the service, in which the cluster's replica runs. */
+void cluster_wake(struct cluster *cluster);
+
+/* Lists in service->turning the clusters that were touched or are due. */
+void clusters_begin_turn(struct service *service, int64_t now_us);
+
+/* Notes the next deadline of each of these clusters. Closes those that nobody created and nobody waits for. Do not
+ * call this from a callback of a replica. */
+void clusters_end_turn(struct service *service, int64_t now_us);
+
+/* When a cluster needs its next turn; INT64_MAX: never. */
+int64_t clusters_deadline_us(const struct service *service);
+
+/* ---- silo_conflicts.c ---- */
+
+/* Warns of silos that share an id or an address, and counts them. The change has just been applied to the mirror. */
+void conflicts_note(struct cluster *cluster, const struct change *change);
+
+/* A heartbeat of this incarnation was refused. That may show that two processes at one address use the id. */
+void conflicts_note_heartbeat(struct cluster *cluster, qvt_slice silo_id, uint64_t incarnation);
+
+/* The next living silo whose id two processes have used in the last 10 minutes, or NULL. *cursor is 0 at first. */
+const struct registry_silo *conflicts_next_contested(const struct cluster *cluster, size_t *cursor);
+
+/* ---- change_log.c ---- */
+
+/* Logs that drains begin and end with the change. */
+void drain_log_note(const struct cluster *cluster, const struct change *change);
+
+/* Logs the suspicions, crashes and overflows that are new with the change. NULL: the mirror was loaded anew. */
+void rollout_log_note(struct cluster *cluster, const struct change *change);
+
+/* Frees what rollout_log_note keeps. */
+void rollout_log_forget(struct cluster *cluster);
+
+/* ---- methods/drain.c ---- */
+
+/* The functions of a drains_gate, whose data is the cluster. */
+void drain_check_stop(void *data, struct open_drain *open);
+void drain_ask_others(void *data, exchange_on_heard on_heard, void *on_heard_data);
+
+/* ---- methods/cluster.c ---- */
+
+/* Whether a call of ListClusters waits until the store is asked for its clusters again. */
+bool cluster_lists_want_listing(const struct service *service);
+
+/* Answers those calls if the store has listed its clusters, and they are loaded. With an error, all calls fail. */
+void cluster_lists_settle(struct service *service, const qvt_error *error);
+
+/* ---- api.c ---- */
+
+/* Counts down service->closing. The last call after service_close frees the service. */
+void service_closed_one(struct service *service);
+
+/* Logs that the store begins to refuse writes, such as when the disk is full, and that it takes them again. */
+void service_note_store(struct service *service);
+
+/* When a find was last answered, store_monotonic_us; INT64_MIN: never. Finds do not read the clock, so this is the
+ * time of the first turn or call after the find. A caller who waits for other routes still uses the old ones, and so
+ * counts as finding now. */
+int64_t service_found_us(struct service *service);
+
+/* How old the list of clusters is; 0 while the store answers. */
+uint32_t service_list_age_ms(const struct service *service);
+
+/* Asks the driver for a turn. */
+void service_wake(struct service *service);
+
+#endif

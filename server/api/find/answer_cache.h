@@ -1,0 +1,40 @@
+/* Keeps encoded answers by the bytes of their requests. Most finds end here. */
+#ifndef QVT_SERVER_API_FIND_ANSWER_CACHE_H
+#define QVT_SERVER_API_FIND_ANSWER_CACHE_H
+
+#include "qvt/slice.h"
+
+struct cached_answer;
+struct cluster;
+
+/* Invariant: bytes <= bytes_max. Start with {.bytes_max = …}. */
+struct answer_cache {
+    struct cached_answer **slots; /* NULL until the first put */
+    size_t bytes;
+    size_t bytes_max;
+    /* Called with each request that was answered, and how often, when its answer leaves the cache or is counted. May be
+     * NULL. */
+    void (*on_served)(void *data, const struct cluster *cluster, uint64_t caller, qvt_slice request, uint64_t served);
+    void *data;
+};
+
+void answer_cache_deinit(struct answer_cache *cache);
+
+/* Looks for this caller's answer to exactly these request bytes. Returns its cluster, or NULL if there is no answer
+ * or the cluster has changed since. *answer is borrowed until the next put. Counts the answer as given once more.
+ * Allocates nothing. */
+const struct cluster *answer_cache_get(struct answer_cache *cache, uint64_t caller, qvt_slice request,
+                                       qvt_slice *answer);
+
+/* Keeps the answer that the cluster gives now, and counts it as given once. False, and nothing is kept or counted: for an
+ * empty request, an answer too large for the cache, or without memory. */
+bool answer_cache_put(struct answer_cache *cache, uint64_t caller, qvt_slice request, qvt_slice answer,
+                      const struct cluster *cluster);
+
+/* Tells on_served of all answers that were given since it was last told of them. */
+void answer_cache_count(struct answer_cache *cache);
+
+/* Forgets the answers of one cluster, before it goes; NULL: all answers. */
+void answer_cache_forget(struct answer_cache *cache, const struct cluster *cluster);
+
+#endif

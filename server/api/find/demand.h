@@ -1,0 +1,26 @@
+/* Counts finds in the demand of their cluster: those that were placed, those from the cache, and those that watchers
+ * answered themselves. */
+#ifndef QVT_SERVER_API_FIND_DEMAND_H
+#define QVT_SERVER_API_FIND_DEMAND_H
+
+#include "server/api/api_impl.h"
+
+/* Counts a find that was answered and not cached. cluster NULL: nobody created it, and nothing is counted. If the
+ * request names no caller, the name of the credential `caller` counts. */
+void finds_count(struct cluster *cluster, uint64_t caller,
+                 const Quark__Version__V1__FindCompatibleSilosRequest *request);
+
+/* Counts the finds that a watcher answered itself. */
+void finds_count_reported(struct cluster *cluster, uint64_t caller, const Quark__Version__V1__DemandCount *reported);
+
+/* The on_served of the answer cache; its data is the service. */
+void finds_on_served(void *data, const struct cluster *cluster, uint64_t caller, qvt_slice request, uint64_t served);
+
+/* Counts what the cache has answered until now, if it is time. */
+void finds_turn(struct service *service, int64_t now_us);
+int64_t finds_deadline_us(const struct service *service);
+
+/* The demand of the cluster, with every find that this tracker has answered until now. */
+struct demand *finds_demand(const struct cluster *cluster);
+
+#endif

@@ -1,0 +1,252 @@
+/* FindCompatibleSilos. A find has four steps: decode the request, admit the caller, place, encode. For JSON, the
+ * gateway takes the first two.
+ *
+ * The answer to a gRPC request is cached by the request's bytes until the cluster changes, and most finds end there.
+ * Otherwise rules/placement chooses among the silos that have the type. An actor with a home gets the holder of its
+ * slot instead, and many_silos.c answers for a type with very many silos. Each find is counted as demand.
+ *
+ * A find that no silo can serve succeeds, and says why. The call fails if the request is malformed, if the caller is
+ * not admitted, or for the reasons of any read (read.h). */
+#include "server/api/find/find.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "quark/version/v1/version_tracker.methods.h"
+#include "qvt/rpc/message.h"
+#include "server/identity/authorizer.h"
+#include "server/mirror/homes.h"
+#include "server/mirror/many.h"
+#include "server/api/find/demand.h"
+#include "server/api/find/many_silos.h"
+#include "server/api/find/response.h"
+#include "server/api/handlers.h"
+
+typedef Quark__Version__V1__FindCompatibleSilosRequest find_request;
+
+static const qvt_rpc_method *const METHOD =
+    &quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_FIND_COMPATIBLE_SILOS];
+
+/* The silos that have the type, and what placement_answer says of them. The arrays lie in service->candidates. */
+struct choice {
+    uint32_t count;
+    uint32_t chosen;
+    enum proto_empty_reason empty;
+    bool other_version;
+    struct placement_candidate *candidates;
+    struct registry_host *hosts;
+    const struct registry_host **dropped; /* room for encode_dropped */
+    uint32_t *order;
+    enum proto_drop_reason *drops;
+};
+
+/* ---- place ---- */
+
+static qvt_status make_room(struct choice *choice, struct buf *memory)
+{
+    const size_t each = sizeof(*choice->candidates) + sizeof(*choice->hosts) + sizeof(*choice->dropped) +
+                        sizeof(*choice->order) + sizeof(*choice->drops);
+    QVT_TRY(buf_reserve(memory, (choice->count + (size_t)1) * each));
+    choice->candidates = (void *)memory->data;
+    choice->hosts = (void *)(choice->candidates + choice->count);
+    choice->dropped = (void *)(choice->hosts + choice->count);
+    choice->order = (void *)(choice->dropped + choice->count);
+    choice->drops = (void *)(choice->order + choice->count);
+    return QVT_OK;
+}
+
+qvt_status find_read_question(const struct read *read, const find_request *request, struct placement_asked *out,
+                              qvt_error *error)
+{
+    struct placement_rules rules;
+    const struct placement_request question = {
+        .actor_type = qvt_slice_text(request->actor_type),
+        .version = qvt_slice_text(request->version),
+        .range = qvt_slice_text(request->range),
+        .actor_id = qvt_slice_text(request->actor_id),
+        .has_fingerprint = request->_contract_fingerprint_case !=
+                           QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_REQUEST___CONTRACT_FINGERPRINT__NOT_SET,
+        .fingerprint = request->contract_fingerprint,
+        .mode = (int)request->mode,
+        .selector = (int)request->selector,
+        .limit = request->limit,
+        .has_no_older =
+            request->_no_older_case != QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_REQUEST___NO_OLDER__NOT_SET,
+        .no_older = request->no_older,
+    };
+    const struct registry_type_state *state = registry_type_state(read->registry, question.actor_type);
+    (void)registry_policy_for(read->registry, question.actor_type, &rules);
+    return placement_request_read(out, &question, &rules, state == NULL ? NULL : &state->placement, error);
+}
+
+static qvt_status place(const struct read *read, const struct placement_question *question, qvt_slice actor_type,
+                        struct choice *out, qvt_error *error)
+{
+    if (make_room(out, &read->service->candidates) != QVT_OK) {
+        (void)qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
+        return QVT_NO_MEMORY;
+    }
+    registry_candidates(read->registry, actor_type, out->candidates, out->hosts);
+    placement_answer(question, out->candidates, out->count, out->order, out->drops, &out->chosen, &out->empty);
+    out->other_version = placement_is_other_version(question, out->candidates, out->order, out->chosen);
+    return QVT_OK;
+}
+
+/* ---- encode ---- */
+
+static int compare_hosts(const void *a, const void *b)
+{
+    const struct registry_host *const *left = a;
+    const struct registry_host *const *right = b;
+    return qvt_slice_compare((*left)->silo->id, (*right)->silo->id);
+}
+
+/* In order of silo ids, so that the same question has the same answer on every replica. */
+static void encode_dropped(struct encoder *encoder, const struct choice *choice)
+{
+    size_t count = 0;
+    for (uint32_t i = 0; i < choice->count; i++) {
+        if (choice->drops[i] != DROP_REASON_UNSPECIFIED) {
+            choice->dropped[count++] = &choice->hosts[i];
+        }
+    }
+    qsort(choice->dropped, count, sizeof(*choice->dropped), compare_hosts);
+    for (size_t i = 0; i < count; i++) {
+        const struct registry_host *host = choice->dropped[i];
+        find_encode_dropped(encoder, host->silo, host->version, choice->drops[host - choice->hosts]);
+    }
+}
+
+static void encode(struct encoder *encoder, const struct choice *choice, bool explain)
+{
+    for (uint32_t i = 0; i < choice->chosen; i++) {
+        const struct registry_host *host = &choice->hosts[choice->order[i]];
+        find_encode_chosen(encoder, host->silo, host->version);
+    }
+    encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, choice->empty);
+    if (explain) {
+        encode_dropped(encoder, choice);
+    }
+    encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_OTHER_VERSION, choice->other_version);
+}
+
+/* ---- an actor with a home ---- */
+
+/* Answers a find with the holder of the actor's slot. NOT_FOUND, and nothing is encoded: the request names no actor,
+ * or the type has no homes. NO_MEMORY, DATA_LOSS. */
+static qvt_status find_home(struct read *read, const find_request *request, const struct placement_question *question)
+{
+    if (request->actor_id[0] == '\0' || !registry_has_homes(read->registry)) {
+        return QVT_NOT_FOUND;
+    }
+    qvt_slice actor_type = qvt_slice_text(request->actor_type);
+    uint32_t index = rollout_slot(actor_type, qvt_slice_text(request->actor_id));
+    struct placement_candidate candidate;
+    struct home_slot slot;
+    QVT_TRY(registry_home(read->registry, actor_type, index, &slot));
+    const struct registry_silo *silo = registry_silo_with(read->registry, slot.holder);
+    const struct registry_version *version =
+        silo == NULL ? NULL : registry_candidate(read->registry, silo, actor_type, &candidate);
+    bool is_known = version != NULL;
+    enum proto_empty_reason empty = home_judge(question, is_known ? &candidate : NULL);
+    encode_uint(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, empty);
+    if (is_known && empty == EMPTY_REASON_UNSPECIFIED) {
+        find_encode_chosen(&read->encoder, silo, version);
+    } else if (is_known && request->explain) {
+        find_encode_dropped(&read->encoder, silo, version,
+                            empty == EMPTY_REASON_NO_HOME ? DROP_REASON_DEAD : DROP_REASON_VERSION);
+    }
+    find_encode_home(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_HOME, read->registry, index, &slot);
+    return QVT_OK;
+}
+
+/* ---- the cache of answers ---- */
+
+/* Answers a request whose bytes were answered since the cluster's last change. */
+static bool answer_again(struct service *service, qvt_rpc_unary *unary, qvt_slice wire)
+{
+    qvt_slice answer;
+    qvt_error error;
+    const struct cluster *cluster = answer_cache_get(&service->cache, unary->caller, wire, &answer);
+    if (cluster == NULL) {
+        return false;
+    }
+    struct authorizer *authorizer = service->options.authorizer;
+    if (authorizer != NULL &&
+        authorizer_admit_read(authorizer, unary->caller, METHOD->name, cluster->name, &error) != QVT_OK) {
+        qvt_rpc_unary_fail(unary, &error);
+        return true;
+    }
+    service->metrics.finds_from_cache++;
+    qvt_rpc_unary_reply(unary, &answer, 1);
+    return true;
+}
+
+/* Keeps an answer that depends on nothing but the request's bytes and the cluster's generation. The cache then counts the
+ * find. */
+static bool keep(struct read *read)
+{
+    const struct read_plan *plan = read->plan;
+    return read->registry != read->service->empty && read->age_ms == 0 && plan->min_position == NULL &&
+           !plan->linearizable && read->encoder.status == QVT_OK &&
+           answer_cache_put(&read->service->cache, plan->caller, plan->wire, buf_slice(read->encoder.out),
+                            read->cluster);
+}
+
+/* ---- the handlers ---- */
+
+static qvt_status find(struct read *read, const void *message, qvt_error *error)
+{
+    const find_request *request = message;
+    qvt_slice actor_type = qvt_slice_text(request->actor_type);
+    struct placement_asked asked;
+    struct choice choice = {.count = registry_candidate_count(read->registry, actor_type)};
+    QVT_TRY(find_read_question(read, request, &asked, error));
+    qvt_status status = find_home(read, request, &asked.question);
+    if (status != QVT_NOT_FOUND) {
+        if (status != QVT_OK) {
+            QVT_TRY(registry_homes_error(status, request->actor_type, error));
+        }
+    } else if (choice.count > read->service->silos_a_turn) {
+        QVT_TRY(find_many(read, &asked.question, actor_type, request->explain, error));
+    } else {
+        QVT_TRY(place(read, &asked.question, actor_type, &choice, error));
+        encode(&read->encoder, &choice, request->explain);
+    }
+    read->service->finds_placed++;
+    bool is_counted_later = read->rest == NULL ? keep(read) : slow_reads_are_full(read->service);
+    if (!is_counted_later) {
+        finds_count(read->cluster, read->plan->caller, request);
+    }
+    return QVT_OK;
+}
+
+SERVICE_HANDLER(handle_find_compatible_silos, FindCompatibleSilos)
+{
+    struct read_plan plan = READ_PLAN(request, find);
+    plan.caller = unary->caller;
+    read_serve(self, unary, &plan);
+}
+
+void find_on_request(qvt_rpc_server_call *call, qvt_slice wire, void *data)
+{
+    struct service *service = data;
+    qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
+    ProtobufCMessage *message = NULL;
+    qvt_error error;
+    if (answer_again(service, unary, wire)) {
+        return;
+    }
+    qvt_rpc_server_call_measure(call);
+    if (qvt_rpc_unary_decode(unary, &quark__version__v1__find_compatible_silos_request__descriptor, wire, &message,
+                             &error) != QVT_OK ||
+        admit_request(service, unary, METHOD, message, &error) != QVT_OK) {
+        qvt_rpc_unary_fail(unary, &error);
+        return;
+    }
+    struct read_plan plan = READ_PLAN((const find_request *)message, find);
+    plan.caller = unary->caller;
+    plan.wire = wire;
+    read_serve(service, unary, &plan);
+}

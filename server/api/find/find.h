@@ -1,0 +1,13 @@
+/* What GetRoutes shares with FindCompatibleSilos. */
+#ifndef QVT_SERVER_API_FIND_FIND_H
+#define QVT_SERVER_API_FIND_FIND_H
+
+#include "rules/placement_request.h"
+#include "server/api/read.h"
+
+/* Makes the question from the request, and from the policy and state of its type. INVALID_ARGUMENT. */
+QVT_MUST_CHECK qvt_status find_read_question(const struct read *read,
+                                             const Quark__Version__V1__FindCompatibleSilosRequest *request,
+                                             struct placement_asked *out, qvt_error *error);
+
+#endif

@@ -1,0 +1,313 @@
+/* Answers a find for a type that has more silos than one turn may look at.
+ *
+ * Silos that differ only in id and address form a group, and rules/placement judges one silo for each group. Groups
+ * that it ranks equally are merged in the order of their silos' ids, until the limit is reached. With `explain`, all
+ * other silos follow, also in the order of their ids. A long answer takes several turns.
+ *
+ * The only failure is NO_MEMORY. */
+#include "server/api/find/many_silos.h"
+
+#include <stdlib.h>
+
+#include "base/arena.h"
+#include "base/check.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/mirror/many.h"
+#include "server/mirror/registry.h"
+#include "server/api/find/response.h"
+
+/* ---- merging sorted lists of silos ---- */
+
+/* The silos of one group, in order of their ids. */
+struct silo_list {
+    const struct registry_silo *const *at;
+    const struct registry_silo *const *end;
+    size_t group_index;
+};
+
+/* A heap: the list whose first silo has the lowest id is at 0. The owner allocates room for all lists that it adds. */
+struct silo_merge {
+    struct silo_list *lists;
+    size_t count;
+};
+
+static bool is_before(const struct silo_list *a, const struct silo_list *b)
+{
+    return qvt_slice_compare((*a->at)->id, (*b->at)->id) < 0;
+}
+
+static void swap(struct silo_list *a, struct silo_list *b)
+{
+    struct silo_list held = *a;
+    *a = *b;
+    *b = held;
+}
+
+/* An empty list is left out. */
+static void silo_merge_add(struct silo_merge *merge, struct silo_list list)
+{
+    if (list.at == list.end) {
+        return;
+    }
+    size_t at = merge->count++;
+    merge->lists[at] = list;
+    while (at > 0 && is_before(&merge->lists[at], &merge->lists[(at - 1) / 2])) {
+        swap(&merge->lists[at], &merge->lists[(at - 1) / 2]);
+        at = (at - 1) / 2;
+    }
+}
+
+static void sink_first(struct silo_merge *merge)
+{
+    size_t at = 0;
+    for (;;) {
+        size_t least = at;
+        for (size_t child = 2 * at + 1; child <= 2 * at + 2 && child < merge->count; child++) {
+            least = is_before(&merge->lists[child], &merge->lists[least]) ? child : least;
+        }
+        if (least == at) {
+            return;
+        }
+        swap(&merge->lists[at], &merge->lists[least]);
+        at = least;
+    }
+}
+
+/* The silo with the lowest id, and the group that it is from. NULL: none is left. */
+static const struct registry_silo *silo_merge_next(struct silo_merge *merge, size_t *group_index)
+{
+    if (merge->count == 0) {
+        return NULL;
+    }
+    struct silo_list *first = &merge->lists[0];
+    const struct registry_silo *silo = *first->at++;
+    *group_index = first->group_index;
+    if (first->at == first->end) {
+        *first = merge->lists[--merge->count];
+    }
+    sink_first(merge);
+    return silo;
+}
+
+/* ---- groups ---- */
+
+/* The silos of a registry_group, and what was decided for all of them. */
+struct group {
+    struct silo_list silos;
+    struct registry_version version;
+    enum proto_drop_reason drop;
+    uint32_t rank; /* if they may be chosen; placement ranks the groups of one rank equally */
+};
+
+/* Everything lies in `memory`. */
+struct many {
+    struct read_rest rest;
+    struct arena memory;
+    struct group *groups; /* best first; those that were dropped come last */
+    size_t group_count;
+    size_t kept;             /* groups that may be chosen */
+    size_t next;             /* the next one to take silos from */
+    uint32_t left;           /* silos that may still be chosen */
+    struct silo_merge merge; /* of the groups under way */
+    bool explain;
+    bool is_explaining;
+    bool other_version;
+    enum proto_empty_reason empty;
+};
+
+/* What placement says of the groups. */
+struct judged {
+    uint32_t count;
+    uint32_t chosen;
+    struct placement_candidate *candidates;
+    struct registry_group *groups;
+    uint32_t *order;
+    enum proto_drop_reason *drops;
+};
+
+/* ---- judging ---- */
+
+static qvt_status judge(struct many *many, const struct read *read, const struct placement_question *question,
+                        qvt_slice actor_type, struct judged *out)
+{
+    struct placement_question unlimited = *question;
+    size_t count = registry_group_count(read->registry, actor_type);
+    unlimited.limit = 0;
+    out->count = (uint32_t)count;
+    out->candidates = arena_alloc(&many->memory, count * sizeof(*out->candidates));
+    out->groups = arena_alloc(&many->memory, count * sizeof(*out->groups));
+    out->order = arena_alloc(&many->memory, count * sizeof(*out->order));
+    out->drops = arena_alloc(&many->memory, count * sizeof(*out->drops));
+    if (out->candidates == NULL || out->groups == NULL || out->order == NULL || out->drops == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    registry_groups(read->registry, actor_type, out->candidates, out->groups);
+    placement_answer(&unlimited, out->candidates, out->count, out->order, out->drops, &out->chosen, &many->empty);
+    many->other_version = placement_is_other_version(&unlimited, out->candidates, out->order, out->chosen);
+    return QVT_OK;
+}
+
+/* ---- the groups in order ---- */
+
+static qvt_slice copy(struct many *many, qvt_slice text)
+{
+    const char *copied = arena_copy_text(&many->memory, text);
+    return qvt_slice_make(copied, copied == NULL ? 0 : text.len);
+}
+
+/* The registry may forget the version before the answer is complete. */
+static qvt_status copy_version(struct many *many, const struct registry_version *version, struct registry_version *out)
+{
+    out->plain = copy(many, version->plain);
+    out->text = version->text.data == version->plain.data ? out->plain : copy(many, version->text);
+    return out->plain.data == NULL || out->text.data == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+static qvt_status add_group(struct many *many, const struct judged *judged, uint32_t index, uint32_t most)
+{
+    const struct registry_group *from = &judged->groups[index];
+    struct group *group = &many->groups[many->group_count];
+    uint32_t count = from->count < most ? from->count : most;
+    const struct registry_silo **silos = arena_alloc(&many->memory, (count + (size_t)1) * sizeof(*silos));
+    if (silos == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    count = registry_group_silos(from, count, silos);
+    *group = (struct group){.silos = {silos, silos + count, many->group_count}, .drop = judged->drops[index]};
+    many->group_count++;
+    return copy_version(many, from->version, &group->version);
+}
+
+static qvt_status add_chosen(struct many *many, const struct judged *judged, const struct placement_question *question)
+{
+    uint32_t most = question->limit == 0 || many->explain ? UINT32_MAX : question->limit;
+    for (uint32_t i = 0; i < judged->chosen; i++) {
+        const struct placement_candidate *own = &judged->candidates[judged->order[i]];
+        QVT_TRY(add_group(many, judged, judged->order[i], most));
+        if (i > 0) {
+            bool is_tie = placement_is_tie(question, &judged->candidates[judged->order[i - 1]], own);
+            many->groups[i].rank = many->groups[i - 1].rank + (is_tie ? 0 : 1);
+        }
+    }
+    many->kept = many->group_count;
+    return QVT_OK;
+}
+
+static qvt_status add_dropped(struct many *many, const struct judged *judged)
+{
+    for (uint32_t i = 0; many->explain && i < judged->count; i++) {
+        if (judged->drops[i] != DROP_REASON_UNSPECIFIED) {
+            QVT_TRY(add_group(many, judged, i, UINT32_MAX));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status prepare(struct many *many, const struct read *read, const struct placement_question *question,
+                          qvt_slice actor_type)
+{
+    struct judged judged;
+    QVT_TRY(judge(many, read, question, actor_type, &judged));
+    many->left = question->limit == 0 ? UINT32_MAX : question->limit;
+    many->groups = arena_alloc(&many->memory, judged.count * sizeof(*many->groups));
+    many->merge.lists = arena_alloc(&many->memory, judged.count * sizeof(*many->merge.lists));
+    if (many->groups == NULL || many->merge.lists == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    QVT_TRY(add_chosen(many, &judged, question));
+    return add_dropped(many, &judged);
+}
+
+/* ---- the answer ---- */
+
+/* Adds the groups of the next rank to the merge, if it is empty. */
+static void load_rank(struct many *many)
+{
+    size_t first = many->next;
+    while (many->merge.count == 0 && many->next < many->kept &&
+           many->groups[many->next].rank == many->groups[first].rank) {
+        many->next++;
+    }
+    for (size_t i = first; i < many->next; i++) {
+        silo_merge_add(&many->merge, many->groups[i].silos);
+    }
+}
+
+static const struct registry_silo *next_chosen(struct many *many, size_t *group_index)
+{
+    if (many->left == 0) {
+        return NULL;
+    }
+    load_rank(many);
+    many->left--;
+    return silo_merge_next(&many->merge, group_index);
+}
+
+/* Adds all silos that were not chosen to the merge. They come in order of their ids, so that every replica gives the
+ * same answer. Those that the limit cut off are still in the merge. */
+static void begin_to_explain(struct many *many)
+{
+    for (size_t i = 0; i < many->kept; i++) {
+        many->groups[i].drop = DROP_REASON_LIMIT;
+    }
+    for (size_t i = many->next; many->explain && i < many->group_count; i++) {
+        silo_merge_add(&many->merge, many->groups[i].silos);
+    }
+    many->is_explaining = true;
+}
+
+/* Encodes the next silo. False: none was left, and the answer is complete. */
+static bool encode_silo(struct many *many, struct encoder *encoder)
+{
+    size_t group_index = 0;
+    const struct registry_silo *silo = many->is_explaining ? NULL : next_chosen(many, &group_index);
+    if (silo != NULL) {
+        find_encode_chosen(encoder, silo, &many->groups[group_index].version);
+        return true;
+    }
+    if (!many->is_explaining) {
+        encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, many->empty);
+        begin_to_explain(many);
+    }
+    silo = many->explain ? silo_merge_next(&many->merge, &group_index) : NULL;
+    if (silo != NULL) {
+        find_encode_dropped(encoder, silo, &many->groups[group_index].version, many->groups[group_index].drop);
+    } else {
+        encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_OTHER_VERSION, many->other_version);
+    }
+    return silo != NULL;
+}
+
+static qvt_status encode_some(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
+{
+    struct many *many = (struct many *)rest;
+    (void)error;
+    for (uint32_t i = 0; i < read->service->silos_a_turn && !*is_done; i++) {
+        *is_done = !encode_silo(many, &read->encoder);
+    }
+    return QVT_OK;
+}
+
+static void free_many(struct read_rest *rest)
+{
+    struct many *many = (struct many *)rest;
+    arena_deinit(&many->memory);
+    free(many);
+}
+
+qvt_status find_many(struct read *read, const struct placement_question *question, qvt_slice actor_type, bool explain,
+                     qvt_error *error)
+{
+    struct many *many = calloc(1, sizeof(*many));
+    if (many == NULL) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
+    }
+    many->rest = (struct read_rest){encode_some, free_many};
+    many->explain = explain;
+    arena_init(&many->memory, SIZE_MAX);
+    if (prepare(many, read, question, actor_type) != QVT_OK) {
+        free_many(&many->rest);
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
+    }
+    return read_in_turns(read, &many->rest, error);
+}

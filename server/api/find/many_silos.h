@@ -1,0 +1,12 @@
+/* Answers a find among many silos. Its cost grows with the answer, not with the silos that have the type. */
+#ifndef QVT_SERVER_API_FIND_MANY_SILOS_H
+#define QVT_SERVER_API_FIND_MANY_SILOS_H
+
+#include "rules/placement_request.h"
+#include "server/api/read.h"
+
+/* Encodes the same answer as placement_answer gives for each silo, or sets read->rest. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status find_many(struct read *read, const struct placement_question *question, qvt_slice actor_type,
+                                    bool explain, qvt_error *error);
+
+#endif

@@ -1,0 +1,59 @@
+#include "server/api/find/response.h"
+
+#include "quark/version/v1/homes.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/mirror/homes.h"
+#include "server/mirror/many.h"
+
+/* Adds the version as the silo wrote it, if older programs need it in another form. */
+static void encode_typed(struct encoder *encoder, uint32_t number, const struct registry_version *version)
+{
+    if (version->text.data != version->plain.data) {
+        encode_bytes(encoder, number, version->text);
+    }
+}
+
+void find_encode_chosen(struct encoder *encoder, const struct registry_silo *silo,
+                        const struct registry_version *version)
+{
+    size_t offset = encode_begin(encoder);
+    encode_bytes(encoder, COMPATIBLE_SILO_FIELD_SILO_ID, silo->id);
+    encode_bytes(encoder, COMPATIBLE_SILO_FIELD_ADDRESS, silo->address);
+    encode_uint(encoder, COMPATIBLE_SILO_FIELD_PORT, silo->port);
+    encode_bytes(encoder, COMPATIBLE_SILO_FIELD_VERSION, version->plain);
+    encode_uint(encoder, COMPATIBLE_SILO_FIELD_INCARNATION, silo->incarnation);
+    encode_uint(encoder, COMPATIBLE_SILO_FIELD_SUSPECT, silo->suspect);
+    encode_uint(encoder, COMPATIBLE_SILO_FIELD_UNHEALTHY, silo->unhealthy);
+    encode_typed(encoder, COMPATIBLE_SILO_FIELD_TYPED_VERSION, version);
+    encode_end(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_SILOS, offset);
+}
+
+void find_encode_dropped(struct encoder *encoder, const struct registry_silo *silo,
+                         const struct registry_version *version, enum proto_drop_reason drop)
+{
+    size_t offset = encode_begin(encoder);
+    encode_bytes(encoder, DROPPED_SILO_FIELD_SILO_ID, silo->id);
+    encode_bytes(encoder, DROPPED_SILO_FIELD_VERSION, version->plain);
+    encode_uint(encoder, DROPPED_SILO_FIELD_REASON, drop);
+    encode_typed(encoder, DROPPED_SILO_FIELD_TYPED_VERSION, version);
+    encode_end(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_DROPPED, offset);
+}
+
+void find_encode_silo_id(struct encoder *encoder, uint32_t field, const struct registry *registry, uint64_t incarnation)
+{
+    const struct registry_silo *silo = registry_silo_with(registry, incarnation);
+    if (silo != NULL) {
+        encode_bytes(encoder, field, silo->id);
+    }
+}
+
+void find_encode_home(struct encoder *encoder, uint32_t field, const struct registry *registry, uint32_t index,
+                      const struct home_slot *slot)
+{
+    size_t offset = encode_begin(encoder);
+    encode_uint(encoder, HOME_FIELD_SLOT, index);
+    encode_uint(encoder, HOME_FIELD_TERM, slot->term);
+    encode_uint(encoder, HOME_FIELD_MOVING, slot->target != 0);
+    find_encode_silo_id(encoder, HOME_FIELD_TARGET_SILO_ID, registry, slot->target);
+    encode_end(encoder, field, offset);
+}

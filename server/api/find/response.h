@@ -1,0 +1,23 @@
+/* Encodes the silos and the home in an answer to FindCompatibleSilos. */
+#ifndef QVT_SERVER_API_FIND_RESPONSE_H
+#define QVT_SERVER_API_FIND_RESPONSE_H
+
+#include "rules/home.h"
+#include "server/mirror/registry.h"
+#include "server/api/encode.h"
+
+/* A silo that the answer offers, and one that `explain` lists as dropped. */
+void find_encode_chosen(struct encoder *encoder, const struct registry_silo *silo,
+                        const struct registry_version *version);
+void find_encode_dropped(struct encoder *encoder, const struct registry_silo *silo,
+                         const struct registry_version *version, enum proto_drop_reason drop);
+
+/* The Home of the slot with this index, as field `field`. */
+void find_encode_home(struct encoder *encoder, uint32_t field, const struct registry *registry, uint32_t index,
+                      const struct home_slot *slot);
+
+/* The id of the silo with this incarnation, if one is on record. */
+void find_encode_silo_id(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                         uint64_t incarnation);
+
+#endif

@@ -1,0 +1,394 @@
+/* GetRoutes. rules/routes.h makes the routes, and this file encodes them and lets calls wait.
+ *
+ * Each look at the routes is an ordinary read (read.h) with a carrier of its own. If the answer has the digest that the
+ * caller knows, this carrier drops it, and the call rests. A change makes the calls for the types that it touches
+ * due, and each turn lets a few of them look again. When its time is over, a call gets the routes whatever their
+ * digest is.
+ *
+ * A call fails for the reasons of any read or find. A call that would wait also fails if too many wait already, if the
+ * tracker stops, or if the caller may no longer read the cluster. */
+#include "server/api/find/routes.h"
+
+#include <stdlib.h>
+
+#include <xxhash.h>
+
+#include "base/check.h"
+#include "base/hex.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "rules/routes.h"
+#include "server/identity/authorizer.h"
+#include "server/mirror/homes.h"
+#include "server/mirror/many.h"
+#include "server/mirror/touched_types.h"
+#include "server/record/message_time.h"
+#include "server/api/find/demand.h"
+#include "server/api/find/find.h"
+#include "server/api/find/response.h"
+#include "server/api/handlers.h"
+
+#define WAIT_DEFAULT_US INT64_C(30000000)
+#define WAIT_MAX_S 60
+#define SWEEP_EVERY_US INT64_C(1000000)
+
+enum { LOOKS_A_TURN = 4 };
+
+/* Lives in the call's memory. */
+struct routes_call {
+    qvt_rpc_unary look; /* gets the answer of each read */
+    qvt_rpc_unary *unary;
+    struct service *service;
+    const Quark__Version__V1__GetRoutesRequest *request;
+    const char *cluster_name; /* NULL until the first look has succeeded */
+    int64_t until_us;
+    bool is_known;    /* the last look found the routes that the caller has */
+    struct list node; /* in service->route_waits, while it waits */
+};
+
+/* ---- the routes ---- */
+
+/* The silos that may serve the type: candidates[i] describes hosts[i]. */
+struct hosts {
+    uint32_t count;
+    struct placement_candidate *candidates;
+    struct registry_host *hosts;
+};
+
+static qvt_status make_room(struct hosts *hosts, struct buf *memory, size_t count)
+{
+    QVT_TRY(buf_reserve(memory, (count + 1) * (sizeof *hosts->candidates + sizeof *hosts->hosts)));
+    hosts->candidates = (void *)memory->data;
+    hosts->hosts = (void *)(hosts->candidates + count);
+    return QVT_OK;
+}
+
+/* Returns the index of the silo with this incarnation, and adds the silo if it is new. UINT32_MAX: no such silo has the
+ * type. */
+static uint32_t add_holder(struct hosts *hosts, const struct registry *registry, qvt_slice actor_type,
+                           uint64_t incarnation)
+{
+    for (uint32_t i = 0; i < hosts->count; i++) {
+        if (hosts->hosts[i].silo->incarnation == incarnation) {
+            return i;
+        }
+    }
+    const struct registry_silo *silo = registry_silo_with(registry, incarnation);
+    const struct registry_version *version =
+        silo == NULL ? NULL : registry_candidate(registry, silo, actor_type, &hosts->candidates[hosts->count]);
+    if (version == NULL) {
+        return UINT32_MAX;
+    }
+    hosts->hosts[hosts->count] = (struct registry_host){silo, version};
+    return hosts->count++;
+}
+
+/* NOT_FOUND: the type has no homes. NO_MEMORY, DATA_LOSS. */
+static qvt_status route_to_holders(struct routes **out, struct hosts *hosts, const struct read *read,
+                                   qvt_slice actor_type, const struct placement_question *question)
+{
+    struct route_home homes[HOME_SLOTS];
+    struct registry_homes *held;
+    QVT_TRY(make_room(hosts, &read->service->candidates, HOME_SLOTS));
+    QVT_TRY(registry_homes_new(&held, read->registry, actor_type));
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        homes[i].holder = add_holder(hosts, read->registry, actor_type, held->slots[i].holder);
+        homes[i].is_moving = held->slots[i].target != 0;
+    }
+    registry_homes_free(held);
+    return routes_new(out, question, hosts->candidates, hosts->count, homes);
+}
+
+static qvt_status route_to_all(struct routes **out, struct hosts *hosts, const struct read *read, qvt_slice actor_type,
+                               const struct placement_question *question)
+{
+    hosts->count = registry_candidate_count(read->registry, actor_type);
+    QVT_TRY(make_room(hosts, &read->service->candidates, hosts->count));
+    registry_candidates(read->registry, actor_type, hosts->candidates, hosts->hosts);
+    return routes_new(out, question, hosts->candidates, hosts->count, NULL);
+}
+
+static void encode_route(struct encoder *encoder, const struct route *route)
+{
+    const size_t offset = encode_begin(encoder);
+    for (uint32_t i = 0; i < route->count; i++) {
+        encode_note(encoder, wire_put_varint(encoder->out, SLOT_ROUTE_FIELD_SILOS, route->silos[i]));
+    }
+    encode_uint(encoder, SLOT_ROUTE_FIELD_EMPTY_REASON, route->empty);
+    encode_uint(encoder, SLOT_ROUTE_FIELD_MOVING, route->is_moving);
+    encode_end(encoder, GET_ROUTES_RESPONSE_FIELD_SLOTS, offset);
+}
+
+/* Returns whether the routes have the known digest. */
+static bool encode_routes(struct encoder *encoder, const struct routes *routes, const struct hosts *hosts,
+                          const char *known_digest)
+{
+    _Static_assert((int)GET_ROUTES_RESPONSE_FIELD_SILOS == (int)FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_SILOS,
+                   "find_encode_chosen writes this field");
+    const size_t start = encoder->out->len;
+    char digest[17];
+    for (uint32_t i = 0; i < routes->silo_count; i++) {
+        const struct registry_host *host = &hosts->hosts[routes->silos[i]];
+        find_encode_chosen(encoder, host->silo, host->version);
+    }
+    for (uint32_t i = 0; i < ROLLOUT_SLOTS; i++) {
+        encode_route(encoder, &routes->slots[i]);
+    }
+    if (encoder->status != QVT_OK) {
+        return false;
+    }
+    *hex_write_u64(digest, XXH64(encoder->out->data + start, encoder->out->len - start, 0)) = '\0';
+    encode_bytes(encoder, GET_ROUTES_RESPONSE_FIELD_DIGEST, qvt_slice_text(digest));
+    return strcmp(digest, known_digest) == 0;
+}
+
+static Quark__Version__V1__FindCompatibleSilosRequest as_find(const Quark__Version__V1__GetRoutesRequest *request)
+{
+    Quark__Version__V1__FindCompatibleSilosRequest find;
+    quark__version__v1__find_compatible_silos_request__init(&find);
+    find.actor_type = request->actor_type;
+    find.version = request->version;
+    find.range = request->range;
+    find.mode = request->mode;
+    find.selector = request->selector;
+    find.caller = request->caller;
+    return find;
+}
+
+static qvt_status read_routes(struct read *read, const void *request, qvt_error *error)
+{
+    struct routes_call *call = read->plan->data;
+    const Quark__Version__V1__FindCompatibleSilosRequest find = as_find(request);
+    const qvt_slice actor_type = qvt_slice_text(find.actor_type);
+    struct placement_asked asked;
+    struct hosts hosts = {.count = 0};
+    struct routes *routes = NULL;
+    QVT_TRY(find_read_question(read, &find, &asked, error));
+    qvt_status status = route_to_holders(&routes, &hosts, read, actor_type, &asked.question);
+    if (status == QVT_NOT_FOUND) {
+        status = route_to_all(&routes, &hosts, read, actor_type, &asked.question);
+    }
+    if (status != QVT_OK) {
+        return registry_homes_error(status, find.actor_type, error);
+    }
+    call->is_known = encode_routes(&read->encoder, routes, &hosts, call->request->known_digest);
+    free(routes);
+    read->service->finds_placed++;
+    if (call->cluster_name == NULL) {
+        call->cluster_name = read->cluster_name;
+        finds_count(read->cluster, call->unary->caller, &find);
+    }
+    return QVT_OK;
+}
+
+/* ---- waiting ---- */
+
+static struct routes_call *call_at(struct list *node)
+{
+    return LIST_ENTRY(node, struct routes_call, node);
+}
+
+static void move_to(struct list *list, struct routes_call *call)
+{
+    list_remove(&call->node);
+    list_push_back(list, &call->node);
+}
+
+static void leave_waits(struct routes_call *call)
+{
+    list_remove(&call->node);
+    call->service->route_waits.count--;
+}
+
+static bool is_same_wait(const struct routes_call *a, const struct routes_call *b)
+{
+    const Quark__Version__V1__GetRoutesRequest *x = a->request, *y = b->request;
+    return strcmp(x->known_digest, y->known_digest) == 0 && strcmp(x->actor_type, y->actor_type) == 0 &&
+           strcmp(a->cluster_name, b->cluster_name) == 0 && strcmp(x->version, y->version) == 0 &&
+           strcmp(x->range, y->range) == 0 && x->mode == y->mode && x->selector == y->selector;
+}
+
+static void rest(struct route_waits *waits, struct routes_call *call)
+{
+    move_to(&waits->resting, call);
+    waits->sweep_us = call->until_us < waits->sweep_us ? call->until_us : waits->sweep_us;
+}
+
+/* The call has just found that its routes are unchanged. That spares the look of all due calls that ask the same. */
+static void begin_wait(struct routes_call *call, int64_t now_us)
+{
+    struct route_waits *waits = &call->service->route_waits;
+    if (waits->sweep_us == INT64_MAX) {
+        waits->sweep_us = now_us + SWEEP_EVERY_US;
+    }
+    waits->count++;
+    rest(waits, call);
+    for (struct list *node = waits->due.next, *next; node != &waits->due; node = next) {
+        next = node->next;
+        if (call_at(node)->until_us > now_us && is_same_wait(call, call_at(node))) {
+            rest(waits, call_at(node));
+        }
+    }
+    service_wake(call->service);
+}
+
+static void on_look_failed(qvt_rpc_unary *look, const qvt_error *error)
+{
+    qvt_rpc_unary_fail(((struct routes_call *)look)->unary, error);
+}
+
+static void on_look_answered(qvt_rpc_unary *look, const qvt_slice *parts, size_t part_count)
+{
+    struct routes_call *call = (struct routes_call *)look;
+    const struct service *service = call->service;
+    const int64_t now_us = store_monotonic_us(service->options.store);
+    qvt_error error;
+    if (!call->is_known || call->until_us <= now_us) {
+        qvt_rpc_unary_reply(call->unary, parts, part_count);
+    } else if (service->draining) {
+        (void)service_refuse_stopping(&error);
+        answer_fail(call->unary, &error);
+    } else if (service->route_waits.count == ROUTE_WAITS_MAX) {
+        (void)qvt_error_set(&error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_WAITS",
+                            "%d calls wait for routes already; ask again later, or without known_digest",
+                            ROUTE_WAITS_MAX);
+        error.retry_delay_ms = 1000;
+        answer_fail(call->unary, &error);
+    } else {
+        begin_wait(call, now_us);
+    }
+}
+
+static void *alloc_for_look(qvt_rpc_unary *look, size_t size)
+{
+    return qvt_rpc_unary_alloc(((struct routes_call *)look)->unary, size);
+}
+
+static bool has_left(struct routes_call *call)
+{
+    const qvt_rpc_server_call *grpc = qvt_rpc_server_call_of_unary(call->unary);
+    return grpc != NULL && qvt_rpc_server_call_is_cancelled(grpc);
+}
+
+/* The first look has waited for min_position and for the store, so this one reads the mirror at once. */
+static void look_again(struct routes_call *call)
+{
+    struct authorizer *authorizer = call->service->options.authorizer;
+    const struct read_plan plan = {
+        .cluster = call->cluster_name, .answer = read_routes, .request = call->request, .data = call};
+    qvt_error error;
+    leave_waits(call);
+    if (has_left(call)) {
+        (void)qvt_error_set(&error, QVT_CANCELLED, NULL, "nobody waits for the answer");
+        answer_fail(call->unary, &error);
+    } else if (authorizer != NULL && authorizer_admit_read(authorizer, call->unary->caller, "GetRoutes",
+                                                           call->cluster_name, &error) != QVT_OK) {
+        answer_fail(call->unary, &error);
+    } else {
+        read_serve(call->service, &call->look, &plan);
+    }
+}
+
+static void sweep(struct route_waits *waits, int64_t now_us)
+{
+    waits->sweep_us = waits->count > 0 ? now_us + SWEEP_EVERY_US : INT64_MAX;
+    for (struct list *node = waits->resting.next, *next; node != &waits->resting; node = next) {
+        struct routes_call *call = call_at(node);
+        next = node->next;
+        if (call->until_us <= now_us || has_left(call)) {
+            move_to(&waits->due, call);
+        } else if (call->until_us < waits->sweep_us) {
+            waits->sweep_us = call->until_us;
+        }
+    }
+}
+
+void route_waits_init(struct route_waits *waits)
+{
+    *waits = (struct route_waits){.sweep_us = INT64_MAX};
+    list_init(&waits->resting);
+    list_init(&waits->due);
+}
+
+void route_waits_note(struct route_waits *waits, const struct cluster *cluster, const struct change *change)
+{
+    struct touched_types touched;
+    if (list_is_empty(&waits->resting)) {
+        return;
+    }
+    touched_types_read(&touched, replica_registry(cluster->replica), change);
+    for (struct list *node = waits->resting.next, *next; node != &waits->resting; node = next) {
+        struct routes_call *call = call_at(node);
+        next = node->next;
+        if (strcmp(call->cluster_name, cluster->name) == 0 &&
+            touched_types_have(&touched, qvt_slice_text(call->request->actor_type))) {
+            move_to(&waits->due, call);
+        }
+    }
+}
+
+void route_waits_turn(struct service *service, int64_t now_us)
+{
+    struct route_waits *waits = &service->route_waits;
+    if (waits->sweep_us <= now_us) {
+        sweep(waits, now_us);
+    }
+    for (int i = 0; i < LOOKS_A_TURN && !list_is_empty(&waits->due); i++) {
+        look_again(call_at(waits->due.next));
+    }
+    if (!list_is_empty(&waits->due)) {
+        service_wake(service);
+    }
+}
+
+int64_t route_waits_deadline_us(const struct route_waits *waits)
+{
+    return waits->sweep_us;
+}
+
+void route_waits_refuse(struct route_waits *waits)
+{
+    qvt_error error;
+    (void)service_refuse_stopping(&error);
+    while (waits->count > 0) {
+        struct routes_call *call = call_at(list_is_empty(&waits->due) ? waits->resting.next : waits->due.next);
+        leave_waits(call);
+        answer_fail(call->unary, &error);
+    }
+}
+
+/* ---- the handler ---- */
+
+static bool is_valid_wait(const Google__Protobuf__Duration *wait)
+{
+    return wait == NULL || (wait->seconds >= 0 && wait->nanos >= 0 && wait->seconds <= WAIT_MAX_S &&
+                            duration_us(wait) <= WAIT_MAX_S * INT64_C(1000000));
+}
+
+SERVICE_HANDLER(handle_get_routes, GetRoutes)
+{
+    static const qvt_rpc_unary_carrier CARRIER = {on_look_answered, on_look_failed, alloc_for_look, "routes"};
+    struct service *service = self;
+    qvt_error error;
+    if (!is_valid_wait(request->wait)) {
+        (void)qvt_error_field(&error, "wait", "wait: a call waits 0 to %d s", WAIT_MAX_S);
+        answer_fail(unary, &error);
+        return;
+    }
+    struct routes_call *call = qvt_rpc_unary_alloc(unary, sizeof *call);
+    if (call == NULL) {
+        answer_fail_without_memory(unary);
+        return;
+    }
+    const int64_t wait_us = request->wait == NULL ? WAIT_DEFAULT_US : duration_us(request->wait);
+    *call = (struct routes_call){
+        .look = {.carrier = &CARRIER},
+        .unary = unary,
+        .service = service,
+        .request = request,
+        .until_us = store_monotonic_us(service->options.store) + wait_us,
+    };
+    list_init(&call->node);
+    struct read_plan plan = READ_PLAN(request, read_routes);
+    plan.data = call;
+    read_serve(service, &call->look, &plan);
+}

@@ -1,0 +1,34 @@
+/* The calls of GetRoutes that wait for other routes. */
+#ifndef QVT_SERVER_API_FIND_ROUTES_H
+#define QVT_SERVER_API_FIND_ROUTES_H
+
+#include "base/list.h"
+#include "qvt/error.h"
+
+enum { ROUTE_WAITS_MAX = 4096 };
+
+struct change;
+struct cluster;
+struct service;
+
+struct route_waits {
+    struct list resting; /* struct routes_call: nothing has changed for their type since they last looked */
+    struct list due;     /* struct routes_call: they look again in one of the next turns */
+    size_t count;        /* in both lists */
+    int64_t sweep_us;    /* when to look for resting calls whose time is over, or whose caller has left */
+};
+
+void route_waits_init(struct route_waits *waits);
+
+/* Makes the calls due whose routes the change may have changed. change NULL: all calls of the cluster. The caller asks
+ * for a turn. */
+void route_waits_note(struct route_waits *waits, const struct cluster *cluster, const struct change *change);
+
+/* Lets some calls look at their routes again, and answers those that are done. */
+void route_waits_turn(struct service *service, int64_t now_us);
+int64_t route_waits_deadline_us(const struct route_waits *waits);
+
+/* Ends all calls that wait, because the tracker stops. */
+void route_waits_refuse(struct route_waits *waits);
+
+#endif

@@ -1,0 +1,342 @@
+/* Computes the real shares of builds, and says them as numbers and in words.
+ *
+ * A preview changes a copy of the lineup with the same functions as the write would: lineup_follow_rollout, and then shares_give or
+ * type_shares_make. Nothing here changes a record. */
+#include "server/api/loads.h"
+
+#include "base/utf8.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/mirror/homes.h"
+#include "server/mirror/type_state.h"
+
+#define ALL ROLLOUT_BASIS_POINTS_ALL
+
+/* An answer has the loads of at most so many types of a rollout. */
+#define TYPES_LISTED 100u
+
+/* The time of a preview's change. It only has to be later than the times in the records. */
+#define AFTER_ALL_US (INT64_MAX / 2)
+
+qvt_slice loads_build_name(const struct build *build, bool is_service)
+{
+    return is_service ? service_build_name(build) : build->name;
+}
+
+/* ---- real shares ---- */
+
+static bool has_eligible_silos(const struct lineup *lineup)
+{
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        if (lineup->builds[i].silos.eligible > 0 && !lineup->builds[i].lacks_states) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* How many silos of the build finds offer. They offer suspect silos only if there are no others. build: NULL is fine. */
+static uint32_t count_offered(const struct lineup *lineup, const struct build *build)
+{
+    if (build == NULL || build->lacks_states) {
+        return 0;
+    }
+    return build->silos.eligible > 0 || has_eligible_silos(lineup) ? build->silos.eligible : build->silos.offered;
+}
+
+/* Divides all actors among the rejected versions, or among the others, by their silos. False: these have no silos. */
+static bool give_to_any(struct lineup *lineup, bool to_rejected)
+{
+    uint32_t silos[LINEUP_BUILDS_MAX], all = 0, left = ALL;
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        const struct build *build = &lineup->builds[i];
+        silos[i] = (build->standing == STANDING_REJECTED) == to_rejected ? count_offered(lineup, build) : 0;
+        all += silos[i];
+    }
+    for (uint32_t i = 0; i < lineup->count && all > 0; i++) {
+        lineup->builds[i].basis_points = (uint32_t)((uint64_t)left * silos[i] / all);
+        left -= lineup->builds[i].basis_points;
+        all -= silos[i];
+    }
+    return left == 0;
+}
+
+/* The state of a type names two versions. If one has no silo, finds take the other. If both have none, finds take any version, and
+ * rejected ones last (rules/placement_order.c). */
+static void give_type_shares(struct lineup *lineup, const struct cluster *cluster, const struct image *record)
+{
+    const type_state_message *state = image_message(record);
+    const struct type_shares shares = type_shares_make(
+        replica_registry(cluster->replica), state, lineup, state->rollout,
+        replica_format(cluster->replica) >= RECORD_FORMAT_SERVICES ? TYPE_REACH_ALL : TYPE_REACH_OVERFLOW);
+    struct build *current = lineup_find(lineup, version_text_key(image_key(record), shares.current_version));
+    struct build *target = lineup_find(lineup, version_text_key(image_key(record), shares.target_version));
+    const bool has_current = count_offered(lineup, current) > 0, has_target = count_offered(lineup, target) > 0;
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        lineup->builds[i].basis_points = 0;
+    }
+    if (has_target) {
+        target->basis_points = has_current ? shares.basis_points : ALL;
+    }
+    if (has_current) {
+        current->basis_points += has_target ? ALL - shares.basis_points : ALL;
+    }
+    if (!has_current && !has_target && !give_to_any(lineup, false)) {
+        (void)give_to_any(lineup, true);
+    }
+}
+
+static void give_real_shares(struct lineup *lineup, const struct cluster *cluster, const struct image *record)
+{
+    if (image_kind(record) != RECORD_KIND_SERVICE) {
+        give_type_shares(lineup, cluster, record);
+        return;
+    }
+    shares_give(lineup);
+    if (lineup->count > 0 && count_offered(lineup, lineup->builds) == 0) {
+        lineup->builds[0].basis_points = 0; /* It gets the actors that no silo can take. */
+    }
+}
+
+void loads_read_lineup(struct lineup *out, const struct cluster *cluster, const struct image *record)
+{
+    registry_read_lineup(out, replica_registry(cluster->replica), record);
+    give_real_shares(out, cluster, record);
+}
+
+/* ---- the builds of a rollout ---- */
+
+/* The service of a rollout, or one of its types. */
+struct scene {
+    const struct image *record;
+    struct rollout_words words;
+    bool is_service;
+    uint64_t target;
+    uint64_t from;
+    struct lineup lineup;
+};
+
+static size_t count_scenes(const rollout_message *rollout)
+{
+    return rollout_has_service(rollout) ? 1 : rollout->n_actor_types;
+}
+
+/* False: the service or type has no record. */
+static bool read_scene(struct scene *scene, const struct cluster *cluster, const rollout_message *rollout, size_t index)
+{
+    const struct registry *registry = replica_registry(cluster->replica);
+    if (!registry_rollout_lineup(&scene->lineup, registry, rollout, index, &scene->target, &scene->from)) {
+        return false;
+    }
+    scene->words = rollout_words(rollout, rollout->actor_types[index]);
+    scene->is_service = rollout_has_service(rollout);
+    scene->record = scene->is_service ? registry_service(registry, qvt_slice_text(scene->words.owner))->image
+                                      : registry_type_state(registry, qvt_slice_text(scene->words.owner))->image;
+    give_real_shares(&scene->lineup, cluster, scene->record);
+    return true;
+}
+
+/* Changes the scene as the write of this rollout would. A completion raises the state floor to what the target saves. */
+static void follow_preview(struct scene *scene, const struct cluster *cluster, const rollout_message *after)
+{
+    struct lineup *lineup = &scene->lineup;
+    if (!scene->is_service && scene->from != 0) {
+        (void)type_add_version(lineup, image_message(scene->record), NULL, qvt_slice_text(scene->words.from), 0);
+    }
+    const struct build *target = lineup_find(lineup, scene->target);
+    if (target == NULL) {
+        return;
+    }
+    if ((enum proto_rollout_state)after->state == ROLLOUT_STATE_COMPLETED && target->is_barred) {
+        lineup->builds[0].lacks_states = true;
+    }
+    lineup_follow_rollout(lineup, after, scene->target, scene->from, AFTER_ALL_US);
+    give_real_shares(lineup, cluster, scene->record);
+}
+
+static uint32_t share_of(struct lineup *lineup, uint64_t key)
+{
+    const struct build *build = lineup_find(lineup, key);
+    return build == NULL ? 0 : build->basis_points;
+}
+
+/* ---- words ---- */
+
+static void append_build(char out[LOADS_EFFECT_MAX], const struct scene *scene, const struct build *build)
+{
+    (void)utf8_append(out, LOADS_EFFECT_MAX, "%s%s %s", build->standing == STANDING_REJECTED ? "the rejected " : "",
+                      scene->words.noun, UTF8_SHORT(loads_build_name(build, scene->is_service)));
+}
+
+/* Names the first builds that have a share, the least trusted first. False: no build has one. */
+static bool append_shares(char out[LOADS_EFFECT_MAX], const struct scene *scene, bool is_preview)
+{
+    enum { NAMED = 2 };
+    uint32_t named = 0, left = ALL;
+    for (uint32_t i = scene->lineup.count; i-- > 0 && named < NAMED;) {
+        const struct build *build = &scene->lineup.builds[i];
+        if (build->basis_points == 0) {
+            continue;
+        }
+        if (named++ == 0) {
+            (void)utf8_append(out, LOADS_EFFECT_MAX, "%g%% of the actors of \"%s\" %s to ", build->basis_points / 100.0,
+                              UTF8_SHORT_TEXT(scene->words.owner), is_preview ? "would belong" : "belong");
+        } else {
+            (void)utf8_append(out, LOADS_EFFECT_MAX, ", and %g%% to ", build->basis_points / 100.0);
+        }
+        append_build(out, scene, build);
+        left -= build->basis_points;
+    }
+    if (named > 0 && left > 0) {
+        (void)utf8_append(out, LOADS_EFFECT_MAX, ", and %g%% to other %ss", left / 100.0, scene->words.noun);
+    }
+    return named > 0;
+}
+
+/* Says why the shares are not those that a reader expects: a build that should have actors lacks silos. */
+static void append_cause(char out[LOADS_EFFECT_MAX], const struct scene *scene)
+{
+    const struct lineup *lineup = &scene->lineup;
+    const struct build *current = lineup_current(lineup), *target = lineup_target(lineup);
+    const struct build *lacking = NULL;
+    if (current != NULL && (shares_unproven(lineup) > 0 || (target == NULL && current->basis_points < ALL))) {
+        lacking = current;
+    } else if (target != NULL && target->basis_points < lineup->rollout.basis_points && !target->lacks_states &&
+               !target->is_barred) {
+        lacking = target;
+    }
+    if (lacking != NULL && !lacking->lacks_states) {
+        (void)utf8_append(out, LOADS_EFFECT_MAX, ", because ");
+        append_build(out, scene, lacking);
+        (void)utf8_append(out, LOADS_EFFECT_MAX, " has %s",
+                          lacking->silos.eligible == 0 ? "no eligible silo" : "too few silos");
+    }
+}
+
+static void append_overload(char out[LOADS_EFFECT_MAX], const struct scene *scene, bool is_preview)
+{
+    const struct lineup *lineup = &scene->lineup;
+    const struct build *busiest = lineup->builds;
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        busiest = shares_load(lineup, build) > shares_load(lineup, busiest) ? build : busiest;
+    }
+    if (shares_load(lineup, busiest) > lineup->max_load * 1.01) {
+        (void)utf8_append(out, LOADS_EFFECT_MAX, "; each silo of ");
+        append_build(out, scene, busiest);
+        (void)utf8_append(out, LOADS_EFFECT_MAX, " %s %.1f times its even share", is_preview ? "would get" : "gets",
+                          shares_load(lineup, busiest));
+    }
+}
+
+static void describe_scene(char out[LOADS_EFFECT_MAX], const struct scene *scene, bool is_preview)
+{
+    out[0] = '\0';
+    if (append_shares(out, scene, is_preview)) {
+        append_cause(out, scene);
+        append_overload(out, scene, is_preview);
+    } else {
+        (void)utf8_format(out, LOADS_EFFECT_MAX, "no silo %s take the actors of \"%s\"", is_preview ? "could" : "can",
+                          UTF8_SHORT_TEXT(scene->words.owner));
+    }
+}
+
+static uint32_t count_rejected_homes(const struct registry *registry, qvt_slice actor_type)
+{
+    struct registry_homes *homes = NULL;
+    uint32_t count = 0;
+    if (registry_type_has_homes(registry, actor_type) && registry_homes_new(&homes, registry, actor_type) == QVT_OK) {
+        for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+            const struct home_silo *holder = home_scene_find(&homes->scene, homes->slots[i].holder);
+            count += holder != NULL && holder->role < HOME_ENDED && holder->rank == HOME_ROLLED_BACK;
+        }
+    }
+    registry_homes_free(homes);
+    return count;
+}
+
+/* Names the first type whose slots have not all followed the rollback. Their moves take time, and may fail. */
+static void append_homes_left(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, const rollout_message *rollout)
+{
+    for (size_t i = 0; i < rollout->n_actor_types && i < TYPES_LISTED; i++) {
+        const qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
+        const uint32_t count = count_rejected_homes(replica_registry(cluster->replica), actor_type);
+        if (count > 0) {
+            (void)utf8_append(out, LOADS_EFFECT_MAX, "; but rejected silos still hold %u of the 1024 slots of \"%s\"",
+                              (unsigned)count, UTF8_SHORT(actor_type));
+            return;
+        }
+    }
+}
+
+/* Describes the service, or the type whose target has the largest share. */
+static void describe_rollout(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, const rollout_message *rollout,
+                             const rollout_message *after)
+{
+    struct scene scene;
+    uint32_t most = 0;
+    out[0] = '\0';
+    for (size_t i = 0; i < count_scenes(rollout); i++) {
+        if (!read_scene(&scene, cluster, rollout, i)) {
+            continue;
+        }
+        if (after != NULL && after != rollout) {
+            follow_preview(&scene, cluster, after);
+        }
+        if (out[0] == '\0' || share_of(&scene.lineup, scene.target) > most) {
+            most = share_of(&scene.lineup, scene.target);
+            describe_scene(out, &scene, after != NULL);
+        }
+    }
+    if (after == NULL && (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_ROLLED_BACK) {
+        append_homes_left(out, cluster, rollout);
+    }
+}
+
+void loads_describe(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, const rollout_message *rollout)
+{
+    describe_rollout(out, cluster, rollout, NULL);
+}
+
+/* ---- numbers ---- */
+
+/* before: NULL if it is no preview. */
+static void encode_scene(struct encoder *encoder, uint32_t field, const struct scene *scene, struct lineup *before)
+{
+    const struct lineup *lineup = &scene->lineup;
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        if (build->silos.running == 0 && build != lineup_current(lineup) && build->key != scene->target) {
+            continue;
+        }
+        size_t offset = encode_begin(encoder);
+        encode_bytes(encoder, BUILD_LOAD_FIELD_NAME, loads_build_name(build, scene->is_service));
+        encode_uint(encoder, BUILD_LOAD_FIELD_STANDING, build->standing);
+        encode_uint(encoder, BUILD_LOAD_FIELD_BASIS_POINTS, build->basis_points);
+        encode_uint(encoder, BUILD_LOAD_FIELD_SILOS, build->silos.eligible);
+        encode_number(encoder, BUILD_LOAD_FIELD_LOAD, shares_load(lineup, build));
+        encode_bytes(encoder, BUILD_LOAD_FIELD_ACTOR_TYPE, qvt_slice_text(scene->is_service ? "" : scene->words.owner));
+        encode_uint(encoder, BUILD_LOAD_FIELD_BASIS_POINTS_BEFORE, before == NULL ? 0 : share_of(before, build->key));
+        encode_uint(encoder, BUILD_LOAD_FIELD_TARGET, build->key == scene->target);
+        encode_end(encoder, field, offset);
+    }
+}
+
+void loads_encode(struct encoder *encoder, struct loads_fields fields, const struct cluster *cluster,
+                  const rollout_message *rollout, const rollout_message *after)
+{
+    char effect[LOADS_EFFECT_MAX];
+    struct scene scene;
+    struct lineup before;
+    for (size_t i = 0; i < count_scenes(rollout) && i < TYPES_LISTED; i++) {
+        if (!read_scene(&scene, cluster, rollout, i)) {
+            continue;
+        }
+        if (after != NULL) {
+            before = scene.lineup;
+        }
+        if (after != NULL && after != rollout) {
+            follow_preview(&scene, cluster, after);
+        }
+        encode_scene(encoder, fields.loads, &scene, after == NULL ? NULL : &before);
+    }
+    describe_rollout(effect, cluster, rollout, after);
+    encode_bytes(encoder, fields.effect, qvt_slice_text(effect));
+}

@@ -1,0 +1,223 @@
+/* The methods about whole clusters: ListClusters, GetClusterStatus, ResumeExpiry, CreateCluster and DeleteCluster.
+ *
+ * ListClusters shows the open clusters that the caller may read. On a shared store, a linearizable list first waits
+ * until the store has listed its clusters anew and they are loaded. It fails with UNAVAILABLE if the store does not
+ * answer or the tracker stops. */
+#include "base/check.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/identity/authorizer.h"
+#include "server/mirror/cluster.h"
+#include "server/api/handlers.h"
+#include "server/api/page.h"
+#include "server/api/problems/problems.h"
+#include "server/api/read.h"
+#include "server/api/write.h"
+
+/* ---- ListClusters ---- */
+
+typedef Quark__Version__V1__ListClustersRequest list_request;
+
+static bool may_read(const struct service *service, uint64_t caller, const char *cluster)
+{
+    return service->options.authorizer == NULL || authorizer_reads(service->options.authorizer, caller, cluster);
+}
+
+/* A cluster that cannot be read is shown with its name only, if the store has it. */
+static bool is_shown(const struct cluster *cluster)
+{
+    const struct registry *registry = replica_registry(cluster->replica);
+    if (replica_ready(cluster->replica, NULL) != QVT_OK) {
+        return cluster->listed;
+    }
+    return registry_head(registry)->revision > 0 && !registry_is_deleted(registry);
+}
+
+static void encode_cluster(struct encoder *encoder, const struct cluster *cluster)
+{
+    bool ready = replica_ready(cluster->replica, NULL) == QVT_OK;
+    const struct registry *registry = ready ? replica_registry(cluster->replica) : NULL;
+    const struct cluster_info info = {
+        .name = cluster->name,
+        .now_us = store_wall_us(cluster->service->options.store),
+        .age_ms = replica_mirror_age_ms(cluster->replica),
+    };
+    size_t offset = encode_begin(encoder);
+    encode_note(encoder, cluster_info_encode(registry, &info, encoder->out));
+    encode_end(encoder, LIST_CLUSTERS_RESPONSE_FIELD_CLUSTERS, offset);
+}
+
+static void answer_list(struct service *service, qvt_rpc_unary *unary, const list_request *request)
+{
+    struct read read = {.service = service, .cluster_name = "", .encoder = {.out = &service->scratch}};
+    struct page page;
+    qvt_error error;
+    buf_clear(&service->scratch);
+    if ((!service->listed && service_ready(service, &error) != QVT_OK) ||
+        page_begin(&page, &read, request->page_size, request->page_token, page_fingerprint(&read, PAGE_CLUSTERS),
+                   &error) != QVT_OK) {
+        answer_fail(unary, &error);
+        return;
+    }
+    for (size_t i = 0; i < service->cluster_count; i++) {
+        const struct cluster *cluster = service->clusters[i];
+        qvt_slice name = qvt_slice_text(cluster->name);
+        if (qvt_slice_compare(name, page.after) <= 0 || !is_shown(cluster) ||
+            !may_read(service, unary->caller, cluster->name)) {
+            continue;
+        }
+        size_t offset = encode_begin(&read.encoder);
+        encode_cluster(&read.encoder, cluster);
+        if (!page_takes(&page, offset, name)) {
+            break;
+        }
+    }
+    answer_end(&read.encoder, unary);
+}
+
+/* ---- linearizable lists of clusters ---- */
+
+/* Lives in the call's memory. */
+struct waiting_list {
+    struct list link; /* in service->cluster_lists */
+    qvt_rpc_unary *unary;
+    const list_request *request;
+    uint64_t listing; /* the number of the first listing that begins after the call */
+};
+
+bool cluster_lists_want_listing(const struct service *service)
+{
+    struct list *last = service->cluster_lists.prev;
+    return last != &service->cluster_lists && LIST_ENTRY(last, struct waiting_list, link)->listing > service->listings;
+}
+
+static bool is_loading(const struct service *service)
+{
+    for (size_t i = 0; i < service->cluster_count; i++) {
+        const struct replica *replica = service->clusters[i]->replica;
+        if (service->clusters[i]->listed && replica_ready(replica, NULL) != QVT_OK && !replica_load_failed(replica)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void settle_one(struct service *service, const struct waiting_list *waiting, const qvt_error *error)
+{
+    qvt_error silence;
+    if (error == NULL && service->list_outage.since_us != 0) {
+        (void)qvt_error_set(&silence, QVT_UNAVAILABLE, "STORE_UNAVAILABLE", "the store does not answer");
+        error = &silence;
+    }
+    if (error != NULL) {
+        answer_fail(waiting->unary, error);
+    } else {
+        answer_list(service, waiting->unary, waiting->request);
+    }
+}
+
+void cluster_lists_settle(struct service *service, const qvt_error *error)
+{
+    while (!list_is_empty(&service->cluster_lists)) {
+        struct waiting_list *first = LIST_ENTRY(service->cluster_lists.next, struct waiting_list, link);
+        if (error == NULL && (service->listing || first->listing > service->listings || is_loading(service))) {
+            return;
+        }
+        list_remove(&first->link);
+        settle_one(service, first, error);
+    }
+}
+
+SERVICE_HANDLER(handle_list_clusters, ListClusters)
+{
+    struct service *service = self;
+    if (!request->linearizable || !store_is_shared(service->options.store)) {
+        answer_list(service, unary, request);
+        return;
+    }
+    struct waiting_list *waiting = qvt_rpc_unary_alloc(unary, sizeof(*waiting));
+    if (waiting == NULL) {
+        answer_fail_without_memory(unary);
+        return;
+    }
+    *waiting = (struct waiting_list){.unary = unary, .request = request, .listing = service->listings + 1};
+    list_push_back(&service->cluster_lists, &waiting->link);
+    service_wake(service);
+}
+
+/* ---- GetClusterStatus ---- */
+
+static void encode_expiry_pause(struct read *read)
+{
+    struct replica_expiry_delay expiry_delay = {.reason = EXPIRY_DELAY_NONE};
+    if (read->cluster != NULL) {
+        expiry_delay = replica_expiry_delay(read->cluster->replica);
+    }
+    encode_uint(&read->encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSE, expiry_delay.reason);
+    if (expiry_delay.left_us > 0) {
+        encode_time_us(&read->encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSE_LEFT, expiry_delay.left_us);
+    }
+}
+
+static qvt_status get_status(struct read *read, const void *message, qvt_error *error)
+{
+    struct encoder *encoder = &read->encoder;
+    const struct registry_counts *counts = registry_counts(read->registry);
+    (void)message;
+    (void)error;
+    for (uint32_t status = SILO_STATUS_JOINING; status <= SILO_STATUS_DEAD; status++) {
+        size_t offset = encode_begin(encoder);
+        encode_uint(encoder, STATUS_COUNT_FIELD_STATUS, status);
+        encode_uint(encoder, STATUS_COUNT_FIELD_SILOS, counts->silos_by_status[status]);
+        encode_end(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_SILOS, offset);
+    }
+    encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_SUSPECT_SILOS, counts->suspect);
+    encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_UNHEALTHY_SILOS, counts->unhealthy);
+    encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_ACTOR_TYPES, counts->actor_types);
+    encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_POLICIES, counts->policies);
+    encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSED, counts->expiry_paused);
+    encode_expiry_pause(read);
+    if (read->cluster == NULL) {
+        return QVT_OK;
+    }
+    const struct registry_silo *silo;
+    for (size_t cursor = 0; (silo = conflicts_next_contested(read->cluster, &cursor)) != NULL;) {
+        encode_bytes(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_CONTESTED_SILO_IDS, silo->id);
+    }
+    problems_encode_status(encoder, read->cluster);
+    return QVT_OK;
+}
+
+SERVICE_HANDLER(handle_get_cluster_status, GetClusterStatus)
+{
+    read_serve(self, unary, &READ_PLAN(request, get_status));
+}
+
+/* ---- writes ---- */
+
+SERVICE_HANDLER(handle_resume_expiry, ResumeExpiry)
+{
+    const struct command command = {.kind = COMMAND_RESUME_ON_REQUEST, .resume_expiry = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
+}
+
+SERVICE_HANDLER(handle_create_cluster, CreateCluster)
+{
+    const struct write_plan plan = {
+        .cluster = request->cluster,
+        .request_id = "",
+        .command = {.kind = COMMAND_CREATE_CLUSTER, .create_cluster = request},
+        .answer = write_answer_nothing,
+        .unchanged_field = CREATE_CLUSTER_RESPONSE_FIELD_UNCHANGED,
+    };
+    write_serve(self, unary, &plan);
+}
+
+SERVICE_HANDLER(handle_delete_cluster, DeleteCluster)
+{
+    const struct write_plan plan = {
+        .cluster = request->cluster,
+        .request_id = "",
+        .command = {.kind = COMMAND_DELETE_CLUSTER, .delete_cluster = request},
+    };
+    write_serve(self, unary, &plan);
+}

@@ -1,0 +1,226 @@
+/* Heartbeat and HeartbeatStream.
+ *
+ * A heartbeat is checked and handed to the replica, which renews the lease. When the replica answers, the calls that
+ * the silo reported are counted, and its load is kept. A silo that drains is also told the phase of its drain.
+ * A stream hands one request at a time to the replica, and is not read while too many answers wait to be sent.
+ *
+ * A heartbeat fails if it is malformed, if its cluster is unknown or not loaded, or if the replica refuses it. On a
+ * stream, the first failure ends the call. */
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/message.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/api/answer.h"
+#include "server/api/handlers.h"
+
+typedef Quark__Version__V1__HeartbeatRequest heartbeat_request;
+
+/* If a stream has so many bytes of answers that are not sent, it is read no further. */
+enum { QUEUED_MAX = 64 * 1024 };
+
+/* A heartbeat that waits for the replica. Lives in the call's memory. */
+struct beat {
+    struct cluster *cluster;
+    qvt_rpc_unary *unary;
+    const heartbeat_request *request;
+};
+
+/* Such a silo may leave its versions out. */
+static bool has_service(const struct service *service, const heartbeat_request *request)
+{
+    const struct registry_silo *silo = cluster_peek_silo(service, request->cluster, request->silo_id);
+    return silo != NULL && silo->has_service;
+}
+
+/* Finds the cluster. A heartbeat never creates one. If others write the store too, only the store knows whether
+ * somebody created the cluster, so it is opened. The answer is UNAVAILABLE until it is loaded. */
+static qvt_status find_cluster(struct service *service, const heartbeat_request *request, struct cluster **out,
+                               qvt_error *error)
+{
+    const char *name = NULL;
+    QVT_TRY(validate_silo_id(qvt_slice_text(request->silo_id), "silo_id", error));
+    for (size_t i = 0; i < request->n_calls; i++) {
+        const Quark__Version__V1__CallCount *calls = request->calls[i];
+        const bool is_zero = calls->version[0] == '\0' && has_service(service, request);
+        QVT_TRY(
+            validate_type_version(calls->actor_type, qvt_slice_text(is_zero ? "0" : calls->version), "calls", error));
+    }
+    QVT_TRY(loads_check(request->load, error));
+    QVT_TRY(cluster_look_up(service, request->cluster, &name, out, error));
+    if (store_is_shared(service->options.store)) {
+        QVT_TRY(cluster_open(service, name, CLUSTER_WATCH, out, error));
+        (*out)->asked_us = store_monotonic_us(service->options.store);
+    }
+    return *out != NULL ? QVT_OK : incarnation_refuse_unknown(qvt_slice_text(request->silo_id), error);
+}
+
+static void encode_drain(struct encoder *encoder, const struct beat *beat, const struct registry_silo *silo)
+{
+    struct drains_answer drain = drains_hear(upgrade_drains(beat->cluster->upgrade), silo, beat->request->empty);
+    encode_uint(encoder, HEARTBEAT_RESPONSE_FIELD_DRAIN_PHASE, drain.phase);
+    if (drain_runs(drain.phase)) {
+        cluster_wake(beat->cluster);
+        encode_time_us(encoder, HEARTBEAT_RESPONSE_FIELD_DRAIN_LEFT, drain.left_us);
+    }
+}
+
+/* Only the calls of a heartbeat that is answered count, because the silo sends the others again. */
+static struct encoder encode(const struct beat *beat, const struct replica_heartbeat *heartbeat)
+{
+    struct service *service = beat->cluster->service;
+    service->metrics.heartbeats++;
+    if (heartbeat->silo != NULL) {
+        calls_note(upgrade_calls(beat->cluster->upgrade), heartbeat->silo,
+                   proxies_join_calls(upgrade_proxies(beat->cluster->upgrade), heartbeat->silo, beat->request));
+        loads_note(upgrade_loads(beat->cluster->upgrade), heartbeat->silo, beat->request);
+        cluster_touch(beat->cluster);
+    }
+    struct encoder encoder = answer_begin(service, &heartbeat->position, replica_mirror_age_ms(beat->cluster->replica));
+    encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_INCARNATION, heartbeat->incarnation);
+    encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_LEASE_REMAINING_MS, heartbeat->lease_remaining_ms);
+    if (heartbeat->silo != NULL && heartbeat->silo->scheduling == SCHEDULING_DRAINING) {
+        encode_drain(&encoder, beat, heartbeat->silo);
+    }
+    return encoder;
+}
+
+static void note_refusal(const struct beat *beat, const struct replica_heartbeat *heartbeat)
+{
+    if (heartbeat->status == QVT_ABORTED) {
+        conflicts_note_heartbeat(beat->cluster, qvt_slice_text(beat->request->silo_id), beat->request->incarnation);
+    }
+}
+
+static void on_answer(void *data, const struct replica_heartbeat *heartbeat)
+{
+    struct beat *beat = data;
+    if (heartbeat->status == QVT_OK) {
+        const struct encoder encoder = encode(beat, heartbeat);
+        answer_end(&encoder, beat->unary);
+    } else {
+        note_refusal(beat, heartbeat);
+        answer_fail(beat->unary, heartbeat->error);
+    }
+}
+
+SERVICE_HANDLER(handle_heartbeat, Heartbeat)
+{
+    qvt_error error;
+    struct beat *beat = qvt_rpc_unary_alloc(unary, sizeof(*beat));
+    if (beat == NULL) {
+        answer_fail_without_memory(unary);
+        return;
+    }
+    beat->unary = unary;
+    beat->request = request;
+    if (find_cluster(self, request, &beat->cluster, &error) != QVT_OK) {
+        answer_fail(unary, &error);
+        return;
+    }
+    replica_heartbeat(beat->cluster->replica, request, on_answer, beat);
+}
+
+/* ---- stream ---- */
+
+/* Each request gets an answer, in order; the first refusal ends the stream. At most one request is with the replica:
+ * the call is held meanwhile. */
+struct stream {
+    struct beat beat;        /* the current one */
+    heartbeat_request *copy; /* of its request, until it is answered */
+    qvt_rpc_server_call *call;
+    bool asked; /* the replica owes an answer */
+    bool held;
+    bool ends; /* the client asks for nothing more */
+};
+
+static void resume(struct stream *stream)
+{
+    if (stream->held) {
+        stream->held = false;
+        qvt_rpc_server_call_resume(stream->call);
+    }
+}
+
+static void on_stream_answer(void *data, const struct replica_heartbeat *heartbeat)
+{
+    struct stream *stream = data;
+    stream->asked = false;
+    if (heartbeat->status != QVT_OK) {
+        note_refusal(&stream->beat, heartbeat);
+        free(stream->copy);
+        answer_fail(stream->beat.unary, heartbeat->error);
+        return;
+    }
+    const struct encoder encoder = encode(&stream->beat, heartbeat);
+    free(stream->copy);
+    qvt_slice answer = buf_slice(encoder.out);
+    if (encoder.status != QVT_OK || qvt_rpc_server_call_send(stream->call, &answer, 1) == QVT_NO_MEMORY) {
+        answer_fail_without_memory(stream->beat.unary);
+    } else if (stream->ends) {
+        qvt_rpc_server_call_finish(stream->call, NULL);
+    } else if (qvt_rpc_server_call_queued(stream->call) < QUEUED_MAX) {
+        resume(stream);
+    }
+}
+
+static void on_begin(void *self, qvt_rpc_server_call *call)
+{
+    (void)self;
+    struct stream *stream = qvt_rpc_server_call_alloc(call, sizeof(*stream));
+    if (stream == NULL) {
+        answer_fail_without_memory(qvt_rpc_server_call_unary(call));
+        return;
+    }
+    *stream = (struct stream){.beat.unary = qvt_rpc_server_call_unary(call), .call = call};
+    qvt_rpc_server_call_set_context(call, stream);
+}
+
+/* The call is held first, because replica_heartbeat may call back, and end the call, before it returns. */
+static void on_message(void *self, qvt_rpc_server_call *call, const heartbeat_request *request)
+{
+    struct stream *stream = qvt_rpc_server_call_context(call);
+    qvt_error error;
+    if (find_cluster(self, request, &stream->beat.cluster, &error) != QVT_OK) {
+        answer_fail(stream->beat.unary, &error);
+        return;
+    }
+    stream->beat.request = stream->copy = malloc(message_copy_size(&request->base));
+    if (stream->copy == NULL) {
+        answer_fail_without_memory(stream->beat.unary);
+        return;
+    }
+    (void)message_copy(stream->copy, &request->base);
+    stream->asked = true;
+    stream->held = true;
+    qvt_rpc_server_call_hold(call);
+    replica_heartbeat(stream->beat.cluster->replica, request, on_stream_answer, stream);
+}
+
+/* If the replica owes an answer, the call ends after it. */
+static void on_client_end(void *self, qvt_rpc_server_call *call)
+{
+    (void)self;
+    struct stream *stream = qvt_rpc_server_call_context(call);
+    stream->ends = true;
+    if (!stream->asked) {
+        qvt_rpc_server_call_finish(call, NULL);
+    }
+}
+
+static void on_drain(void *self, qvt_rpc_server_call *call)
+{
+    (void)self;
+    struct stream *stream = qvt_rpc_server_call_context(call);
+    if (!stream->asked) {
+        resume(stream);
+    }
+}
+
+const quark_version_v1_version_tracker_heartbeat_stream_handler heartbeat_stream_handler = {
+    .on_begin = on_begin,
+    .on_message = on_message,
+    .on_half_close = on_client_end,
+    .on_cancel = on_client_end,
+    .on_drain = on_drain,
+};

@@ -1,0 +1,148 @@
+/* The methods about policies. GetPolicy answers with the rules in force, also those that a policy inherits. */
+#include "base/check.h"
+#include "base/wire.h"
+#include "quark/version/v1/policy.fields.h"
+#include "server/api/handlers.h"
+#include "server/api/page.h"
+#include "server/api/write.h"
+
+static void encode_ramp(struct encoder *encoder, const struct placement_rules *rules)
+{
+    size_t offset = encode_begin(encoder);
+    encode_bytes(encoder, RAMP_FIELD_TARGET_VERSION, rules->ramp_target);
+    encode_uint(encoder, RAMP_FIELD_BASIS_POINTS, rules->ramp_basis_points);
+    encode_end(encoder, POLICY_FIELD_RAMP, offset);
+}
+
+/* Adds the rules in force that the policy does not set itself. */
+static void encode_inherited(struct encoder *encoder, const struct placement_rules *set,
+                             const struct placement_rules *rules)
+{
+    if (set->mode == COMPATIBILITY_MODE_UNSPECIFIED) {
+        encode_uint(encoder, POLICY_FIELD_MODE, rules->mode);
+    }
+    if (set->selector == SELECTOR_UNSPECIFIED) {
+        encode_uint(encoder, POLICY_FIELD_SELECTOR, rules->selector);
+    }
+    if (set->range.len == 0) {
+        encode_bytes(encoder, POLICY_FIELD_RANGE, rules->range);
+    }
+    if (set->ramp_target.len == 0 && rules->ramp_target.len > 0) {
+        encode_ramp(encoder, rules);
+    }
+    if (!set->has_min_ready) {
+        encode_note(encoder, wire_put_varint(encoder->out, POLICY_FIELD_MIN_READY, rules->min_ready));
+    }
+    if (!set->has_no_older) {
+        encode_note(encoder, wire_put_varint(encoder->out, POLICY_FIELD_NO_OLDER, rules->no_older));
+    }
+}
+
+/* The other_contents of a policy that does not set it. */
+static int inherited_contents(const struct registry *registry)
+{
+    const struct registry_policy *policy = registry_policy(registry, qvt_slice_text(""));
+    return policy != NULL && policy->other_contents != OTHER_CONTENTS_UNSPECIFIED ? policy->other_contents
+                                                                                  : OTHER_CONTENTS_WARN;
+}
+
+/* The policy's field `rollout` with its tag; empty if it has none, or if the policy is NULL. */
+static qvt_slice rollout_field(const struct registry_policy *policy)
+{
+    qvt_slice rest = policy != NULL ? image_value(policy->image) : qvt_slice_make(NULL, 0);
+    struct wire_field field;
+    while (wire_next(&rest, &field)) {
+        if (field.number == POLICY_FIELD_ROLLOUT) {
+            return field.raw;
+        }
+    }
+    return qvt_slice_make(NULL, 0);
+}
+
+static qvt_status get_policy(struct read *read, const void *message, qvt_error *error)
+{
+    static const struct placement_rules nothing;
+    const Quark__Version__V1__GetPolicyRequest *request = message;
+    struct encoder *encoder = &read->encoder;
+    qvt_slice actor_type = qvt_slice_text(request->actor_type);
+    struct placement_rules rules;
+    if (actor_type.len > 0) {
+        QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
+    }
+    const struct registry_policy *policy = registry_policy_for(read->registry, actor_type, &rules);
+    size_t offset = encode_begin(encoder);
+    if (policy != NULL) {
+        encode_note(encoder, buf_append_slice(encoder->out, image_value(policy->image)));
+    }
+    encode_inherited(encoder, policy == NULL ? &nothing : &policy->rules, &rules);
+    if (policy == NULL || policy->other_contents == OTHER_CONTENTS_UNSPECIFIED) {
+        encode_uint(encoder, POLICY_FIELD_OTHER_CONTENTS, (uint64_t)inherited_contents(read->registry));
+    }
+    if (policy == NULL || policy->balance == BALANCE_UNSPECIFIED) {
+        encode_uint(encoder, POLICY_FIELD_BALANCE, (uint64_t)registry_balance(read->registry, actor_type));
+    }
+    if (rollout_field(policy).len == 0) {
+        const struct registry_policy *general = registry_policy(read->registry, qvt_slice_text(""));
+        encode_note(encoder, buf_append_slice(encoder->out, rollout_field(general)));
+    }
+    encode_end(encoder, ANSWER_BODY, offset);
+    return QVT_OK;
+}
+
+/* The cluster's default comes first: its key is the empty one. */
+static const struct registry_policy *first_policy(const struct registry *registry)
+{
+    const struct registry_policy *policy = registry_policy(registry, qvt_slice_text(""));
+    return policy != NULL ? policy : registry_policy_after(registry, qvt_slice_text(""));
+}
+
+static qvt_status list_policies(struct read *read, const void *message, qvt_error *error)
+{
+    const Quark__Version__V1__ListPoliciesRequest *request = message;
+    struct page page;
+    QVT_TRY(
+        page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, PAGE_POLICIES), error));
+    const struct registry_policy *policy = request->page_token[0] == '\0'
+                                               ? first_policy(read->registry)
+                                               : registry_policy_after(read->registry, page.after);
+    for (; policy != NULL; policy = registry_policy_next(policy)) {
+        size_t offset = encode_begin(&read->encoder);
+        encode_message(&read->encoder, ANSWER_BODY, image_value(policy->image));
+        if (!page_takes(&page, offset, policy->actor_type)) {
+            break;
+        }
+    }
+    return QVT_OK;
+}
+
+SERVICE_HANDLER(handle_get_policy, GetPolicy)
+{
+    read_serve(self, unary, &READ_PLAN(request, get_policy));
+}
+
+SERVICE_HANDLER(handle_list_policies, ListPolicies)
+{
+    read_serve(self, unary, &READ_PLAN(request, list_policies));
+}
+
+SERVICE_HANDLER(handle_set_policy, SetPolicy)
+{
+    const struct command command = {.kind = COMMAND_SET_POLICY, .set_policy = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
+}
+
+SERVICE_HANDLER(handle_delete_policy, DeletePolicy)
+{
+    const struct command command = {.kind = COMMAND_DELETE_POLICY, .delete_policy = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
+}
+
+SERVICE_HANDLER(handle_apply_policies, ApplyPolicies)
+{
+    const struct write_plan plan = {
+        .cluster = request->cluster,
+        .request_id = "",
+        .command = {.kind = COMMAND_APPLY_POLICIES, .apply_policies = request},
+    };
+    write_serve(self, unary, &plan);
+}

@@ -1,0 +1,153 @@
+/* ReportProxy and GetProxies. Both are answered from the mirror, because the store does not keep reports. */
+#include "base/check.h"
+#include "rules/home.h"
+#include "server/mirror/drain.h"
+#include "server/mirror/homes.h"
+#include "server/mirror/service.h"
+#include "server/mirror/type_state.h"
+#include "server/api/handlers.h"
+#include "server/api/read.h"
+
+typedef Quark__Version__V1__GetProxiesRequest get_request;
+
+/* NULL: nobody has created the cluster, so it has no silos. */
+static struct proxies *proxies_of(const struct read *read)
+{
+    return read->cluster == NULL ? NULL : upgrade_proxies(read->cluster->upgrade);
+}
+
+static void encode_use(struct read *read, const char *actor_type, uint64_t incarnation)
+{
+    const proxy_report *report;
+    bool is_routed = false, is_busy = false;
+    for (size_t cursor = 0; (report = proxies_next(proxies_of(read), actor_type, &cursor)) != NULL;) {
+        const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(report, incarnation);
+        is_routed |= calls != NULL && calls->routed;
+        is_busy |= calls != NULL && !calls->idle;
+    }
+    encode_uint(&read->encoder, PROXIED_SILO_FIELD_ROUTED, is_routed);
+    encode_uint(&read->encoder, PROXIED_SILO_FIELD_BUSY, is_busy);
+}
+
+static bool is_rolled_back(const struct registry *registry, const struct registry_silo *silo, qvt_slice actor_type)
+{
+    const struct placement_build *build = registry_silo_build(registry, silo);
+    const struct registry_type_state *state = registry_type_state(registry, actor_type);
+    const struct semver *version = registry_silo_semver(registry, silo, actor_type);
+    if (build != NULL) {
+        return build->standing == STANDING_REJECTED;
+    }
+    return state != NULL && version != NULL && !placement_is(state->placement.current, version) &&
+           !placement_is(state->placement.target, version) && placement_was_rolled_back(&state->placement, version);
+}
+
+static void encode_silo(struct read *read, uint64_t incarnation, const char *actor_type, bool tells_use)
+{
+    struct encoder *encoder = &read->encoder;
+    const struct registry_silo *silo = registry_silo_with(read->registry, incarnation);
+    if (silo == NULL) {
+        return;
+    }
+    const size_t offset = encode_begin(encoder);
+    encode_uint(encoder, PROXIED_SILO_FIELD_INCARNATION, incarnation);
+    encode_uint(encoder, PROXIED_SILO_FIELD_DRAINING, registry_silo_drains(silo));
+    encode_uint(encoder, PROXIED_SILO_FIELD_ROLLED_BACK,
+                is_rolled_back(read->registry, silo, qvt_slice_text(actor_type)));
+    encode_uint(encoder, PROXIED_SILO_FIELD_HOLDS_MOVES,
+                registry_silo_has_label(silo, qvt_slice_text(HOME_LABEL_HOLD_MOVES)));
+    encode_uint(encoder, PROXIED_SILO_FIELD_HOLDS_DRAIN,
+                registry_silo_has_label(silo, qvt_slice_text(HOME_LABEL_HOLD_DRAIN)));
+    if (tells_use) {
+        encode_use(read, actor_type, incarnation);
+    }
+    encode_end(encoder, ANSWER_BODY, offset);
+}
+
+static qvt_status check_count(size_t count, size_t most, const char *field, qvt_error *error)
+{
+    return count <= most ? QVT_OK : qvt_error_field(error, field, "%zu entries; at most %zu are allowed", count, most);
+}
+
+static qvt_status check_report(const proxy_report *report, qvt_error *error)
+{
+    QVT_TRY(validate_actor_type(qvt_slice_text(report->actor_type), "actor_type", error));
+    if (report->proxy_id == 0) {
+        return qvt_error_field(error, "proxy_id", "proxy_id is missing: choose a random number for each process");
+    }
+    QVT_TRY(check_count(report->n_silos, PROXY_SILOS_MAX, "silos", error));
+    QVT_TRY(check_count(report->n_quiet_moves, HOME_SLOTS, "quiet_moves", error));
+    for (size_t i = 0; i < report->n_quiet_moves; i++) {
+        if (report->quiet_moves[i]->slot >= HOME_SLOTS) {
+            return qvt_error_field(error, "quiet_moves", "quiet_moves[%zu] has the slot %u; the last slot is 1023", i,
+                                   report->quiet_moves[i]->slot);
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status report_proxy(struct read *read, const void *message, qvt_error *error)
+{
+    const proxy_report *report = message;
+    QVT_TRY(check_report(report, error));
+    if (proxies_of(read) != NULL) {
+        QVT_TRY(proxies_note(proxies_of(read), report, error));
+    }
+    for (size_t i = 0; i < report->n_silos; i++) {
+        encode_silo(read, report->silos[i]->incarnation, report->actor_type, false);
+    }
+    return QVT_OK;
+}
+
+static void encode_quiet_moves(struct read *read, const char *actor_type)
+{
+    struct encoder *encoder = &read->encoder;
+    uint64_t terms[HOME_SLOTS] = {0};
+    uint32_t agreeing[HOME_SLOTS] = {0}, count = 0;
+    const proxy_report *report;
+    for (size_t cursor = 0; (report = proxies_next(proxies_of(read), actor_type, &cursor)) != NULL; count++) {
+        for (size_t i = 0; i < report->n_quiet_moves; i++) {
+            const Quark__Version__V1__QuietMove *move = report->quiet_moves[i];
+            if (agreeing[move->slot] == count && (count == 0 || terms[move->slot] == move->target_term)) {
+                terms[move->slot] = move->target_term;
+                agreeing[move->slot]++;
+            }
+        }
+    }
+    encode_uint(encoder, GET_PROXIES_RESPONSE_FIELD_PROXIES, count);
+    for (uint32_t slot = 0; slot < HOME_SLOTS && count > 0; slot++) {
+        if (agreeing[slot] == count) {
+            const size_t offset = encode_begin(encoder);
+            encode_uint(encoder, QUIET_MOVE_FIELD_SLOT, slot);
+            encode_uint(encoder, QUIET_MOVE_FIELD_TARGET_TERM, terms[slot]);
+            encode_end(encoder, GET_PROXIES_RESPONSE_FIELD_QUIET_MOVES, offset);
+        }
+    }
+}
+
+static qvt_status get_proxies(struct read *read, const void *message, qvt_error *error)
+{
+    const get_request *request = message;
+    QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
+    QVT_TRY(check_count(request->n_incarnations, PROXY_SILOS_MAX, "incarnations", error));
+    if (proxies_of(read) == NULL) {
+        return QVT_OK;
+    }
+    const bool is_complete = proxies_refresh(proxies_of(read));
+    for (size_t i = 0; i < request->n_incarnations; i++) {
+        encode_silo(read, request->incarnations[i], request->actor_type, true);
+    }
+    encode_quiet_moves(read, request->actor_type);
+    encode_uint(&read->encoder, GET_PROXIES_RESPONSE_FIELD_INCOMPLETE, !is_complete);
+    return QVT_OK;
+}
+
+SERVICE_HANDLER(handle_report_proxy, ReportProxy)
+{
+    read_serve(self, unary,
+               &(struct read_plan){.cluster = request->cluster, .request = request, .answer = report_proxy});
+}
+
+SERVICE_HANDLER(handle_get_proxies, GetProxies)
+{
+    read_serve(self, unary, &READ_PLAN(request, get_proxies));
+}

@@ -1,0 +1,305 @@
+/* The methods about rollouts: start, control, get and list.
+ *
+ * GetRollout sends the stored record. For an open rollout it adds what this tracker measures. rollout_wait.c says what
+ * the rollout waits for, and audit.c adds the timeline. StartRollout gets the other trackers' counts of calls before it
+ * submits its command. rollout_warnings.c adds the warnings to the answers.
+ *
+ * GetRollout fails if there is no such rollout. server/propose makes all refusals of writes. */
+#include <inttypes.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "base/wire.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/propose/rollout_action.h"
+#include "server/api/find/demand.h"
+#include "server/api/handlers.h"
+#include "server/api/loads.h"
+#include "server/api/methods/audit.h"
+#include "server/api/methods/rollout_wait.h"
+#include "server/api/methods/rollout_warnings.h"
+#include "server/api/page.h"
+#include "server/api/problems/problems.h"
+#include "server/api/write.h"
+#include "server/control/cut_off.h"
+
+/* ---- reads ---- */
+
+static void encode_packed(struct encoder *encoder, uint32_t field, const ProtobufCMessage *message)
+{
+    size_t offset = encode_begin(encoder);
+    encode_note(encoder, buf_reserve(encoder->out, protobuf_c_message_get_packed_size(message)));
+    if (encoder->status == QVT_OK) {
+        encoder->out->len += protobuf_c_message_pack(message, encoder->out->data + encoder->out->len);
+    }
+    encode_end(encoder, field, offset);
+}
+
+/* The suspicion, or else what stopped the rollout in this step; NULL: nothing speaks against the type. */
+static const comparison_message *find_finding(const rollout_message *rollout, const rollout_type_message *type)
+{
+    const comparison_message *decision = rollout->decision;
+    bool is_decided = decision != NULL && strcmp(decision->actor_type, type->actor_type) == 0;
+    return type->suspicion != NULL ? type->suspicion : is_decided ? decision : NULL;
+}
+
+static void encode_calls(struct encoder *encoder, const rollout_message *rollout,
+                         const struct rollout_evidence *evidence)
+{
+    double target = 0, all = 0;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct rollout_type_evidence *type = &evidence->types[i];
+        const comparison_message *finding = find_finding(rollout, rollout->actor_types[i]);
+        struct comparison shown = type->verdict.step;
+        struct rollout_comparison room;
+        shown.verdict = finding != NULL ? (enum comparison_verdict)finding->verdict : shown.verdict;
+        encode_packed(encoder, ROLLOUT_PROGRESS_FIELD_COMPARISONS,
+                      &rollout_comparison_make(&room, rollout->actor_types[i], &shown)->base);
+        target += (double)comparison_count(&type->calls.target);
+        all += (double)comparison_count(&type->calls.target) + (double)comparison_count(&type->calls.current);
+    }
+    if (all > 0) {
+        encode_note(encoder, wire_put_varint(encoder->out, ROLLOUT_PROGRESS_FIELD_CALLED_BASIS_POINTS,
+                                             (uint64_t)(target / all * ROLLOUT_BASIS_POINTS_ALL + 0.5)));
+    }
+}
+
+static void encode_progress(struct read *read, const rollout_message *rollout, const struct rollout_status *status)
+{
+    const struct rollout_view *view = &status->view;
+    struct encoder *encoder = &read->encoder;
+    size_t offset = encode_begin(encoder);
+    rollout_wait_encode(encoder, read->cluster_name, rollout, view);
+    encode_time_us(encoder, ROLLOUT_PROGRESS_FIELD_STEP_LEFT, view->question.left_us > 0 ? view->question.left_us : 0);
+    encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_TARGET_SILOS, view->plan.silos);
+    encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_TARGET_SILOS_NEEDED, view->plan.needed);
+    encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_STALLED, status->is_stalled);
+    encode_calls(encoder, rollout, view->evidence);
+    encode_end(encoder, GET_ROLLOUT_RESPONSE_FIELD_PROGRESS, offset);
+}
+
+static void warn_of_lacked(struct read *read, const rollout_message *rollout, qvt_slice actor_type)
+{
+    const struct demand_caller *caller = cut_off_find_caller(finds_demand(read->cluster), actor_type);
+    const struct advice versions = {"versions", .arguments = {actor_type}};
+    struct encoder *encoder = &read->encoder;
+    size_t offset = encode_begin(encoder);
+    encode_note(
+        encoder,
+        buf_printf(encoder->out,
+                   "build %s lacks the actor type \"%s\", which %s still uses, so the rollout does not complete",
+                   build_name(rollout->target_build), UTF8_SHORT(actor_type),
+                   caller == NULL || caller->name.len == 0 ? "a caller" : UTF8_SHORT(caller->name)));
+    advice_append_within(encoder, "; ", &versions, read->cluster_name, " lists the callers");
+    encode_end(encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, offset);
+}
+
+static qvt_status add_progress(struct read *read, const rollout_message *rollout)
+{
+    struct rollout_status status;
+    qvt_status result = rollouts_status(upgrade_rollouts(read->cluster->upgrade), rollout, &status);
+    if (result == QVT_OK) {
+        encode_progress(read, rollout, &status);
+    }
+    if (result == QVT_OK && status.view.question.lacks_type) {
+        warn_of_lacked(read, rollout, status.view.evidence->lacked_type);
+    }
+    rollout_view_deinit(&status.view);
+    return result == QVT_NOT_FOUND ? QVT_OK : result;
+}
+
+typedef Quark__Version__V1__GetRolloutRequest get_request;
+
+/* Whether the rollout is of the service or has the type that the request names, and has the target that it names. */
+static bool is_asked_for(const rollout_message *rollout, const get_request *request,
+                         const struct registry_service *service)
+{
+    const rollout_type_message *named = rollout_find_type(rollout, qvt_slice_text(request->actor_type));
+    const char *name = service != NULL ? service->message->name : request->actor_type;
+    const bool fits = name[0] == '\0' || strcmp(rollout->service, name) == 0 ||
+                      (named != NULL && (request->number != 0 || (service == NULL && !rollout_has_service(rollout))));
+    return fits && (request->number == 0 || request->number == rollout->number) &&
+           (request->version[0] == '\0' || rollout_target_is(rollout, named != NULL ? named : rollout->actor_types[0],
+                                                             qvt_slice_text(request->version)));
+}
+
+static qvt_status refuse_missing(const get_request *request, const struct registry_service *service, qvt_error *error)
+{
+    const char *name = service != NULL ? service->message->name : request->actor_type;
+    if (request->number != 0) {
+        bool is_plain = request->actor_type[0] == '\0' && request->version[0] == '\0';
+        return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND", "there is no rollout %" PRIu64 "%s",
+                             request->number, is_plain ? "" : " with this actor type and version");
+    }
+    if (request->version[0] != '\0') {
+        return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND",
+                             service != NULL ? "service \"%s\" has no rollout to build %s"
+                                             : "actor type \"%s\" has no rollout to version %s",
+                             UTF8_SHORT_TEXT(name), UTF8_SHORT_TEXT(request->version));
+    }
+    return rollout_refuse_unknown(name, service != NULL, error);
+}
+
+/* The newest rollout that fits everything that the request names. */
+static qvt_status find_rollout(const struct registry *registry, const get_request *request, struct image **out,
+                               qvt_error *error)
+{
+    struct semver version;
+    const char *why;
+    const struct registry_service *service = NULL;
+    if (request->number == 0 || request->actor_type[0] != '\0') {
+        QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
+    }
+    const struct image *numbered = registry_rollout(registry, request->number);
+    if (request->number == 0) {
+        QVT_TRY(registry_service_meant(registry, qvt_slice_text(request->actor_type), &service, error));
+    }
+    if (request->version[0] != '\0' && service == NULL &&
+        (numbered == NULL || !rollout_has_service(image_message(numbered))) &&
+        semver_parse(&version, qvt_slice_text(request->version), &why) != QVT_OK) {
+        return qvt_error_field(error, "version", "\"%s\" is no version: %s", UTF8_SHORT_TEXT(request->version), why);
+    }
+    struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
+    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+        *out = is_asked_for(image_message(image), request, service) ? image : *out;
+    }
+    return *out != NULL ? QVT_OK : refuse_missing(request, service, error);
+}
+
+static qvt_status get_rollout(struct read *read, const void *message, qvt_error *error)
+{
+    const get_request *request = message;
+    struct image *image = NULL;
+    QVT_TRY(find_rollout(read->registry, request, &image, error));
+    encode_message(&read->encoder, ANSWER_BODY, image_value(image));
+    const struct loads_fields fields = {GET_ROLLOUT_RESPONSE_FIELD_LOADS, GET_ROLLOUT_RESPONSE_FIELD_EFFECT};
+    loads_encode(&read->encoder, fields, read->cluster, image_message(image), NULL);
+    rollout_warn_of_silos(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->cluster, image_message(image));
+    struct problems problems = problems_as_warnings(read->cluster, &read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS);
+    problems_of_held(&problems, image_message(image), true);
+    if (rollout_is_open(rollout_state_of(image))) {
+        encode_note(&read->encoder, add_progress(read, image_message(image)));
+        rollout_warn_of_interfaces(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->registry,
+                                   image_message(image));
+        rollout_warn_of_note(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->registry, image_message(image));
+    }
+    if (request->timeline) {
+        audit_encode_timeline(read, GET_ROLLOUT_RESPONSE_FIELD_TIMELINE, image);
+    }
+    return QVT_OK;
+}
+
+static qvt_status list_rollouts(struct read *read, const void *message, qvt_error *error)
+{
+    const Quark__Version__V1__ListRolloutsRequest *request = message;
+    struct page page;
+    uint64_t fingerprint = page_fingerprint(read, request->open_only ? PAGE_OPEN_ROLLOUTS : PAGE_ROLLOUTS);
+    QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, fingerprint, error));
+    struct image *image = registry_record_after(read->registry, RECORD_KIND_ROLLOUT, page.after);
+    for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
+         image = registry_record_after(read->registry, RECORD_KIND_ROLLOUT, image_key(image))) {
+        if (request->open_only && !rollout_is_open(rollout_state_of(image))) {
+            continue;
+        }
+        size_t offset = encode_begin(&read->encoder);
+        encode_message(&read->encoder, ANSWER_BODY, image_value(image));
+        if (!page_takes(&page, offset, image_key(image))) {
+            break;
+        }
+    }
+    return QVT_OK;
+}
+
+SERVICE_HANDLER(handle_get_rollout, GetRollout)
+{
+    read_serve(self, unary, &READ_PLAN(request, get_rollout));
+}
+
+SERVICE_HANDLER(handle_list_rollouts, ListRollouts)
+{
+    read_serve(self, unary, &READ_PLAN(request, list_rollouts));
+}
+
+/* ---- writes ---- */
+
+static void answer_start(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                         const struct image *rollout)
+{
+    if (rollout != NULL) {
+        encode_message(encoder, ANSWER_BODY, image_value(rollout));
+    }
+    rollout_warn_of_start(encoder, START_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_registry(cluster->replica),
+                          finds_demand(cluster), command->start_rollout->rollout,
+                          rollout == NULL ? NULL : image_message(rollout));
+}
+
+SERVICE_HANDLER(handle_start_rollout, StartRollout)
+{
+    const struct command command = {.kind = COMMAND_START_ROLLOUT, .start_rollout = request};
+    write_serve(self, unary,
+                &WRITE_PLAN(request, .command = command, .answer = answer_start, .needs_baseline = true,
+                            .unchanged_field = START_ROLLOUT_RESPONSE_FIELD_UNCHANGED));
+}
+
+/* Changes a copy of the rollout as server/propose/rollout.c would, as far as the shares depend on it. Returns whether the action would
+ * change anything. The action was not refused. */
+static bool apply_to_copy(rollout_message *copy, comparison_message *finding, int action, bool is_gradual)
+{
+    enum proto_rollout_state state = (enum proto_rollout_state)copy->state;
+    if (action == ROLLOUT_ACTION_ROLL_BACK) {
+        state = ROLLOUT_STATE_ROLLED_BACK;
+        copy->undone = false;
+        copy->absolute = !is_gradual;
+    } else if (action == ROLLOUT_ACTION_ADVANCE) {
+        state = copy->step + 1 == copy->n_steps ? ROLLOUT_STATE_COMPLETED : ROLLOUT_STATE_RUNNING;
+        copy->step += state == ROLLOUT_STATE_RUNNING ? 1 : 0;
+    } else if (state == ROLLOUT_STATE_RUNNING || state == ROLLOUT_STATE_PAUSED) {
+        state = (int)copy->on_bad_version == BAD_VERSION_ACTION_ROLL_BACK ? ROLLOUT_STATE_ROLLED_BACK
+                                                                          : ROLLOUT_STATE_FROZEN;
+        copy->decision = finding;
+    } else {
+        return false;
+    }
+    copy->state = (Quark__Version__V1__RolloutState)state;
+    return true;
+}
+
+static void answer_control(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                           const struct image *image)
+{
+    const struct loads_fields fields = {CONTROL_ROLLOUT_RESPONSE_FIELD_LOADS, CONTROL_ROLLOUT_RESPONSE_FIELD_EFFECT};
+    const int asked = (int)command->control_rollout->action, action = rollout_real_action(asked);
+    if (image == NULL) {
+        return;
+    }
+    const rollout_message *rollout = image_message(image);
+    rollout_message after = *rollout;
+    comparison_message finding;
+    quark__version__v1__comparison__init(&finding);
+    const bool changes =
+        action != asked && apply_to_copy(&after, &finding, action, command->control_rollout->gradually);
+    encode_message(encoder, ANSWER_BODY, image_value(image));
+    rollout_warn_of_control(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_registry(cluster->replica),
+                            &after, action, *command->ends_freeze);
+    if (action != asked) {
+        encode_uint(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_STATE_AFTER, after.state);
+        loads_encode(encoder, fields, cluster, rollout, changes ? &after : rollout);
+        return;
+    }
+    rollout_warn_of_silos(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, cluster, rollout);
+    if (action == ROLLOUT_ACTION_ROLL_BACK || action == ROLLOUT_ACTION_ADVANCE || action == ROLLOUT_ACTION_FREEZE) {
+        loads_encode(encoder, fields, cluster, rollout, NULL);
+    }
+}
+
+SERVICE_HANDLER(handle_control_rollout, ControlRollout)
+{
+    struct command command = {.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = request};
+    command.ends_freeze = qvt_rpc_unary_alloc(unary, sizeof *command.ends_freeze);
+    if (command.ends_freeze == NULL) {
+        answer_fail_without_memory(unary);
+        return;
+    }
+    *command.ends_freeze = false;
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command, .answer = answer_control));
+}

@@ -1,0 +1,220 @@
+/* Says what an open rollout waits for, in words and as the contract's RolloutWait. */
+#include "server/api/methods/rollout_wait.h"
+
+#include <inttypes.h>
+
+#include "base/utf8.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/api/advice.h"
+
+static const char *describe_calls(int verdict)
+{
+    return verdict == COMPARISON_SLOWER ? "take longer" : "fail more often";
+}
+
+/* Returns the first type that has the flag, or NULL. */
+static const rollout_type_message *find_flagged(const rollout_message *rollout, const struct rollout_view *view,
+                                                enum rollout_flag flag)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        if ((view->types[i].flags & flag) != 0) {
+            return rollout->actor_types[i];
+        }
+    }
+    return NULL;
+}
+
+/* Returns the first type whose current version cannot read what the target saves. NULL: there is none, or the rollout is one-way. */
+static const rollout_type_message *find_unreadable(const rollout_message *rollout, const struct rollout_view *view)
+{
+    return rollout->one_way ? NULL : find_flagged(rollout, view, ROLLOUT_UNREADABLE);
+}
+
+/* The words for the type that the freeze is about. */
+static struct rollout_words find_frozen_words(const rollout_message *rollout, const struct rollout_view *view)
+{
+    const rollout_type_message *type = find_unreadable(rollout, view);
+    if (type == NULL && rollout->decision != NULL) {
+        type = rollout_find_type(rollout, qvt_slice_text(rollout->decision->actor_type));
+    }
+    return rollout_words(rollout, type != NULL ? type : rollout->actor_types[0]);
+}
+
+static void describe_frozen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
+                            const struct rollout_view *view)
+{
+    const comparison_message *decision = rollout->decision;
+    const rollout_type_message *unreadable = find_unreadable(rollout, view);
+    const rollout_type_message *lacking = find_flagged(rollout, view, ROLLOUT_LACKS_STATES);
+    const struct rollout_words words = find_frozen_words(rollout, view);
+    char why[ROLLOUT_WAIT_TEXT_MAX / 2] = "";
+    if (rollout->reason[0] != '\0') {
+        utf8_format(why, sizeof why, ": %s", rollout->reason);
+    } else if (decision != NULL && (int)decision->verdict == COMPARISON_CRASHES) {
+        utf8_format(why, sizeof why, ", because silos of %s %s crash", words.noun, words.target);
+    } else if (decision != NULL) {
+        utf8_format(why, sizeof why, ", because calls of \"%s\" %s at %s %s than before",
+                    UTF8_SHORT_TEXT(decision->actor_type), describe_calls((int)decision->verdict), words.noun,
+                    words.target);
+    } else if (lacking != NULL) {
+        utf8_format(why, sizeof why, ", because its target cannot read the saved states of \"%s\"",
+                    UTF8_SHORT_TEXT(lacking->actor_type));
+    } else if (unreadable != NULL && rollout_has_service(rollout)) {
+        utf8_format(why, sizeof why, ", because a proven build cannot read the states of \"%s\" that build %s saves",
+                    UTF8_SHORT_TEXT(unreadable->actor_type), words.target);
+    } else if (unreadable != NULL) {
+        utf8_format(why, sizeof why, ", because %s %s of \"%s\" cannot read the states that %s %s saves", words.noun,
+                    words.from, UTF8_SHORT_TEXT(unreadable->actor_type), words.noun, words.target);
+    }
+    utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "an operator: the rollout is frozen%s", why);
+}
+
+static void describe_silos(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
+                           const struct rollout_view *view)
+{
+    const struct rollout_plan *plan = &view->plan;
+    bool has_passed = view->question.has_passed || plan->next == ROLLOUT_GROWS;
+    uint32_t basis_points = has_passed ? view->question.next_basis_points : view->question.step_basis_points;
+    struct rollout_plan_type without_min_ready = view->types[plan->type];
+    const struct rollout_words words = rollout_words(rollout, rollout->actor_types[plan->type]);
+    without_min_ready.min_ready = 0;
+    bool is_for_min_ready = rollout_silos_needed(&without_min_ready, basis_points) < plan->needed;
+    utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
+                "silos: \"%s\" has %" PRIu32 " eligible %s at %s %s, and %s needs %" PRIu32 "; start %" PRIu32
+                " more%s",
+                UTF8_SHORT_TEXT(words.owner), plan->silos, plan->silos == 1 ? "silo" : "silos", words.noun,
+                words.target, has_passed ? "the next step" : "this step", plan->needed, plan->needed - plan->silos,
+                is_for_min_ready ? ", or lower min_ready in the policy" : "");
+}
+
+static void describe_suspicion(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
+                               const struct rollout_view *view)
+{
+    const rollout_type_message *type = rollout->actor_types[view->plan.type];
+    int verdict = type->suspicion != NULL ? (int)type->suspicion->verdict
+                                          : (int)view->evidence->types[view->plan.type].verdict.reason.verdict;
+    utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "fresh calls: calls of \"%s\" seem to %s at %s %s than before",
+                UTF8_SHORT_TEXT(type->actor_type), describe_calls(verdict), rollout_words(rollout, type).noun,
+                rollout_words(rollout, type).target);
+}
+
+void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
+                           const struct rollout_view *view)
+{
+    const char *actor_type = rollout->actor_types[view->plan.type]->actor_type;
+    const struct rollout_words words = rollout_words(rollout, rollout->actor_types[view->plan.type]);
+    char target[ROLLOUT_WAIT_TEXT_MAX / 2];
+    utf8_format(target, sizeof target, "%s %s", words.noun, words.target);
+    switch (view->plan.waits_for) {
+    case ROLLOUT_WAITS_FOR_NOTHING: utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "nothing: it goes on now"); break;
+    case ROLLOUT_WAITS_FOR_TIME:
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "time: the step has %" PRId64 " s left",
+                    (view->question.left_us + 999999) / 1000000);
+        break;
+    case ROLLOUT_WAITS_FOR_SILOS: describe_silos(out, rollout, view); break;
+    case ROLLOUT_WAITS_FOR_REPORTS:
+        utf8_format(
+            out, ROLLOUT_WAIT_TEXT_MAX,
+            "reports: the tracker has just started or reached its store again, and waits for two heartbeats of each "
+            "silo at %s",
+            target);
+        break;
+    case ROLLOUT_WAITS_FOR_HOLDER:
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "a silo: \"%s\" holds the step: %s", UTF8_SHORT(view->hold.silo_id),
+                    UTF8_SHORT(view->hold.text));
+        break;
+    case ROLLOUT_WAITS_FOR_EXPIRY:
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
+                    "heartbeats: silos at %s are suspect while expiry is paused, so they may have crashed", target);
+        break;
+    case ROLLOUT_WAITS_FOR_FRESH_CALLS: describe_suspicion(out, rollout, view); break;
+    case ROLLOUT_WAITS_FOR_RECOVERY:
+        utf8_format(
+            out, ROLLOUT_WAIT_TEXT_MAX,
+            "recovery: calls of \"%s\" fail far more often than before the rollout, at both versions. The release "
+            "may have broken something that they share",
+            UTF8_SHORT_TEXT(actor_type));
+        break;
+    case ROLLOUT_WAITS_FOR_ANSWERS:
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
+                    "answers: \"%s\" is silent at %s, although calls were to be expected. Its calls hang, or no caller "
+                    "gets this version, or its silos do not report their calls",
+                    UTF8_SHORT_TEXT(actor_type), target);
+        break;
+    case ROLLOUT_WAITS_FOR_CALLERS:
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "callers: %s lacks \"%s\", which was called in the last 10 minutes",
+                    target, UTF8_SHORT(view->evidence->lacked_type));
+        break;
+    case ROLLOUT_WAITS_FOR_COMPARISON:
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "calls: the rollout has too few of them in this step for a comparison");
+        break;
+    case ROLLOUT_WAITS_FOR_APPROVAL:
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "approval: step %" PRIu32 " ends when somebody approves it",
+                    rollout->step + 1);
+        break;
+    case ROLLOUT_WAITS_FOR_RESUME: utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "an operator: the rollout is paused"); break;
+    case ROLLOUT_WAITS_FOR_OPERATOR:
+        if (view->plan.next == ROLLOUT_STAYS) {
+            describe_frozen(out, rollout, view);
+        } else {
+            utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "nothing: it stops now");
+        }
+        break;
+    }
+}
+
+/* Appends the commands that end the wait. `rollout resume` is refused while a rollback would strand actors. */
+static void append_ways_on(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
+                           const struct rollout_view *view)
+{
+    const struct rollout_words words = find_frozen_words(rollout, view);
+    const qvt_slice owner = qvt_slice_text(words.owner);
+    if (view->plan.waits_for == ROLLOUT_WAITS_FOR_CALLERS) {
+        const struct advice advance = {"rollout advance", .arguments = {owner}};
+        advice_append_within(encoder, "; ", &advance, cluster, " completes it all the same");
+    } else if (view->plan.waits_for == ROLLOUT_WAITS_FOR_OPERATOR && view->plan.next == ROLLOUT_STAYS) {
+        const struct advice rollback = {"rollout rollback", .arguments = {owner}};
+        const struct advice resume = {"rollout resume", .arguments = {owner}};
+        const struct advice one_way = {"rollout start", .arguments = {owner, qvt_slice_text(words.target)},
+                                       .flag = "--one-way"};
+        advice_append_within(encoder, "; run ", &rollback, cluster, " to undo it");
+        if (find_flagged(rollout, view, ROLLOUT_LACKS_STATES) == NULL) {
+            advice_append_within(encoder, ", or ", find_unreadable(rollout, view) != NULL ? &one_way : &resume, cluster,
+                                 " to go on");
+        }
+    }
+}
+
+/* A switch without a default lets the compiler find a wait that the contract lacks. */
+static enum proto_rollout_wait find_kind(enum rollout_wait wait)
+{
+    switch (wait) {
+    case ROLLOUT_WAITS_FOR_NOTHING: return ROLLOUT_WAIT_NOTHING;
+    case ROLLOUT_WAITS_FOR_TIME: return ROLLOUT_WAIT_TIME;
+    case ROLLOUT_WAITS_FOR_SILOS: return ROLLOUT_WAIT_SILOS;
+    case ROLLOUT_WAITS_FOR_REPORTS: return ROLLOUT_WAIT_REPORTS;
+    case ROLLOUT_WAITS_FOR_EXPIRY: return ROLLOUT_WAIT_HEARTBEATS;
+    case ROLLOUT_WAITS_FOR_HOLDER: return ROLLOUT_WAIT_HOLDER;
+    case ROLLOUT_WAITS_FOR_FRESH_CALLS: return ROLLOUT_WAIT_FRESH_CALLS;
+    case ROLLOUT_WAITS_FOR_RECOVERY: return ROLLOUT_WAIT_RECOVERY;
+    case ROLLOUT_WAITS_FOR_ANSWERS: return ROLLOUT_WAIT_ANSWERS;
+    case ROLLOUT_WAITS_FOR_CALLERS: return ROLLOUT_WAIT_CALLERS;
+    case ROLLOUT_WAITS_FOR_COMPARISON: return ROLLOUT_WAIT_COMPARISON;
+    case ROLLOUT_WAITS_FOR_APPROVAL: return ROLLOUT_WAIT_APPROVAL;
+    case ROLLOUT_WAITS_FOR_RESUME: return ROLLOUT_WAIT_RESUME;
+    case ROLLOUT_WAITS_FOR_OPERATOR: return ROLLOUT_WAIT_OPERATOR;
+    }
+    return ROLLOUT_WAIT_UNSPECIFIED;
+}
+
+void rollout_wait_encode(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
+                         const struct rollout_view *view)
+{
+    char text[ROLLOUT_WAIT_TEXT_MAX];
+    size_t offset = encode_begin(encoder);
+    rollout_wait_describe(text, rollout, view);
+    encode_note(encoder, buf_append_text(encoder->out, text));
+    append_ways_on(encoder, cluster, rollout, view);
+    encode_end(encoder, ROLLOUT_PROGRESS_FIELD_WAITS_FOR, offset);
+    encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_WAIT, find_kind(view->plan.waits_for));
+}

@@ -1,0 +1,41 @@
+/* ListServices. It fails for a bad name or page token. */
+#include "base/check.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/mirror/service.h"
+#include "server/api/handlers.h"
+#include "server/api/page.h"
+#include "server/api/problems/problems.h"
+
+static qvt_status list_services(struct read *read, const void *message, qvt_error *error)
+{
+    const Quark__Version__V1__ListServicesRequest *request = message;
+    const qvt_slice only = qvt_slice_text(request->name);
+    struct page page;
+    if (only.len > 0) {
+        QVT_TRY(validate_service(only, "name", error));
+    }
+    QVT_TRY(
+        page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, PAGE_SERVICES), error));
+    if (read->cluster == NULL) {
+        return QVT_OK;
+    }
+    struct problems problems =
+        problems_as_warnings(read->cluster, &read->encoder, LIST_SERVICES_RESPONSE_FIELD_WARNINGS);
+    const struct registry_service *service =
+        only.len > 0 ? registry_service(read->registry, only) : registry_service_after(read->registry, page.after);
+    for (; service != NULL; service = only.len > 0 ? NULL : registry_service_after(read->registry, service->name)) {
+        size_t offset = encode_begin(&read->encoder);
+        encode_message(&read->encoder, ANSWER_BODY, image_value(service->image));
+        if (!page_takes(&page, offset, service->name)) {
+            break;
+        }
+        problems_of_lineup(&problems, service->image);
+    }
+    problems_of_format(&problems);
+    return QVT_OK;
+}
+
+SERVICE_HANDLER(handle_list_services, ListServices)
+{
+    read_serve(self, unary, &READ_PLAN(request, list_services));
+}

@@ -1,0 +1,304 @@
+/* The methods about silos: get, list, register, update, unregister, and CheckSiloReady.
+ *
+ * A read sends the stored record, and adds what changes with heartbeats. ListSilos filters the silos in the order of
+ * their ids. If there are many, it goes on in later turns. CheckSiloReady is a write until the silo was ready once,
+ * and a read from then on.
+ *
+ * A read fails for a bad id, filter or page token, and GetSilo for an unknown silo. server/propose decides whether a
+ * write is refused. */
+#include <stdlib.h>
+
+#include <xxhash.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "quark/version/v1/silo.fields.h"
+#include "rules/range.h"
+#include "server/mirror/many.h"
+#include "server/mirror/ready.h"
+#include "server/api/handlers.h"
+#include "server/api/page.h"
+#include "server/api/write.h"
+
+/* ---- reads ---- */
+
+/* The record and what changes with heartbeats make one SiloInfo, because concatenated encodings merge. */
+static void encode_silo(struct read *read, const struct registry_silo *silo)
+{
+    struct encoder *encoder = &read->encoder;
+    size_t offset = encode_begin(encoder);
+    encode_note(encoder, replica_append_heartbeat_fields(read->cluster->replica, silo, encoder->out));
+    encode_bytes(encoder, SILO_INFO_FIELD_SHARES_ADDRESS_WITH, registry_shares_address(silo));
+    encode_end_with(encoder, ANSWER_BODY, offset, silo->image);
+}
+
+static qvt_status get_silo(struct read *read, const void *message, qvt_error *error)
+{
+    const Quark__Version__V1__GetSiloRequest *request = message;
+    qvt_slice silo_id = qvt_slice_text(request->silo_id);
+    QVT_TRY(validate_silo_id(silo_id, "silo_id", error));
+    const struct registry_silo *silo = registry_silo(read->registry, silo_id);
+    if (silo == NULL) {
+        return incarnation_refuse_unknown(silo_id, error);
+    }
+    encode_silo(read, silo);
+    return QVT_OK;
+}
+
+/* The request's filters, read once. */
+struct silo_filter {
+    const Quark__Version__V1__ListSilosRequest *request;
+    struct range range;
+    bool has_range;
+    unsigned statuses; /* a bit a status; 0: all */
+};
+
+static qvt_status read_statuses(struct silo_filter *filter, qvt_error *error)
+{
+    const Quark__Version__V1__ListSilosRequest *request = filter->request;
+    for (size_t i = 0; i < request->n_statuses; i++) {
+        int status = (int)request->statuses[i];
+        if (status < SILO_STATUS_JOINING || status > SILO_STATUS_DEAD) {
+            return qvt_error_field(error, "statuses", "statuses[%zu] is %d, which is no status", i, status);
+        }
+        filter->statuses |= 1u << status;
+    }
+    return QVT_OK;
+}
+
+/* No silo can have a label without a key. An empty answer would hide the mistake, so the request is refused. */
+static qvt_status check_labels(const Quark__Version__V1__ListSilosRequest *request, qvt_error *error)
+{
+    for (size_t i = 0; i < request->n_labels; i++) {
+        if (request->labels[i][0] == '\0' || request->labels[i][0] == '=') {
+            return qvt_error_field(error, "labels", "labels[%zu] is \"%s\": it must be a key or key=value", i,
+                                   UTF8_SHORT_TEXT(request->labels[i]));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status read_filter(struct silo_filter *filter, const Quark__Version__V1__ListSilosRequest *request,
+                              qvt_error *error)
+{
+    const char *why = NULL;
+    filter->request = request;
+    filter->statuses = 0;
+    filter->has_range = request->version_range[0] != '\0';
+    QVT_TRY(read_statuses(filter, error));
+    QVT_TRY(check_labels(request, error));
+    if (request->actor_type[0] != '\0') {
+        QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
+    }
+    if (filter->has_range && request->actor_type[0] == '\0') {
+        return qvt_error_field(error, "actor_type", "version_range needs actor_type, which is missing");
+    }
+    if (filter->has_range && range_parse(&filter->range, qvt_slice_text(request->version_range), &why) != QVT_OK) {
+        return qvt_error_field(error, "version_range", "version_range \"%s\": %s", request->version_range, why);
+    }
+    return QVT_OK;
+}
+
+static bool matches_type(const struct silo_filter *filter, const struct registry *registry,
+                         const struct registry_silo *silo)
+{
+    qvt_slice actor_type = qvt_slice_text(filter->request->actor_type);
+    struct semver version;
+    return actor_type.len == 0 || (registry_silo_read_version(registry, silo, actor_type, &version) &&
+                                   (!filter->has_range || range_contains(&filter->range, &version)));
+}
+
+static bool matches(const struct silo_filter *filter, const struct registry *registry, const struct registry_silo *silo)
+{
+    const Quark__Version__V1__ListSilosRequest *request = filter->request;
+    if (filter->statuses != 0 && (filter->statuses >> silo->status & 1u) == 0) {
+        return false;
+    }
+    if (request->zone_id[0] != '\0' && !qvt_slice_equal(silo->zone_id, qvt_slice_text(request->zone_id))) {
+        return false;
+    }
+    for (size_t i = 0; i < request->n_labels; i++) {
+        if (!registry_silo_has_label(silo, qvt_slice_text(request->labels[i]))) {
+            return false;
+        }
+    }
+    return matches_type(filter, registry, silo);
+}
+
+static uint64_t mix(uint64_t hash, const char *text)
+{
+    return XXH3_64bits_withSeed(text, strlen(text), hash);
+}
+
+static uint64_t fingerprint(const struct read *read, const struct silo_filter *filter)
+{
+    const Quark__Version__V1__ListSilosRequest *request = filter->request;
+    uint64_t hash = page_fingerprint(read, filter->statuses);
+    hash = mix(mix(mix(hash, request->actor_type), request->version_range), request->zone_id);
+    for (size_t i = 0; i < request->n_labels; i++) {
+        hash = mix(hash, request->labels[i]);
+    }
+    return hash;
+}
+
+/* A list that has looked at many silos, and goes on in later turns. */
+struct listing {
+    struct read_rest rest;
+    struct silo_filter filter;
+    struct page page;
+    const struct registry_silo **silos;
+    size_t count;
+    size_t next;
+};
+
+/* False: the page is full. */
+static bool list_silo(struct read *read, const struct silo_filter *filter, struct page *page,
+                      const struct registry_silo *silo)
+{
+    if (!matches(filter, read->registry, silo)) {
+        return true;
+    }
+    size_t offset = encode_begin(&read->encoder);
+    encode_silo(read, silo);
+    return page_takes(page, offset, silo->id);
+}
+
+/* Whether other requests are due, after a turn has looked at so many silos and has encoded from `offset` on. Silos with
+ * many actor types end a turn by their bytes. */
+static bool is_turn_over(const struct read *read, uint32_t silos, size_t offset)
+{
+    enum { BYTES_A_TURN = 512 * 1024 };
+    return silos >= read->service->silos_a_turn || read->encoder.out->len - offset >= BYTES_A_TURN;
+}
+
+static qvt_status list_some(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
+{
+    struct listing *listing = (struct listing *)rest;
+    (void)error;
+    listing->page.encoder = &read->encoder;
+    const size_t offset = read->encoder.out->len;
+    for (uint32_t i = 0; !*is_done && !is_turn_over(read, i, offset); i++) {
+        *is_done = listing->next == listing->count ||
+                   !list_silo(read, &listing->filter, &listing->page, listing->silos[listing->next++]);
+    }
+    return QVT_OK;
+}
+
+static void free_listing(struct read_rest *rest)
+{
+    struct listing *listing = (struct listing *)rest;
+    free(listing->silos);
+    free(listing);
+}
+
+/* Goes on with the list in later turns. It copies page->after, which may lie in a buffer of the service that the
+ * next list overwrites. */
+static qvt_status list_on(struct read *read, const struct silo_filter *filter, const struct page *page, qvt_slice after,
+                          qvt_error *error)
+{
+    struct listing *listing = calloc(1, sizeof(*listing) + page->after.len);
+    if (listing == NULL || registry_all_silos(read->registry, after, &listing->silos, &listing->count) != QVT_OK) {
+        free(listing);
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the list");
+    }
+    listing->rest = (struct read_rest){list_some, free_listing};
+    listing->filter = *filter;
+    listing->page = *page;
+    if (page->after.len > 0) {
+        listing->page.after = qvt_slice_make(memcpy(listing + 1, page->after.data, page->after.len), page->after.len);
+    }
+    return read_in_turns(read, &listing->rest, error);
+}
+
+static qvt_status list_silos(struct read *read, const void *message, qvt_error *error)
+{
+    const Quark__Version__V1__ListSilosRequest *request = message;
+    struct silo_filter filter;
+    struct page page;
+    QVT_TRY(read_filter(&filter, request, error));
+    QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, fingerprint(read, &filter), error));
+    const struct registry_silo *silo = registry_silo_after(read->registry, page.after);
+    for (uint32_t i = 0; silo != NULL; silo = registry_silo_next(silo)) {
+        if (!list_silo(read, &filter, &page, silo)) {
+            return QVT_OK;
+        }
+        if (is_turn_over(read, ++i, 0)) {
+            return list_on(read, &filter, &page, silo->id, error);
+        }
+    }
+    return QVT_OK;
+}
+
+SERVICE_HANDLER(handle_get_silo, GetSilo)
+{
+    read_serve(self, unary, &READ_PLAN(request, get_silo));
+}
+
+SERVICE_HANDLER(handle_list_silos, ListSilos)
+{
+    read_serve(self, unary, &READ_PLAN(request, list_silos));
+}
+
+/* ---- writes ---- */
+
+/* A silo whose incarnation is refused cannot register, so its operators look for the reason in the log. */
+static void log_refused_incarnation(const struct service *service, const struct command *command,
+                                    const qvt_error *error)
+{
+    const Quark__Version__V1__RegisterSiloRequest *request = command->register_silo;
+    if (strcmp(error->field, "held.incarnation") == 0) {
+        log_write(service->options.log, LOG_WARN, "incarnation refused",
+                  log_text("cluster", request->cluster[0] == '\0' ? "default" : request->cluster),
+                  log_text("silo_id", request->silo->silo_id), log_text("why", error->message));
+    }
+}
+
+SERVICE_HANDLER(handle_register_silo, RegisterSilo)
+{
+    const struct command command = {.kind = COMMAND_REGISTER_SILO, .register_silo = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command, .on_refused = log_refused_incarnation));
+}
+
+SERVICE_HANDLER(handle_update_silo, UpdateSilo)
+{
+    const struct command command = {.kind = COMMAND_UPDATE_SILO, .update_silo = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
+}
+
+SERVICE_HANDLER(handle_unregister_silo, UnregisterSilo)
+{
+    const struct command command = {.kind = COMMAND_UNREGISTER_SILO, .unregister_silo = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
+}
+
+/* ---- readiness ---- */
+
+static qvt_status check_ready_before(struct read *read, const void *message, qvt_error *error)
+{
+    const Quark__Version__V1__CheckSiloReadyRequest *request = message;
+    const struct registry_silo *silo = registry_silo(read->registry, qvt_slice_text(request->silo_id));
+    const struct rollout_witness *witness =
+        read->cluster == NULL ? NULL : &upgrade_rollouts(read->cluster->upgrade)->witness;
+    struct ready_admission admission;
+    return silo == NULL ? QVT_OK : registry_check_ready(read->registry, silo, witness, &admission, error);
+}
+
+/* If a silo was ready before, the mirror alone can answer. So its probes also succeed while the store is out of
+ * reach. */
+static bool was_ready(const struct service *service, const Quark__Version__V1__CheckSiloReadyRequest *request)
+{
+    const struct registry_silo *silo = cluster_peek_silo(service, request->cluster, request->silo_id);
+    return silo != NULL && registry_silo_was_ready(silo);
+}
+
+SERVICE_HANDLER(handle_check_silo_ready, CheckSiloReady)
+{
+    if (was_ready(self, request)) {
+        read_serve(self, unary,
+                   &(struct read_plan){.cluster = request->cluster, .request = request, .answer = check_ready_before});
+    } else {
+        const struct command command = {.kind = COMMAND_NOTE_READY, .note_ready = request};
+        write_serve(self, unary,
+                    &(struct write_plan){.cluster = request->cluster, .request_id = "", .command = command});
+    }
+}

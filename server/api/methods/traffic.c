@@ -1,0 +1,147 @@
+/* GetTraffic: the calls of an actor type or of a rollout over time. It fails for a bad request, and if there is no such rollout. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/wire.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/api/handlers.h"
+#include "server/api/read.h"
+
+typedef Quark__Version__V1__GetTrafficRequest get_request;
+
+enum { VERSIONS_MAX = 20 }; /* in one answer */
+
+static void encode_period(struct encoder *encoder, const struct traffic *traffic, struct traffic_period period,
+                          int64_t interval_us, bool is_incomplete)
+{
+    int64_t to_wall_us = traffic_to_wall_us(traffic);
+    encode_time_us(encoder, GET_TRAFFIC_RESPONSE_FIELD_START, period.start_us + to_wall_us);
+    encode_time_us(encoder, GET_TRAFFIC_RESPONSE_FIELD_END, period.end_us + to_wall_us);
+    encode_time_us(encoder, GET_TRAFFIC_RESPONSE_FIELD_INTERVAL, interval_us);
+    encode_uint(encoder, GET_TRAFFIC_RESPONSE_FIELD_INCOMPLETE, is_incomplete);
+}
+
+static void encode_series(struct encoder *encoder, const char *version, const struct series *series, int64_t end_us)
+{
+    size_t offset = encode_begin(encoder);
+    encode_bytes(encoder, TRAFFIC_SERIES_FIELD_VERSION, qvt_slice_text(version));
+    const struct series_point *point = series->points;
+    for (int64_t left_us = end_us - series->start_us; left_us > 0; left_us -= series->interval_us, point++) {
+        double seconds = (double)(left_us < series->interval_us ? left_us : series->interval_us) / 1e6;
+        size_t point_offset = encode_begin(encoder);
+        encode_number(encoder, TRAFFIC_POINT_FIELD_CALLS_PER_SECOND, (double)point->calls / seconds);
+        encode_number(encoder, TRAFFIC_POINT_FIELD_FAILED_PERCENT,
+                      point->calls > 0 ? 100 * (double)point->failed / (double)point->calls : 0);
+        encode_number(encoder, TRAFFIC_POINT_FIELD_MEDIAN_MS, series_latency_ms(point, 0.5));
+        encode_number(encoder, TRAFFIC_POINT_FIELD_P99_MS, series_latency_ms(point, 0.99));
+        encode_end(encoder, TRAFFIC_SERIES_FIELD_POINTS, point_offset);
+    }
+    encode_end(encoder, GET_TRAFFIC_RESPONSE_FIELD_SERIES, offset);
+}
+
+/* ---- an actor type ---- */
+
+/* The highest versions of the type that were called since then, the highest first. Returns how many there are in all. */
+static size_t find_versions(const struct traffic *traffic, const char *actor_type, int64_t since_us,
+                            const struct traffic_entry *out[VERSIONS_MAX + 1])
+{
+    const struct traffic_entry *version;
+    size_t count = 0;
+    for (size_t cursor = 0; (version = traffic_next(traffic, &cursor)) != NULL;) {
+        if (version->called_us >= since_us && strcmp(version->actor_type, actor_type) == 0) {
+            size_t place = count < VERSIONS_MAX ? count : VERSIONS_MAX;
+            for (; place > 0 && version_order(qvt_slice_text(version->version), out[place - 1]->version) > 0; place--) {
+                out[place] = out[place - 1];
+            }
+            out[place] = version;
+            count++;
+        }
+    }
+    return count;
+}
+
+static void encode_type(struct encoder *encoder, const struct traffic *traffic, const char *actor_type)
+{
+    const struct traffic_period period = traffic_recent(traffic);
+    const struct traffic_entry *versions[VERSIONS_MAX + 1];
+    size_t count = find_versions(traffic, actor_type, period.start_us, versions);
+    encode_period(encoder, traffic, period, SERIES_INTERVAL_US,
+                  count > VERSIONS_MAX || traffic->lost_us >= period.start_us);
+    for (size_t i = 0; i < count && i < VERSIONS_MAX; i++) {
+        struct series series;
+        series_init(&series, period.start_us);
+        series_join(&series, &versions[i]->recent, period.start_us, period.end_us);
+        encode_series(encoder, versions[i]->service[0] != '\0' ? versions[i]->build : versions[i]->version, &series,
+                      period.end_us);
+    }
+}
+
+/* ---- a rollout ---- */
+
+/* The version that the types had before. Empty if they had different ones. */
+static const char *name_current(const rollout_message *rollout)
+{
+    for (size_t i = 1; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
+        if (strcmp(rollout->actor_types[i]->from_version, rollout->actor_types[0]->from_version) != 0) {
+            return "";
+        }
+    }
+    return rollout_words(rollout, rollout->actor_types[0]).from;
+}
+
+static qvt_status encode_rollout(struct read *read, const get_request *request, qvt_error *error)
+{
+    const struct image *image = registry_rollout(read->registry, request->rollout);
+    const rollout_message *rollout = image == NULL ? NULL : image_message(image);
+    bool has_type = request->actor_type[0] != '\0';
+    const rollout_type_message *type =
+        rollout != NULL && has_type ? rollout_find_type(rollout, qvt_slice_text(request->actor_type)) : NULL;
+    if (rollout == NULL || (has_type && type == NULL)) {
+        return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND", "there is no rollout %" PRIu64 "%s",
+                             request->rollout, rollout == NULL ? "" : " with this actor type");
+    }
+    const struct recordings *recordings = upgrade_recordings(read->cluster->upgrade);
+    enum recording_kind kind = (int)request->period == TRAFFIC_PERIOD_STOP     ? RECORDING_STOP
+                               : (int)request->period == TRAFFIC_PERIOD_RECENT ? RECORDING_RECENT
+                                                                               : RECORDING_WHOLE;
+    struct recorded_calls calls;
+    if (recordings_read(recordings, rollout, type, kind, &calls)) {
+        struct encoder *encoder = &read->encoder;
+        encode_period(encoder, recordings->traffic, calls.period, calls.target.interval_us, calls.is_incomplete);
+        encode_series(encoder,
+                      type == NULL && !rollout_has_service(rollout) ? rollout->target_version
+                                                                    : rollout_words(rollout, type).target,
+                      &calls.target, calls.period.end_us);
+        encode_series(encoder, type == NULL ? name_current(rollout) : rollout_words(rollout, type).from, &calls.current,
+                      calls.period.end_us);
+    }
+    return QVT_OK;
+}
+
+static qvt_status get_traffic(struct read *read, const void *message, qvt_error *error)
+{
+    const get_request *request = message;
+    int period = (int)request->period;
+    if (request->rollout == 0 || request->actor_type[0] != '\0') {
+        QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
+    }
+    if (period < TRAFFIC_PERIOD_UNSPECIFIED || period > TRAFFIC_PERIOD_STOP) {
+        return qvt_error_field(error, "period", "%d is no period", period);
+    }
+    if (request->rollout != 0) {
+        return encode_rollout(read, request, error);
+    }
+    if (period == TRAFFIC_PERIOD_STOP) {
+        return qvt_error_field(error, "period", "STOP needs the number of a rollout");
+    }
+    if (read->cluster != NULL) {
+        encode_type(&read->encoder, &upgrade_calls(read->cluster->upgrade)->traffic, request->actor_type);
+    }
+    return QVT_OK;
+}
+
+SERVICE_HANDLER(handle_get_traffic, GetTraffic)
+{
+    read_serve(self, unary, &READ_PLAN(request, get_traffic));
+}

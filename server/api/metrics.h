@@ -1,0 +1,136 @@
+/* The numbers of calls, rollouts, current versions and builds, for /metrics. */
+#ifndef QVT_SERVER_API_METRICS_H
+#define QVT_SERVER_API_METRICS_H
+
+#include "base/histogram.h"
+#include "quark/version/v1/version_tracker.methods.h"
+#include "qvt/status.h"
+#include "rules/comparison.h"
+#include "rules/rollout_plan.h"
+#include "server/control/traffic.h"
+#include "server/control/versions.h"
+
+enum call_protocol { CALL_GRPC, CALL_HTTP, CALL_PROTOCOLS };
+
+enum {
+    CALL_METHODS = QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT,
+    CALL_OTHER = CALL_METHODS, /* a method of another service */
+    CALL_UNKNOWN,              /* none that is served */
+    CALL_ROWS,
+    CALL_CODES = 17 /* gRPC's */
+};
+
+/* The calls that have ended, by protocol, method and code, and how long they took. Start from all zero. */
+struct call_metrics {
+    uint64_t ended[CALL_PROTOCOLS][CALL_ROWS][CALL_CODES];
+    struct histogram took_us[CALL_PROTOCOLS][CALL_METHODS]; /* histogram_times_us; of the calls that were timed */
+    uint64_t refused[CALL_PROTOCOLS];                       /* that did not reach their method */
+};
+
+/* As labels: "RegisterSilo", "other", "unknown"; "grpc", "http". Static. */
+const char *call_metrics_method(unsigned row);
+const char *call_metrics_protocol(enum call_protocol protocol);
+
+enum { CALL_ID_TEXT_MAX = 32 };
+
+/* What log lines name a call by: "grpc-17", unique in a process. */
+void call_id_text(char out[CALL_ID_TEXT_MAX], const char *protocol, uint64_t id);
+
+/* ---- callers ---- */
+
+struct service;
+
+/* Of the cluster with this index, as for service_cluster_at. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status caller_metrics_read(struct caller_troubles *out, const struct service *service, size_t index);
+
+/* ---- links between silos ---- */
+
+/* A silo that cannot send the actors of a type to another one. */
+struct blocked_link_metrics {
+    const char *cluster;
+    const char *actor_type;
+    const char *from_silo_id;
+    const char *to_silo_id;
+    uint32_t peer_port;
+};
+
+/* Calls the function for each such link in all clusters. */
+void blocked_link_metrics_each(const struct service *service,
+                               void (*visit)(void *data, const struct blocked_link_metrics *link), void *data);
+
+/* The same for the calls that silos reported. Both results are borrowed until the service's next turn. */
+const struct traffic *traffic_metrics_read(const struct service *service, size_t index, const char **cluster);
+
+/* ---- rollouts and current versions ---- */
+
+enum rollout_side { ROLLOUT_SIDE_TARGET, ROLLOUT_SIDE_CURRENT, ROLLOUT_SIDES };
+
+struct rollout_side_metrics {
+    const char *build; /* NULL: the rollout has no service */
+    const char *version;
+    uint64_t calls; /* in all steps */
+    uint64_t failed;
+    uint64_t crashes;
+};
+
+/* The last rollout of one actor type in one service. */
+struct rollout_type_metrics {
+    const char *cluster;
+    const char *service; /* NULL: none */
+    const char *actor_type;
+    uint64_t number;
+    enum proto_rollout_state state;
+    int64_t changed_us;    /* wall clock */
+    uint32_t basis_points; /* of the actors that belong to the target */
+    unsigned findings;     /* 1 << verdict for each finding that has stopped the rollout in this step */
+    bool is_suspected;
+    bool is_stalled;
+    bool waits_for_approval;
+    struct rollout_side_metrics sides[ROLLOUT_SIDES];
+};
+
+/* The current version of one actor type. */
+struct current_version_metrics {
+    const char *cluster;
+    const char *actor_type;
+    const char *version;
+    uint32_t silos_missing; /* 0 unless the version is short of silos (rules/shares.h) */
+    uint32_t overflow_basis_points;
+};
+
+/* One build of a service. */
+struct build_metrics {
+    const char *cluster;
+    const char *service;
+    const char *name;
+    const char *standing;
+    char key[sizeof "18446744073709551615"];
+    uint32_t silos;
+    uint32_t basis_points;
+};
+
+/* shares_unproven of a service or an actor type. */
+struct unproven_metrics {
+    const char *cluster;
+    const char *name;
+    bool is_service;
+    uint32_t basis_points;
+};
+
+struct rollout_metrics {
+    struct rollout_type_metrics *types;
+    size_t type_count;
+    struct current_version_metrics *currents;
+    size_t current_count;
+    struct build_metrics *builds;
+    size_t build_count;
+    struct unproven_metrics *unproven;
+    size_t unproven_count;
+};
+
+/* Reads all clusters. Texts are borrowed until the service's next turn. End `out` with rollout_metrics_deinit, also
+ * after a failure. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_metrics_read(struct rollout_metrics *out, const struct service *service);
+void rollout_metrics_deinit(struct rollout_metrics *metrics);
+
+#endif

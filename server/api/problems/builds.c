@@ -1,0 +1,378 @@
+/* The problems with the builds of a service, or with the versions of an actor type: actors on builds that are not proven, builds with
+ * too few silos, and silos that should not run. */
+#include <inttypes.h>
+
+#include "base/utf8.h"
+#include "server/mirror/build.h"
+#include "server/mirror/type_state.h"
+#include "server/api/loads.h"
+#include "server/api/problems/problems.h"
+
+/* Silos of an earlier build may run for so long after a completion. */
+#define LEFT_OVER_US INT64_C(600000000)
+
+/* A service or an actor type, with its real shares. */
+struct subject {
+    struct problems *problems;
+    const struct image *record;
+    qvt_slice name;
+    bool is_service;
+    const char *noun;
+    struct lineup lineup;
+};
+
+static struct problem begin_problem(const struct subject *subject, enum proto_problem_kind kind,
+                                    enum proto_severity severity)
+{
+    return (struct problem){.kind = kind,
+                            .severity = severity,
+                            .subject = subject->name,
+                            .details = {subject->is_service ? "services" : "versions", .arguments = {subject->name}}};
+}
+
+static qvt_slice name_build(const struct subject *subject, const struct build *build)
+{
+    return loads_build_name(build, subject->is_service);
+}
+
+/* ---- builds that are not proven ---- */
+
+/* The silos of a build, and the actors that they have reported to this tracker. */
+struct census {
+    const struct subject *subject;
+    struct problem_silos silos;
+    uint64_t actors;
+};
+
+static void count_silo(void *data, const struct registry_silo *silo)
+{
+    struct census *census = data;
+    problem_silos_add(&census->silos, silo);
+    census->actors += replica_actors(census->subject->problems->cluster->replica, silo);
+}
+
+/* Whether a type of the silo that comes before this one by name has a version that was rolled back. */
+static bool has_earlier_rollback(const struct registry *registry, const struct registry_silo *silo, qvt_slice name)
+{
+    qvt_slice versions = silo->versions;
+    struct silo_view_version offer;
+    while (silo_view_next_version(&versions, &offer) && qvt_slice_compare(offer.actor_type, name) < 0) {
+        const struct registry_type_state *state = registry_type_state(registry, offer.actor_type);
+        if (state != NULL && type_state_has_rolled_back(image_message(state->image), offer.text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A silo with many types counts only for the first one that was rolled back. */
+static void count_silo_to_drain(void *data, const struct registry_silo *silo)
+{
+    const struct subject *subject = ((const struct census *)data)->subject;
+    if (silo->scheduling != SCHEDULING_DRAINING &&
+        (subject->is_service || !has_earlier_rollback(subject->problems->registry, silo, subject->name))) {
+        count_silo(data, silo);
+    }
+}
+
+/* Silos may send their heartbeats to other trackers, so the number is a lower bound. */
+static const char *describe_actors(char *out, size_t size, const struct census *census)
+{
+    (void)utf8_format(out, size, " (%" PRIu32 " %s", census->silos.count, census->silos.count == 1 ? "silo" : "silos");
+    if (census->actors > 0) {
+        (void)utf8_append(out, size, " with at least %" PRIu64 " %s", census->actors,
+                          census->actors == 1 ? "actor" : "actors");
+    }
+    (void)utf8_append(out, size, ")");
+    return out;
+}
+
+/* Returns the least trusted build that has more actors than a step gives it, or NULL. */
+static const struct build *find_worst(const struct lineup *lineup)
+{
+    const struct build *worst = NULL;
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        const uint32_t allowed = lineup_is_target(lineup, build) ? lineup->rollout.basis_points : 0;
+        worst = build->standing != STANDING_PROVEN && build->basis_points > allowed ? build : worst;
+    }
+    return worst;
+}
+
+/* A type without steps may give actors to an untried version. find_short_version names that. */
+static void find_unproven(const struct subject *subject)
+{
+    const struct lineup *lineup = &subject->lineup;
+    const struct registry *registry = subject->problems->registry;
+    const struct build *worst = find_worst(lineup);
+    if (worst == NULL || lineup_current(lineup) == NULL ||
+        !(subject->is_service || worst->standing == STANDING_REJECTED ||
+          type_is_guarded(registry, subject->name, lineup))) {
+        return;
+    }
+    const uint32_t missing = shares_silos_missing(lineup), share = shares_unproven(lineup);
+    struct problem problem = begin_problem(subject, PROBLEM_KIND_UNPROVEN_BUILD_SERVES, SEVERITY_CRITICAL);
+    struct census census = {.subject = subject};
+    char others[64] = "", actors[96];
+    lineup_visit_silos(registry, subject->record, worst, count_silo, &census);
+    problem.silos = census.silos;
+    if (share > worst->basis_points) {
+        (void)utf8_format(others, sizeof others, "%ss that are not proven, such as ", subject->noun);
+    }
+    problems_add(subject->problems, &problem,
+                 "%g%% of the actors of \"%s\" stay on %sthe %s %s %s%s, because proven %ss have too few silos: "
+                 "start %" PRIu32 " more of %s %s, and the tracker gives it these actors by itself",
+                 (share > worst->basis_points ? share : worst->basis_points) / 100.0, UTF8_SHORT(subject->name), others,
+                 worst->standing == STANDING_REJECTED ? "rejected" : "untried", subject->noun,
+                 UTF8_SHORT(name_build(subject, worst)), describe_actors(actors, sizeof actors, &census), subject->noun,
+                 missing > 0 ? missing : 1, subject->noun, UTF8_SHORT(name_build(subject, lineup->builds)));
+}
+
+/* While a rejected build has a share, the actors need its silos, so nobody should drain them. */
+static void find_rejected_silos(const struct subject *subject, const struct build *build)
+{
+    struct census census = {.subject = subject};
+    char actors[96];
+    if (build->standing != STANDING_REJECTED || build->basis_points > 0) {
+        return;
+    }
+    lineup_visit_silos(subject->problems->registry, subject->record, build, count_silo_to_drain, &census);
+    if (census.silos.count == 0) {
+        return;
+    }
+    struct problem problem = begin_problem(subject, PROBLEM_KIND_REJECTED_BUILD_RUNS,
+                                           census.actors > 0 ? SEVERITY_WARNING : SEVERITY_NOTICE);
+    problem.silos = census.silos;
+    problem.command = problem_silos_advice(&census.silos, "silo drain");
+    problems_add(subject->problems, &problem,
+                 "the rejected %s %s of \"%s\" has no share of the actors, but still runs%s; actors may stay there "
+                 "until you drain or replace these silos",
+                 subject->noun, UTF8_SHORT(name_build(subject, build)), UTF8_SHORT(subject->name),
+                 describe_actors(actors, sizeof actors, &census));
+}
+
+/* Whether silos of the build are held, and nothing will let them in. Other untried versions of a type may be another deployment. */
+static bool is_left_held(const struct lineup *lineup, const struct build *build, bool is_service)
+{
+    if (build->standing == STANDING_PROVEN || lineup_is_target(lineup, build) ||
+        build->silos.living == build->silos.ready) {
+        return false;
+    }
+    if (build->standing == STANDING_REJECTED) {
+        return true;
+    }
+    const bool is_irreplaceable = lineup->rollout.state == ROLLOUT_STATE_PAUSED || lineup->rollout.is_one_way;
+    return lineup_is_open(lineup) ? build->left_us == 0 && is_irreplaceable
+                                  : !build_starts(build, lineup) && (is_service || build_was_given_up(build));
+}
+
+void problems_of_held(struct problems *problems, const rollout_message *rollout, bool counts_rejected)
+{
+    const bool is_service = rollout_has_service(rollout);
+    const struct rollout_words words = rollout_words(rollout, rollout->actor_types[0]);
+    const struct build *held = NULL;
+    struct lineup lineup;
+    uint64_t target, from;
+    if (!(is_service || rollout->automatic) ||
+        !registry_rollout_lineup(&lineup, problems->registry, rollout, 0, &target, &from)) {
+        return;
+    }
+    for (const struct build *build = lineup.builds; build < lineup.builds + lineup.count; build++) {
+        if ((counts_rejected || build->standing != STANDING_REJECTED) && is_left_held(&lineup, build, is_service) &&
+            (held == NULL || build->started_us > held->started_us)) {
+            held = build;
+        }
+    }
+    if (held == NULL) {
+        return;
+    }
+    const qvt_slice owner = qvt_slice_text(words.owner), name = loads_build_name(held, is_service);
+    struct problem problem = {.kind = PROBLEM_KIND_BUILD_HELD, .severity = SEVERITY_WARNING, .subject = owner};
+    const bool is_rejected = held->standing == STANDING_REJECTED;
+    const char *way_out = "the open rollout is one-way, so complete it or roll it back first";
+    if (held->lacks_states) {
+        way_out = "replace them, because they cannot read the saved states";
+    } else if (!lineup.rollout.is_one_way) {
+        way_out = is_rejected ? "replace them, or start a rollout only if it was good after all"
+                              : "a rollout would let them in";
+        problem.command = (struct advice){"rollout start", .arguments = {owner, name},
+                                          .flag = lineup_is_open(&lineup) ? "--replace" : NULL};
+    }
+    problems_add(problems, &problem, "silos of the %s %s %s of \"%s\" fail the readiness check; %s",
+                 is_rejected ? "rejected" : "untried", words.noun, UTF8_SHORT(name), UTF8_SHORT(owner), way_out);
+}
+
+/* ---- services ---- */
+
+static void find_overload(const struct subject *subject, const struct build *build)
+{
+    const double load = shares_load(&subject->lineup, build);
+    if (build->standing == STANDING_PROVEN && load > subject->lineup.max_load * 1.01) {
+        const struct problem problem = begin_problem(subject, PROBLEM_KIND_BUILD_LACKS_SILOS, SEVERITY_WARNING);
+        problems_add(subject->problems, &problem,
+                     "each silo of build %s of \"%s\" gets %.1f times its even share: start more of them",
+                     UTF8_SHORT(service_build_name(build)), UTF8_SHORT(subject->name), load);
+    }
+}
+
+/* The command names the build that started last. */
+static void find_damping(const struct subject *subject)
+{
+    const struct lineup *lineup = &subject->lineup;
+    const int64_t left_us = service_damped_until_us(subject->problems->registry, image_message(subject->record)) -
+                            subject->problems->wall_us;
+    const struct build *newest = NULL;
+    if (left_us <= 0) {
+        return;
+    }
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        if (build->standing == STANDING_UNTRIED && !lineup_is_target(lineup, build) && build->silos.living > 0 &&
+            (newest == NULL || build->started_us > newest->started_us)) {
+            newest = build;
+        }
+    }
+    struct problem problem = begin_problem(subject, PROBLEM_KIND_TOO_MANY_BUILDS, SEVERITY_WARNING);
+    if (newest != NULL) {
+        problem.command = (struct advice){"rollout start", .arguments = {subject->name, service_build_name(newest)},
+                                          .flag = "--replace"};
+    }
+    problems_add(subject->problems, &problem,
+                 "new builds have replaced the rollout of \"%s\" three times within a minute, so none starts by itself "
+                 "for %" PRId64 " s. Each silo may have a build id of its own by mistake; if not, start one by hand",
+                 UTF8_SHORT(subject->name), left_us / 1000000 + 1);
+}
+
+/* Two deployments may have one name by mistake. */
+static void find_left_over(const struct subject *subject)
+{
+    const struct lineup *lineup = &subject->lineup;
+    const struct build *current = lineup_current(lineup);
+    if (current == NULL || lineup_is_open(lineup) || lineup->is_settling ||
+        subject->problems->wall_us - current->left_us < LEFT_OVER_US) {
+        return;
+    }
+    for (const struct build *build = current + 1; build < lineup->builds + lineup->count; build++) {
+        if (build->silos.living > 0 && build->standing != STANDING_REJECTED) {
+            const struct problem problem = begin_problem(subject, PROBLEM_KIND_BUILD_LEFT_OVER, SEVERITY_WARNING);
+            problems_add(subject->problems, &problem,
+                         "service \"%s\" still has %" PRIu32 " silos of the earlier build %s beside the current one, "
+                         "%s. If these are two deployments, give each its own service",
+                         UTF8_SHORT(subject->name), build->silos.living, UTF8_SHORT(service_build_name(build)),
+                         UTF8_SHORT(service_build_name(current)));
+            return;
+        }
+    }
+}
+
+/* `qvtctl store upgrade` talks to Redis itself, and the tracker must not tell its address. So the text only names the command. */
+void problems_of_format(struct problems *problems)
+{
+    size_t cursor = 0;
+    const struct registry_silo *silo = replica_format(problems->cluster->replica) >= RECORD_FORMAT_SERVICES
+                                           ? NULL
+                                           : registry_next_unrecorded(problems->registry, &cursor);
+    if (silo != NULL) {
+        const struct problem problem = {.kind = PROBLEM_KIND_SERVICE_UNGUARDED,
+                                        .severity = SEVERITY_WARNING,
+                                        .subject = silo_view_build(silo).service};
+        problems_add(problems, &problem,
+                     "services such as \"%s\" have no effect, so their builds are not guarded: when every qvtd of the "
+                     "cluster is new enough, raise the format of your Redis with qvtctl store upgrade",
+                     UTF8_SHORT(problem.subject));
+    }
+}
+
+static void find_held_back_services(struct problems *problems)
+{
+    const struct registry_silo *silo;
+    for (size_t cursor = 0; (silo = registry_next_unrecorded(problems->registry, &cursor)) != NULL;) {
+        if (registry_holds_service_back(problems->registry, silo)) {
+            const struct problem problem = {.kind = PROBLEM_KIND_SERVICE_UNGUARDED,
+                                            .severity = SEVERITY_WARNING,
+                                            .subject = silo_view_build(silo).service};
+            problems_add(problems, &problem,
+                         "the service \"%s\" has no effect while silos with its types run an Orleans package that "
+                         "knows no services",
+                         UTF8_SHORT(problem.subject));
+        }
+    }
+}
+
+/* ---- actor types ---- */
+
+static void find_short_version(const struct subject *subject)
+{
+    struct problems *problems = subject->problems;
+    const struct registry_type_state *state = registry_type_state(problems->registry, subject->name);
+    const struct placement_state *placement = &state->placement;
+    if (placement->current == NULL) {
+        return;
+    }
+    const struct type_need need = type_need_of_current(problems->registry, state);
+    const struct problem problem = begin_problem(subject, PROBLEM_KIND_BUILD_LACKS_SILOS, SEVERITY_WARNING);
+    bool has_actors = !placement_has_rollout(placement) || placement->basis_points < ROLLOUT_BASIS_POINTS_ALL;
+    if (has_actors && need.offered == 0) {
+        problems_add(problems, &problem,
+                     "no silo offers version %s of \"%s\", so its actors go to other versions if there are any: start "
+                     "silos with it",
+                     UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type));
+    } else if (placement->rollout == PLACEMENT_OVERFLOW || placement->overflows) {
+        problems_add(problems, &problem,
+                     "version %s of \"%s\" has %" PRIu32 " of the %" PRIu32 " silos that its actors need, so version "
+                     "%s takes %g%% of them without a rollout: start the missing silos, or start a rollout",
+                     UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type), need.offered, need.needed,
+                     UTF8_SHORT(state->target_version), placement->basis_points / 100.0);
+    } else if (need.is_short) {
+        problems_add(problems, &problem,
+                     "version %s of \"%s\" has %" PRIu32 " of the %" PRIu32
+                     " silos that its actors need: start the missing ones",
+                     UTF8_SHORT(state->current_version), UTF8_SHORT(state->actor_type), need.offered, need.needed);
+    }
+}
+
+/* ---- both ---- */
+
+/* skips_unused: a type without offered silos is no problem here. types.c names it, unless it is retired. */
+static void search_lineup(struct problems *problems, const struct image *record, bool skips_unused)
+{
+    struct subject subject;
+    subject.problems = problems;
+    subject.record = record;
+    subject.name = image_key(record);
+    subject.is_service = image_kind(record) == RECORD_KIND_SERVICE;
+    subject.noun = subject.is_service ? "build" : "version";
+    loads_read_lineup(&subject.lineup, problems->cluster, record);
+    find_unproven(&subject);
+    for (uint32_t i = 0; i < subject.lineup.count; i++) {
+        find_rejected_silos(&subject, &subject.lineup.builds[i]);
+        if (subject.is_service) {
+            find_overload(&subject, &subject.lineup.builds[i]);
+        }
+    }
+    if (subject.is_service) {
+        find_damping(&subject);
+        find_left_over(&subject);
+    } else if (!skips_unused || subject.lineup.size > 0) {
+        find_short_version(&subject);
+    }
+}
+
+void problems_of_lineup(struct problems *problems, const struct image *record)
+{
+    search_lineup(problems, record, false);
+}
+
+static void search_records(struct problems *problems, uint32_t kind)
+{
+    const struct image *record = registry_first_of_kind(problems->registry, kind);
+    for (; record != NULL; record = registry_next_of_kind(problems->registry, record)) {
+        search_lineup(problems, record, true);
+    }
+}
+
+void problems_of_builds(struct problems *problems)
+{
+    search_records(problems, RECORD_KIND_SERVICE);
+    search_records(problems, RECORD_KIND_ACTOR_TYPE);
+    find_held_back_services(problems);
+    problems_of_format(problems);
+}

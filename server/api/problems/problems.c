@@ -1,0 +1,210 @@
+/* Collects the problems that the other files of this folder find, and encodes or counts them. */
+#include "server/api/problems/problems.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+#include "base/utf8.h"
+#include "server/api/problems/counts.h"
+
+/* An answer has at most so many problems of one kind and severity. It has fewer if long names fill so many bytes. */
+#define LISTED_MAX 100u
+#define LISTED_BYTES_MAX 65536u
+
+#define TEXT_MAX 2048u
+#define RECENT_US INT64_C(3600000000)
+
+/* Whether a kind is among the `warnings` of answers, and which command its sentence names there. */
+enum warning { NO_WARNING, WARNING_WITH_COMMAND, WARNING_WITH_DETAILS };
+
+static const enum warning WARNINGS[PROBLEM_KINDS] = {
+    [PROBLEM_KIND_UNPROVEN_BUILD_SERVES] = WARNING_WITH_COMMAND,
+    [PROBLEM_KIND_ROLLOUT_FROZEN] = WARNING_WITH_DETAILS,
+    [PROBLEM_KIND_ROLLOUT_STALLED] = WARNING_WITH_DETAILS,
+    [PROBLEM_KIND_BUILD_LACKS_SILOS] = WARNING_WITH_COMMAND,
+    [PROBLEM_KIND_BUILD_HELD] = WARNING_WITH_COMMAND,
+    [PROBLEM_KIND_BUILD_LEFT_OVER] = WARNING_WITH_COMMAND,
+    [PROBLEM_KIND_TOO_MANY_BUILDS] = WARNING_WITH_COMMAND,
+    [PROBLEM_KIND_SERVICE_UNGUARDED] = WARNING_WITH_COMMAND,
+    [PROBLEM_KIND_CALLERS_UNSERVED] = WARNING_WITH_DETAILS,
+    [PROBLEM_KIND_TOO_MANY_QUESTIONS] = WARNING_WITH_DETAILS,
+    [PROBLEM_KIND_SILO_CONTESTED] = WARNING_WITH_COMMAND,
+    [PROBLEM_KIND_DRAIN_STUCK] = WARNING_WITH_COMMAND,
+};
+
+/* ---- one problem ---- */
+
+void problem_silos_add(struct problem_silos *silos, const struct registry_silo *silo)
+{
+    if (silos->count < ADVICE_ARGUMENTS_MAX) {
+        silos->ids[silos->count] = silo->id;
+    }
+    silos->count++;
+}
+
+struct advice problem_silos_advice(const struct problem_silos *silos, const char *words)
+{
+    struct advice advice = {.words = words};
+    memcpy(advice.arguments, silos->ids, sizeof advice.arguments);
+    return advice;
+}
+
+bool problems_is_recent(const struct problems *problems, int64_t wall_us)
+{
+    return wall_us != 0 && problems->wall_us - wall_us < RECENT_US;
+}
+
+static void encode_advice(struct encoder *encoder, uint32_t field, const struct advice *advice, const char *cluster)
+{
+    if (advice->words != NULL) {
+        size_t offset = encode_begin(encoder);
+        advice_append(encoder, advice, cluster);
+        encode_end(encoder, field, offset);
+    }
+}
+
+static void encode_problem(struct encoder *encoder, const struct problem *problem, const char *text,
+                           const char *cluster)
+{
+    size_t offset = encode_begin(encoder);
+    encode_uint(encoder, PROBLEM_FIELD_KIND, problem->kind);
+    encode_uint(encoder, PROBLEM_FIELD_SEVERITY, problem->severity);
+    encode_bytes(encoder, PROBLEM_FIELD_SUBJECT, problem->subject);
+    encode_bytes(encoder, PROBLEM_FIELD_TEXT, qvt_slice_text(text));
+    encode_advice(encoder, PROBLEM_FIELD_COMMAND, &problem->command, cluster);
+    encode_advice(encoder, PROBLEM_FIELD_DETAILS_COMMAND, &problem->details, cluster);
+    encode_uint(encoder, PROBLEM_FIELD_ROLLOUT, problem->rollout);
+    for (size_t i = 0; i < ADVICE_ARGUMENTS_MAX; i++) {
+        encode_bytes(encoder, PROBLEM_FIELD_SILO_IDS, problem->silos.ids[i]);
+    }
+    encode_end(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_PROBLEMS, offset);
+}
+
+static void encode_warning(const struct problems *problems, const struct problem *problem, const char *text)
+{
+    const bool has_details = WARNINGS[problem->kind] == WARNING_WITH_DETAILS;
+    const struct advice *advice = has_details ? &problem->details : &problem->command;
+    struct encoder *encoder = problems->encoder;
+    size_t offset = encode_begin(encoder);
+    encode_note(encoder, buf_append_text(encoder->out, text));
+    if (advice->words != NULL) {
+        advice_append_within(encoder, has_details ? "; see " : ": ", advice, problems->cluster->name, "");
+    }
+    encode_end(encoder, problems->warnings_field, offset);
+}
+
+/* If only warnings are wanted, the caller limits how many services or types it searches. */
+void problems_add(struct problems *problems, const struct problem *problem, const char *format, ...)
+{
+    const uint32_t count = ++problems->counts[problem->severity][problem->kind];
+    const bool warns = problems->warnings_field != 0 && WARNINGS[problem->kind] != NO_WARNING;
+    struct encoder list = {.out = problems->lists == NULL ? NULL : &problems->lists[problem->severity][problem->kind]};
+    if (list.out == NULL ? !warns : count > LISTED_MAX || list.out->len >= LISTED_BYTES_MAX) {
+        return;
+    }
+    char text[TEXT_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)utf8_vformat(text, sizeof text, format, arguments);
+    va_end(arguments);
+    if (warns) {
+        encode_warning(problems, problem, text);
+    }
+    if (list.out != NULL) {
+        encode_problem(&list, problem, text, problems->cluster->name);
+        encode_note(problems->encoder, list.status);
+    }
+}
+
+/* ---- all problems ---- */
+
+struct problems problems_as_warnings(const struct cluster *cluster, struct encoder *encoder, uint32_t field)
+{
+    return (struct problems){.cluster = cluster,
+                             .registry = replica_registry(cluster->replica),
+                             .wall_us = store_wall_us(cluster->service->options.store),
+                             .encoder = encoder,
+                             .warnings_field = field};
+}
+
+static void find_silent_store(struct problems *problems)
+{
+    const struct replica *replica = problems->cluster->replica;
+    const bool is_silent = replica_expiry_delay(replica).reason == EXPIRY_DELAY_STORE_SILENT;
+    if (is_silent || replica_age_ms(replica) > 0) {
+        const struct problem problem = {.kind = PROBLEM_KIND_STORE_SILENT,
+                                        .severity = is_silent ? SEVERITY_CRITICAL : SEVERITY_WARNING,
+                                        .subject = qvt_slice_text(problems->cluster->name)};
+        problems_add(
+            problems, &problem, "%s",
+            is_silent
+                ? "the store is out of reach, so finds go on and no silo expires, but nothing can be changed: read "
+                  "the log of qvtd, and repair the store or the way to it"
+                : "the store has lost data, so finds use the last known silos until these have registered again");
+    }
+}
+
+static void find_all(struct problems *problems)
+{
+    find_silent_store(problems);
+    problems_of_builds(problems);
+    problems_of_rollouts(problems);
+    problems_of_silos(problems);
+    problems_of_types(problems);
+}
+
+static void encode_count(struct encoder *encoder, unsigned severity, unsigned kind, uint32_t count)
+{
+    size_t offset = encode_begin(encoder);
+    encode_uint(encoder, PROBLEM_COUNT_FIELD_KIND, kind);
+    encode_uint(encoder, PROBLEM_COUNT_FIELD_SEVERITY, severity);
+    encode_uint(encoder, PROBLEM_COUNT_FIELD_PROBLEMS, count);
+    encode_end(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_PROBLEM_COUNTS, offset);
+}
+
+void problems_encode_status(struct encoder *encoder, const struct cluster *cluster)
+{
+    struct buf lists[PROBLEM_SEVERITIES][PROBLEM_KINDS] = {{BUF_INIT}};
+    struct problems problems = problems_as_warnings(cluster, encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_WARNINGS);
+    problems.lists = lists;
+    find_all(&problems);
+    for (unsigned severity = SEVERITY_CRITICAL; severity >= SEVERITY_NOTICE; severity--) {
+        for (unsigned kind = 0; kind < PROBLEM_KINDS; kind++) {
+            if (problems.counts[severity][kind] > 0) {
+                encode_note(encoder, buf_append_slice(encoder->out, buf_slice(&lists[severity][kind])));
+                encode_count(encoder, severity, kind, problems.counts[severity][kind]);
+                buf_deinit(&lists[severity][kind]);
+            }
+        }
+    }
+}
+
+static const char *name_kind(unsigned kind)
+{
+    return protobuf_c_enum_descriptor_get_value(&quark__version__v1__problem_kind__descriptor, (int)kind)->name +
+           strlen("PROBLEM_KIND_");
+}
+
+qvt_status problem_counts_each(const struct service *service,
+                               void (*visit)(void *data, const struct problem_count *count), void *data)
+{
+    static const char *const SEVERITIES[PROBLEM_SEVERITIES] = {
+        [SEVERITY_NOTICE] = "notice", [SEVERITY_WARNING] = "warning", [SEVERITY_CRITICAL] = "critical"};
+    struct encoder failures = {.out = NULL};
+    for (size_t i = 0; i < service->cluster_count; i++) {
+        const struct cluster *cluster = service->clusters[i];
+        struct problems problems = problems_as_warnings(cluster, &failures, 0);
+        if (replica_ready(cluster->replica, NULL) == QVT_OK) {
+            find_all(&problems);
+        }
+        for (unsigned severity = SEVERITY_CRITICAL; severity >= SEVERITY_NOTICE; severity--) {
+            for (unsigned kind = 0; kind < PROBLEM_KINDS; kind++) {
+                const uint32_t count = problems.counts[severity][kind];
+                if (count > 0) {
+                    visit(data, &(struct problem_count){cluster->name, name_kind(kind), SEVERITIES[severity], count});
+                }
+            }
+        }
+    }
+    return failures.status;
+}

@@ -1,0 +1,84 @@
+/* The problems of a cluster: what an operator should know, and the command that ends it.
+ *
+ * Nothing is stored. The other files of this folder read the mirror, and call problems_add for each problem that they find. The status
+ * lists the problems, /metrics counts them, and other answers have some of them as warnings. */
+#ifndef QVT_SERVER_API_PROBLEMS_PROBLEMS_H
+#define QVT_SERVER_API_PROBLEMS_PROBLEMS_H
+
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/mirror/lineup.h"
+#include "server/api/advice.h"
+#include "server/api/api_impl.h"
+
+enum { PROBLEM_KINDS = PROBLEM_KIND_ARRAY_SIZE, PROBLEM_SEVERITIES = SEVERITY_ARRAY_SIZE };
+
+/* Some silos. Start from all zero. */
+struct problem_silos {
+    uint32_t count;
+    qvt_slice ids[ADVICE_ARGUMENTS_MAX]; /* of the first ones */
+};
+
+void problem_silos_add(struct problem_silos *silos, const struct registry_silo *silo);
+
+/* The command with these words for the first of the silos. */
+struct advice problem_silos_advice(const struct problem_silos *silos, const char *words);
+
+/* The contract's Problem, without its text. Everything is borrowed. */
+struct problem {
+    enum proto_problem_kind kind;
+    enum proto_severity severity;
+    qvt_slice subject;
+    uint64_t rollout;
+    struct problem_silos silos;
+    struct advice command;
+    struct advice details;
+};
+
+/* One search for problems. Without memory, the encoder fails. */
+struct problems {
+    const struct cluster *cluster;
+    const struct registry *registry;
+    int64_t wall_us;
+    struct encoder *encoder;
+    uint32_t warnings_field;            /* the encoder gets the warnings in this field; 0: it gets none */
+    struct buf (*lists)[PROBLEM_KINDS]; /* the encoded problems of each severity and kind; NULL: nobody wants them */
+    uint32_t counts[PROBLEM_SEVERITIES][PROBLEM_KINDS];
+};
+
+/* Begins a search that only appends warnings to an answer. */
+struct problems problems_as_warnings(const struct cluster *cluster, struct encoder *encoder, uint32_t field);
+
+/* The text is formatted as by printf. It says what is wrong and what to do, and has no command in it. */
+void problems_add(struct problems *problems, const struct problem *problem, const char *format, ...) QVT_PRINTF(3, 4);
+
+/* Whether that time of the wall clock was in the last hour. Problems that are over are shown for so long. */
+bool problems_is_recent(const struct problems *problems, int64_t wall_us);
+
+/* Appends all problems, their counts and their warnings as fields of GetClusterStatusResponse. */
+void problems_encode_status(struct encoder *encoder, const struct cluster *cluster);
+
+/* ---- builds.c ---- */
+
+/* Finds the problems with the builds of all services, and with the versions of all actor types. */
+void problems_of_builds(struct problems *problems);
+
+/* The same for one service, or for the state of one actor type. */
+void problems_of_lineup(struct problems *problems, const struct image *record);
+
+/* Finds silos that are held, and that nothing will let in. They belong to the rollout's service or first type. */
+void problems_of_held(struct problems *problems, const rollout_message *rollout, bool counts_rejected);
+
+/* Finds services that have no effect, because the format of the store allows none. */
+void problems_of_format(struct problems *problems);
+
+/* ---- rollouts.c, types.c and silos.c ---- */
+
+void problems_of_rollouts(struct problems *problems);
+
+/* Finds the problems of actor types, of their callers and of their homes. */
+void problems_of_types(struct problems *problems);
+
+/* Finds the problems of silos, of their zones and of their expiry. */
+void problems_of_silos(struct problems *problems);
+
+#endif

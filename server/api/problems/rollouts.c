@@ -1,0 +1,221 @@
+/* The problems of rollouts: those that stand still, those with a finding or a crash, and those that were just rolled back. */
+#include <inttypes.h>
+
+#include "base/utf8.h"
+#include "server/api/loads.h"
+#include "server/api/methods/rollout_wait.h"
+#include "server/api/problems/problems.h"
+
+#define PART_MAX 640u
+
+/* A rollout, and what its problems call it. */
+struct subject {
+    struct problems *problems;
+    const rollout_message *rollout;
+    struct rollout_words words;
+    char title[PART_MAX];
+};
+
+static struct problem begin_problem(const struct subject *subject, enum proto_problem_kind kind,
+                                    enum proto_severity severity)
+{
+    const qvt_slice owner = qvt_slice_text(subject->words.owner);
+    return (struct problem){.kind = kind,
+                            .severity = severity,
+                            .subject = owner,
+                            .rollout = subject->rollout->number,
+                            .details = {"rollout status", .arguments = {owner}}};
+}
+
+/* The command names the target, so it does not hit a later rollout if somebody runs it late. */
+static struct advice advise_control(const struct subject *subject, const char *words)
+{
+    return (struct advice){words, .arguments = {qvt_slice_text(subject->words.owner)}, .flag = "--version",
+                           .value = qvt_slice_text(subject->words.target)};
+}
+
+/* ---- findings ---- */
+
+static double percent_of(const Quark__Version__V1__ComparedCalls *calls, bool is_slow)
+{
+    return calls == NULL || calls->calls == 0
+               ? 0
+               : 100.0 * (double)(is_slow ? calls->slow : calls->failed) / (double)calls->calls;
+}
+
+static void describe_calls(char out[PART_MAX], const char *actor_type, const comparison_message *finding)
+{
+    const bool is_slow = (int)finding->verdict == COMPARISON_SLOWER;
+    char what[48] = "failed";
+    if (is_slow) {
+        (void)utf8_format(what, sizeof what, "took over %" PRIu64 " ms", finding->slow_above_ms);
+    }
+    (void)utf8_append(out, PART_MAX, "%.3g%% of its calls of \"%s\" %s, against %.3g%% of the others",
+                      percent_of(finding->target, is_slow), UTF8_SHORT_TEXT(actor_type), what,
+                      percent_of(finding->current, is_slow));
+}
+
+/* Writes why the rollout was stopped, in brackets behind a blank. It writes nothing if the record does not say. */
+static const char *describe_decision(char out[PART_MAX], const rollout_message *rollout)
+{
+    const comparison_message *decision = rollout->decision;
+    out[0] = '\0';
+    if (rollout->reason[0] != '\0') {
+        (void)utf8_format(out, PART_MAX, " (%s)", UTF8_SHORT_TEXT(rollout->reason));
+    } else if (decision != NULL && (int)decision->verdict == COMPARISON_CRASHES && rollout->crashes != NULL) {
+        (void)utf8_format(out, PART_MAX, " (its silos crash, last \"%s\")", UTF8_SHORT_TEXT(rollout->crashes->silo_id));
+    } else if (decision != NULL && (int)decision->verdict != COMPARISON_STOPPED) {
+        (void)utf8_format(out, PART_MAX, " (");
+        describe_calls(out, decision->actor_type, decision);
+        (void)utf8_append(out, PART_MAX, ")");
+    }
+    return out;
+}
+
+static void add_rolled_back(const struct subject *subject)
+{
+    const rollout_message *rollout = subject->rollout;
+    const bool has_finding = rollout->decision != NULL && !rollout->undone;
+    const struct problem problem =
+        begin_problem(subject, PROBLEM_KIND_ROLLOUT_ROLLED_BACK, has_finding ? SEVERITY_WARNING : SEVERITY_NOTICE);
+    char why[PART_MAX], effect[LOADS_EFFECT_MAX];
+    loads_describe(effect, subject->problems->cluster, rollout);
+    problems_add(subject->problems, &problem, "%s was rolled back%s; %s", subject->title,
+                 describe_decision(why, rollout), effect);
+}
+
+/* Nobody is advised to roll a one-way rollout back. */
+static void add_frozen(const struct subject *subject)
+{
+    struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_FROZEN, SEVERITY_CRITICAL);
+    char why[PART_MAX], effect[LOADS_EFFECT_MAX];
+    const bool is_one_way = subject->rollout->one_way;
+    problem.command = advise_control(subject, is_one_way ? NULL : "rollout rollback");
+    loads_describe(effect, subject->problems->cluster, subject->rollout);
+    problems_add(subject->problems, &problem, "%s is frozen%s; %s. %s, unless the %s is not the cause", subject->title,
+                 describe_decision(why, subject->rollout), effect,
+                 is_one_way ? "It is one-way, so a rollback may strand actors: release a fix" : "Roll it back",
+                 subject->words.noun);
+}
+
+static void find_suspicion(const struct subject *subject)
+{
+    for (size_t i = 0; i < subject->rollout->n_actor_types; i++) {
+        const rollout_type_message *type = subject->rollout->actor_types[i];
+        if (type->suspicion != NULL) {
+            const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_SUSPECTED, SEVERITY_NOTICE);
+            char calls[PART_MAX] = "";
+            describe_calls(calls, type->actor_type, type->suspicion);
+            problems_add(subject->problems, &problem,
+                         "%s is under suspicion (%s), and waits until fresh calls confirm this or clear it",
+                         subject->title, calls);
+            return;
+        }
+    }
+}
+
+static void find_crash(const struct subject *subject)
+{
+    const Quark__Version__V1__Crashes *crashes = subject->rollout->crashes;
+    if (crashes != NULL && crashes->count > crashes->accepted) {
+        struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_HAD_CRASH, SEVERITY_WARNING);
+        problem.silos = (struct problem_silos){1, {qvt_slice_text(crashes->silo_id)}};
+        problems_add(subject->problems, &problem,
+                     "%s has had %" PRIu32 " %s of its silos, against %" PRIu32 " of the others: read the log of silo "
+                     "\"%s\", which crashed last",
+                     subject->title, crashes->count, crashes->count == 1 ? "crash" : "crashes",
+                     rollout_read_crashes(subject->rollout->current_crashes).count, UTF8_SHORT_TEXT(crashes->silo_id));
+    }
+}
+
+/* ---- waits ---- */
+
+static void add_paused(const struct subject *subject)
+{
+    struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_PAUSED, SEVERITY_NOTICE);
+    problem.command = advise_control(subject, "rollout resume");
+    problems_add(subject->problems, &problem, "%s is paused until you resume it", subject->title);
+}
+
+static void add_wait(const struct subject *subject, const struct rollout_status *status)
+{
+    const struct rollout_plan *plan = &status->view.plan;
+    char wait[ROLLOUT_WAIT_TEXT_MAX];
+    rollout_wait_describe(wait, subject->rollout, &status->view);
+    if (status->is_stalled) {
+        const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_STALLED, SEVERITY_WARNING);
+        problems_add(subject->problems, &problem, "%s is stalled; it waits for %s", subject->title, wait);
+    } else if (plan->waits_for == ROLLOUT_WAITS_FOR_APPROVAL) {
+        struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_NEEDS_APPROVAL, SEVERITY_WARNING);
+        problem.command = advise_control(subject, "rollout approve");
+        problems_add(subject->problems, &problem,
+                     "%s waits for approval in the step of %g%%: compare the %ss, and then approve it or roll it back",
+                     subject->title, rollout_basis_points(subject->rollout) / 100.0, subject->words.noun);
+    } else if (plan->waits_for == ROLLOUT_WAITS_FOR_SILOS) {
+        const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_LACKS_SILOS, SEVERITY_WARNING);
+        problems_add(subject->problems, &problem, "%s waits for %s", subject->title, wait);
+    } else if (plan->waits_for == ROLLOUT_WAITS_FOR_RECOVERY) {
+        const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_SUSPECTED, SEVERITY_WARNING);
+        problems_add(subject->problems, &problem, "%s waits for %s", subject->title, wait);
+    }
+    /* If both sides fail, the numbers of the suspicion would blame the target alone. */
+    if (plan->waits_for != ROLLOUT_WAITS_FOR_RECOVERY) {
+        find_suspicion(subject);
+    }
+}
+
+static void find_wait(const struct subject *subject)
+{
+    struct rollout_status status;
+    qvt_status result =
+        rollouts_status(upgrade_rollouts(subject->problems->cluster->upgrade), subject->rollout, &status);
+    if (result == QVT_OK) {
+        add_wait(subject, &status);
+    }
+    rollout_view_deinit(&status.view);
+    encode_note(subject->problems->encoder, result == QVT_NO_MEMORY ? result : QVT_OK);
+}
+
+/* ---- all rollouts ---- */
+
+static void search_rollout(struct problems *problems, const rollout_message *rollout)
+{
+    const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
+    struct subject subject = {problems, rollout, rollout_words(rollout, rollout->actor_types[0]), ""};
+    (void)utf8_format(subject.title, PART_MAX, "rollout %" PRIu64 " of \"%s\" to %s %s", rollout->number,
+                      UTF8_SHORT_TEXT(subject.words.owner), subject.words.noun, UTF8_SHORT_TEXT(subject.words.target));
+    if (state == ROLLOUT_STATE_ROLLED_BACK && problems_is_recent(problems, timestamp_us(rollout->changed_at))) {
+        add_rolled_back(&subject);
+    } else if (state == ROLLOUT_STATE_FROZEN) {
+        add_frozen(&subject);
+    } else if (state == ROLLOUT_STATE_PAUSED) {
+        add_paused(&subject);
+        find_suspicion(&subject);
+    } else if (state == ROLLOUT_STATE_RUNNING) {
+        find_wait(&subject);
+    }
+    if (state == ROLLOUT_STATE_RUNNING || state == ROLLOUT_STATE_PAUSED) {
+        find_crash(&subject);
+    }
+    problems_of_held(problems, rollout, false);
+}
+
+/* Whether no later rollout of the same service or first type has followed. */
+static bool is_last_of_owner(const struct registry *registry, const struct image *image)
+{
+    const rollout_message *rollout = image_message(image);
+    return image == (rollout_has_service(rollout)
+                         ? registry_service_rollout(registry, qvt_slice_text(rollout->service))
+                         : registry_last_rollout(registry, qvt_slice_text(rollout->actor_types[0]->actor_type)));
+}
+
+void problems_of_rollouts(struct problems *problems)
+{
+    const struct registry *registry = problems->registry;
+    const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
+    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+        if (rollout_is_open(rollout_state_of(image)) || is_last_of_owner(registry, image)) {
+            search_rollout(problems, image_message(image));
+        }
+    }
+}

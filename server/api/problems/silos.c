@@ -1,0 +1,182 @@
+/* The problems of silos, of their zones and of their expiry. One walk over all silos finds them. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/utf8.h"
+#include "server/mirror/drain.h"
+#include "server/api/problems/problems.h"
+
+/* ---- one silo ---- */
+
+struct silo_problem {
+    enum proto_problem_kind kind;
+    enum proto_severity severity;
+    const char *command; /* its words; NULL: none */
+    const char *before;  /* the text before the silo's id */
+    const char *after;
+};
+
+static const struct silo_problem CRASHED = {
+    PROBLEM_KIND_SILO_CRASHED, SEVERITY_WARNING, NULL, "silo",
+    "crashed in the last hour, or lost the network for longer than its lease: read its log"};
+static const struct silo_problem SUSPECT = {
+    PROBLEM_KIND_SILO_SUSPECT, SEVERITY_CRITICAL, "silo unregister", "silo",
+    "misses heartbeats, so callers go elsewhere if they can: check its process and its network, and unregister it if "
+    "it is gone"};
+static const struct silo_problem CONTESTED = {PROBLEM_KIND_SILO_CONTESTED, SEVERITY_CRITICAL, NULL,
+                                              "two processes use the silo id",
+                                              "and end each other: give each an id of its own"};
+static const struct silo_problem DISPLACED = {
+    PROBLEM_KIND_SILO_DISPLACED, SEVERITY_WARNING, "silo unregister", "another silo has registered the address of",
+    "later: give each silo a port of its own, or unregister this one if it is gone"};
+static const struct silo_problem UNHEALTHY = {
+    PROBLEM_KIND_SILO_UNHEALTHY, SEVERITY_WARNING, "silo cordon", "silo",
+    "is unhealthy by its processor, memory and latency: add silos, or keep new actors away with a cordon"};
+static const struct silo_problem STUCK = {
+    PROBLEM_KIND_DRAIN_STUCK, SEVERITY_WARNING, "drain cancel", "the drain of silo",
+    "is stuck (TIMED_OUT): stop its process, or cancel the drain if the silo should stay"};
+static const struct silo_problem DRAINED = {PROBLEM_KIND_SILO_DRAINED, SEVERITY_NOTICE, NULL, "silo",
+                                            "is drained and empty: you may stop its process"};
+static const struct silo_problem CORDONED = {PROBLEM_KIND_SILO_CORDONED, SEVERITY_NOTICE, "silo uncordon", "silo",
+                                             "is cordoned, so new actors go elsewhere"};
+
+static void add_for_silo(struct problems *problems, const struct silo_problem *row, const struct registry_silo *silo)
+{
+    const struct problem problem = {.kind = row->kind,
+                                    .severity = row->severity,
+                                    .subject = silo->id,
+                                    .silos = {1, {silo->id}},
+                                    .command = {row->command, .arguments = {silo->id}},
+                                    .details = {"silo get", .arguments = {silo->id}}};
+    problems_add(problems, &problem, "%s \"%.*s\" %s", row->before, (int)silo->id.len, (const char *)silo->id.data,
+                 row->after);
+}
+
+static void find_drain(struct problems *problems, const struct registry_silo *silo)
+{
+    const struct registry_drain drain = registry_drain(problems->registry, silo->id);
+    if (drain_is_stuck(&drain, silo)) {
+        add_for_silo(problems, &STUCK, silo);
+    } else if (drain.phase == DRAIN_PHASE_EMPTY && drain.incarnation == silo->incarnation) {
+        add_for_silo(problems, &DRAINED, silo);
+    }
+}
+
+/* While expiry is paused, one problem stands for all suspect silos. They are added to `silent`. */
+static void search_living(struct problems *problems, const struct registry_silo *silo, struct problem_silos *silent)
+{
+    if (silo->displaced_by.len > 0) {
+        add_for_silo(problems, &DISPLACED, silo);
+    } else if (silo->suspect && registry_counts(problems->registry)->expiry_paused) {
+        problem_silos_add(silent, silo);
+    } else if (silo->suspect) {
+        add_for_silo(problems, &SUSPECT, silo);
+    }
+    if (silo->scheduling == SCHEDULING_DRAINING) {
+        find_drain(problems, silo);
+    } else if (silo->scheduling == SCHEDULING_CORDONED) {
+        add_for_silo(problems, &CORDONED, silo);
+    } else if (silo->unhealthy) {
+        add_for_silo(problems, &UNHEALTHY, silo);
+    }
+}
+
+static void add_expiry_pause(struct problems *problems, const struct problem_silos *silent)
+{
+    const struct problem problem = {.kind = PROBLEM_KIND_EXPIRY_PAUSED,
+                                    .severity = SEVERITY_CRITICAL,
+                                    .subject = qvt_slice_text(problems->cluster->name),
+                                    .silos = *silent,
+                                    .command = {.words = "expiry resume"},
+                                    .details = {.words = "silo list"}};
+    problems_add(problems, &problem,
+                 "expiry is paused, because too many silos fell silent at once, and %" PRIu32 " still %s: check the "
+                 "network, and resume expiry if the silos are really gone",
+                 silent->count, silent->count == 1 ? "is" : "are");
+}
+
+/* ---- zones ---- */
+
+struct zone {
+    qvt_slice id;
+    bool lives;
+    int64_t died_us; /* when its last silo died */
+    struct problem_silos dead;
+};
+
+static bool has_id(const void *zone, const void *id)
+{
+    return qvt_slice_equal(((const struct zone *)zone)->id, *(const qvt_slice *)id);
+}
+
+static struct zone *find_zone(const struct table *zones, qvt_slice id)
+{
+    return zones->count == 0 ? NULL : table_find(zones, table_hash(id, 0), has_id, &id);
+}
+
+static qvt_status note_death(struct table *zones, const struct registry_silo *silo)
+{
+    struct zone *zone = find_zone(zones, silo->zone_id);
+    if (zone == NULL) {
+        if (table_reserve(zones, 1) != QVT_OK || (zone = calloc(1, sizeof *zone)) == NULL) {
+            return QVT_NO_MEMORY;
+        }
+        zone->id = silo->zone_id;
+        table_add(zones, table_hash(zone->id, 0), zone);
+    }
+    zone->died_us = silo->dead_since_us > zone->died_us ? silo->dead_since_us : zone->died_us;
+    problem_silos_add(&zone->dead, silo);
+    return QVT_OK;
+}
+
+/* zones: those that have DEAD silos. The function frees them. */
+static void find_lost_zones(struct problems *problems, struct table *zones)
+{
+    const struct registry_silo *silo = registry_silo_after(problems->registry, qvt_slice_make(NULL, 0));
+    struct zone *zone;
+    for (size_t doubtful = zones->count; doubtful > 0 && silo != NULL; silo = registry_silo_next(silo)) {
+        if (silo_lives(silo) && (zone = find_zone(zones, silo->zone_id)) != NULL && !zone->lives) {
+            zone->lives = true;
+            doubtful--;
+        }
+    }
+    for (size_t cursor = 0; (zone = table_next(zones, &cursor)) != NULL; free(zone)) {
+        if (!zone->lives) {
+            const bool is_recent = problems_is_recent(problems, zone->died_us);
+            const struct problem problem = {.kind = PROBLEM_KIND_ZONE_LOST,
+                                            .severity = is_recent ? SEVERITY_WARNING : SEVERITY_NOTICE,
+                                            .subject = zone->id,
+                                            .silos = zone->dead};
+            problems_add(problems, &problem,
+                         "the zone \"%s\" has no living silo: start silos there, unless you have given it up",
+                         UTF8_SHORT(zone->id));
+        }
+    }
+    table_deinit(zones);
+}
+
+/* ---- all silos ---- */
+
+void problems_of_silos(struct problems *problems)
+{
+    const struct registry_silo *silo = registry_silo_after(problems->registry, qvt_slice_make(NULL, 0));
+    struct problem_silos silent = {.count = 0};
+    struct table zones = {.count = 0};
+    for (; silo != NULL; silo = registry_silo_next(silo)) {
+        if (problems_is_recent(problems, silo->crashed_at_us)) {
+            add_for_silo(problems, &CRASHED, silo);
+        }
+        if (silo_lives(silo)) {
+            search_living(problems, silo, &silent);
+        } else if (silo->zone_id.len > 0) {
+            encode_note(problems->encoder, note_death(&zones, silo));
+        }
+    }
+    for (size_t cursor = 0; (silo = conflicts_next_contested(problems->cluster, &cursor)) != NULL;) {
+        add_for_silo(problems, &CONTESTED, silo);
+    }
+    if (registry_counts(problems->registry)->expiry_paused) {
+        add_expiry_pause(problems, &silent);
+    }
+    find_lost_zones(problems, &zones);
+}

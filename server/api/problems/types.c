@@ -1,0 +1,264 @@
+/* The problems of actor types: no silo takes their actors, silos disagree on their contract, their callers get no silo, or their slots
+ * cannot move. */
+#include <inttypes.h>
+
+#include "base/utf8.h"
+#include "server/mirror/contracts.h"
+#include "server/mirror/homes.h"
+#include "server/mirror/version_facts.h"
+#include "server/api/find/demand.h"
+#include "server/api/problems/problems.h"
+#include "server/control/versions.h"
+
+static struct problem begin_problem(enum proto_problem_kind kind, enum proto_severity severity, const char *details,
+                                    qvt_slice actor_type)
+{
+    return (struct problem){
+        .kind = kind, .severity = severity, .subject = actor_type, .details = {details, .arguments = {actor_type}}};
+}
+
+/* ---- types without silos ---- */
+
+/* The living silos of a type that takes no actors. */
+struct closed_silos {
+    struct problem_silos all;
+    struct problem_silos kept_back; /* cordoned or staged */
+};
+
+static void note_closed(void *data, const struct registry_silo *silo)
+{
+    struct closed_silos *closed = data;
+    problem_silos_add(&closed->all, silo);
+    if (silo->scheduling == SCHEDULING_CORDONED || silo->scheduling == SCHEDULING_STAGED) {
+        problem_silos_add(&closed->kept_back, silo);
+    }
+}
+
+static void add_closed(struct problems *problems, qvt_slice actor_type)
+{
+    struct problem problem = begin_problem(PROBLEM_KIND_TYPE_CLOSED, SEVERITY_CRITICAL, "versions", actor_type);
+    struct closed_silos closed = {.all.count = 0};
+    registry_visit_type_silos(problems->registry, actor_type, note_closed, &closed);
+    problem.silos = closed.all;
+    if (closed.kept_back.count > 0) {
+        problem.command = (struct advice){"silo uncordon", .arguments = {closed.kept_back.ids[0]}};
+    }
+    problems_add(problems, &problem,
+                 "no silo takes new actors of \"%s\": start one with this type, uncordon one, or cancel its drain",
+                 UTF8_SHORT(actor_type));
+}
+
+/* If nobody has asked for a type, and its silos ended more than an hour ago, it was probably retired. */
+static void add_lost(struct problems *problems, const struct demand *demand, qvt_slice actor_type)
+{
+    const bool is_missed = demand_about(demand, actor_type)->count > 0 ||
+                           problems_is_recent(problems, registry_version_died_us(problems->registry, actor_type, NULL));
+    const struct problem problem =
+        begin_problem(PROBLEM_KIND_TYPE_LOST, is_missed ? SEVERITY_CRITICAL : SEVERITY_NOTICE, "versions", actor_type);
+    problems_add(problems, &problem, "no living silo has \"%s\": start one, unless you have retired the type",
+                 UTF8_SHORT(actor_type));
+}
+
+/* ---- contracts ---- */
+
+/* The silos whose contract differs from the usual one. */
+struct odd_silos {
+    struct problem_silos all;
+    struct problem_silos offered;
+    struct problem_silos cordoned;
+};
+
+static void note_odd(void *data, const struct registry_silo *silo)
+{
+    struct odd_silos *odd = data;
+    problem_silos_add(&odd->all, silo);
+    if (silo->scheduling != SCHEDULING_DRAINING) {
+        problem_silos_add(silo->scheduling == SCHEDULING_CORDONED ? &odd->cordoned : &odd->offered, silo);
+    }
+}
+
+/* In a tie, nobody knows which contract is the wrong one, so there is no command. */
+static void add_conflict(void *data, const struct contract_conflict *conflict)
+{
+    struct problem problem =
+        begin_problem(PROBLEM_KIND_CONTRACT_CONFLICT, SEVERITY_NOTICE, "versions", conflict->actor_type);
+    struct odd_silos odd = {.all.count = 0};
+    const char *advice = "replace that build before you offer the silo again";
+    contract_conflict_visit_odd(conflict, note_odd, &odd);
+    problem.silos = odd.all;
+    if (odd.offered.count > 0) {
+        problem.severity = SEVERITY_CRITICAL;
+        problem.command = problem_silos_advice(&odd.offered, conflict->is_tie ? NULL : "silo cordon");
+        advice = "cordon the silos of the wrong build, and then drain them";
+    } else if (odd.cordoned.count > 0) {
+        problem.severity = SEVERITY_WARNING;
+        problem.command = problem_silos_advice(&odd.cordoned, "silo drain");
+        advice = "a cordon keeps only new actors away, so drain the silos of that build";
+    }
+    problems_add(data, &problem,
+                 "two builds of \"%s\" have the version %s, because its contract is %016" PRIx64 " on %" PRIu32
+                 " %s, but another on silo \"%s\": %s",
+                 UTF8_SHORT(conflict->actor_type), UTF8_SHORT(conflict->version), conflict->usual_fingerprint,
+                 conflict->usual_silos, conflict->usual_silos == 1 ? "silo" : "silos", UTF8_SHORT(odd.all.ids[0]),
+                 advice);
+}
+
+/* ---- callers ---- */
+
+static void add_unserved(struct problems *problems, const struct caller_troubles *troubles)
+{
+    const struct demand_question *question = &troubles->last->asked->question;
+    const qvt_slice version = question->version.len > 0 ? question->version : question->range;
+    const struct problem problem = {.kind = PROBLEM_KIND_CALLERS_UNSERVED,
+                                    .severity = SEVERITY_CRITICAL,
+                                    .subject = question->actor_type,
+                                    .details = {"versions", .flag = "--unserved"}};
+    uint32_t count = 0;
+    for (size_t i = 0; i < sizeof troubles->unserved / sizeof troubles->unserved[0]; i++) {
+        count += troubles->unserved[i];
+    }
+    problems_add(problems, &problem,
+                 "%" PRIu32 " %s no silo; last, %s asked for \"%s\"%s%s (%s): start silos that can serve them, or "
+                 "change the policy",
+                 count, count == 1 ? "caller gets" : "callers get",
+                 troubles->last->name.len == 0 ? "a caller without a name" : UTF8_SHORT(troubles->last->name),
+                 UTF8_SHORT(question->actor_type), version.len == 0 ? "" : " ", UTF8_SHORT(version),
+                 versions_reason_name(troubles->last_reason));
+}
+
+static void search_callers(struct problems *problems, struct demand *demand)
+{
+    struct caller_troubles troubles;
+    encode_note(problems->encoder,
+                versions_count_troubles(&troubles, problems->registry, demand, demand_now_us(demand)));
+    if (troubles.last != NULL) {
+        add_unserved(problems, &troubles);
+    }
+    if (troubles.rests > 0) {
+        const struct problem problem = {.kind = PROBLEM_KIND_TOO_MANY_QUESTIONS,
+                                        .severity = SEVERITY_WARNING,
+                                        .subject = qvt_slice_text(problems->cluster->name),
+                                        .details = {.words = "versions"}};
+        problems_add(problems, &problem,
+                     "callers ask more different questions than the tracker keeps, so the last silo of each version of "
+                     "their types cannot drain; the rows \"(rest)\" of the versions name them");
+    }
+}
+
+/* ---- homes ---- */
+
+static void add_holder(struct problem_silos *silos, const struct registry_silo *silo)
+{
+    for (size_t i = 0; silo != NULL && i < ADVICE_ARGUMENTS_MAX; i++) {
+        silo = qvt_slice_equal(silos->ids[i], silo->id) ? NULL : silo;
+    }
+    if (silo != NULL) {
+        problem_silos_add(silos, silo);
+    }
+}
+
+/* A command cancels one move, so it names the first one that is not cancelled yet. */
+static void find_stuck_moves(struct problems *problems, qvt_slice actor_type, const struct registry_homes *homes)
+{
+    struct problem problem = begin_problem(PROBLEM_KIND_MOVES_STUCK, SEVERITY_CRITICAL, "homes", actor_type);
+    char number[sizeof "4294967295"];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        const struct home_slot *slot = &homes->slots[i];
+        if (!slot->is_overdue) {
+            continue;
+        }
+        count++;
+        add_holder(&problem.silos, registry_silo_with(problems->registry, slot->holder));
+        add_holder(&problem.silos, registry_silo_with(problems->registry, slot->target));
+        if (!slot->is_cancelled && problem.command.words == NULL) {
+            (void)utf8_format(number, sizeof number, "%" PRIu32, i);
+            problem.command = (struct advice){"actor move --cancel", .arguments = {actor_type}, .flag = "--slot",
+                                              .value = qvt_slice_text(number)};
+        }
+    }
+    if (count > 0) {
+        problems_add(problems, &problem,
+                     "%" PRIu32 " %s of \"%s\" %s stuck, so messages for these actors wait: read the logs of the "
+                     "silos, or cancel each move. If a holder does not react to that, stop its process",
+                     count, count == 1 ? "move" : "moves", UTF8_SHORT(actor_type), count == 1 ? "is" : "are");
+    }
+}
+
+static void find_failed_saves(struct problems *problems, qvt_slice actor_type, const struct registry_homes *homes)
+{
+    struct problem problem = begin_problem(PROBLEM_KIND_SAVES_FAIL, SEVERITY_WARNING, "homes", actor_type);
+    uint32_t count = 0;
+    for (const struct home_slot *slot = homes->slots; slot < homes->slots + HOME_SLOTS; slot++) {
+        const struct registry_silo *holder =
+            slot->failure == MOVE_FAILURE_SAVE_FAILED ? registry_silo_with(problems->registry, slot->holder) : NULL;
+        if (silo_lives(holder)) {
+            count++;
+            add_holder(&problem.silos, holder);
+        }
+    }
+    if (count > 0) {
+        problem.command = (struct advice){"actor move", .arguments = {actor_type}, .flag = "--from-storage"};
+        problems_add(problems, &problem,
+                     "%" PRIu32 " %s of \"%s\" cannot move, because saves fail: mend the storage, or let these actors "
+                     "start from storage, which loses what they have not saved",
+                     count, count == 1 ? "slot" : "slots", UTF8_SHORT(actor_type));
+    }
+}
+
+/* The scene has only links between living silos. */
+static void find_blocked_links(struct problems *problems, qvt_slice actor_type, const struct home_links *links)
+{
+    for (const struct home_link *link = links->list; link < links->list + links->count; link++) {
+        if (link->failure == MOVE_FAILURE_UNSPECIFIED) {
+            continue;
+        }
+        const struct registry_silo *holder = registry_silo_with(problems->registry, link->holder);
+        const struct registry_silo *target = registry_silo_with(problems->registry, link->target);
+        struct problem problem = begin_problem(PROBLEM_KIND_LINK_BLOCKED, SEVERITY_WARNING, "homes", actor_type);
+        problem.subject = holder->id;
+        problem.silos = (struct problem_silos){2, {holder->id, target->id}};
+        problems_add(problems, &problem,
+                     "silo \"%s\" cannot send actors of \"%s\" to port %" PRIu32 " of silo \"%s\" at %s, so they go on "
+                     "where they are: open that port, or correct peer_port",
+                     UTF8_SHORT(holder->id), UTF8_SHORT(actor_type), target->peer_port, UTF8_SHORT(target->id),
+                     UTF8_SHORT(target->address));
+    }
+}
+
+static void search_homes(struct problems *problems)
+{
+    const struct image *cursor = NULL;
+    qvt_slice actor_type;
+    while (registry_next_homed_type(problems->registry, &cursor, &actor_type)) {
+        struct registry_homes *homes;
+        const qvt_status status = registry_homes_new(&homes, problems->registry, actor_type);
+        encode_note(problems->encoder, status == QVT_NO_MEMORY ? status : QVT_OK);
+        if (status == QVT_OK) {
+            find_stuck_moves(problems, actor_type, homes);
+            find_failed_saves(problems, actor_type, homes);
+            find_blocked_links(problems, actor_type, &homes->scene.links);
+            registry_homes_free(homes);
+        }
+    }
+}
+
+/* ---- all types ---- */
+
+void problems_of_types(struct problems *problems)
+{
+    struct demand *demand = finds_demand(problems->cluster);
+    qvt_slice actor_type;
+    for (size_t cursor = 0; registry_next_type(problems->registry, &cursor, &actor_type);) {
+        const struct build_silos silos = registry_type_silos(problems->registry, actor_type);
+        if (silos.running == 0) {
+            add_lost(problems, demand, actor_type);
+        } else if (silos.offered == 0) {
+            add_closed(problems, actor_type);
+        }
+        encode_note(problems->encoder,
+                    registry_visit_contract_conflicts(problems->registry, actor_type, add_conflict, problems));
+    }
+    search_callers(problems, demand);
+    search_homes(problems);
+}

@@ -1,0 +1,57 @@
+/* What a watcher wants to see: filters are shared by all watchers that ask for the same, and so are the
+ * messages encoded for them. */
+#ifndef QVT_SERVER_API_WATCH_FILTER_H
+#define QVT_SERVER_API_WATCH_FILTER_H
+
+#include "base/list.h"
+#include "qvt/blob.h"
+#include "qvt/error.h"
+#include "rules/watch_names.h"
+#include "server/record/change.h"
+#include "server/api/watch/watch.h"
+
+enum { WATCH_FILTER_FORMATS = 3 };
+
+/* One change, encoded for this filter in one format. message NULL: nothing in it matches. */
+struct watch_filter_message {
+    const struct watch_format *format;
+    const struct change *change; /* compared, never followed */
+    uint64_t token;
+    qvt_blob *message;
+};
+
+/* Invariant: in the service's list of filters while refs > 0. */
+struct watch_filter {
+    struct list in_service;
+    uint32_t refs;
+    size_t bytes;   /* of its names */
+    uint32_t kinds; /* records of upgrades (record_is_for_upgrades) that the watchers know: 1 << kind */
+    struct watch_names names[WATCH_NAME_KINDS];                 /* sorted; texts in the filter's own memory */
+    struct watch_filter_message messages[WATCH_FILTER_FORMATS]; /* the change encoded last, a format each */
+    size_t next_message;
+};
+
+/* The filter of these lists, shared with those in `filters`, with one reference more. INVALID_ARGUMENT: too many
+ * entries, or one that is no actor type or silo id. RESOURCE_EXHAUSTED: other large filters take all room. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status watch_filter_get(struct watch_filter **out, struct list *filters,
+                                           const struct watch_query *query, qvt_error *error);
+void watch_filter_unref(struct watch_filter *filter);
+
+/* Whether the watchers are told of a record, and if as a put or a delete. image NULL: the record was deleted.
+ * had_type: the silo may have had an actor type that they ask for. */
+enum watch_report watch_filter_report(const struct watch_filter *filter, uint32_t kind, qvt_slice key,
+                                      const struct image *image, bool had_type);
+
+/* Whether the watchers know records of this kind. They are not told of others. */
+bool watch_filter_knows(const struct watch_filter *filter, uint32_t kind);
+
+/* Whether the watchers get every change as it is. */
+bool watch_filter_takes_whole(const struct watch_filter *filter, const struct change *change);
+
+/* Whether the watch is about this actor type, by its name or because the filter is empty. */
+bool watch_filter_takes_type(const struct watch_filter *filter, qvt_slice actor_type);
+
+/* Whether any of the actor types is asked for. */
+bool watch_filter_takes_any_type(const struct watch_filter *filter, const qvt_slice *types, size_t count);
+
+#endif

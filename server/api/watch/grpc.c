@@ -1,0 +1,205 @@
+/* Watch over gRPC.
+ *
+ * The first request says what to watch and from where on, and makes a watcher whose sink is the call. Later requests
+ * only report the finds that the client answered itself, and acknowledge changes. The client may close its side
+ * after the first request.
+ *
+ * A malformed request ends the call, and so does a later request that names a cluster, a filter or a position. */
+#include "base/check.h"
+#include "base/utf8.h"
+#include "rules/range.h"
+#include "server/api/answer.h"
+#include "server/api/find/demand.h"
+#include "server/api/handlers.h"
+#include "server/api/watch/watch.h"
+
+typedef Quark__Version__V1__WatchRequest watch_request;
+
+/* If a call has so many bytes that are not sent, its watcher stays behind in the history. */
+enum { QUEUED_MAX = 64 * 1024 };
+
+static bool is_open(void *data)
+{
+    return qvt_rpc_server_call_queued(data) < QUEUED_MAX;
+}
+
+static qvt_status send(void *data, qvt_slice message)
+{
+    return qvt_rpc_server_call_send(data, &message, 1);
+}
+
+static qvt_status send_blob(void *data, qvt_blob *message)
+{
+    return qvt_rpc_server_call_send_blob(data, message);
+}
+
+static size_t queued(void *data)
+{
+    return qvt_rpc_server_call_queued(data);
+}
+
+static void on_end(void *data, const qvt_error *error)
+{
+    qvt_rpc_server_call_finish(data, error);
+}
+
+/* Checks a question that the client answered itself. The version is empty if the find asked for none. */
+static qvt_status check_count(const Quark__Version__V1__DemandCount *finds, qvt_error *error)
+{
+    qvt_slice version = qvt_slice_text(finds->version);
+    struct range range;
+    const char *why = NULL;
+    QVT_TRY(version.len == 0 ? validate_actor_type(qvt_slice_text(finds->actor_type), "counts", error)
+                             : validate_type_version(finds->actor_type, version, "counts", error));
+    if (finds->range[0] != '\0' && range_parse(&range, qvt_slice_text(finds->range), &why) != QVT_OK) {
+        return qvt_error_field(error, "counts", "\"%s\" is no range: %s", UTF8_SHORT_TEXT(finds->range), why);
+    }
+    if ((int)finds->mode < COMPATIBILITY_MODE_UNSPECIFIED || (int)finds->mode > PLACEMENT_MODE_LAST) {
+        return qvt_error_field(error, "counts", "mode %d: " PLACEMENT_MODE_NAMES, (int)finds->mode);
+    }
+    return QVT_OK;
+}
+
+static qvt_status check_counts(const watch_request *request, qvt_error *error)
+{
+    for (size_t i = 0; i < request->n_counts; i++) {
+        QVT_TRY(check_count(request->counts[i], error));
+    }
+    return QVT_OK;
+}
+
+static void count(const struct watcher *watcher, qvt_rpc_server_call *call, const watch_request *request)
+{
+    for (size_t i = 0; i < request->n_counts; i++) {
+        finds_count_reported(watcher_cluster(watcher), qvt_rpc_server_call_unary(call)->caller, request->counts[i]);
+    }
+}
+
+/* Older clients do not say that they answer finds, but they report counts of such finds. */
+static void note_caller(struct watcher *watcher, const watch_request *request)
+{
+    if (request->answers_finds || request->n_counts > 0) {
+        watcher_answers_finds(watcher);
+    }
+    if (request->acknowledged != NULL) {
+        struct position position = answer_read_position(request->acknowledged);
+        watcher_acknowledge(watcher, &position);
+    }
+}
+
+static void begin(struct service *service, qvt_rpc_server_call *call, const watch_request *request)
+{
+    struct watcher *watcher = NULL;
+    struct position resume_after;
+    qvt_error error;
+    const struct watch_sink sink = {NULL, is_open, send, send_blob, queued, on_end, call};
+    struct watch_query query = {
+        .cluster = request->cluster,
+        .caller = qvt_rpc_server_call_unary(call)->caller,
+        .lists = {request->actor_types, request->silo_ids, request->actor_type_prefixes, request->silo_id_prefixes},
+        .counts = {request->n_actor_types, request->n_silo_ids, request->n_actor_type_prefixes,
+                   request->n_silo_id_prefixes},
+        .record_kinds = request->record_kinds,
+        .record_kind_count = request->n_record_kinds,
+    };
+    if (answer_settle_position(request->resume_after, "resume_after.text", &error) != QVT_OK) {
+        answer_fail(qvt_rpc_server_call_unary(call), &error);
+        return;
+    }
+    if (request->resume_after != NULL) {
+        resume_after = answer_read_position(request->resume_after);
+        query.resume_after = &resume_after;
+    }
+    if (check_counts(request, &error) != QVT_OK || watcher_new(&watcher, service, &query, &sink, &error) != QVT_OK) {
+        answer_fail(qvt_rpc_server_call_unary(call), &error);
+        return;
+    }
+    count(watcher, call, request);
+    note_caller(watcher, request);
+    qvt_rpc_server_call_set_context(call, watcher);
+    if (qvt_rpc_server_call_send_initial(call) != QVT_OK) {
+        watcher_free(watcher);
+        (void)qvt_error_set(&error, QVT_NO_MEMORY, NULL, "out of memory for the watch");
+        qvt_rpc_server_call_finish(call, &error);
+        return;
+    }
+    watcher_take_counts(watcher, request->counts, request->n_counts);
+}
+
+static qvt_status check_later(const watch_request *request, qvt_error *error)
+{
+    if (request->cluster[0] != '\0' || request->resume_after != NULL ||
+        request->n_actor_types + request->n_silo_ids + request->n_actor_type_prefixes + request->n_silo_id_prefixes +
+                request->n_record_kinds >
+            0) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
+                             "only the first request of a watch names cluster, filter, record_kinds and resume_after");
+    }
+    return check_counts(request, error);
+}
+
+static void on_message(void *self, qvt_rpc_server_call *call, const watch_request *request)
+{
+    struct watcher *watcher = qvt_rpc_server_call_context(call);
+    qvt_error error;
+    if (watcher == NULL) {
+        begin(self, call, request);
+    } else if (check_later(request, &error) != QVT_OK) {
+        watcher_free(watcher);
+        answer_fail(qvt_rpc_server_call_unary(call), &error);
+    } else {
+        count(watcher, call, request);
+        note_caller(watcher, request);
+        watcher_take_counts(watcher, request->counts, request->n_counts);
+    }
+}
+
+/* A client may go on listening after its last request, but it must have made one. */
+static void on_half_close(void *self, qvt_rpc_server_call *call)
+{
+    (void)self;
+    if (qvt_rpc_server_call_context(call) == NULL) {
+        qvt_error error;
+        (void)qvt_error_set(&error, QVT_INVALID_ARGUMENT, NULL, "a watch needs a first request");
+        qvt_rpc_server_call_finish(call, &error);
+    }
+}
+
+static void leave(qvt_rpc_server_call *call)
+{
+    struct watcher *watcher = qvt_rpc_server_call_context(call);
+    if (watcher != NULL) {
+        watcher_free(watcher);
+    }
+}
+
+static void on_invalid(void *self, qvt_rpc_server_call *call, const qvt_error *error)
+{
+    (void)self;
+    leave(call);
+    qvt_rpc_server_call_finish(call, error);
+}
+
+static void on_cancel(void *self, qvt_rpc_server_call *call)
+{
+    (void)self;
+    leave(call);
+    qvt_rpc_server_call_finish(call, NULL);
+}
+
+static void on_drain(void *self, qvt_rpc_server_call *call)
+{
+    (void)self;
+    struct watcher *watcher = qvt_rpc_server_call_context(call);
+    if (watcher != NULL) {
+        watcher_continue(watcher);
+    }
+}
+
+const quark_version_v1_version_tracker_watch_handler watch_stream_handler = {
+    .on_message = on_message,
+    .on_invalid = on_invalid,
+    .on_half_close = on_half_close,
+    .on_cancel = on_cancel,
+    .on_drain = on_drain,
+};

@@ -1,0 +1,567 @@
+/* The watchers of all clusters.
+ *
+ * A watcher waits until its cluster is loaded. If the history has the change after its position, it follows the
+ * changes from there. Otherwise it first walks through all records. It sends only while its sink takes messages, and
+ * one turn serves only a limited number of watchers and messages. A started watcher is in service->ticking, the one
+ * that was quiet longest first. After one progress interval without a message, it is sent its position.
+ *
+ * A watch is ended if its client reads nothing for too long, if its credential no longer allows it, if the tracker
+ * stops, or without memory. It is also ended if its client answers finds itself but does not know a kind
+ * of record that these finds need. The status is the one after which that client asks the tracker for each find: UNIMPLEMENTED for
+ * libqvt of commit d63d2b7, and INVALID_ARGUMENT for the later ones that know no services. */
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "server/identity/authorizer.h"
+#include "server/mirror/service.h"
+#include "server/record/silo_view.h"
+#include "server/api/answer.h"
+#include "server/api/api_impl.h"
+#include "server/api/watch/watch.h"
+#include "server/api/watch/filter.h"
+#include "server/api/watch/message.h"
+
+/* One turn takes about so many steps for the watchers of a cluster, and offers changes to at most so many of them.
+ * Then other calls are served. */
+enum { PUMP_STEPS_MAX = 1000, OFFERED_MAX = 128 };
+
+struct watcher {
+    struct list in_cluster;
+    struct list in_service; /* in service->ticking once it is started */
+    struct service *service;
+    struct cluster *cluster;
+    struct watch_filter *filter;
+    struct watch_sink sink;
+    struct registry_walk *walk; /* NULL: live or waiting */
+    struct position seen;       /* the last change that it passed; only valid if has_seen */
+    uint64_t caller;
+    uint64_t offered; /* the cluster's round in which it was last offered news */
+    int64_t since_us; /* when it was sent something, or ticked */
+    int64_t stuck_us; /* since when the peer takes nothing of the sink's queue */
+    int64_t given;    /* bytes, to the sink */
+    int64_t taken;    /* of them by the peer, at the last tick */
+    size_t queued;    /* in the sink at the last tick */
+    bool has_seen;
+    bool lacks_kinds;    /* the client answers finds, and does not know the states or the homes of actor types */
+    bool lacks_services; /* the client answers finds, does not know services, and can ask the tracker instead */
+    bool answers_finds;
+    bool was_told_age;     /* its last progress message said that the store is out of reach */
+    uint64_t told;         /* the last change that it was sent, or the end of the last walk */
+    uint64_t acknowledged; /* the last change that it has applied */
+};
+
+static struct registry *watcher_registry(const struct watcher *watcher)
+{
+    return replica_registry(watcher->cluster->replica);
+}
+
+/* It has seen everything up to the position. */
+static void watcher_note_seen(struct watcher *watcher, const struct position *position)
+{
+    watcher->seen = *position;
+    watcher->has_seen = true;
+}
+
+/* ---- the next message ---- */
+
+static struct encoder begin_message(const struct watcher *watcher)
+{
+    struct encoder encoder = {.out = &watcher->service->scratch};
+    buf_clear(encoder.out);
+    return encoder;
+}
+
+/* Sends it in the sink's format. position NULL: within a walk. */
+static qvt_status send_message(struct watcher *watcher, const struct encoder *encoder, const struct position *position)
+{
+    const struct watch_sink *sink = &watcher->sink;
+    struct buf text = BUF_INIT;
+    qvt_status status = encoder->status;
+    if (status == QVT_OK && sink->format != NULL) {
+        status = sink->format->write(buf_slice(encoder->out), position, &text);
+    }
+    if (status == QVT_OK) {
+        qvt_slice message = buf_slice(sink->format == NULL ? encoder->out : &text);
+        watcher->given += (int64_t)message.len;
+        status = sink->send(sink->data, message);
+    }
+    buf_deinit(&text);
+    return status;
+}
+
+/* Sends the position. If the store is out of reach, the message also has the age of the records. */
+static qvt_status watcher_send_progress(struct watcher *watcher)
+{
+    uint32_t age_ms = replica_mirror_age_ms(watcher->cluster->replica);
+    struct encoder encoder = begin_message(watcher);
+    watcher->was_told_age = age_ms > 0;
+    watch_message_progress(&encoder, &watcher->seen, age_ms);
+    return send_message(watcher, &encoder, &watcher->seen);
+}
+
+static qvt_status begin_walk(struct watcher *watcher)
+{
+    QVT_TRY(registry_walk_begin(watcher_registry(watcher), &watcher->walk));
+    /* The reset makes the client forget what it saw. If the walk is broken off, it must begin again. */
+    watcher->has_seen = false;
+    watcher->acknowledged = 0; /* it may be from a history that the store has lost */
+    struct encoder encoder = begin_message(watcher);
+    watch_message_reset(&encoder, registry_walk_position(watcher->walk));
+    return send_message(watcher, &encoder, NULL);
+}
+
+/* Fails if the client lacks services, and a service offers one of its actor types. A watch that names no type goes on, because the old
+ * package for Orleans has nothing to fall back on. */
+static qvt_status check_services(const struct watcher *watcher)
+{
+    const struct watch_names *types = &watcher->filter->names[WATCH_TYPES];
+    for (size_t i = 0; watcher->lacks_services && i < types->count; i++) {
+        if (registry_type_has_service(watcher_registry(watcher), types->entries[i])) {
+            return watcher->lacks_kinds ? QVT_UNIMPLEMENTED : QVT_INVALID_ARGUMENT;
+        }
+    }
+    return QVT_OK;
+}
+
+/* Fails if the client answers finds that depend on this record, but does not know its kind. */
+static qvt_status check_known_kind(const struct watcher *watcher, const struct image *image)
+{
+    if (image_kind(image) == RECORD_KIND_SERVICE || (image_silo(image) != NULL && image_silo(image)->has_service)) {
+        return check_services(watcher);
+    }
+    if (!watcher->lacks_kinds || watch_filter_knows(watcher->filter, image_kind(image))) {
+        return QVT_OK;
+    }
+    qvt_slice actor_type = image_key(image);
+    uint32_t block;
+    bool is_state = image_kind(image) == RECORD_KIND_ACTOR_TYPE ||
+                    (image_kind(image) == RECORD_KIND_HOMES && home_key_read(actor_type, &actor_type, &block));
+    return is_state && watch_filter_takes_type(watcher->filter, actor_type) ? QVT_UNIMPLEMENTED : QVT_OK;
+}
+
+static qvt_status send_step(struct watcher *watcher, const struct registry_step *step)
+{
+    if (step->image != NULL) {
+        QVT_TRY(check_known_kind(watcher, step->image));
+    }
+    struct encoder encoder = begin_message(watcher);
+    watch_message_step(&encoder, watcher->filter, step, registry_walk_position(watcher->walk)->revision);
+    return encoder.out->len > 0 ? send_message(watcher, &encoder, NULL) : encoder.status;
+}
+
+static qvt_status end_walk(struct watcher *watcher)
+{
+    registry_walk_end(watcher->walk);
+    watcher->walk = NULL;
+    watcher_note_seen(watcher, registry_head(watcher_registry(watcher)));
+    watcher->told = watcher->seen.revision;
+    struct encoder encoder = begin_message(watcher);
+    watch_message_walk_end(&encoder, &watcher->seen);
+    return send_message(watcher, &encoder, &watcher->seen);
+}
+
+static qvt_status send_change(struct watcher *watcher, struct change *change)
+{
+    qvt_blob *message = NULL;
+    for (size_t i = 0; i < change->put_count; i++) {
+        QVT_TRY(check_known_kind(watcher, change->puts[i]));
+    }
+    QVT_TRY(watch_message_change(watcher->filter, change, watcher->sink.format, &message));
+    if (message != NULL) {
+        watcher->given += (int64_t)qvt_blob_slice(message).len;
+        watcher->told = change->position.revision;
+        QVT_TRY(watcher->sink.send_blob(watcher->sink.data, message));
+    }
+    watcher_note_seen(watcher, &change->position);
+    return QVT_OK;
+}
+
+/* Whether there is more to send than the position. */
+static bool watcher_has_more(const struct watcher *watcher)
+{
+    return watcher->walk != NULL || !watcher->has_seen ||
+           watcher->seen.revision < registry_head(watcher_registry(watcher))->revision;
+}
+
+/* Sends the next record of a walk or the next change. If the history no longer has that change, a walk begins. The
+ * status is that of the sink. It also fails as check_known_kind does. */
+static qvt_status watcher_step(struct watcher *watcher)
+{
+    struct registry_step step;
+    if (watcher->walk != NULL) {
+        return registry_walk_next(watcher->walk, &step) ? send_step(watcher, &step) : end_walk(watcher);
+    }
+    struct change *change = NULL;
+    if (watcher->has_seen) {
+        change = registry_change(watcher_registry(watcher), watcher->seen.revision + 1);
+    }
+    return change != NULL ? send_change(watcher, change) : begin_walk(watcher);
+}
+
+/* ---- sending ---- */
+
+static int64_t now_us(const struct watcher *watcher)
+{
+    return store_monotonic_us(watcher->service->options.store);
+}
+
+static bool is_started(const struct watcher *watcher)
+{
+    return !list_is_empty(&watcher->in_service);
+}
+
+static void restart_interval(struct watcher *watcher)
+{
+    watcher->since_us = now_us(watcher);
+    list_remove(&watcher->in_service);
+    list_push_back(&watcher->service->ticking, &watcher->in_service);
+}
+
+static void end_with(struct watcher *watcher, const qvt_error *error)
+{
+    struct watch_sink sink = watcher->sink;
+    watcher_free(watcher);
+    sink.on_end(sink.data, error);
+}
+
+static void end(struct watcher *watcher, qvt_status status, const char *message)
+{
+    qvt_error error;
+    (void)qvt_error_set(&error, status, NULL, "%s", message);
+    end_with(watcher, &error);
+}
+
+static void end_stalled(struct watcher *watcher)
+{
+    qvt_error error;
+    (void)qvt_error_set(&error, QVT_UNAVAILABLE, "WATCHER_STALLED", "the watcher took nothing for too long");
+    error.retry_delay_ms = 1000;
+    watcher->service->metrics.watches_stalled++;
+    end_with(watcher, &error);
+}
+
+static const char *explain(qvt_status status)
+{
+    switch (status) {
+    case QVT_NO_MEMORY: return "out of memory for the watch";
+    case QVT_UNIMPLEMENTED:
+    case QVT_INVALID_ARGUMENT:
+        return "an actor type has a state or a service that this client does not know: it must ask the tracker for "
+               "each "
+               "find";
+    default: return "the client is gone";
+    }
+}
+
+/* Only counts tell the cache of an old libqvt from its watch for homes, which must go on. An old `qvtctl route haproxy` reports counts
+ * too, but without its watch it would keep the last routes for ever. */
+static bool can_ask_tracker(Quark__Version__V1__DemandCount *const *counts, size_t count)
+{
+    return count > 0 && strcmp(counts[0]->caller, "haproxy") != 0;
+}
+
+void watcher_take_counts(struct watcher *watcher, Quark__Version__V1__DemandCount *const *counts, size_t count)
+{
+    bool knows_states = watch_filter_knows(watcher->filter, RECORD_KIND_ACTOR_TYPE);
+    bool knows_homes = watch_filter_knows(watcher->filter, RECORD_KIND_HOMES);
+    watcher->lacks_kinds |= count > 0 && !(knows_states && knows_homes);
+    for (size_t i = 0; watcher->lacks_kinds && i < count; i++) {
+        const struct registry *registry = watcher_registry(watcher);
+        qvt_slice actor_type = qvt_slice_text(counts[i]->actor_type);
+        if ((!knows_states && registry_type_state(registry, actor_type) != NULL) ||
+            (!knows_homes && registry_type_has_homes(registry, actor_type))) {
+            end(watcher, QVT_UNIMPLEMENTED, explain(QVT_UNIMPLEMENTED));
+            return;
+        }
+    }
+    watcher->lacks_services |=
+        can_ask_tracker(counts, count) && !watch_filter_knows(watcher->filter, RECORD_KIND_SERVICE);
+    const qvt_status status = check_services(watcher);
+    if (status != QVT_OK) {
+        end(watcher, status, explain(status));
+    }
+}
+
+static bool takes_progress(const struct watcher *watcher)
+{
+    return !watcher_has_more(watcher) && watcher->sink.is_open(watcher->sink.data);
+}
+
+/* Sends until nothing is left or the sink is full. `status` is the result of the message before. If that or a later
+ * message failed, the watcher is ended and freed. Returns the number of steps. */
+static unsigned pump(struct watcher *watcher, qvt_status status)
+{
+    unsigned steps = 0;
+    int64_t given = watcher->given;
+    while (status == QVT_OK && steps < PUMP_STEPS_MAX && watcher_has_more(watcher) &&
+           watcher->sink.is_open(watcher->sink.data)) {
+        status = watcher_step(watcher);
+        steps++;
+    }
+    /* A caller hears at once that the store is out of reach, so that it can turn to another tracker. */
+    if (status == QVT_OK && watcher->was_told_age != watcher->cluster->degraded && takes_progress(watcher)) {
+        status = watcher_send_progress(watcher);
+    }
+    if (status != QVT_OK) {
+        end(watcher, status, explain(status));
+        return steps;
+    }
+    if (watcher->given > given) {
+        restart_interval(watcher);
+    }
+    if (steps == PUMP_STEPS_MAX) {
+        watcher->cluster->has_news = true;
+        cluster_wake(watcher->cluster);
+    }
+    return steps;
+}
+
+/* Begins where the watcher stands if the history still has the next change, or else with a walk. */
+static unsigned start(struct watcher *watcher)
+{
+    struct registry *registry = watcher_registry(watcher);
+    restart_interval(watcher);
+    registry_trim(registry, now_us(watcher));
+    watcher->has_seen = watcher->has_seen && registry_resume(registry, &watcher->seen) == RESUME_LIVE;
+    return pump(watcher, watcher_has_more(watcher) ? QVT_OK : watcher_send_progress(watcher));
+}
+
+/* ---- the begin and end of a watch ---- */
+
+/* Whether the caller may begin to watch the cluster, or go on. */
+static qvt_status check_caller(const struct service *service, uint64_t caller, const char *cluster, qvt_error *error)
+{
+    if (service->draining) {
+        return service_refuse_stopping(error);
+    }
+    struct authorizer *authorizer = service->options.authorizer;
+    return authorizer == NULL ? QVT_OK : authorizer_admit_read(authorizer, caller, "Watch", cluster, error);
+}
+
+/* A tracker that is cut from its store may know less than the caller. A walk would then make the caller forget what it has
+ * learned elsewhere, such as a rollback. */
+static qvt_status check_resume(const struct cluster *cluster, const struct position *seen, qvt_error *error)
+{
+    if (seen == NULL || replica_mirror_age_ms(cluster->replica) == 0) {
+        return QVT_OK;
+    }
+    const enum resume resume = registry_resume(replica_registry(cluster->replica), seen);
+    if (resume == RESUME_LIVE || resume == RESUME_WALK) {
+        return QVT_OK;
+    }
+    return qvt_error_set(error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE",
+                         "the store is out of reach, and this tracker does not know the position of resume_after");
+}
+
+static qvt_status find_cluster(struct service *service, const struct watch_query *query, struct cluster **out,
+                               qvt_error *error)
+{
+    const char *name = NULL;
+    QVT_TRY(check_caller(service, query->caller, query->cluster, error));
+    QVT_TRY(cluster_look_up(service, query->cluster, &name, out, error));
+    QVT_TRY(cluster_open(service, name, CLUSTER_WATCH, out, error));
+    if (!(*out)->known_empty) {
+        QVT_TRY(replica_ready((*out)->replica, error));
+    }
+    return check_resume(*out, query->resume_after, error);
+}
+
+qvt_status watcher_new(struct watcher **out, struct service *service, const struct watch_query *query,
+                       const struct watch_sink *sink, qvt_error *error)
+{
+    struct cluster *cluster = NULL;
+    struct watch_filter *filter = NULL;
+    QVT_TRY(watch_filter_get(&filter, &service->filters, query, error));
+    qvt_status status = find_cluster(service, query, &cluster, error);
+    struct watcher *watcher = status == QVT_OK ? malloc(sizeof(*watcher)) : NULL;
+    if (watcher == NULL) {
+        watch_filter_unref(filter);
+        return status != QVT_OK ? status : qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the watch");
+    }
+    *watcher = (struct watcher){
+        .service = service, .cluster = cluster, .filter = filter, .sink = *sink, .caller = query->caller};
+    if (query->resume_after != NULL) {
+        watcher_note_seen(watcher, query->resume_after);
+    }
+    list_init(&watcher->in_service);
+    list_push_back(&cluster->watchers, &watcher->in_cluster);
+    service->metrics.watchers++;
+    service->metrics.watches_total++;
+    cluster->has_news = true;
+    cluster_wake(cluster);
+    *out = watcher;
+    return QVT_OK;
+}
+
+void watcher_free(struct watcher *watcher)
+{
+    if (watcher->answers_finds) {
+        watcher->cluster->left_us = now_us(watcher);
+    }
+    registry_walk_end(watcher->walk);
+    list_remove(&watcher->in_cluster);
+    list_remove(&watcher->in_service);
+    watch_filter_unref(watcher->filter);
+    watcher->service->metrics.watchers--;
+    cluster_wake(watcher->cluster);
+    free(watcher);
+}
+
+void watcher_continue(struct watcher *watcher)
+{
+    if (is_started(watcher)) {
+        (void)pump(watcher, QVT_OK);
+    }
+}
+
+void watch_stop_cluster(struct cluster *cluster)
+{
+    for (struct list *node = cluster->watchers.next; node != &cluster->watchers; node = node->next) {
+        struct watcher *watcher = LIST_ENTRY(node, struct watcher, in_cluster);
+        registry_walk_end(watcher->walk);
+        watcher->walk = NULL;
+        list_remove(&watcher->in_service);
+    }
+}
+
+/* ---- turns ---- */
+
+/* The watcher that has waited longest for an offer of changes. NULL: all have had theirs in this round. */
+static struct watcher *next_to_offer(const struct cluster *cluster)
+{
+    struct watcher *watcher = LIST_ENTRY(cluster->watchers.next, struct watcher, in_cluster);
+    return list_is_empty(&cluster->watchers) || watcher->offered == cluster->round ? NULL : watcher;
+}
+
+static void offer_news(struct cluster *cluster)
+{
+    struct watcher *watcher = NULL;
+    unsigned steps = 0;
+    cluster->round += cluster->has_news ? 1 : 0;
+    cluster->has_news = false;
+    for (size_t i = 0; i < OFFERED_MAX && steps < PUMP_STEPS_MAX && (watcher = next_to_offer(cluster)) != NULL; i++) {
+        watcher->offered = cluster->round;
+        list_remove(&watcher->in_cluster);
+        list_push_back(&cluster->watchers, &watcher->in_cluster);
+        steps += is_started(watcher) ? pump(watcher, QVT_OK) : start(watcher);
+    }
+    if (next_to_offer(cluster) != NULL) {
+        cluster_wake(cluster);
+    }
+}
+
+/* Whether the peer has taken no byte of the queue for too long. The length of the queue does not tell, because new
+ * bytes may have replaced those that the peer took. */
+static bool is_stalled(struct watcher *watcher, int64_t now)
+{
+    size_t queued = watcher->sink.queued(watcher->sink.data);
+    int64_t taken = watcher->given - (int64_t)queued;
+    if (queued == 0 || watcher->queued == 0 || taken > watcher->taken) {
+        watcher->stuck_us = now;
+    }
+    watcher->queued = queued;
+    watcher->taken = taken;
+    return queued > 0 && now - watcher->stuck_us >= (int64_t)watcher->service->options.watch_stall_ms * 1000;
+}
+
+static void tick(struct watcher *watcher, int64_t now)
+{
+    if (is_stalled(watcher, now)) {
+        end_stalled(watcher);
+        return;
+    }
+    restart_interval(watcher);
+    if (takes_progress(watcher) && watcher_send_progress(watcher) != QVT_OK) {
+        end(watcher, QVT_CANCELLED, "the client is gone");
+    }
+}
+
+static int64_t next_tick_us(const struct service *service)
+{
+    const struct watcher *first = LIST_ENTRY(service->ticking.next, struct watcher, in_service);
+    return first->since_us + (int64_t)service->options.progress_interval_ms * 1000;
+}
+
+void watch_turn(struct service *service, int64_t now)
+{
+    for (struct list *node = service->turning.next; node != &service->turning; node = node->next) {
+        struct cluster *cluster = LIST_ENTRY(node, struct cluster, in_turn);
+        if (replica_ready(cluster->replica, NULL) == QVT_OK) {
+            offer_news(cluster);
+        }
+    }
+    while (!list_is_empty(&service->ticking) && next_tick_us(service) <= now) {
+        tick(LIST_ENTRY(service->ticking.next, struct watcher, in_service), now);
+    }
+}
+
+int64_t watch_deadline_us(const struct service *service)
+{
+    return list_is_empty(&service->ticking) ? INT64_MAX : next_tick_us(service);
+}
+
+void service_recheck(struct service *service)
+{
+    for (size_t i = 0; i < service->cluster_count; i++) {
+        struct cluster *cluster = service->clusters[i];
+        struct list *next = NULL;
+        for (struct list *node = cluster->watchers.next; node != &cluster->watchers; node = next) {
+            struct watcher *watcher = LIST_ENTRY(node, struct watcher, in_cluster);
+            qvt_error error;
+            next = node->next;
+            if (check_caller(service, watcher->caller, cluster->name, &error) != QVT_OK) {
+                end_with(watcher, &error);
+            }
+        }
+    }
+}
+
+void service_drain(struct service *service)
+{
+    service->draining = true;
+    route_waits_refuse(&service->route_waits);
+    service_recheck(service);
+}
+
+/* ---- watchers that answer finds themselves ---- */
+
+struct cluster *watcher_cluster(const struct watcher *watcher)
+{
+    return watcher->cluster;
+}
+
+void watcher_answers_finds(struct watcher *watcher)
+{
+    watcher->answers_finds = true;
+}
+
+void watcher_acknowledge(struct watcher *watcher, const struct position *position)
+{
+    if (strcmp(position->store_id, registry_head(replica_registry(watcher->cluster->replica))->store_id) == 0) {
+        watcher->acknowledged = position->revision;
+    }
+}
+
+/* The revision up to which the watcher's client knows the cluster. If it has acknowledged all that it was sent, the
+ * changes that its filter left out count as known too. */
+static uint64_t known_to(const struct watcher *watcher)
+{
+    bool is_up_to_date = watcher->has_seen && watcher->acknowledged >= watcher->told;
+    return is_up_to_date ? watcher->seen.revision : watcher->acknowledged;
+}
+
+void watch_look_at_callers(void *data, struct acks_state *out)
+{
+    const struct cluster *cluster = data;
+    *out = (struct acks_state){
+        .revision = registry_head(replica_registry(cluster->replica))->revision,
+        .found_us = service_found_us(cluster->service),
+        .left_us = cluster->left_us,
+    };
+    for (struct list *node = cluster->watchers.next; node != &cluster->watchers; node = node->next) {
+        const struct watcher *watcher = LIST_ENTRY(node, struct watcher, in_cluster);
+        if (watcher->answers_finds && known_to(watcher) < out->revision) {
+            out->revision = known_to(watcher);
+        }
+    }
+}

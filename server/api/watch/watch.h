@@ -1,0 +1,92 @@
+/* A watcher is a cursor in a cluster's history. If the history does not reach back far enough, it walks through the
+ * records first. gRPC and HTTP use the same watchers. A slow watcher delays nobody else. */
+#ifndef QVT_SERVER_API_WATCH_WATCH_H
+#define QVT_SERVER_API_WATCH_WATCH_H
+
+#include <stdbool.h>
+
+#include "base/buf.h"
+#include "qvt/blob.h"
+#include "qvt/error.h"
+#include "quark/version/v1/version_tracker.pb-c.h"
+#include "rules/position.h"
+#include "server/control/acks.h"
+
+struct cluster;
+struct service;
+struct watcher;
+
+/* Turns an encoded WatchResponse into what a carrier sends; position is NULL within a walk. Static storage. */
+struct watch_format {
+    /* Appends to out. NO_MEMORY. */
+    qvt_status (*write)(qvt_slice response, const struct position *position, struct buf *out);
+};
+
+/* Where a watcher's messages go. */
+struct watch_sink {
+    const struct watch_format *format; /* NULL: the encoded WatchResponse itself */
+    /* Whether it takes another message now. When it does again, it calls watcher_continue. */
+    bool (*is_open)(void *data);
+    /* One message, copied; or shared. CANCELLED or NO_MEMORY: the watcher is ended. */
+    qvt_status (*send)(void *data, qvt_slice message);
+    qvt_status (*send_blob)(void *data, qvt_blob *message);
+    /* Bytes that were given and not taken yet by the peer. */
+    size_t (*queued)(void *data);
+    /* The service ends the watch; the watcher is gone. */
+    void (*on_end)(void *data, const qvt_error *error);
+    void *data;
+};
+
+/* Everything borrowed until watcher_new returns. */
+struct watch_query {
+    const char *cluster;   /* "": default */
+    char *const *lists[4]; /* actor types, silo ids, actor type prefixes, silo id prefixes */
+    size_t counts[4];
+    const Quark__Version__V1__RecordKind *record_kinds; /* that the client knows, beside silos, policies and settings */
+    size_t record_kind_count;
+    const struct position *resume_after; /* NULL: walk */
+    uint64_t caller;                     /* who watches, for the authorizer */
+};
+
+/* Begins a watch. It may send messages before it returns, but does not call on_end. INVALID_ARGUMENT,
+ * RESOURCE_EXHAUSTED, NO_MEMORY. UNAVAILABLE: the cluster is not loaded, the tracker stops, or it is cut off from
+ * the store and knows less than the caller. */
+QVT_MUST_CHECK qvt_status watcher_new(struct watcher **out, struct service *service, const struct watch_query *query,
+                                      const struct watch_sink *sink, qvt_error *error);
+
+/* Ends the watch without on_end. Do not call this from within send. */
+void watcher_free(struct watcher *watcher);
+
+/* The cluster that it watches. */
+struct cluster *watcher_cluster(const struct watcher *watcher);
+
+/* The client has answered finds for these actor types from what the watch delivers. If such a type has a kind of
+ * record that the client does not know, the watch is ended and freed. The client then asks the
+ * tracker for each find. */
+void watcher_take_counts(struct watcher *watcher, Quark__Version__V1__DemandCount *const *counts, size_t count);
+
+/* The sink takes messages again. */
+void watcher_continue(struct watcher *watcher);
+
+/* The watcher's process answers finds from what the watch delivers. */
+void watcher_answers_finds(struct watcher *watcher);
+
+/* The watcher's process has applied all changes up to this position. */
+void watcher_acknowledge(struct watcher *watcher, const struct position *position);
+
+/* ---- for the service ---- */
+
+/* What the callers of a cluster (data) may still know: the `look` of an acks_source. */
+void watch_look_at_callers(void *data, struct acks_state *out);
+
+/* Sends new changes and progress messages, and ends stalled watches. */
+void watch_turn(struct service *service, int64_t now_us);
+
+/* When watch_turn must be called next, store_monotonic_us; INT64_MAX: never. */
+int64_t watch_deadline_us(const struct service *service);
+
+/* Stops the cluster's watchers before its registry is freed. They start again with the next registry, from where they
+ * are if that is in its history. */
+void watch_stop_cluster(struct cluster *cluster);
+
+#endif

@@ -1,0 +1,340 @@
+/* Serves the methods that write.
+ *
+ * A write opens its cluster and submits its command to the replica. When the outcome is known, the write is logged
+ * and answered with position, cache_ttl, age, and what its handler encodes. While a new cluster loads, its writes
+ * wait here. If the store is not shared, a command for an unknown cluster is first tried on the empty registry. So a
+ * write that is refused or changes nothing opens no cluster.
+ *
+ * The answer to an operator's decision waits until the store has a copy of it. That also holds if the decision changes
+ * nothing, because it may repeat one that has no copy yet.
+ *
+ * The call fails if the command is refused or the store fails, if there would be too many clusters, or if a new
+ * cluster cannot be loaded in time. A command is dropped if its caller has gone before it is proposed. */
+#include "server/api/write.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "credentials/caller.h"
+#include "rpc/call/server_caller.h"
+#include "server/identity/authorizer.h"
+#include "server/propose/propose.h"
+#include "server/propose/rollout_action.h"
+
+/* How long writes wait after a new cluster could not be loaded. */
+#define WAITING_US INT64_C(4000000)
+
+/* Lives in the call's memory, as the request does. */
+struct write {
+    struct list in_cluster; /* cluster->waiting; alone once submitted */
+    struct cluster *cluster;
+    qvt_rpc_unary *unary;
+    struct service_caller caller;
+    struct write_plan plan;
+    qvt_slice answer; /* while the store makes a copy */
+};
+
+static void encode_record(struct encoder *encoder, const struct image *record)
+{
+    if (record != NULL) {
+        encode_message(encoder, ANSWER_BODY, image_value(record));
+    }
+}
+
+void write_answer_nothing(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                          const struct image *record)
+{
+    (void)encoder;
+    (void)cluster;
+    (void)command;
+    (void)record;
+}
+
+static void encode_unchanged(struct encoder *encoder, const struct write_plan *plan, bool is_unchanged)
+{
+    if (plan->unchanged_field != 0) {
+        encode_uint(encoder, plan->unchanged_field, is_unchanged);
+    }
+}
+
+static bool keeps_back(const Quark__Version__V1__SiloInfo *silo)
+{
+    return silo != NULL && ((int)silo->scheduling == SCHEDULING_STAGED || (int)silo->scheduling == SCHEDULING_CORDONED);
+}
+
+/* Silos repeat their own writes after a loss of data, and name their incarnation in them. Nobody repeats a decision. */
+static bool is_decision(const struct command *command)
+{
+    switch (command->kind) {
+    case COMMAND_REGISTER_SILO:
+    case COMMAND_REGISTER_VERSIONS:
+    case COMMAND_NOTE_READY:
+    case COMMAND_END_MOVES: return false;
+    case COMMAND_UPDATE_SILO: return command->update_silo->incarnation == 0 || keeps_back(command->update_silo->silo);
+    case COMMAND_UNREGISTER_SILO: return command->unregister_silo->incarnation == 0;
+    case COMMAND_DRAIN_SILO:
+        return command->drain_silo.request->incarnation == 0 || command->drain_silo.request->careful;
+    case COMMAND_CONTROL_ROLLOUT:
+        return rollout_real_action((int)command->control_rollout->action) == (int)command->control_rollout->action;
+    case COMMAND_APPLY_POLICIES: return !command->apply_policies->dry_run;
+    case COMMAND_RESTORE_SNAPSHOT: return !command->restore_snapshot->dry_run;
+    default: return true;
+    }
+}
+
+static void on_copied(void *data, const qvt_error *error)
+{
+    const struct write *write = data;
+    write->cluster->submitted--;
+    if (error == NULL) {
+        qvt_rpc_unary_reply(write->unary, &write->answer, 1);
+    } else {
+        answer_fail(write->unary, error);
+    }
+}
+
+/* Keeps the encoded answer, because the cluster may change while the store makes its copy. */
+static void reply_when_copied(struct write *write, const struct encoder *encoder)
+{
+    void *kept = encoder->status == QVT_OK ? qvt_rpc_unary_alloc(write->unary, encoder->out->len) : NULL;
+    if (kept == NULL) {
+        answer_fail_without_memory(write->unary);
+        return;
+    }
+    write->answer = qvt_slice_make(memcpy(kept, encoder->out->data, encoder->out->len), encoder->out->len);
+    write->cluster->submitted++;
+    replica_await_copies(write->cluster->replica, on_copied, write);
+}
+
+static void reply(struct write *write, const struct replica_outcome *outcome)
+{
+    const struct cluster *cluster = write->cluster;
+    struct encoder encoder =
+        answer_begin(cluster->service, &outcome->position, replica_mirror_age_ms(cluster->replica));
+    if (write->plan.answer == NULL) {
+        encode_record(&encoder, outcome->image);
+    } else {
+        write->plan.answer(&encoder, cluster, &write->plan.command, outcome->image);
+    }
+    encode_unchanged(&encoder, &write->plan, !outcome->changed);
+    if (store_is_shared(cluster->service->options.store) && is_decision(&write->plan.command)) {
+        reply_when_copied(write, &encoder);
+    } else {
+        answer_end(&encoder, write->unary);
+    }
+}
+
+static void refuse(const struct service *service, qvt_rpc_unary *unary, const struct write_plan *plan,
+                   const qvt_error *error)
+{
+    if (service->options.authorizer != NULL) {
+        authorizer_note_refusal(service->options.authorizer, unary->caller, plan->cluster, error);
+    }
+    if (plan->on_refused != NULL) {
+        plan->on_refused(service, &plan->command, error);
+    }
+    answer_fail(unary, error);
+}
+
+static void describe_caller(const struct service *service, qvt_rpc_unary *unary, struct service_caller *out)
+{
+    qvt_rpc_server_call *call = qvt_rpc_server_call_of_unary(unary);
+    *out = (struct service_caller){.peer = ""};
+    if (call != NULL) {
+        out->trace = trace_read(qvt_rpc_metadata_find(qvt_rpc_server_call_metadata(call), TRACE_HEADER));
+        snprintf(out->peer, sizeof(out->peer), "%s", qvt_rpc_server_call_peer(call));
+        utf8_format(out->certificate, sizeof(out->certificate), "%s",
+                    qvt_rpc_server_call_peer_names(call)->common_name);
+    } else if (service->options.describe_caller != NULL) {
+        service->options.describe_caller(unary, out);
+    }
+}
+
+static void log_outcome(const struct write *write, const struct replica_outcome *outcome)
+{
+    const struct log *log = write->cluster->service->options.log;
+    if (log == NULL || log->level > LOG_DEBUG) {
+        return;
+    }
+    char id[CALL_ID_TEXT_MAX];
+    call_id_text(id, write->unary->carrier->name, write->unary->id);
+    log_write(log, LOG_DEBUG, "write", log_text("call", id), log_text("request_id", write->plan.request_id),
+              log_text("cluster", write->cluster->name), log_uint("revision", outcome->position.revision),
+              log_text("code", qvt_status_name(outcome->status)),
+              log_optional(TRACE_HEADER, qvt_slice_text(write->caller.trace.parent)));
+}
+
+static void on_outcome(void *data, const struct replica_outcome *outcome)
+{
+    struct write *write = data;
+    struct cluster *cluster = write->cluster;
+    cluster->submitted--;
+    service_note_store(cluster->service);
+    if (outcome->changed) {
+        change_log_settle(&cluster->changes, cluster->service->options.log, cluster->name, &outcome->position,
+                          &write->caller);
+    }
+    log_outcome(write, outcome);
+    if (outcome->status == QVT_OK) {
+        reply(write, outcome);
+    } else {
+        refuse(cluster->service, write->unary, &write->plan, outcome->error);
+    }
+}
+
+/* A caller that has given up may have gone to another tracker, and may have decided otherwise since. */
+static qvt_status check_wanted(void *data, qvt_error *error)
+{
+    const struct write *write = data;
+    const struct service_options *options = &write->cluster->service->options;
+    const qvt_rpc_server_call *call = qvt_rpc_server_call_of_unary(write->unary);
+    const bool has_gone = call != NULL ? server_caller_has_gone(call)
+                                       : options->has_caller_gone != NULL && options->has_caller_gone(write->unary);
+    return has_gone ? qvt_error_set(error, QVT_CANCELLED, NULL,
+                                    "nothing was written, because the caller has closed its connection or its "
+                                    "deadline has passed")
+                    : QVT_OK;
+}
+
+/* A silo that exits need not wait for this answer. The end of an incarnation can undo nothing later. */
+static bool ends_incarnation(const struct command *command)
+{
+    return command->kind == COMMAND_UNREGISTER_SILO && command->unregister_silo->incarnation != 0;
+}
+
+/* If the other trackers could not be asked, the baseline has only what this one knows. */
+static void on_baseline(void *data, qvt_status status)
+{
+    struct write *write = data;
+    (void)status;
+    replica_submit(write->cluster->replica, &write->plan.command, on_outcome, write);
+}
+
+static void submit(struct write *write)
+{
+    struct cluster *cluster = write->cluster;
+    qvt_error error;
+    if (cluster_check_write(cluster, &error) != QVT_OK) {
+        cluster->asked_us = store_monotonic_us(cluster->service->options.store);
+        answer_fail(write->unary, &error);
+        return;
+    }
+    cluster->submitted++;
+    write->plan.command.check_wanted = ends_incarnation(&write->plan.command) ? NULL : check_wanted;
+    write->plan.command.is_history_young = replica_is_history_young(cluster->replica);
+    if (write->plan.needs_baseline) {
+        exchange_ask(&upgrade_calls(cluster->upgrade)->traffic.baselines, on_baseline, write);
+    } else {
+        replica_submit(cluster->replica, &write->plan.command, on_outcome, write);
+    }
+}
+
+static struct write *take_waiting(struct cluster *cluster)
+{
+    struct write *write = LIST_ENTRY(cluster->waiting.next, struct write, in_cluster);
+    list_remove(&write->in_cluster);
+    return write;
+}
+
+void write_release_waiting(struct cluster *cluster)
+{
+    while (!list_is_empty(&cluster->waiting)) {
+        submit(take_waiting(cluster));
+    }
+}
+
+void write_fail_waiting(struct cluster *cluster, const qvt_error *error)
+{
+    while (!list_is_empty(&cluster->waiting)) {
+        answer_fail(take_waiting(cluster)->unary, error);
+    }
+}
+
+/* Whether the command creates the cluster. If it is refused or changes nothing, it is answered here. */
+static bool creates_cluster(struct service *service, qvt_rpc_unary *unary, const struct write_plan *plan)
+{
+    struct batch *batch = NULL;
+    struct proposal proposal;
+    qvt_error error;
+    if (batch_new(&batch, service->empty) != QVT_OK) {
+        answer_fail_without_memory(unary);
+        return false;
+    }
+    bool creates = false;
+    if (batch_propose(batch, &plan->command, store_wall_us(service->options.store), service->options.entropy, &proposal,
+                      &error) != QVT_OK) {
+        refuse(service, unary, plan, &error);
+    } else {
+        creates = proposal.change != NULL;
+        if (!creates) {
+            struct encoder encoder = answer_begin(service, registry_head(service->empty), 0);
+            encode_record(&encoder, proposal.image);
+            encode_unchanged(&encoder, plan, true);
+            answer_end(&encoder, unary);
+        }
+        proposal_deinit(&proposal);
+    }
+    batch_free(batch);
+    return creates;
+}
+
+/* Copies the caller's credential into the call's memory, because the authorizer may forget it before the command is
+ * proposed. The credential may have been removed already, if the write has waited for other trackers. */
+static qvt_status add_caller(struct service *service, qvt_rpc_unary *unary, const char *cluster,
+                             struct command *command, qvt_error *error)
+{
+    struct authorizer *authorizer = service->options.authorizer;
+    if (authorizer == NULL) {
+        return QVT_OK;
+    }
+    QVT_TRY(authorizer_admit_read(authorizer, unary->caller, "a write", cluster, error));
+    const struct credential *credential = authorizer_credential(authorizer, unary->caller);
+    void *room = qvt_rpc_unary_alloc(unary, caller_size(credential, cluster));
+    if (room == NULL) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the request");
+    }
+    command->caller = caller_make(room, credential, cluster);
+    return QVT_OK;
+}
+
+void write_serve(struct service *service, qvt_rpc_unary *unary, const struct write_plan *asked)
+{
+    qvt_error error;
+    const char *name = NULL;
+    struct cluster *cluster = NULL;
+    struct write_plan plan = *asked;
+    if (cluster_look_up(service, plan.cluster, &name, &cluster, &error) != QVT_OK ||
+        add_caller(service, unary, name, &plan.command, &error) != QVT_OK) {
+        answer_fail(unary, &error);
+        return;
+    }
+    /* If others write the store too, only the store knows who created the cluster. */
+    bool ours = !store_is_shared(service->options.store);
+    if (cluster == NULL && ours && !creates_cluster(service, unary, &plan)) {
+        return;
+    }
+    if (cluster_open(service, name, CLUSTER_WRITE, &cluster, &error) != QVT_OK) {
+        answer_fail(unary, &error);
+        return;
+    }
+    struct write *write = qvt_rpc_unary_alloc(unary, sizeof(*write));
+    if (write == NULL) {
+        answer_fail_without_memory(unary);
+        return;
+    }
+    *write = (struct write){.cluster = cluster, .unary = unary, .plan = plan};
+    list_init(&write->in_cluster);
+    describe_caller(service, unary, &write->caller);
+    write->plan.command.traceparent = write->caller.trace.parent;
+    if (!cluster->known_empty || replica_ready(cluster->replica, NULL) == QVT_OK) {
+        submit(write);
+        return;
+    }
+    if (list_is_empty(&cluster->waiting)) {
+        cluster->waiting_till_us = store_monotonic_us(service->options.store) + WAITING_US;
+    }
+    list_push_back(&cluster->waiting, &write->in_cluster);
+    service_wake(service);
+}

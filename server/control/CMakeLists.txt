@@ -1,0 +1,25 @@
+qvt_library(qvt_control
+    SOURCES
+        acks.c
+        actor_type.c
+        balancer.c
+        builds.c
+        calls.c
+        control.c
+        cut_off.c
+        demand.c
+        demand_room.c
+        drain.c
+        exchange.c
+        loads.c
+        past_moves.c
+        proxies.c
+        questions.c
+        recordings.c
+        rollout.c
+        series.c
+        stop_check.c
+        traffic.c
+        type_silos.c
+        versions.c
+    LINK qvt_replica qvt_store qvt_propose qvt_rules qvt_messages qvt_base)

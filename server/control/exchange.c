@@ -1,0 +1,135 @@
+#include "server/control/exchange.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/wire.h"
+#include "quark/tracker/v1/exchange.fields.h"
+
+void exchange_init(struct exchange *exchange, const struct exchange_subject *subject, void *data,
+                   struct replica *replica, struct store *store, const char *tracker)
+{
+    *exchange =
+        (struct exchange){.subject = subject, .data = data, .replica = replica, .store = store, .tracker = tracker};
+}
+
+/* Publishes this tracker's value. If that fails, it is not repeated, because the next value replaces it. */
+static void publish_own(const struct exchange *exchange)
+{
+    struct buf value = BUF_INIT;
+    if (exchange->subject->tell(exchange->data, &value) == QVT_OK && value.len > 0) {
+        (void)!replica_publish(exchange->replica, exchange->tracker, exchange->subject->key, buf_slice(&value),
+                               exchange->subject->ttl_ms);
+    }
+    buf_deinit(&value);
+}
+
+/* Hands the values of the other trackers to the subject. */
+static qvt_status hear_others(const struct exchange *exchange, const struct store_value *values, size_t count)
+{
+    size_t others = 0;
+    struct store_value *heard = malloc((count + 1) * sizeof *heard);
+    if (heard == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(values[i].replica, exchange->tracker) != 0) {
+            heard[others++] = values[i];
+        }
+    }
+    exchange->subject->hear(exchange->data, heard, others);
+    free(heard);
+    return QVT_OK;
+}
+
+/* One call of exchange_ask. */
+struct asking {
+    struct exchange *exchange;
+    exchange_on_heard on_heard;
+    void *data;
+};
+
+static void on_collect(void *data, qvt_status status, const struct store_value *values, size_t count)
+{
+    const struct asking asking = *(struct asking *)data;
+    free(data);
+    asking.on_heard(asking.data, status == QVT_OK ? hear_others(asking.exchange, values, count) : status);
+}
+
+static bool may_have_others(const struct exchange *exchange)
+{
+    return store_is_shared(exchange->store) && registry_head(replica_registry(exchange->replica))->revision > 0;
+}
+
+void exchange_ask(struct exchange *exchange, exchange_on_heard on_heard, void *data)
+{
+    if (!may_have_others(exchange)) {
+        on_heard(data, QVT_OK);
+        return;
+    }
+    struct asking *asking = malloc(sizeof *asking);
+    if (asking == NULL) {
+        on_heard(data, QVT_NO_MEMORY);
+        return;
+    }
+    *asking = (struct asking){exchange, on_heard, data};
+    publish_own(exchange);
+    replica_collect(exchange->replica, exchange->subject->key, on_collect, asking);
+}
+
+/* If the store failed, the next turn asks again. */
+static void end_turn(void *data, qvt_status status)
+{
+    struct exchange *exchange = data;
+    (void)status;
+    exchange->is_asking = false;
+}
+
+void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us)
+{
+    int64_t next_us = now_us + every_us;
+    exchange->next_us = next_us < exchange->next_us ? next_us : exchange->next_us;
+    if (exchange_deadline_us(exchange) > now_us) {
+        return;
+    }
+    exchange->next_us = next_us;
+    exchange->is_asking = true;
+    exchange_ask(exchange, end_turn, exchange);
+}
+
+int64_t exchange_deadline_us(const struct exchange *exchange)
+{
+    return may_have_others(exchange) && !exchange->is_asking ? exchange->next_us : INT64_MAX;
+}
+
+/* ---- sums of calls ---- */
+
+_Static_assert(CALL_TOTALS_FIELD_BUCKET_23 - CALL_TOTALS_FIELD_BUCKET_0 + 1 == COMPARISON_BUCKETS,
+               "each bucket has a field");
+
+qvt_status exchange_put_calls(struct buf *out, uint32_t field, const struct comparison_calls *calls)
+{
+    size_t offset = 0;
+    QVT_TRY(wire_open(out, field, &offset));
+    QVT_TRY(wire_put_uint(out, CALL_TOTALS_FIELD_OK, calls->ok));
+    QVT_TRY(wire_put_uint(out, CALL_TOTALS_FIELD_FAILED, calls->failed));
+    for (uint32_t i = 0; i < COMPARISON_BUCKETS; i++) {
+        QVT_TRY(wire_put_uint(out, CALL_TOTALS_FIELD_BUCKET_0 + i, calls->buckets[i]));
+    }
+    return wire_close(out, offset);
+}
+
+void exchange_add_calls(struct comparison_calls *sum, qvt_slice message)
+{
+    struct wire_field field;
+    while (wire_next(&message, &field)) {
+        if (field.number == CALL_TOTALS_FIELD_OK) {
+            sum->ok += field.value;
+        } else if (field.number == CALL_TOTALS_FIELD_FAILED) {
+            sum->failed += field.value;
+        } else if (field.number - CALL_TOTALS_FIELD_BUCKET_0 < COMPARISON_BUCKETS) {
+            sum->buckets[field.number - CALL_TOTALS_FIELD_BUCKET_0] += field.value;
+        }
+    }
+}

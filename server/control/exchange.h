@@ -1,0 +1,56 @@
+/* What the trackers on one store tell each other. Each publishes what it counted itself, and hears what the others
+ * counted. proto/quark/tracker/v1/exchange.proto describes the messages. If the store is not shared, nothing is
+ * sent. */
+#ifndef QVT_SERVER_CONTROL_EXCHANGE_H
+#define QVT_SERVER_CONTROL_EXCHANGE_H
+
+#include "base/buf.h"
+#include "rules/comparison.h"
+#include "server/replica/replica.h"
+
+#define EXCHANGE_EVERY_US INT64_C(2000000)
+
+/* Static storage. */
+struct exchange_subject {
+    const char *key;
+    uint32_t ttl_ms; /* how long the others may use a value that is not renewed */
+    /* Appends what this tracker tells. If it appends nothing, nothing is sent. NO_MEMORY. */
+    qvt_status (*tell)(void *data, struct buf *out);
+    /* The values of the other trackers, in place of all that were heard before. Borrowed during the call. */
+    void (*hear)(void *data, const struct store_value *values, size_t count);
+};
+
+struct exchange {
+    const struct exchange_subject *subject;
+    void *data; /* for the functions of the subject */
+    struct replica *replica;
+    struct store *store;
+    const char *tracker; /* the name of this tracker among the others */
+    int64_t next_us;     /* when to tell and ask again; store_monotonic_us */
+    bool is_asking;
+};
+
+/* Everything is borrowed. The exchange must stay until the replica is closed. */
+void exchange_init(struct exchange *exchange, const struct exchange_subject *subject, void *data,
+                   struct replica *replica, struct store *store, const char *tracker);
+
+/* OK: the subject has heard what the other trackers last told. UNAVAILABLE: the store did not answer. NO_MEMORY. */
+typedef void (*exchange_on_heard)(void *data, qvt_status status);
+
+/* Tells and asks now. The callback comes exactly once, also if the replica is being closed. It may run before this returns, and
+ * it does so if the store is not shared or the cluster is not loaded. */
+void exchange_ask(struct exchange *exchange, exchange_on_heard on_heard, void *data);
+
+/* Tells and asks if it last did so at least every_us ago. */
+void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us);
+
+/* When exchange_turn has something to do; INT64_MAX: never. */
+int64_t exchange_deadline_us(const struct exchange *exchange);
+
+/* Appends the calls as a field of the type CallTotals. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status exchange_put_calls(struct buf *out, uint32_t field, const struct comparison_calls *calls);
+
+/* Adds an encoded CallTotals to the sum. */
+void exchange_add_calls(struct comparison_calls *sum, qvt_slice message);
+
+#endif

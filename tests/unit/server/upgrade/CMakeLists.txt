@@ -1,8 +1,0 @@
-foreach(module IN ITEMS demand stop_check versions)
-    qvt_test(server_upgrade_${module}_test SOURCES ${module}_test.c asking.c LINK registry_scene qvt_upgrade test_support)
-endforeach()
-
-qvt_test(server_upgrade_traffic_test SOURCES traffic_test.c LINK replica_world qvt_upgrade test_support)
-
-# It runs protoc.
-qvt_test(server_upgrade_exchange_test SOURCES exchange_test.c LINK replica_world qvt_upgrade test_support)
