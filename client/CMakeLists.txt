@@ -91,4 +91,6 @@ qvt_archive(qvt PARTS ${parts} ABSORB dep::nanopb EXPORTS ${exports})
 
 if(QVT_PROGRAMS)
     add_subdirectory(cli)
+    add_subdirectory(proxy)
+    add_subdirectory(wrapper)
 endif()

@@ -44,33 +44,12 @@ qvt_library(qvtctl_commands
         commands/store.c
         commands/token.c
         commands/watch.c
-        haproxy/backend.c
-        haproxy/child.c
-        haproxy/config.c
-        haproxy/hosts.c
-        haproxy/reporter.c
-        haproxy/requests.c
-        haproxy/roster.c
-        haproxy/router.c
-        haproxy/socket.c
-        haproxy/usage.c
         output/columns.c
         output/json.c
         output/output.c
         output/report.c
         output/show.c
         output/table.c
-        run/chore.c
-        run/handover.c
-        run/homed.c
-        run/lookout.c
-        run/member.c
-        run/port.c
-        run/process.c
-        run/signals.c
-        run/slots_file.c
-        run/totals.c
-        run/wrapper.c
     # qvt_client needs qvt_rpc, but leaves that to its users. So it comes first.
     LINK qvt_client qvt_base qvt_rules qvt_rpc qvt_rpc_codec qvt_messages qvt_tables qvt_json_messages qvt_standard_services
          qvt_credentials dep::gnutls dep::uv dep::hiredis dep::yaml)

@@ -17,6 +17,7 @@ MESSAGES = CORE + ["common/rpc/include", "generated"]
 BELOW_API = CORE + RPC + REGISTRY + ["common/credentials", "generated", "server/identity", "server/store", "server/replica"]
 BELOW_CLIENT = CORE + RPC + ["generated", "client/include"]
 THIN_CLIENT = BELOW_CLIENT + ["client/codec", "client/cache", "client/core"]
+BELOW_CLI = BELOW_CLIENT + ["common/json", "common/credentials"]
 MAY_INCLUDE = {
     "common/base": [],
     "common/rules": ["common/base"],
@@ -50,7 +51,10 @@ MAY_INCLUDE = {
     "client/local": THIN_CLIENT,
     "client/host": THIN_CLIENT + ["client/local"],
     "client/client_new.c": THIN_CLIENT + ["client/local"],
-    "client/cli": BELOW_CLIENT + ["common/json", "common/credentials"],
+    "client/cli": BELOW_CLI,
+    "client/wrapper": BELOW_CLI + ["client/cli"],
+    "client/proxy": BELOW_CLI + ["client/cli", "client/wrapper/process.h"],
+    "client/cli/commands": BELOW_CLI + ["client/cli", "client/proxy", "client/wrapper"],
     "examples": ["common/base/include", "common/rpc/include", "client/include"],
 }
 

@@ -1,7 +1,7 @@
-/* qvtctl route haproxy: checks the flags, and prints the configuration or hands over to the router (haproxy/router.h). */
+/* qvtctl route haproxy: checks the flags, and prints the configuration or hands over to the router (proxy/router.h). */
 #include <string.h>
 
-#include "client/cli/haproxy/router.h"
+#include "client/proxy/router.h"
 #include "client/cli/output/output.h"
 #include "client/cli/output/report.h"
 #include "client/cli/session.h"

@@ -1,4 +1,4 @@
-/* qvtctl silo run: checks the flags, and hands over to the wrapper (run/wrapper.h). With wrong flags, no program starts. */
+/* qvtctl silo run: checks the flags, and hands over to the wrapper (wrapper/wrapper.h). With wrong flags, no program starts. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,9 +7,9 @@
 #include "client/cli/commands/silo.h"
 #include "client/cli/library.h"
 #include "client/cli/output/report.h"
-#include "client/cli/run/homed.h"
-#include "client/cli/run/signals.h"
-#include "client/cli/run/wrapper.h"
+#include "client/wrapper/homed.h"
+#include "client/wrapper/signals.h"
+#include "client/wrapper/wrapper.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/validate.h"
 

@@ -1,4 +1,4 @@
-#include "client/cli/run/totals.h"
+#include "client/wrapper/totals.h"
 
 #include <CUnit/CUnit.h>
 

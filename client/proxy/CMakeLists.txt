@@ -1,0 +1,12 @@
+# The daemon behind `qvtctl route haproxy`.
+target_sources(qvtctl_commands PRIVATE
+    hosts.c
+    reporter.c
+    roster.c
+    router.c
+    haproxy/backend.c
+    haproxy/child.c
+    haproxy/config.c
+    haproxy/requests.c
+    haproxy/socket.c
+    haproxy/usage.c)

@@ -1,0 +1,30 @@
+/* Counts the requests that HAProxy logs, for the silo that got each of them.
+ *
+ * The lines come from a ring buffer, over a connection to the runtime API. A datagram socket would lose lines, because Linux
+ * queues only 10 datagrams for it by default. A line has these fields:
+ *
+ *   the server that the map chose, the server that got the request, the slot, the status, the milliseconds until the answer
+ *   began and until the request ended, HAProxy's two letters for how it ended, and the gRPC status */
+#ifndef QVT_CLIENT_PROXY_HAPROXY_REQUESTS_H
+#define QVT_CLIENT_PROXY_HAPROXY_REQUESTS_H
+
+#include "client/proxy/roster.h"
+
+/* Starts zeroed. */
+struct requests {
+    struct haproxy_socket socket;
+    bool is_open;
+    size_t len;
+    char text[65536]; /* begins with a line that is not complete */
+};
+
+/* Connects unless it is open. Only requests that end from then on are counted. The errors are those of socket.h. */
+QVT_MUST_CHECK qvt_status requests_open(struct requests *requests, const struct haproxy_config *config,
+                                        uint32_t timeout_ms, qvt_error *error);
+
+void requests_close(struct requests *requests);
+
+/* Counts the lines that have come, and never waits. False: there were none. Closes the connection if it has ended. */
+bool requests_count(struct requests *requests, struct roster *roster, int64_t now_ms);
+
+#endif

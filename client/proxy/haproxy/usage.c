@@ -1,0 +1,230 @@
+/* The survey begins with `show sess`, which lists each open request with its server. HAProxy stops all its threads for that
+ * command. So each request that has read the map from before the last change is in the list, and in the stick tables.
+ *
+ * The list also has the requests that wait to repeat a connection. HAProxy 2.6 does not count these for their server. It would
+ * let us delete that server, and then crash (haproxy #2298). */
+#include "client/proxy/haproxy/usage.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "client/cli/command.h"
+
+/* An open request of the backend. */
+struct session_line {
+    const char *id;
+    const char *client; /* ADDRESS:PORT */
+    const char *server;
+};
+
+struct survey {
+    struct haproxy_socket *socket;
+    const char *backend;
+    const struct backend_plan *plan;
+    struct roster *roster;
+    qvt_error *error;
+    struct buf text;               /* the answer to `show sess` */
+    struct buf lines;              /* holds the next member */
+    struct session_line *sessions; /* in the order of their clients */
+    size_t count;
+    struct buf doomed; /* the ids of the sessions to close, as const char * */
+};
+
+static void append(struct buf *list, const void *item, size_t size)
+{
+    if (buf_append(list, item, size) != QVT_OK) {
+        command_end_without_memory();
+    }
+}
+
+/* Takes the answer away from the socket, so that it outlives the next command. */
+static char *keep_answer(struct survey *survey)
+{
+    survey->text = survey->socket->received;
+    survey->socket->received = (struct buf)BUF_INIT;
+    return survey->socket->answer;
+}
+
+/* Cuts the line at the end of the value that follows the name, and lets *rest point behind it. NULL: it has no such name. */
+static char *cut_value(char **rest, const char *name)
+{
+    char *value = strstr(*rest, name);
+    if (value == NULL) {
+        return NULL;
+    }
+    value += strlen(name);
+    *rest = value + strcspn(value, " ");
+    if (**rest != '\0') {
+        *(*rest)++ = '\0';
+    }
+    return value;
+}
+
+static int compare_clients(const void *a, const void *b)
+{
+    return strcmp(((const struct session_line *)a)->client, ((const struct session_line *)b)->client);
+}
+
+/* A line is: 0x55e1c8: proto=tcpv4 src=10.0.0.1:5000 fe=NAME be=NAME srv=NAME, and more. */
+static void read_session(struct survey *survey, char *line)
+{
+    char *rest = line;
+    const char *client = cut_value(&rest, "src="), *backend = cut_value(&rest, "be=");
+    const struct session_line session = {line, client != NULL ? client : "", cut_value(&rest, "srv=")};
+    if (backend != NULL && session.server != NULL && strcmp(backend, survey->backend) == 0) {
+        struct roster_entry *entry = roster_find(survey->roster, session.server);
+        line[strcspn(line, ":")] = '\0';
+        append(&survey->lines, &session, sizeof session);
+        if (entry != NULL) {
+            entry->open++;
+        }
+    }
+}
+
+static qvt_status read_sessions(struct survey *survey)
+{
+    char *rest;
+    QVT_TRY(haproxy_ask(survey->socket, survey->error, "show sess"));
+    QVT_TRY(haproxy_expect(survey->socket, "0x", survey->error));
+    for (char *line = strtok_r(keep_answer(survey), "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
+        read_session(survey, line);
+    }
+    survey->sessions = (void *)survey->lines.data;
+    survey->count = survey->lines.len / sizeof *survey->sessions;
+    if (survey->count > 0) {
+        qsort(survey->sessions, survey->count, sizeof *survey->sessions, compare_clients);
+    }
+    return QVT_OK;
+}
+
+/* Calls the function for each entry of the table that open requests use. */
+static qvt_status read_table(struct survey *survey, const char *suffix,
+                             void (*take)(struct survey *survey, char *key, long requests))
+{
+    char *rest;
+    QVT_TRY(haproxy_ask(survey->socket, survey->error, "show table %s%s data.conn_cur gt 0", survey->backend, suffix));
+    QVT_TRY(haproxy_expect(survey->socket, "# table", survey->error));
+    for (char *line = strtok_r(survey->socket->answer, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
+        char *key = cut_value(&line, "key=");
+        const char *requests = cut_value(&line, "conn_cur=");
+        if (key != NULL && requests != NULL) {
+            take(survey, key, strtol(requests, NULL, 10));
+        }
+    }
+    return QVT_OK;
+}
+
+static void take_slot(struct survey *survey, char *key, long requests)
+{
+    (void)requests;
+    survey->roster->is_quiet[strtoul(key, NULL, 10) % QVT_ROUTES_SLOTS] = false;
+}
+
+/* A stream that had to wait or was refused shows one of HAProxy's own servers. */
+static void doom_sessions(struct survey *survey, const char *client, const char *server)
+{
+    const struct session_line wanted = {.client = client}, *const end = survey->sessions + survey->count;
+    const struct session_line *each = bsearch(&wanted, survey->sessions, survey->count, sizeof wanted, compare_clients);
+    while (each != NULL && each > survey->sessions && compare_clients(each - 1, &wanted) == 0) {
+        each--;
+    }
+    for (; each != NULL && each < end && compare_clients(each, &wanted) == 0; each++) {
+        if (strcmp(each->server, server) == 0 || haproxy_is_own_server(each->server)) {
+            append(&survey->doomed, &each->id, sizeof each->id);
+        }
+    }
+}
+
+static void take_stream(struct survey *survey, char *key, long requests)
+{
+    char *rest;
+    const char *number = strtok_r(key, "/", &rest), *server = strtok_r(NULL, "/", &rest);
+    const char *client = strtok_r(NULL, "/", &rest);
+    struct roster_entry *entry = client == NULL ? NULL : roster_find(survey->roster, server);
+    if (client == NULL || survey->count == 0) {
+        return;
+    }
+    const struct backend_slot *slot = &survey->plan->slots[strtoul(number, NULL, 10) % QVT_ROUTES_SLOTS];
+    const bool has_left = slot->count == 0 || strcmp(survey->plan->servers[slot->servers[0]].name, server) != 0;
+    if (slot->is_held || (has_left && entry != NULL && entry->is_rolled_back)) {
+        doom_sessions(survey, client, server);
+    } else if (entry != NULL) {
+        entry->open -= requests;
+    }
+}
+
+/* The answers do not matter, because the next survey tries again. */
+static qvt_status close_doomed(struct survey *survey)
+{
+    const char *const *ids = (const void *)survey->doomed.data;
+    for (size_t i = 0; i < survey->doomed.len / sizeof *ids; i++) {
+        QVT_TRY(haproxy_ask(survey->socket, survey->error, "shutdown session %.100s", ids[i]));
+    }
+    return QVT_OK;
+}
+
+static qvt_status delete_unused(struct survey *survey, const struct buf *servers)
+{
+    for (size_t at = 0; at < servers->len; at += strlen((const char *)servers->data + at) + 1) {
+        const char *name = (const char *)servers->data + at;
+        size_t user = 0;
+        while (user < survey->count && strcmp(survey->sessions[user].server, name) != 0) {
+            user++;
+        }
+        if (user == survey->count) {
+            QVT_TRY(haproxy_ask(survey->socket, survey->error, "del server %s/%.1000s", survey->backend, name));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status run_survey(struct survey *survey, const struct backend_state *state)
+{
+    struct roster *roster = survey->roster;
+    for (size_t i = 0; i < roster->count; i++) {
+        roster->entries[i]->open = 0;
+    }
+    for (size_t i = 0; i < QVT_ROUTES_SLOTS; i++) {
+        roster->is_quiet[i] = survey->plan->slots[i].is_held || survey->plan->slots[i].count == 0;
+    }
+    QVT_TRY(read_sessions(survey));
+    if (state->is_current) {
+        QVT_TRY(read_table(survey, "", take_slot));
+        QVT_TRY(read_table(survey, HAPROXY_STREAMS, take_stream));
+        QVT_TRY(close_doomed(survey));
+    }
+    for (size_t i = 0; i < roster->count; i++) {
+        roster->entries[i]->is_idle = roster->entries[i]->open <= 0;
+    }
+    return delete_unused(survey, &state->others);
+}
+
+qvt_status usage_survey(struct haproxy_socket *socket, const struct haproxy_config *config,
+                        const struct backend_plan *plan, const struct backend_state *state, struct roster *roster,
+                        qvt_error *error)
+{
+    struct survey survey = {
+        .socket = socket, .backend = config->backend, .plan = plan, .roster = roster, .error = error};
+    const qvt_status status = run_survey(&survey, state);
+    if (status != QVT_OK) {
+        roster_forget_usage(roster);
+    }
+    buf_deinit(&survey.text);
+    buf_deinit(&survey.lines);
+    buf_deinit(&survey.doomed);
+    return status;
+}
+
+bool usage_is_wanted(const struct roster *roster, const struct backend_plan *plan, const struct backend_state *state)
+{
+    bool is_wanted = state->others.len > 0;
+    for (size_t i = 0; i < roster->count; i++) {
+        const struct roster_entry *entry = roster->entries[i];
+        is_wanted |= !entry->is_routed || entry->is_draining || entry->is_rolled_back;
+    }
+    for (const struct backend_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
+        is_wanted |= slot->is_held || (slot->move != 0 && slot->count == 0);
+    }
+    return is_wanted;
+}

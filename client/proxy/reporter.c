@@ -1,0 +1,206 @@
+#include "client/proxy/reporter.h"
+
+#include <string.h>
+
+#include "base/entropy.h"
+#include "client/cli/output/report.h"
+#include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+
+typedef Quark__Version__V1__ReportProxyRequest report_request;
+typedef Quark__Version__V1__ProxiedCalls proxied_calls;
+typedef Quark__Version__V1__ProxiedSilo proxied_silo;
+typedef Quark__Version__V1__QuietMove quiet_move;
+
+enum { REPORT_EVERY_MS = 900, DENIED_PAUSE_MS = 10000 };
+
+void reporter_init(struct reporter *reporter, const struct invocation *invocation, char *actor_type)
+{
+    *reporter = (struct reporter){.actor_type = actor_type};
+    errand_init(&reporter->errand, invocation);
+    entropy_fill(entropy_system(), &reporter->proxy_id, sizeof reporter->proxy_id);
+    reporter->proxy_id |= 1;
+}
+
+/* ---- telling ---- */
+
+static proxied_calls *describe_silo(struct arena *memory, const struct roster_entry *entry, int64_t now_ms)
+{
+    proxied_calls *calls = command_alloc(memory, sizeof *calls);
+    Quark__Version__V1__CallSum *totals = command_alloc(memory, sizeof *totals);
+    quark__version__v1__proxied_calls__init(calls);
+    quark__version__v1__call_sum__init(totals);
+    totals->ok = entry->totals.ok;
+    totals->failed = entry->totals.failed;
+    totals->latency_buckets = command_alloc(memory, sizeof entry->totals.buckets);
+    for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
+        totals->latency_buckets[i] = entry->totals.buckets[i];
+        totals->n_latency_buckets = entry->totals.buckets[i] > 0 ? i + 1 : totals->n_latency_buckets;
+    }
+    calls->incarnation = entry->incarnation;
+    calls->totals = totals;
+    calls->busy_slots = roster_busy_slots(entry, now_ms);
+    calls->routed = entry->is_routed;
+    calls->idle = entry->is_idle;
+    return calls;
+}
+
+static void add_quiet_moves(report_request *request, struct arena *memory, const struct roster *roster,
+                            const struct backend_plan *plan)
+{
+    request->quiet_moves = command_alloc(memory, QVT_ROUTES_SLOTS * sizeof(quiet_move *));
+    for (uint32_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
+        if (roster->is_quiet[slot] && plan->slots[slot].move != 0) {
+            quiet_move *move = request->quiet_moves[request->n_quiet_moves++] = command_alloc(memory, sizeof *move);
+            quark__version__v1__quiet_move__init(move);
+            move->slot = slot;
+            move->target_term = plan->slots[slot].move;
+        }
+    }
+}
+
+/* Without a plan, it is the last report. */
+static void send_report(struct reporter *reporter, const struct roster *roster, const struct backend_plan *plan,
+                        int64_t now_ms)
+{
+    struct arena *memory = &reporter->errand.memory;
+    report_request *request = command_alloc(memory, sizeof *request);
+    quark__version__v1__report_proxy_request__init(request);
+    request->cluster = reporter->errand.settings.cluster;
+    request->actor_type = reporter->actor_type;
+    request->proxy_id = reporter->proxy_id;
+    request->report = ++reporter->number;
+    request->leaving = plan == NULL;
+    request->silos = command_alloc(memory, (roster->count + 1) * sizeof(proxied_calls *));
+    for (size_t i = 0; i < roster->count; i++) {
+        if (roster->entries[i]->incarnation != 0) {
+            request->silos[request->n_silos++] = describe_silo(memory, roster->entries[i], now_ms);
+        }
+    }
+    if (plan != NULL) {
+        add_quiet_moves(request, memory, roster, plan);
+    }
+    errand_send(&reporter->errand, METHOD(REPORT_PROXY), &request->base,
+                &quark__version__v1__report_proxy_response__descriptor);
+}
+
+/* A proxy that may not report still needs to know which slots to hold, and which streams to close. */
+static void send_question(struct reporter *reporter, const struct roster *roster)
+{
+    struct arena *memory = &reporter->errand.memory;
+    Quark__Version__V1__GetProxiesRequest *request = command_alloc(memory, sizeof *request);
+    quark__version__v1__get_proxies_request__init(request);
+    request->cluster = reporter->errand.settings.cluster;
+    request->actor_type = reporter->actor_type;
+    request->incarnations = command_alloc(memory, (roster->count + 1) * sizeof *request->incarnations);
+    for (size_t i = 0; i < roster->count; i++) {
+        request->incarnations[request->n_incarnations++] = roster->entries[i]->incarnation;
+    }
+    errand_send(&reporter->errand, METHOD(GET_PROXIES), &request->base,
+                &quark__version__v1__get_proxies_response__descriptor);
+}
+
+static uint64_t mix(uint64_t digest, uint64_t value)
+{
+    return (digest ^ value) * UINT64_C(0x100000001B3);
+}
+
+/* It changes when a silo may have something to learn, or the router from the answer. */
+static uint64_t digest_of(const struct roster *roster, const struct backend_plan *plan)
+{
+    uint64_t digest = 0;
+    for (size_t i = 0; i < roster->count; i++) {
+        const struct roster_entry *entry = roster->entries[i];
+        digest = mix(mix(digest, entry->incarnation), entry->is_routed + 2u * (entry->is_idle && entry->is_draining));
+        digest = mix(digest, entry->is_idle && !entry->is_routed);
+    }
+    for (size_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
+        digest = mix(mix(digest, plan->slots[slot].move), roster->is_quiet[slot]);
+    }
+    return digest;
+}
+
+void reporter_tell(struct reporter *reporter, const struct roster *roster, const struct backend_plan *plan,
+                   int64_t now_ms)
+{
+    const uint64_t digest = digest_of(roster, plan);
+    if (reporter->errand.is_running || (digest == reporter->digest && now_ms - reporter->sent_ms < REPORT_EVERY_MS)) {
+        return;
+    }
+    reporter->digest = digest;
+    reporter->sent_ms = now_ms;
+    if (reporter->denied_ms != 0 && now_ms - reporter->denied_ms < DENIED_PAUSE_MS) {
+        send_question(reporter, roster);
+    } else {
+        send_report(reporter, roster, plan, now_ms);
+    }
+}
+
+void reporter_deinit(struct reporter *reporter, struct roster *roster)
+{
+    (void)errand_take(&reporter->errand, true);
+    if (reporter->errand.answer != NULL && reporter->denied_ms == 0) {
+        send_report(reporter, roster, NULL, session_now_ms());
+    }
+    errand_deinit(&reporter->errand);
+}
+
+/* ---- hearing ---- */
+
+/* libqvt logs that the tracker is away. */
+static void note_failure(struct reporter *reporter, const qvt_error *error)
+{
+    if (error->status == QVT_PERMISSION_DENIED) {
+        reporter->denied_ms = session_now_ms();
+    }
+    if (error->status != reporter->warned && !session_is_away(error->status)) {
+        (void)report(EXIT_DONE,
+                     "warning: the tracker refuses the proxy's reports: %s; so it does not count these requests, and "
+                     "drains and moves do not wait for them",
+                     error->message);
+        reporter->warned = error->status;
+    }
+}
+
+static bool take_silo(struct roster_entry *entry, const proxied_silo *silo)
+{
+    const bool is_same = entry->is_draining == silo->draining && entry->is_rolled_back == silo->rolled_back &&
+                         entry->holds_moves == silo->holds_moves && entry->holds_drain == silo->holds_drain;
+    entry->is_draining = silo->draining;
+    entry->is_rolled_back = silo->rolled_back;
+    entry->holds_moves = silo->holds_moves;
+    entry->holds_drain = silo->holds_drain;
+    return !is_same;
+}
+
+static bool take_silos(struct roster *roster, proxied_silo *const *silos, size_t count)
+{
+    bool is_changed = false;
+    for (size_t i = 0; i < count; i++) {
+        for (size_t j = 0; j < roster->count; j++) {
+            if (roster->entries[j]->incarnation == silos[i]->incarnation) {
+                is_changed |= take_silo(roster->entries[j], silos[i]);
+            }
+        }
+    }
+    return is_changed;
+}
+
+bool reporter_hear(struct reporter *reporter, struct roster *roster)
+{
+    struct errand *errand = &reporter->errand;
+    if (!errand_take(errand, false)) {
+        return false;
+    }
+    if (errand->answer == NULL) {
+        note_failure(reporter, &errand->error);
+        return false;
+    }
+    if (errand->method == METHOD(GET_PROXIES)) {
+        const Quark__Version__V1__GetProxiesResponse *answer = (const void *)errand->answer;
+        return take_silos(roster, answer->silos, answer->n_silos);
+    }
+    const Quark__Version__V1__ReportProxyResponse *answer = (const void *)errand->answer;
+    reporter->denied_ms = 0;
+    reporter->warned = QVT_OK;
+    return take_silos(roster, answer->silos, answer->n_silos);
+}

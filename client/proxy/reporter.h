@@ -1,0 +1,32 @@
+/* Tells the tracker what the roster has, and writes the tracker's answer into the roster. */
+#ifndef QVT_CLIENT_PROXY_REPORTER_H
+#define QVT_CLIENT_PROXY_REPORTER_H
+
+#include "client/cli/errand.h"
+#include "client/proxy/roster.h"
+
+struct reporter {
+    struct errand errand;
+    char *actor_type;
+    uint64_t proxy_id;
+    uint64_t number;   /* of the last report */
+    uint64_t digest;   /* of what silos wait for in that report */
+    int64_t sent_ms;   /* 0: never */
+    int64_t denied_ms; /* when the tracker last refused a report for lack of permission; 0: it takes them */
+    qvt_status warned; /* the failure that the log has last told of */
+};
+
+/* As errand_init. The actor type is borrowed. */
+void reporter_init(struct reporter *reporter, const struct invocation *invocation, char *actor_type);
+
+/* Sends a last report, so that no silo waits for this proxy any more. Takes 4 s at most. */
+void reporter_deinit(struct reporter *reporter, struct roster *roster);
+
+/* Takes the answer to the last report, if it has come. True: it has changed the roster. */
+bool reporter_hear(struct reporter *reporter, struct roster *roster);
+
+/* HAProxy has the plan. Begins a report if a second has passed, or if a silo may wait for the news. */
+void reporter_tell(struct reporter *reporter, const struct roster *roster, const struct backend_plan *plan,
+                   int64_t now_ms);
+
+#endif

@@ -1,0 +1,134 @@
+#include "client/proxy/roster.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/command.h"
+
+enum {
+    KEPT_MS = 3000,      /* an entry that is not needed; its last calls are reported meanwhile */
+    DRAIN_GAP_MS = 2000, /* the slots of a drain leave in waves, and all are held in between too */
+    BUSY_S = 60
+};
+
+void roster_deinit(struct roster *roster)
+{
+    for (size_t i = 0; i < roster->count; i++) {
+        free(roster->entries[i]);
+    }
+    free(roster->entries);
+}
+
+static int compare_with_entry(const void *server, const void *entry)
+{
+    return strcmp(server, (*(struct roster_entry *const *)entry)->server);
+}
+
+struct roster_entry *roster_find(const struct roster *roster, const char *server)
+{
+    struct roster_entry **found = roster->count == 0 ? NULL
+                                                     : bsearch(server, roster->entries, roster->count,
+                                                               sizeof(struct roster_entry *), compare_with_entry);
+    return found != NULL ? *found : NULL;
+}
+
+static struct roster_entry *add_entry(struct roster *roster, const char *server)
+{
+    struct roster_entry *entry = calloc(1, sizeof *entry + strlen(server) + 1);
+    struct roster_entry **entries = realloc(roster->entries, (roster->count + 1) * sizeof(struct roster_entry *));
+    if (entry == NULL || entries == NULL) {
+        command_end_without_memory();
+    }
+    memcpy(entry->server, server, strlen(server) + 1);
+    size_t at = roster->count++;
+    for (; at > 0 && strcmp(entries[at - 1]->server, server) > 0; at--) {
+        entries[at] = entries[at - 1];
+    }
+    entries[at] = entry;
+    roster->entries = entries;
+    return entry;
+}
+
+/* The tracker compares the totals of an incarnation with the last ones. So they go along if the silo gets a new server. */
+static struct roster_entry *enter_server(struct roster *roster, const struct backend_server *server)
+{
+    struct roster_entry *entry = roster_find(roster, server->name);
+    entry = entry != NULL ? entry : add_entry(roster, server->name);
+    if (entry->incarnation == server->incarnation) {
+        return entry;
+    }
+    memset(entry, 0, offsetof(struct roster_entry, server));
+    for (size_t i = 0; i < roster->count; i++) {
+        if (roster->entries[i]->incarnation == server->incarnation) {
+            memcpy(entry, roster->entries[i], offsetof(struct roster_entry, server));
+            roster->entries[i]->incarnation = 0;
+        }
+    }
+    entry->incarnation = server->incarnation;
+    return entry;
+}
+
+static void forget_needless(struct roster *roster, int64_t now_ms)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < roster->count; i++) {
+        struct roster_entry *entry = roster->entries[i];
+        entry->needed_ms = entry->is_idle ? entry->needed_ms : now_ms;
+        if (now_ms - entry->needed_ms < KEPT_MS) {
+            roster->entries[kept++] = entry;
+        } else {
+            free(entry);
+        }
+    }
+    roster->count = kept;
+}
+
+static bool must_hold(const struct roster_entry *holder, const struct backend_slot *slot, int64_t now_ms)
+{
+    const bool is_moving_out =
+        holder->is_draining && holder->moving_ms != 0 && now_ms - holder->moving_ms < DRAIN_GAP_MS;
+    return (holder->holds_moves && slot->move != 0) || (holder->holds_drain && is_moving_out);
+}
+
+void roster_follow(struct roster *roster, struct backend_plan *plan, bool may_hold, int64_t now_ms)
+{
+    struct roster_entry *entries[BACKEND_SERVERS_MAX];
+    for (size_t i = 0; i < plan->server_count; i++) {
+        entries[i] = enter_server(roster, &plan->servers[i]);
+        entries[i]->needed_ms = now_ms;
+    }
+    forget_needless(roster, now_ms);
+    for (size_t i = 0; i < roster->count; i++) {
+        roster->entries[i]->is_routed = false;
+    }
+    for (const struct backend_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
+        if (slot->move != 0 && slot->count > 0) {
+            entries[slot->servers[0]]->moving_ms = now_ms;
+        }
+    }
+    for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
+        const struct backend_slot *slot = &plan->slots[number];
+        backend_plan_hold(plan, number,
+                          may_hold && slot->count > 0 && must_hold(entries[slot->servers[0]], slot, now_ms));
+        for (size_t place = 0; place < slot->count && !slot->is_held; place++) {
+            entries[slot->servers[place]]->is_routed = true;
+        }
+    }
+}
+
+void roster_forget_usage(struct roster *roster)
+{
+    memset(roster->is_quiet, 0, sizeof roster->is_quiet);
+    for (size_t i = 0; i < roster->count; i++) {
+        roster->entries[i]->is_idle = false;
+    }
+}
+
+uint32_t roster_busy_slots(const struct roster_entry *entry, int64_t now_ms)
+{
+    uint32_t count = 0;
+    for (size_t slot = 0; slot < QVT_ROUTES_SLOTS && entry->totals.ok + entry->totals.failed > 0; slot++) {
+        count += entry->called_s[slot] != 0 && roster_seconds(now_ms) - entry->called_s[slot] < BUSY_S;
+    }
+    return count;
+}

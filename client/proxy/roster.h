@@ -1,0 +1,49 @@
+/* What the router knows of the silo behind each server: from the plan, from HAProxy and from the tracker. Pure. */
+#ifndef QVT_CLIENT_PROXY_ROSTER_H
+#define QVT_CLIENT_PROXY_ROSTER_H
+
+#include "client/proxy/haproxy/backend.h"
+#include "rules/comparison.h"
+
+struct roster_entry {
+    uint64_t incarnation; /* 0: the silo has another server now */
+    struct comparison_calls totals;
+    uint32_t called_s[QVT_ROUTES_SLOTS]; /* when each slot last had a call; 0: never */
+    /* As the contract's ProxiedSilo: */
+    bool is_draining, is_rolled_back, holds_moves, holds_drain;
+    bool is_routed;    /* the plan sends requests to it */
+    bool is_idle;      /* it was seen without open requests since the map last changed */
+    int64_t open;      /* requests, while usage.c counts them */
+    int64_t moving_ms; /* when a slot was last seen moving away from it; 0: never */
+    int64_t needed_ms; /* when it was last in the plan, or not idle */
+    char server[];     /* the name */
+};
+
+/* Starts zeroed. */
+struct roster {
+    struct roster_entry **entries; /* in the order of their names */
+    size_t count;
+    bool is_quiet[QVT_ROUTES_SLOTS]; /* the slot gets no requests, and was seen without one in flight */
+};
+
+void roster_deinit(struct roster *roster);
+
+/* NULL: the server was in no recent plan. */
+struct roster_entry *roster_find(const struct roster *roster, const char *server);
+
+/* Adds the plan's servers, and forgets those that have not been needed for a while. Then it holds the plan's slots for which
+ * the silos ask that, if may_hold. Call it before each backend_apply. */
+void roster_follow(struct roster *roster, struct backend_plan *plan, bool may_hold, int64_t now_ms);
+
+/* Forgets which servers are idle, and which slots are quiet. */
+void roster_forget_usage(struct roster *roster);
+
+/* How many slots had calls on the silo in the last minute. */
+uint32_t roster_busy_slots(const struct roster_entry *entry, int64_t now_ms);
+
+static inline uint32_t roster_seconds(int64_t now_ms)
+{
+    return (uint32_t)(now_ms / 1000) + 1;
+}
+
+#endif

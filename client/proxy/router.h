@@ -1,0 +1,19 @@
+/* Keeps HAProxy on the routes of one actor type, and tells the tracker of its requests. */
+#ifndef QVT_CLIENT_PROXY_ROUTER_H
+#define QVT_CLIENT_PROXY_ROUTER_H
+
+#include "qvt/find.h"
+#include "client/cli/command.h"
+#include "client/proxy/haproxy/child.h"
+
+struct router_options {
+    struct haproxy_config config;
+    qvt_find_request request;
+    char *actor_type;
+    struct child *child; /* after child_init; NULL: somebody else runs HAProxy */
+};
+
+/* Runs until SIGINT or SIGTERM. Any result but EXIT_DONE was reported. */
+enum exit_code router_run(const struct router_options *options, const struct invocation *invocation);
+
+#endif

@@ -1,0 +1,13 @@
+# The daemon behind `qvtctl silo run`.
+target_sources(qvtctl_commands PRIVATE
+    chore.c
+    handover.c
+    homed.c
+    lookout.c
+    member.c
+    port.c
+    process.c
+    signals.c
+    slots_file.c
+    totals.c
+    wrapper.c)

@@ -1,0 +1,72 @@
+/* Decides when a slot may leave the silo, and moves its state with --give and --take. */
+#ifndef QVT_CLIENT_WRAPPER_HANDOVER_H
+#define QVT_CLIENT_WRAPPER_HANDOVER_H
+
+#include "qvt/homes.h"
+#include "base/buf.h"
+#include "client/wrapper/chore.h"
+#include "client/wrapper/lookout.h"
+
+enum { HANDOVER_RUNNERS = 8 }; /* commands at a time */
+
+/* The last move of one slot. */
+struct parcel {
+    uint64_t term; /* names the move */
+    enum { PARCEL_NONE, PARCEL_WAITING, PARCEL_QUEUED, PARCEL_RUNNING, PARCEL_DONE } stage;
+    bool is_leaving;
+    bool has_state;    /* it has come from --give, or goes to --take; it may be empty */
+    bool was_here;     /* the program may have a state of this slot */
+    qvt_status result; /* when it is DONE */
+    int64_t since_ms;
+    struct buf state;
+};
+
+struct handover {
+    const qvt_silo_options *silo;
+    char *give, *take; /* NULL: no state moves */
+    void (*wake)(void *data);
+    void *data;
+    pthread_mutex_t lock;   /* guards the parcels */
+    struct parcel *parcels; /* HOME_SLOTS for each of the silo's types */
+    struct runner {
+        struct chore chore;
+        enum chore_result result;
+        struct parcel *parcel; /* NULL: it is free */
+        uint64_t term;
+        int file; /* in memory: the input of --take, or the output of --give */
+        char slot[8];
+    } runners[HANDOVER_RUNNERS];
+    int64_t complained_ms;
+    bool has_waiting; /* a parcel is WAITING */
+    bool is_busy;     /* handover_advance must be called again soon */
+};
+
+/* The commands and the silo are borrowed. Set `wake` afterwards: other threads call it when handover_advance has work. */
+void handover_init(struct handover *handover, struct arena *memory, const qvt_silo_options *silo, char *give,
+                   char *take, uint32_t timeout_ms);
+
+/* Kills the commands that run. The silo must have ended. */
+void handover_deinit(struct handover *handover);
+
+/* As the callbacks of qvt_homes_options with these names, on the thread of libqvt. */
+qvt_status handover_give_slot(struct handover *handover, const qvt_move *move, qvt_slice *state);
+qvt_status handover_take_slot(struct handover *handover, const qvt_move *move, qvt_slice state);
+void handover_on_move(struct handover *handover, const qvt_move *move);
+void handover_on_held(struct handover *handover, const qvt_held_slots *held);
+
+/* What --on-drain means for the slots of a silo that drains. */
+enum handover_save { SAVE_NEEDLESS, SAVE_DUE, SAVE_RUNNING, SAVE_FAILED };
+
+struct handover_facts {
+    const struct lookout *lookout;
+    enum handover_save save;
+    bool is_draining;     /* as far as the wrapper knows itself */
+    bool is_program_down; /* it has no state to give, and takes none */
+    qvt_client *client;   /* counts the commands that fail */
+    int64_t now_ms;
+};
+
+/* Lets slots go on that have waited, and starts and ends commands. The wrapper's thread. */
+void handover_advance(struct handover *handover, const struct handover_facts *facts);
+
+#endif

@@ -1,0 +1,50 @@
+/* Asks the tracker what the wrapper cannot see itself: whether proxies still use its silo, and how the other silos are. All of it
+ * belongs to the wrapper's thread. Moments are those of session_now_ms. */
+#ifndef QVT_CLIENT_WRAPPER_LOOKOUT_H
+#define QVT_CLIENT_WRAPPER_LOOKOUT_H
+
+#include "qvt/silo.h"
+#include "client/cli/errand.h"
+#include "rules/home.h"
+
+/* The last answer about the proxies of one actor type. A tracker of an earlier release knows no proxies. */
+struct proxies_view {
+    int64_t asked_ms; /* 0: there is no answer */
+    bool is_complete; /* the tracker knows all proxies */
+    bool has_proxies;
+    bool is_draining, is_routed, is_busy; /* as the contract's ProxiedSilo */
+    uint64_t quiet_moves[HOME_SLOTS];     /* the term of the slot's move, if all proxies report it as quiet */
+};
+
+/* The other living silos of the silo's first type. */
+enum others { OTHERS_UNKNOWN, OTHERS_NONE, OTHERS_UNWELL, OTHERS_WELL };
+
+struct lookout {
+    struct errand errand;
+    const qvt_silo_options *silo;
+    struct proxies_view *views; /* for each of the silo's types */
+    bool has_failed;            /* the last question about proxies got no answer */
+    enum others others;         /* WELL: at least one is offered and healthy. The wrapper clears it */
+    size_t type;                /* of the last question about proxies */
+    int64_t asked_ms;
+};
+
+/* As errand_init. The silo is borrowed. */
+void lookout_init(struct lookout *lookout, const struct invocation *invocation, const qvt_silo_options *silo);
+
+/* Takes the answer that has come. */
+void lookout_hear(struct lookout *lookout);
+
+/* Each of these asks, unless a question is under way or was asked a moment ago. */
+void lookout_ask_proxies(struct lookout *lookout, uint64_t incarnation, int64_t now_ms);
+void lookout_ask_others(struct lookout *lookout, int64_t now_ms);
+
+/* The views of all types as one, without quiet_moves. Only those count that are complete, and were asked for since that moment. */
+struct proxies_summary {
+    bool is_known; /* all of them count */
+    bool is_draining, is_routed, is_busy;
+};
+
+struct proxies_summary lookout_summary(const struct lookout *lookout, int64_t since_ms);
+
+#endif

@@ -1,0 +1,553 @@
+/* The wrapper's loop. It waits for signals, for news of the silo and for its commands, and then takes the steps that are due.
+ *
+ *   SERVING --SIGTERM, SIGINT, SIGQUIT--> DRAINING
+ *   DRAINING --no caller, open request or slot is left, and --on-drain has passed--> STOPPING
+ *   DRAINING --a second signal, or --drain-timeout is over--> STOPPING
+ *   SERVING, DRAINING --the silo is refused or superseded--> EVICTING
+ *   STOPPING, EVICTING --the program ends, but not the rest of its group--> LINGERING
+ *   any --the program and its group end--> LEAVING --the silo has left--> the loop ends
+ *
+ * The silo is JOINING until the check passes. A status only moves forward. So if the check fails later, the silo leaves and
+ * joins again, while the program goes on. It stays if the other silos are no better.
+ *
+ * A program that ends with an error before it got the signal to stop has crashed. If no tracker answers, the program runs, and
+ * the wrapper does not wait for a drain. */
+#include "client/wrapper/wrapper.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/minmax.h"
+#include "client/cli/output/report.h"
+#include "client/wrapper/chore.h"
+#include "client/wrapper/port.h"
+#include "client/wrapper/signals.h"
+#include "client/wrapper/totals.h"
+#include "client/cli/session.h"
+
+enum {
+    FAILURES_TO_WITHDRAW = 2,  /* checks in a row */
+    FAILURES_AMONG_OTHERS = 4, /* by then, other silos with the same trouble have said so */
+    ZEROS_TO_WARN = 30,        /* readings of --calls */
+    PORT_PAUSE_MS = 100,
+    LOOK_EVERY_MS = 50,       /* while the wrapper waits for something that does not wake it */
+    START_PATIENCE_MS = 3000, /* so long, the log does not mention that a new program is not ready */
+    EXIT_CANNOT_RUN = 126,    /* this and the next one as in a shell */
+    EXIT_NO_PROGRAM = 127
+};
+
+enum stage { SERVING, DRAINING, STOPPING, EVICTING, LINGERING, LEAVING };
+
+enum { CHECK, CALLS, SAVE, CHORE_COUNT };
+
+struct wrapper {
+    const struct wrapper_options *options;
+    struct process program;
+    struct member member;
+    struct chore chores[CHORE_COUNT];
+    struct totals totals;
+    int signals;
+    int wake;        /* an eventfd for the lookout and the handover */
+    bool is_waiting; /* for something that does not wake it */
+    enum stage stage;
+    int64_t now_ms;
+    int64_t started_ms;
+    int64_t deadline_ms; /* of the stage; INT64_MAX: none */
+    int64_t port_due_ms;
+    int64_t drain_since_ms; /* when the wrapper learned of the drain; 0: the silo does not drain */
+    int64_t alone_since_ms; /* when the last caller stopped choosing the silo; 0: callers may choose it */
+    int stop_signal;        /* what began DRAINING */
+    unsigned failures;      /* of the check, in a row */
+    unsigned zeros;         /* readings of --calls before the first call */
+    bool is_ready;          /* the last check has passed */
+    bool was_ready;
+    bool has_named_port; /* in the log */
+    bool has_named_others;
+    bool is_saved;   /* --on-drain has passed in this drain */
+    bool is_drained; /* nothing is left to wait for in this drain */
+    int exit_code;
+};
+
+/* --- the check --- */
+
+static bool is_slow_to_start(const struct wrapper *wrapper)
+{
+    return wrapper->now_ms - wrapper->started_ms >= START_PATIENCE_MS;
+}
+
+static bool probes_port(const struct wrapper *wrapper)
+{
+    return wrapper->options->check == NULL && wrapper->stage == SERVING;
+}
+
+static void note_check(struct wrapper *wrapper, bool has_passed)
+{
+    wrapper->is_ready = has_passed;
+    wrapper->failures = has_passed ? 0 : wrapper->failures + 1;
+    wrapper->has_named_others &= !has_passed;
+    wrapper->options->lookout->others = OTHERS_UNKNOWN;
+    if (wrapper->failures == 1 && wrapper->member.state.is_offered) {
+        member_ask_tracker(&wrapper->member); /* for withdraw */
+    }
+}
+
+static void try_port(struct wrapper *wrapper)
+{
+    const qvt_silo_options *silo = &wrapper->options->member.silo;
+    const enum port_state state = port_probe(silo->address, silo->port);
+    if (state != PORT_UNKNOWN) {
+        note_check(wrapper, state == PORT_OPEN);
+    }
+    const bool is_offered = wrapper->is_ready || wrapper->member.state.is_offered;
+    wrapper->port_due_ms = wrapper->now_ms + (is_offered ? wrapper->options->interval_ms : PORT_PAUSE_MS);
+    if (!wrapper->was_ready && !wrapper->is_ready && !wrapper->has_named_port && is_slow_to_start(wrapper)) {
+        wrapper->has_named_port = true;
+        (void)report(EXIT_DONE, "the silo stays JOINING until %s takes connections on port %u", silo->address,
+                     (unsigned)silo->port);
+    }
+}
+
+static void run_check(struct wrapper *wrapper)
+{
+    struct chore *check = &wrapper->chores[CHECK];
+    const enum chore_result result = chore_advance(check, wrapper->stage == SERVING, wrapper->now_ms);
+    if (result == CHORE_PASSED) {
+        if (check->has_complained) {
+            (void)report(EXIT_DONE, "--check passes");
+        }
+        check->has_complained = false;
+        note_check(wrapper, true);
+    } else if (result == CHORE_FAILED) {
+        if (wrapper->was_ready || is_slow_to_start(wrapper)) {
+            chore_complain(check, check->fault);
+        }
+        note_check(wrapper, false);
+    }
+    member_set_unhealthy(&wrapper->member, wrapper->options->check != NULL && wrapper->member.state.is_offered &&
+                                               wrapper->failures >= FAILURES_TO_WITHDRAW);
+}
+
+/* A check that fails on all silos tells of something that they share, and they may still serve most requests. Each of them has
+ * said that it is unhealthy before it looks at the others. So the last one that looks stays. */
+static bool must_withdraw(struct wrapper *wrapper)
+{
+    struct lookout *lookout = wrapper->options->lookout;
+    if (wrapper->options->check == NULL) {
+        return true;
+    }
+    if (lookout->others == OTHERS_UNKNOWN) {
+        lookout_ask_others(lookout, wrapper->now_ms);
+    } else if (lookout->others == OTHERS_UNWELL && !wrapper->has_named_others) {
+        wrapper->has_named_others = true;
+        (void)report(EXIT_DONE, "the silo goes on serving, because no other silo is healthy");
+    }
+    return lookout->others == OTHERS_NONE ||
+           (lookout->others == OTHERS_WELL && wrapper->failures >= FAILURES_AMONG_OTHERS);
+}
+
+/* A silo that drains does not leave, because its next incarnation would not drain. While the tracker is away it cannot leave,
+ * and its next registration would count as a crash. */
+static void withdraw(struct wrapper *wrapper)
+{
+    struct member *member = &wrapper->member;
+    if (member->state.drain == QVT_DRAIN_QUEUED) {
+        member_drain(member);
+    } else if (member->state.drain == QVT_DRAIN_NONE && !member->state.is_leaving && member_is_answered(member) &&
+               must_withdraw(wrapper)) {
+        (void)report(EXIT_DONE, "the silo is JOINING again until %s",
+                     wrapper->options->check != NULL ? "--check passes" : "its port takes connections");
+        member_leave(member, false);
+    }
+}
+
+static void follow_readiness(struct wrapper *wrapper)
+{
+    struct member *member = &wrapper->member;
+    if (probes_port(wrapper) && wrapper->now_ms >= wrapper->port_due_ms) {
+        try_port(wrapper);
+    }
+    run_check(wrapper);
+    wrapper->was_ready |= wrapper->is_ready;
+    if (wrapper->stage != SERVING) {
+        return;
+    }
+    if (wrapper->is_ready && member->state.gate == GATE_OFFER) {
+        member_let_pass(member);
+    } else if (wrapper->failures >= FAILURES_TO_WITHDRAW && member->state.is_offered) {
+        withdraw(wrapper);
+    }
+}
+
+/* --- the calls --- */
+
+static void report_calls(struct wrapper *wrapper, struct new_calls calls)
+{
+    const qvt_silo_options *silo = &wrapper->options->member.silo;
+    for (size_t i = 0; i < silo->version_count && wrapper->member.silo != NULL; i++) {
+        qvt_client_note_calls(qvt_silo_client(wrapper->member.silo), silo->versions[i].actor_type, calls.ok,
+                              calls.failed);
+    }
+}
+
+static void count_calls(struct wrapper *wrapper)
+{
+    struct chore *chore = &wrapper->chores[CALLS];
+    struct new_calls calls;
+    const enum chore_result result =
+        chore_advance(chore, wrapper->was_ready && wrapper->stage <= DRAINING, wrapper->now_ms);
+    if (result == CHORE_FAILED) {
+        chore_complain(chore, chore->fault);
+    } else if (result == CHORE_PASSED && !totals_read(&wrapper->totals, chore->output, &calls)) {
+        chore_complain(chore, "must print two numbers: all calls, and the failed ones among them");
+    } else if (result == CHORE_PASSED) {
+        chore->has_complained = false;
+        report_calls(wrapper, calls);
+        if (wrapper->totals.calls == 0 && ++wrapper->zeros == ZEROS_TO_WARN) {
+            (void)report(EXIT_DONE, "warning: --calls still prints 0 calls, so the guard cannot judge this version; "
+                                    "if the program gets requests, check the command");
+        }
+    }
+}
+
+/* --- drains and the end --- */
+
+static void enter(struct wrapper *wrapper, enum stage stage)
+{
+    const bool has_deadline = stage == DRAINING || stage == EVICTING || stage == LINGERING;
+    wrapper->stage = stage;
+    wrapper->deadline_ms = has_deadline ? wrapper->now_ms + wrapper->options->drain_timeout_ms : INT64_MAX;
+}
+
+static void signal_program(const struct wrapper *wrapper, int otherwise)
+{
+    const int chosen = wrapper->options->stop_signal;
+    process_signal_group(&wrapper->program, chosen != 0 ? chosen : otherwise);
+}
+
+static void stop_program(struct wrapper *wrapper, int number)
+{
+    signal_program(wrapper, number);
+    enter(wrapper, STOPPING);
+}
+
+/* Without a tracker, callers cannot learn of a drain, so waiting for them is no use. */
+static bool is_without_drain(const struct wrapper *wrapper)
+{
+    const struct member_state *state = &wrapper->member.state;
+    return wrapper->stage == DRAINING &&
+           (!state->is_offered || state->is_leaving || state->is_unheard || !state->has_lease);
+}
+
+static void keep_since(int64_t *since_ms, bool holds, int64_t now_ms)
+{
+    *since_ms = !holds ? 0 : *since_ms != 0 ? *since_ms : now_ms;
+}
+
+/* How far a drain is. */
+struct drain_view {
+    bool may_save; /* no request changes the program's state any more */
+    bool is_stale; /* requests may have changed it since it was saved */
+    bool is_over;  /* the silo has nothing left but to save */
+};
+
+/* While the slots of a silo with --on-drain leave, the proxies hold all its requests. */
+static struct drain_view view_leaving_slots(const struct wrapper *wrapper)
+{
+    const struct handover *handover = wrapper->options->handover;
+    const struct proxies_summary proxies = lookout_summary(wrapper->options->lookout, wrapper->drain_since_ms);
+    const bool has_begun = wrapper->chores[SAVE].process.pid != 0;
+    const bool is_held = proxies.is_known && !proxies.is_routed && !proxies.is_busy;
+    return (struct drain_view){
+        .may_save = !proxies.is_routed && (has_begun || (is_held && handover != NULL && handover->has_waiting)),
+        .is_stale = proxies.is_routed,
+    };
+}
+
+/* Proxies go on sending requests for slots that no other silo can take. An open request that takes very long must leave time
+ * for the save. */
+static struct drain_view view_callers(const struct wrapper *wrapper, bool has_slots)
+{
+    const struct lookout *lookout = wrapper->options->lookout;
+    const struct proxies_summary proxies = lookout_summary(lookout, wrapper->alone_since_ms);
+    const bool is_alone = wrapper->alone_since_ms != 0;
+    const bool is_idle = is_without_drain(wrapper) || lookout->has_failed ||
+                         (proxies.is_known && !proxies.is_busy && (has_slots || !proxies.is_routed));
+    const bool is_late = wrapper->now_ms - wrapper->drain_since_ms >= wrapper->options->drain_timeout_ms / 2;
+    const bool is_over = is_alone && (is_idle || wrapper->is_drained);
+    return (struct drain_view){.may_save = is_over || (is_alone && (is_late || wrapper->chores[SAVE].process.pid != 0)),
+                               .is_over = is_over};
+}
+
+/* A move may tell of a drain before a heartbeat does. */
+static struct drain_view view_drain(struct wrapper *wrapper)
+{
+    const struct handover *handover = wrapper->options->handover;
+    const struct member *member = &wrapper->member;
+    const bool is_told =
+        handover != NULL && lookout_summary(wrapper->options->lookout, wrapper->now_ms - 1000).is_draining;
+    const bool drains = wrapper->stage == DRAINING ||
+                        (wrapper->stage == SERVING && (member->state.drain >= QVT_DRAIN_ANNOUNCED || is_told));
+    const struct member_slots slots = drains ? member_slots(member) : (struct member_slots){.has_some = false};
+    const bool has_leaving_slots = slots.can_leave && !is_without_drain(wrapper);
+    keep_since(&wrapper->drain_since_ms, drains, wrapper->now_ms);
+    keep_since(&wrapper->alone_since_ms,
+               drains && !has_leaving_slots && (member_is_unreachable(member) || is_without_drain(wrapper)),
+               wrapper->now_ms);
+    return !drains             ? (struct drain_view){.is_stale = true}
+           : has_leaving_slots ? view_leaving_slots(wrapper)
+                               : view_callers(wrapper, slots.has_some);
+}
+
+static enum handover_save follow_save(struct wrapper *wrapper, const struct drain_view *view)
+{
+    struct chore *save = &wrapper->chores[SAVE];
+    wrapper->is_saved &= !view->is_stale;
+    const bool is_due = !wrapper->is_saved && wrapper->was_ready && save->command != NULL;
+    const enum chore_result result = chore_advance(save, is_due && view->may_save, wrapper->now_ms);
+    save->has_complained &= wrapper->drain_since_ms != 0;
+    if (result == CHORE_FAILED) {
+        chore_complain(save, save->fault);
+        return SAVE_FAILED;
+    }
+    wrapper->is_saved |= result == CHORE_PASSED;
+    return !is_due || wrapper->is_saved ? SAVE_NEEDLESS : save->process.pid != 0 ? SAVE_RUNNING : SAVE_DUE;
+}
+
+static void follow_moves(struct wrapper *wrapper, enum handover_save save)
+{
+    struct handover *handover = wrapper->options->handover;
+    const bool is_port_closed = wrapper->options->check == NULL && wrapper->failures >= FAILURES_TO_WITHDRAW;
+    const struct handover_facts facts = {
+        .lookout = wrapper->options->lookout,
+        .save = save,
+        .is_draining = wrapper->drain_since_ms != 0,
+        .is_program_down = wrapper->stage > DRAINING || is_port_closed || wrapper->member.silo == NULL,
+        .client = wrapper->member.silo != NULL ? qvt_silo_client(wrapper->member.silo) : NULL,
+        .now_ms = wrapper->now_ms,
+    };
+    handover_advance(handover, &facts);
+    wrapper->is_waiting |= handover->is_busy;
+}
+
+static void follow_drain(struct wrapper *wrapper)
+{
+    const struct handover *handover = wrapper->options->handover;
+    const struct drain_view view = view_drain(wrapper);
+    const enum handover_save save = follow_save(wrapper, &view);
+    wrapper->is_drained = view.is_over && save == SAVE_NEEDLESS;
+    wrapper->is_waiting = wrapper->drain_since_ms != 0 && !wrapper->is_drained;
+    if (wrapper->is_drained && wrapper->member.state.gate == GATE_EMPTY) {
+        member_let_pass(&wrapper->member);
+    }
+    if (wrapper->is_drained && wrapper->stage == DRAINING) {
+        stop_program(wrapper, wrapper->stop_signal);
+    }
+    const bool awaits_proxies = wrapper->is_waiting && !is_without_drain(wrapper);
+    if (handover != NULL) {
+        follow_moves(wrapper, save);
+    }
+    if (awaits_proxies || (handover != NULL && handover->has_waiting)) {
+        lookout_ask_proxies(wrapper->options->lookout, member_incarnation(&wrapper->member), wrapper->now_ms);
+    }
+}
+
+static void follow_deadline(struct wrapper *wrapper)
+{
+    if (wrapper->now_ms < wrapper->deadline_ms) {
+        return;
+    }
+    if (wrapper->stage == DRAINING) {
+        (void)report(EXIT_DONE, "--drain-timeout is over, so the program gets the signal now");
+        stop_program(wrapper, wrapper->stop_signal);
+    } else {
+        (void)report(EXIT_DONE, "--drain-timeout is over, so the program is killed");
+        process_signal_group(&wrapper->program, SIGKILL);
+        wrapper->deadline_ms = INT64_MAX;
+    }
+}
+
+/* If the silo has left by itself, libqvt has logged why. */
+static void follow_silo(struct wrapper *wrapper)
+{
+    const struct member_state *state = &wrapper->member.state;
+    if (wrapper->stage == SERVING && state->has_left && state->is_leaving && !state->is_superseded) {
+        member_join(&wrapper->member);
+    }
+    if (wrapper->stage <= DRAINING && (state->is_superseded || (state->has_left && !state->is_leaving))) {
+        (void)report(EXIT_DONE, "the program is stopped, because its silo cannot be registered");
+        signal_program(wrapper, SIGTERM);
+        enter(wrapper, EVICTING);
+    }
+}
+
+static void leave(struct wrapper *wrapper, bool has_crashed)
+{
+    process_end(&wrapper->program);
+    member_leave(&wrapper->member, has_crashed);
+    enter(wrapper, LEAVING);
+}
+
+/* A start script may end at the signal, while the server that it has started needs time. */
+static void on_program_end(struct wrapper *wrapper, int exit_code)
+{
+    wrapper->exit_code = wrapper->stage == EVICTING ? EXIT_REFUSED : exit_code;
+    if (wrapper->stage > DRAINING) {
+        enter(wrapper, LINGERING);
+        return;
+    }
+    leave(wrapper, exit_code != 0);
+    if (exit_code != 0) {
+        (void)report(EXIT_DONE, "the program has crashed with exit code %d", exit_code);
+    }
+}
+
+static void follow_group(struct wrapper *wrapper)
+{
+    if (wrapper->stage == LINGERING && !process_group_lives(&wrapper->program)) {
+        leave(wrapper, false);
+    }
+    wrapper->is_waiting |= wrapper->stage == LINGERING;
+}
+
+/* --- signals --- */
+
+static void reap_children(struct wrapper *wrapper)
+{
+    struct handover *handover = wrapper->options->handover;
+    int status;
+    for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
+        for (size_t i = 0; i < CHORE_COUNT; i++) {
+            chore_note_exit(&wrapper->chores[i], pid, process_exit_code(status));
+        }
+        for (size_t i = 0; handover != NULL && i < HANDOVER_RUNNERS; i++) {
+            chore_note_exit(&handover->runners[i].chore, pid, process_exit_code(status));
+        }
+        if (pid == wrapper->program.pid) {
+            on_program_end(wrapper, process_exit_code(status));
+        }
+    }
+}
+
+static void on_signal(struct wrapper *wrapper, struct caught_signal caught)
+{
+    const bool is_stop = caught.number == SIGTERM || caught.number == SIGINT || caught.number == SIGQUIT;
+    if (caught.number == SIGCHLD) {
+        reap_children(wrapper);
+    } else if (is_stop && wrapper->stage == SERVING) {
+        (void)report(EXIT_DONE, "the silo drains before the program gets the signal; a second signal does not wait");
+        wrapper->stop_signal = caught.number;
+        member_drain(&wrapper->member);
+        enter(wrapper, DRAINING);
+    } else if (is_stop && wrapper->stage == DRAINING) {
+        stop_program(wrapper, caught.number);
+    } else if (is_stop && wrapper->stage == LINGERING) {
+        leave(wrapper, false);
+    } else if (is_stop) {
+        process_signal_group(&wrapper->program, caught.number);
+    } else {
+        signals_pass_on(&wrapper->program, caught);
+    }
+}
+
+/* --- the loop --- */
+
+static void await_work(const struct wrapper *wrapper)
+{
+    const struct handover *handover = wrapper->options->handover;
+    struct pollfd sources[3 + CHORE_COUNT + HANDOVER_RUNNERS] = {
+        {wrapper->signals, POLLIN, 0}, {wrapper->member.news[0], POLLIN, 0}, {wrapper->wake, POLLIN, 0}};
+    nfds_t count = 3;
+    eventfd_t wakes;
+    int64_t due_ms =
+        earlier_of(wrapper->deadline_ms, wrapper->now_ms + (wrapper->is_waiting ? LOOK_EVERY_MS : INT32_MAX));
+    due_ms = probes_port(wrapper) ? earlier_of(due_ms, wrapper->port_due_ms) : due_ms;
+    for (size_t i = 0; i < CHORE_COUNT; i++) {
+        sources[count++] = (struct pollfd){chore_descriptor(&wrapper->chores[i]), POLLIN, 0};
+        due_ms = earlier_of(due_ms, chore_due_ms(&wrapper->chores[i]));
+    }
+    for (size_t i = 0; handover != NULL && i < HANDOVER_RUNNERS; i++) {
+        sources[count++] = (struct pollfd){chore_descriptor(&handover->runners[i].chore), POLLIN, 0};
+    }
+    const int64_t left_ms = due_ms - session_now_ms();
+    (void)poll(sources, count, left_ms > 0 ? (int)left_ms : 0);
+    (void)eventfd_read(wrapper->wake, &wakes);
+}
+
+/* Any thread. */
+static void wake_loop(void *data)
+{
+    (void)eventfd_write(((const struct wrapper *)data)->wake, 1);
+}
+
+static void take_steps(struct wrapper *wrapper)
+{
+    struct caught_signal caught;
+    wrapper->now_ms = session_now_ms();
+    member_read_news(&wrapper->member);
+    lookout_hear(wrapper->options->lookout);
+    while (signals_next(wrapper->signals, &caught)) {
+        on_signal(wrapper, caught);
+    }
+    follow_silo(wrapper);
+    follow_deadline(wrapper);
+    follow_readiness(wrapper);
+    count_calls(wrapper);
+    follow_drain(wrapper);
+    follow_group(wrapper);
+}
+
+static void supervise(struct wrapper *wrapper)
+{
+    char pid[24];
+    snprintf(pid, sizeof pid, "%ld", (long)wrapper->program.pid);
+    (void)setvbuf(stderr, NULL, _IOLBF, 0); /* the program must not write into the middle of a line */
+    (void)setenv("QVT_PROGRAM_PID", pid, 1);
+    wrapper->started_ms = session_now_ms();
+    wrapper->options->lookout->errand.on_done = wake_loop;
+    wrapper->options->lookout->errand.data = wrapper;
+    if (wrapper->options->handover != NULL) {
+        wrapper->options->handover->wake = wake_loop;
+        wrapper->options->handover->data = wrapper;
+    }
+    member_join(&wrapper->member);
+    for (take_steps(wrapper); wrapper->stage != LEAVING || !wrapper->member.state.has_left; take_steps(wrapper)) {
+        await_work(wrapper);
+    }
+}
+
+int wrapper_run(const struct wrapper_options *options)
+{
+    static const int streams[3] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO};
+    const uint32_t pause_ms = options->interval_ms;
+    struct wrapper wrapper = {
+        .options = options,
+        .chores[CHECK] = {.flag = "--check", options->check, pause_ms, options->check_timeout_ms},
+        .chores[CALLS] = {.flag = "--calls", options->calls, pause_ms, options->check_timeout_ms, true},
+        .chores[SAVE] = {.flag = "--on-drain", options->on_drain, pause_ms, options->drain_timeout_ms},
+        .signals = signals_catch(),
+        .wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+        .deadline_ms = INT64_MAX,
+    };
+    if (wrapper.signals < 0 || wrapper.wake < 0 || !member_init(&wrapper.member, &options->member)) {
+        return (int)report(EXIT_REFUSED, "cannot watch over a program: %s", strerror(errno));
+    }
+    const int failure = process_start(&wrapper.program, options->program, streams);
+    if (failure == 0) {
+        supervise(&wrapper);
+    } else {
+        (void)report(EXIT_DONE, "cannot run '%s': %s", options->program[0], strerror(failure));
+        wrapper.exit_code = failure == ENOENT ? EXIT_NO_PROGRAM : EXIT_CANNOT_RUN;
+    }
+    member_deinit(&wrapper.member);
+    (void)errand_take(&options->lookout->errand, true);
+    (void)close(wrapper.wake);
+    (void)close(wrapper.signals);
+    return wrapper.exit_code;
+}

@@ -1,0 +1,27 @@
+/* Runs a program that knows nothing of qvt, and is its silo. */
+#ifndef QVT_CLIENT_WRAPPER_WRAPPER_H
+#define QVT_CLIENT_WRAPPER_WRAPPER_H
+
+#include "client/wrapper/handover.h"
+#include "client/wrapper/member.h"
+
+/* Commands may be NULL. Everything is borrowed. */
+struct wrapper_options {
+    char *const *program; /* its name and arguments, and NULL */
+    struct member_options member;
+    struct lookout *lookout;
+    struct handover *handover; /* NULL: slots move at once, if the types have homes */
+    int stop_signal;           /* 0: the one that the wrapper got */
+    char *check;
+    char *calls;
+    char *on_drain;
+    uint32_t interval_ms;
+    uint32_t check_timeout_ms;
+    uint32_t drain_timeout_ms;
+};
+
+/* Returns when the program has ended and the silo has left. The result is the exit code for qvtctl. The process must not have
+ * another thread or child. Nearly all signals stay blocked afterwards. */
+int wrapper_run(const struct wrapper_options *options);
+
+#endif
